@@ -1,8 +1,13 @@
-import { openAsBlob } from 'node:fs'
+import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { createClient } from '../../contract/api/client.ts'
-import { imagePartBytes, imageUploadId, uploadImage } from '../../contract/api/image-upload.ts'
+import {
+  type ImageFile,
+  imagePartBytes,
+  imageUploadId,
+  uploadImage,
+} from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { Image } from '../../contract/cluster/images.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
@@ -16,6 +21,22 @@ const uploadTimeoutMs = 60_000
 const probeMs = 3000
 const unpacking = 'Upload complete. Unpacking the image and storing a replica …'
 
+/** Opens a file, or a part of it. Node's `openAsBlob` reports a wrong size from 4 GiB on. */
+export function openImageFile(path: string, part?: { offset?: number; bytes: number }): ImageFile {
+  const size = part?.bytes ?? statSync(path).size
+  function slice(start: number, end: number): Blob {
+    const [fd, buffer] = [openSync(path, 'r'), Buffer.alloc(Math.min(end, size) - start)]
+    try {
+      if (readSync(fd, buffer, { position: (part?.offset ?? 0) + start }) === buffer.length)
+        return new Blob([buffer])
+      throw new UsageError(`${path} changed during the upload.`)
+    } finally {
+      closeSync(fd)
+    }
+  }
+  return { size, slice }
+}
+
 /**
  * Imports an archive through one agent, continuing an earlier upload of the same file. Shows progress on stderr.
  * `part` selects an archive inside the file.
@@ -27,8 +48,7 @@ export async function importImageFile(
   name: string | undefined,
   part?: { offset?: number; bytes: number },
 ): Promise<Image[]> {
-  const [whole, start] = [await openAsBlob(path), part?.offset ?? 0]
-  const file = part ? whole.slice(start, start + part.bytes) : whole
+  const file = openImageFile(path, part)
   const id = await imageUploadId(file, (await stat(path)).mtimeMs)
   let line = new ProgressLine(terminal, 'Uploading')
   const printLine = (text: string) => {

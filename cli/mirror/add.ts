@@ -1,7 +1,6 @@
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { failedWith } from '../../contract/api/problem.ts'
-import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { type PresetName, presets } from '../../contract/kernels/presets.ts'
 import type { MirrorImport, MirrorMissInput } from '../../contract/mirror/mirror.ts'
@@ -73,7 +72,7 @@ export async function addToMirror(terminal: Terminal, names: string[], options: 
         if (fetched.length)
           await confirmIfInteractive(
             terminal,
-            `Download ${fetched.join(', ')} (${formatBytes(collection.bytes)})?`,
+            `Download ${collection.summary} for ${fetched.join(', ')}?`,
             options.yes,
           )
         const labels = [...names, ...projects].map((name) =>

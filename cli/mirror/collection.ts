@@ -105,16 +105,22 @@ export class Collection {
     return [...this.files.values()].reduce((sum, { bytes = 0 }) => sum + bytes, 0)
   }
 
+  /** Not every index lists sizes. */
+  get summary(): string {
+    const isExact = [...this.files.values()].every(({ bytes }) => bytes !== undefined)
+    return `${counted(this.files.size, 'file')} (${isExact ? '' : 'at least '}${formatBytes(this.bytes)})`
+  }
+
   /** Downloads the files, and returns them with the indexes that describe them. */
   async download(): Promise<Map<string, StoredFile>> {
     await this.#checkSize()
-    this.terminal.err(`Downloading ${counted(this.files.size, 'file')} (${formatBytes(this.bytes)}) …\n`)
+    this.terminal.err(`Downloading ${this.summary} …\n`)
     const [progress, total] = [new ProgressLine(this.terminal, 'Downloading'), this.bytes]
     let done = 0
     const fetchOne = async ([at, file]: [string, RemoteFile | StoredFile]) => {
       let before = 0
       const onBytes = (bytes: number) => {
-        progress.update((done += bytes - before), Math.max(done, total))
+        progress.update((done += bytes - before), done > total ? undefined : total)
         before = bytes
       }
       return [at, 'read' in file ? await cachedDownload(this.cache, file, onBytes) : file] as const

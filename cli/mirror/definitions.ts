@@ -14,8 +14,8 @@ import { fitsTarget, type Target } from './distribution.ts'
 import { readIfPresent } from './network-settings.ts'
 import type { PythonPackages, Requirements } from './python-packages.ts'
 
-/** Sessions add `notebookPackages` to these versions of Python. */
-export const notebookPythons = ['3.9', '3.10', '3.11', '3.12', '3.13', '3.14']
+/** Sessions add `notebookPackages` to these versions of Python. The first one's packages are preferred for the others. */
+export const notebookPythons = ['3.14', '3.13', '3.12', '3.11', '3.10', '3.9']
 /** The conda packages whose wheels would bring gigabytes of CUDA libraries, with their names on PyPI. */
 const largeWheels = {
   pytorch: 'torch',

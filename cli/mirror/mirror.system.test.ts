@@ -44,6 +44,7 @@ const wheels = {
   'fast-1.0-cp313-cp313-manylinux_2_17_x86_64': [],
   'fast-1.0-cp313-cp313-manylinux_2_17_aarch64': [],
   'fast-1.0-py3-none-any': [],
+  'modern-1.0-py3-none-manylinux_2_35_x86_64': [],
 }
 const writeWheels = `
 import json, os, sys, zipfile
@@ -244,6 +245,13 @@ describe('submarine mirror', needs.python, () => {
       'fast-1.0-cp313-cp313-manylinux_2_17_aarch64',
       'torch-1.0-py3-none-any',
     ])
+  })
+
+  it('adds a package that has only wheels for a new glibc, with a warning', async () => {
+    expect(await cli('laptop', 'mirror add modern')).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('newer than 2.28'),
+    })
   })
 
   it('adds only files that have the hashes of a requirements file', async () => {

@@ -1,5 +1,5 @@
 // Chooses the files of pip packages. uv resolves them, because pip would evaluate markers for this computer.
-import { copyFile, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
+import { copyFile, mkdtemp, readdir, readFile, realpath, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parse, stringify } from 'smol-toml'
@@ -37,6 +37,8 @@ type Locked = {
   wheels?: LockedFile[]
   directory?: { path: string }
 } & Partial<Record<'sdist' | 'archive', LockedFile>>
+
+type Pin = { name: string; version: string }
 
 export class PythonPackages {
   readonly #collection: Collection
@@ -79,7 +81,23 @@ export class PythonPackages {
       .flatMap((at) => parseDistribution(nameOf(at)) ?? [])
   }
 
-  async #resolve(wanted: Requirements, target: Target, preferred: { name: string; version: string }[]) {
+  /** Wheels for glibc 2.28 run in almost every image, but some packages have only newer ones. */
+  async #resolve(wanted: Requirements, target: Target, preferred: Pin[]): Promise<Locked[]> {
+    const sources = (packages: Locked[]) => packages.filter(({ wheels, sdist }) => sdist && !wheels).length
+    const portable = this.#compile(wanted, target, preferred, 28)
+    const count = await portable.then(sources, () => Infinity)
+    const newer = count
+      ? await this.#compile(wanted, target, preferred, 39).catch(() => undefined)
+      : undefined
+    if (!newer || sources(newer) >= count) return portable
+    this.#collection.terminal.err(
+      'warning: Some of these wheels need an image with a glibc newer than 2.28.\n',
+    )
+    return newer
+  }
+
+  /** `glibc` is the minor version. */
+  async #compile(wanted: Requirements, target: Target, preferred: Pin[], glibc: number): Promise<Locked[]> {
     const { work, settings } = this.#collection
     const { lines, file, constraints = [], provided = [], options = [], mayBuild } = wanted
     const write = async (name: string, content: readonly string[]) => {
@@ -107,8 +125,12 @@ export class PythonPackages {
         '--excludes',
         await write('excludes.txt', provided),
       ],
-      // Many projects no longer publish wheels for a glibc before 2.28.
-      ...['--python-version', target.python, '--python-platform', `${machineOf(target.arch)}-manylinux_2_28`],
+      ...[
+        '--python-version',
+        target.python,
+        '--python-platform',
+        `${machineOf(target.arch)}-manylinux_2_${glibc}`,
+      ],
       ...options,
       ...(mayBuild ? [] : ['--no-build']),
     ]
@@ -146,7 +168,9 @@ export class PythonPackages {
       : this.#present(target).some(({ name, version }) => name === locked.name && version === locked.version)
     const [best] = candidates
     if (isPresent || !best) return
-    if (best.name.endsWith('.whl')) return void files.set(pathOf(best), best)
+    const local =
+      locked.archive?.path && (await describeFile(await realpath(path.resolve(work, locked.archive.path))))
+    if (best.name.endsWith('.whl')) return void files.set(pathOf(best), local || best)
 
     const stored = await cachedDownload(cache, best)
     const { requirements, compiles } = await buildNeeds(stored.location, best.name)
@@ -173,13 +197,11 @@ export class PythonPackages {
         .join(' ')
         .match(hashOption)
         ?.map((option) => option.slice(-64)) ?? []
-    const isPure = (file: LockedFile) => Number((file.url ?? file.path)?.endsWith('-any.whl'))
+    // Compiled wheels are faster than pure ones, and those for an older glibc run in more images.
+    const rank = ({ url, path: at = '' }: LockedFile) =>
+      (url ?? at).endsWith('-any.whl') ? 100 : Number(/manylinux_2_(\d+)/.exec(url ?? at)?.[1] ?? 17)
     const candidates: RemoteFile[] = []
-    for (const file of [
-      ...wheels.toSorted((a, b) => isPure(a) - isPure(b)),
-      archive ?? [],
-      sdist ?? [],
-    ].flat()) {
+    for (const file of [...wheels.toSorted((a, b) => rank(a) - rank(b)), archive ?? [], sdist ?? []].flat()) {
       const url = file.url ?? pathToFileURL(path.resolve(this.#collection.work, file.path ?? '')).href
       let remote = this.#collection.remote(url, file.size, file.hashes?.sha256)
       // Not every index lists hashes.

@@ -7,9 +7,19 @@ export const imagePartBytes = 8 * 1024 ** 2
 const sampleBytes = 1024 ** 2
 const mostRestarts = 3
 
+/** The parts of a Blob that an upload needs. */
+export interface ImageFile {
+  readonly size: number
+  slice(start: number, end: number): Blob
+}
+
 /** Returns the same upload ID for the same file, so that a later attempt continues. `modified` is in ms. */
-export async function imageUploadId(file: Blob, modified: number): Promise<string> {
-  const sample = new Blob([`${file.size} ${modified} `, file.slice(0, sampleBytes), file.slice(-sampleBytes)])
+export async function imageUploadId(file: ImageFile, modified: number): Promise<string> {
+  const sample = new Blob([
+    `${file.size} ${modified} `,
+    file.slice(0, sampleBytes),
+    file.slice(Math.max(0, file.size - sampleBytes), file.size),
+  ])
   const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', await sample.arrayBuffer()))
   return Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')).join('')
 }
@@ -25,7 +35,11 @@ export interface ImageUploadOptions {
 }
 
 /** Sends the parts of an archive that the agent lacks, and imports it. Throws ProblemError. */
-export async function uploadImage(client: Client, file: Blob, options: ImageUploadOptions): Promise<Image[]> {
+export async function uploadImage(
+  client: Client,
+  file: ImageFile,
+  options: ImageUploadOptions,
+): Promise<Image[]> {
   if (file.size === 0) throw new ProblemError('invalid_request', 'Invalid image archive: the file is empty.')
   const params = { upload: options.id }
   let [received, restarts] = [0, 0]

@@ -37,6 +37,11 @@ describe('selectFiles', () => {
     expect(select('config.json onnx/model.onnx')).toBe('config.json onnx/model.onnx')
   })
 
+  it('selects one weight format for each component of a Diffusers pipeline', () => {
+    const wanted = 'model_index.json unet/config.json unet/a.safetensors unet/a.fp16.safetensors vae/a.bin'
+    expect(select(`${wanted} unet/a.bin v1-5.ckpt v1-5.safetensors`)).toBe(wanted)
+  })
+
   it('selects files of a Hugging Face repository by name, directory or glob pattern', () => {
     const all = 'config.json model.safetensors onnx/model.onnx onnx/model.onnx_data onnx2/a'
     expect(select(all, 'onnx/model.onnx')).toBe('model.onnx')

@@ -49,6 +49,7 @@ export function selectFiles<File extends Named>(
 
 function withoutCopies<File extends Named>(files: File[], directory: string): File[] {
   const top = files.filter(({ path }) => parentOf(path) === directory).map(({ path }) => nameOf(path))
+  if (top.includes('model_index.json')) return withoutPipelineCopies(files, directory)
   const best = preferred.find((format) => top.some((name) => format.test(name)))
   if (!best || !top.some((name) => /^((adapter_)?config|modules)\.json$/.test(name))) return files
   // Mistral's repositories also have all weights in one file, for their own loader.
@@ -68,6 +69,17 @@ function isCopy(path: string, all: ReadonlySet<string>): boolean {
   const hasMain = (name: string) => all.has(path.slice(0, -nameOf(path).length) + name)
   if (!hasMain('model.safetensors') && !hasMain('model.safetensors.index.json')) return false
   return /^pytorch_model\.bin$|^(pytorch_)?model\.(.*\.)?(fp16|bf16|fp32)[.-]/.test(nameOf(path))
+}
+
+/** A Diffusers pipeline has a directory for each component. Weights beside them are checkpoints for other programs. */
+function withoutPipelineCopies<File extends Named>(files: File[], directory: string): File[] {
+  const isSafe = (path: string) => /\.safetensors(\.index.*\.json)?$/.test(path)
+  const withSafe = new Set(files.filter(({ path }) => isSafe(path)).map(({ path }) => parentOf(path)))
+  return files.filter(
+    ({ path }) =>
+      !anyWeights.test(path) ||
+      (parentOf(path) !== directory && (isSafe(path) || !withSafe.has(parentOf(path)))),
+  )
 }
 
 /** `*` also matches "/", as in the hub's own clients. A regular expression could take very long on hostile input. */
