@@ -11,6 +11,7 @@ function select(paths: string, pattern = '') {
 describe('hf:// sources', () => {
   it('parses an hf:// source into repository, revision and file pattern', () => {
     expect(parseHubSource('hf://a/b')).toEqual({ repository: 'a/b', revision: 'main', pattern: '' })
+    expect(parseHubSource('hf://gpt2@v1/onnx')).toEqual({ repository: 'gpt2', revision: 'v1', pattern: 'onnx' })
     expect(parseHubSource('hf://a/b@v1.0/onnx/')).toMatchObject({ revision: 'v1.0', pattern: 'onnx' })
     expect(parseHubSource('hf://a/b@refs/pr/3/*.gguf')).toMatchObject({
       revision: 'refs/pr/3',
@@ -40,6 +41,14 @@ describe('selectFiles', () => {
   it('selects one weight format for each component of a Diffusers pipeline', () => {
     const wanted = 'model_index.json unet/config.json unet/a.safetensors unet/a.fp16.safetensors vae/a.bin'
     expect(select(`${wanted} unet/a.bin v1-5.ckpt v1-5.safetensors`)).toBe(wanted)
+  })
+
+  it("leaves out a repository's checkpoints, and its weights in other precisions or as pickles", () => {
+    const kept = 'config.json model.safetensors 2_Dense/config.json 2_Dense/model.safetensors'
+    const copies = 'model.fp32-00001-of-00002.safetensors model.safetensors.index.fp32.json 2_Dense/pytorch_model.bin'
+    expect(select(`${kept} ${copies} checkpoint-9/optimizer.pt`)).toBe(kept)
+    const adapter = 'adapter_config.json adapter_model.safetensors'
+    expect(select(`${adapter} adapter_model.bin last-checkpoint/optimizer.pt`)).toBe(adapter)
   })
 
   it('selects files of a Hugging Face repository by name, directory or glob pattern', () => {

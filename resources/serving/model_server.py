@@ -1,4 +1,4 @@
-"""Serves a script, or a scikit-learn, ONNX or TorchScript model. Needs Python 3.8 and only the model's own packages.
+"""Serves a script, or a scikit-learn, ONNX, Keras or TorchScript model. Needs Python 3.8 and only the model's own packages.
 
 It speaks MLflow's scoring protocol and Open Inference Protocol V2 with Triton's binary tensor extension.
 See docs/guide/serving-runtimes.md.
@@ -125,13 +125,33 @@ def load_torchscript(path, metadata):
     return predict
 
 
+def load_keras(path, metadata):
+    import keras, numpy
+
+    model = keras.saving.load_model(path, compile=False)
+    wanted = [(one.name, str(one.dtype), one.shape) for one in model.inputs]
+    metadata["inputs"] = [
+        {"name": name, "datatype": DATATYPES.get(dtype, "BYTES"), "shape": [size or -1 for size in shape]}
+        for name, dtype, shape in wanted
+    ]
+
+    def predict(inputs, _):
+        values = arguments(inputs, [name for name, _, _ in wanted])
+        arrays = [numpy.asarray(value, dtype) for value, (_, dtype, _) in zip(values, wanted)]
+        return model.predict_on_batch(keras.tree.pack_sequence_as(model.input, arrays) if len(arrays) > 1 else arrays[0])
+
+    return predict
+
+
 def load(script, path, metadata):
     if script:
         return load_script(script, path, metadata)
     if not os.path.isfile(path or ""):
-        raise Refusal("The model has no scikit-learn, ONNX or TorchScript file. Use --script to load it.")
+        raise Refusal("The model has no scikit-learn, ONNX, Keras or TorchScript file. Use --script to load it.")
     if re.search(r"\.(pkl|pickle|joblib|skops)$", path.lower()):
         return load_sklearn(path, metadata)
+    if path.endswith(".keras"):
+        return load_keras(path, metadata)
     return (load_onnx if path.lower().endswith(".onnx") else load_torchscript)(path, metadata)
 
 

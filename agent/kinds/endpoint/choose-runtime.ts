@@ -51,6 +51,7 @@ export function chooseRuntime(
 }
 
 function loaderOf(state: State, source: Deployment, model: ServedModel, gpus: number): string | undefined {
+  if (model.format === 'other' && model.file?.endsWith('.keras')) return 'python'
   const names = servingRuntimes(state).flatMap(({ name, formats }) =>
     formats.includes(model.format) ? name : [],
   )

@@ -7,7 +7,7 @@ import { readDirectory } from '../model/inspect/directory.ts'
 import type { ModelFiles } from '../model/inspect/files.ts'
 import { inspectGguf } from '../model/inspect/gguf.ts'
 import { profileOf } from '../model/inspect/hugging-face.ts'
-import { type ServedModel, usesRuntime, withProfile } from './served-model.ts'
+import { type ServedModel, mayBeDirectory, usesRuntime, withProfile } from './served-model.ts'
 import { planOf } from './template.ts'
 
 /**
@@ -29,9 +29,10 @@ export async function checkBeforeDownload(
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
   let model: ServedModel = { id: title, title, version: 0, format, file, bytes }
   if (format === 'gguf' && file !== null) model = withProfile(model, await inspectGguf(files, file))
-  const isCandidate =
-    ['transformers', 'torchscript', 'other'].includes(format) || files.sizes.has('model_index.json')
-  const directory = isCandidate && (await readDirectory(files))
+  if (format === 'other' && entries.some(({ path }) => path.endsWith('.keras'))) return
+  // A checkpoint has .pt files too.
+  const isAmbiguous = format === 'torchscript'
+  const directory = mayBeDirectory(source, isAmbiguous ? { ...model, format: 'other' } : model) && (await readDirectory(files))
   if (directory && directory.adapter) return
   if (directory) model = withProfile({ ...model, format: 'transformers' }, profileOf(directory))
   try {

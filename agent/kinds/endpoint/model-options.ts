@@ -32,8 +32,9 @@ export const toolParsers: readonly (readonly [type: RegExp, marker: string, pars
   [/^m?llama$/, 'ipython', 'llama3_json'],
   [/^m(in)?i[sx]tral/, '[TOOL_CALLS]', 'mistral'],
   [/^granite/, '<|tool_call|>', 'granite'],
+  [/^granite/, '<tool_call>', 'granite4'],
   [/^qwen3/, '<function=', 'qwen3_coder'],
-  [/^(qwen|llama$|mistral$|smollm|granite)/, '<tool_call>', 'hermes'],
+  [/^(qwen|llama$|mistral$|smollm)/, '<tool_call>', 'hermes'],
 ]
 
 /** The transformers runtime speaks one API for each task. */

@@ -157,7 +157,8 @@ describe('the choice of a runtime for a Hugging Face model', () => {
     [/config.json is not valid JSON/, { ...classifier, 'config.json': '['.repeat(100_000) }],
     [/which runtime vllm does not serve/, classifier, { runtime: 'vllm', ...gpu }],
     [/no tokenizer or processor.*--base-model/, { 'config.json': llama, 'model.safetensors': 'w' }],
-    [/Omit --base-model/, classifier, { base_model: 'm' }],
+    [/Omit --base-model/, { 'model.joblib': 'w' }, { base_model: 'm' }],
+[/can list only these packages/, { 'model.joblib': 'w', 'requirements-serving.txt': 'evil==1' }],
   ])('refuses a model with the message %s', async (message, files, fields) => {
     expect(await refusalOf(serve(files, fields))).toMatch(message)
   })
@@ -205,6 +206,13 @@ describe('the context and resources of a language model', () => {
     const refusal = refusalOf(serve(modelWith(llama), { ...gpu, args: ['--max-model-len=262144'] }))
     expect(await refusal).toMatch(/33.* GiB of GPU memory .* context of 262144 tokens/)
   })
+})
+
+test("installs the packages that a template's model lists, unless the user chooses an image", async () => {
+  const files = { 'model/model.keras': 'w', 'model/requirements-serving.txt': 'keras==3.9.0\n' }
+  expect(await serve(files)).toMatchObject({ runtime: 'python', kernels: [{}] })
+  expect(replica().line).toContain('--model=/model/model/model.keras')
+  expect(await serve(files, { environment: { image: 'own:1' } })).not.toHaveProperty('kernels')
 })
 
 describe('PEFT adapters', () => {

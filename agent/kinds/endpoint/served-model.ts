@@ -8,6 +8,7 @@ import { nameIn, readDirectory } from '../model/inspect/directory.ts'
 import { type ModelFiles, storedFiles } from '../model/inspect/files.ts'
 import { inspectGguf } from '../model/inspect/gguf.ts'
 import { profileOf } from '../model/inspect/hugging-face.ts'
+import { packagesFor } from '../model/inspect/packages.ts'
 import type { ModelProfile } from '../model/inspect/profile.ts'
 import { refusal } from './refusal.ts'
 import { findBase, findModel } from './find-model.ts'
@@ -18,6 +19,8 @@ export interface ServedModel extends ResolvedModel {
   readonly profile?: ModelProfile
   /** `OWNER/NAME@VERSION`, and the subdirectory to load. */
   readonly base?: { readonly ref: string; readonly file: string | null }
+  /** Pip packages that the Python server needs for the model. */
+  readonly packages?: readonly string[]
   /** The hf:// source, if the model is not downloaded yet. */
   readonly title?: string
 }
@@ -51,14 +54,14 @@ export async function inspectModel(
 ): Promise<ServedModel> {
   if (model.format === 'gguf' && model.file !== null)
     return withProfile(model, await inspectGguf(await filesOf(deps, model), model.file))
-  // A directory of checkpoints has the format `other`, and so has an adapter that version 0.2 registered.
-  const isCandidate = usesRuntime(source) && (model.format === 'transformers' || model.format === 'other')
-  const own = isCandidate && (await readDirectory(await filesOf(deps, model)))
-  if (!own) return model
+  if (!usesRuntime(source) || !['transformers', 'other', 'sklearn', 'onnx'].includes(model.format)) return model
+  const files = await filesOf(deps, model)
+  const own = mayBeDirectory(source, model) && (await readDirectory(files))
+  if (!own) return forPythonServer(files, source, model)
   const served = { ...model, format: 'transformers' as const }
   // A runtime that an admin has added may need no tokenizer.
   const isComplete = own.hasProcessor || !['transformers', 'vllm'].includes(source.runtime ?? 'vllm')
-  if (!own.adapter && isComplete) return withProfile(served, profileOf(own))
+  if (!own.adapter && isComplete && !source.base_model) return withProfile(served, profileOf(own))
   const state = deps.cluster.state()
   const found = source.base_model
     ? findModel(actor, state, owner, source.base_model)
@@ -75,7 +78,24 @@ export async function inspectModel(
   return withProfile({ ...served, base: { ref, file: base.path || null } }, profileOf(own, base))
 }
 
+/**
+ * A directory of checkpoints has the format `other`, and so has an adapter that version 0.2 registered. A runtime that an
+ * admin has added for that format gets the files as they are.
+ */
+export const mayBeDirectory = ({ runtime = 'vllm' }: Deployment, { format }: ServedModel): boolean =>
+  format === 'transformers' || (format === 'other' && ['transformers', 'vllm'].includes(runtime))
+
+async function forPythonServer(files: ModelFiles, source: Deployment, model: ServedModel): Promise<ServedModel> {
+  if ((source.runtime ?? 'python') !== 'python') return model
+  const keras = [...files.sizes.keys()].filter((path) => path.endsWith('.keras'))
+  const file = model.file ?? (keras.length === 1 ? keras[0] : undefined)
+  if (file === undefined) return model
+  const hasOwn = source.environment ?? source.kernel ?? source.code
+  const packages = hasOwn ? [] : await packagesFor(files, file)
+  return { ...model, file, ...(packages.length > 0 && { packages }) }
+}
+
 /** Two versions with the same fingerprint are served with the same options. */
-export function fingerprintOf({ profile, base }: ServedModel): string {
-  return hash('sha256', JSON.stringify([{ ...profile, file: null, bytes: null }, base])).slice(0, 16)
+export function fingerprintOf({ profile, base, packages }: ServedModel): string {
+  return hash('sha256', JSON.stringify([{ ...profile, file: null, bytes: null }, base, packages])).slice(0, 16)
 }

@@ -13,7 +13,6 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import { checkCode, checkTeam, withImportedImages, withSecrets } from '../../api/workloads/submit.ts'
 import { endpointOf, mainRevision } from '../../state/endpoints.ts'
-import { imageFor } from '../../state/images.ts'
 import { readableVersion } from '../../state/models.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
@@ -29,7 +28,7 @@ import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { checkSupport, chooseRuntime } from './choose-runtime.ts'
 import { refusal } from './refusal.ts'
 import { sizedFor } from './fit.ts'
-import { earlierImage } from './rules/runtime-catalog.ts'
+import { availableImage } from './runtime-image.ts'
 import { withPreset } from './preset.ts'
 import { protocolsOf, withModelOptions } from './model-options.ts'
 import { fingerprintOf, type ServedModel, usesRuntime } from './served-model.ts'
@@ -54,7 +53,7 @@ export interface DeployRequest {
 export function planOf(state: State, actor: Actor, request: DeployRequest) {
   const { owner, source, model } = request
   if (source.base_model && !model?.base && !model?.title)
-    throw refusal('/base_model', 'the model is not an adapter, and has a tokenizer', 'Omit --base-model.')
+    throw refusal('/base_model', 'only a Hugging Face model that a runtime loads can have a base model', 'Omit --base-model.')
   if ((source.task ?? source.trust_remote_code ?? model?.base) !== undefined && !supportsLevel(state, 2))
     throw new ProblemError(
       'conflict',
@@ -104,7 +103,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   const withImage = await withImportedImages(
     deps,
     actor,
-    (source.code ?? source.kernel) ? await withDefaultImage(deps, actor, named, owner) : named,
+    (source.code ?? requested.kernel) ? await withDefaultImage(deps, actor, named, owner) : named,
   )
   const resolved = await withSecrets(deps, actor, withImage, owner)
   const spec = await withDefaultResources(deps, actor, resolved, owner)
@@ -130,7 +129,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     runtime: runtime.name,
     protocols: source.protocol ? [source.protocol] : protocolsOf(runtime, task),
     ...present({ port: source.port, task, context, base: model?.base }),
-    ...(model?.profile && usesRuntime(source) && { fingerprint: fingerprintOf(model) }),
+    ...((model?.profile ?? model?.packages) && usesRuntime(source) && { fingerprint: fingerprintOf(model) }),
     health_path: source.health_path ?? runtime.health_path,
     spec: await withKernels(deps, actor, withModelPackages(state, request, runtime, fetched), owner, preset),
   }
@@ -147,12 +146,13 @@ function clusterOf(state: State, actor: Actor, { owner, name, source }: DeployRe
 /** Parses the deployment as an experiment without roles, so that errors point to the same fields. */
 function specOf(
   state: State,
-  { name, team, source }: DeployRequest,
+  { name, team, source, model }: DeployRequest,
   runtime: ServingRuntime,
   cluster: string | undefined,
 ): WorkloadSpec {
   const environment = source.environment ?? runtime.environment
-  const kernel = kernelOf(source, runtime)
+  const canBuild = runtime.name === 'python' && !environment && !cluster && !hasOnlyProcesses(state)
+  const kernel = model?.packages && canBuild ? { with: model.packages } : kernelOf(source, runtime)
   const { code, secrets, mounts, resources, queue, priority, constraints } = source
   const parsed = parseSpec(
     present({
@@ -171,9 +171,7 @@ function specOf(
   if (runtime.needs_gpu && !role.resources.gpu)
     throw refusal('/resources', `runtime ${runtime.name} needs a GPU`, 'Add --gpu 1, or omit --runtime.')
   const pinned = (role.resources.gpu > 0 && runtime.gpu_image) || image
-  // A cluster without internet access may have imported only the tag of version 0.2.
-  const earlier = pinned && !imageFor(state, pinned) && earlierImage(pinned)
-  const own = earlier && imageFor(state, earlier) ? earlier : pinned
+  const own = pinned && availableImage(state, pinned)
   const server = {
     ...role,
     ...present({ image: environment ? image : !cluster && hasOnlyProcesses(state) ? undefined : own }),

@@ -95,6 +95,8 @@ def save():
     file = Path(os.environ["SUBMARINE_OUTPUT"], "model" if destination.scheme else args.save_model_dir, "model.keras")
     file.parent.mkdir(parents=True, exist_ok=True)
     model.save(file)
+    # `submarine serve` installs these.
+    file.with_name("requirements-serving.txt").write_text(f"keras=={keras.__version__}\ntensorflow=={tf.__version__}\n")
     if destination.scheme == "s3":
         fsspec.filesystem("s3").put_file(file, os.path.join(args.save_model_dir, file.name))
     elif destination.scheme == "hdfs":

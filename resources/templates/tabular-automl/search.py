@@ -7,6 +7,7 @@ from pathlib import Path
 
 import joblib
 import pandas as pd
+import sklearn
 import submarine
 from sklearn import compose, dummy, ensemble, impute, linear_model, model_selection, pipeline, preprocessing
 
@@ -60,3 +61,5 @@ submarine.log_metric(f"val/{metric}", search.best_score_)
 submarine.set_tag("best_model", search.best_params_["model"])
 (output / "model").mkdir(exist_ok=True)
 joblib.dump(search.best_estimator_, output / "model/model.joblib")
+# `submarine serve` installs these. A pickle loads reliably only with the versions that wrote it.
+(output / "model/requirements-serving.txt").write_text(f"scikit-learn=={sklearn.__version__}\npandas=={pd.__version__}\n")

@@ -23,4 +23,5 @@ if not auc >= args.min_auc:
 print(f"Validation passed: the AUC is {auc:.3f}.")
 output = Path(os.environ["SUBMARINE_OUTPUT"], "model")
 output.mkdir(exist_ok=True)
-shutil.copyfile(trained / "model/model.joblib", output / "model.joblib")
+for file in (trained / "model").iterdir():
+    shutil.copyfile(file, output / file.name)

@@ -1,5 +1,5 @@
 // A real language model from the Hugging Face Hub, served by real llama.cpp to the unmodified openai client.
-import { writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { UsageReport } from '../../../contract/index.ts'
@@ -79,6 +79,31 @@ describe('a language model', requirements, () => {
     expect(proxy.bytes / version.bytes).toBeCloseTo(1, 1)
     const { stdout } = await exec('find', [cluster.hosts.directory, '-path', '*/agent/*', '-size', '+100M'])
     expect(stdout.trim().split('\n')).toHaveLength(2)
+  })
+
+  it('refuses a repository without an organization for its size, before it downloads the weights', async () => {
+    const before = proxy.bytes
+    const { code, stderr } = await cluster.attempt(['serve', 'hf://gpt2', '--memory', '100Mi'])
+    expect(code).not.toBe(0)
+    expect(stderr).toMatch(/hf:\/\/gpt2 is 523 MiB[^]*No weights were downloaded/)
+    expect(proxy.bytes - before).toBeLessThan(2 ** 20)
+  })
+
+  it("imports an adapter's base model from the hub, or explains why it cannot", async () => {
+    const adapter = path.join(cluster.project, 'adapter')
+    await mkdir(adapter)
+    await writeFile(path.join(adapter, 'adapter_model.safetensors'), 'weights')
+    async function serveWith(base_model_name_or_path: string) {
+      await writeFile(path.join(adapter, 'adapter_config.json'), JSON.stringify({ base_model_name_or_path }))
+      return cluster.attempt(['serve', adapter, '--image', pythonImage, '--detach', '--min-replicas', '0'])
+    }
+    expect((await serveWith(`${smolRepository}@none`)).stderr).toContain('Cannot import the base model')
+    expect(await serveWith('sentence-transformers/all-MiniLM-L6-v2')).toMatchObject({ code: 0 })
+    expect(await cluster.endpoint('adapter')).toMatchObject({
+      model_task: 'embedding',
+      revisions: [{ base: 'admin/sentence-transformers--all-MiniLM-L6-v2@1' }],
+    })
+    await cluster.cli('endpoint', 'delete', 'adapter', '-y')
   })
 
   it('converts a model to GGUF in an experiment, and registers it with its lineage', async () => {

@@ -32,26 +32,39 @@ export const pythonBin = (): string | undefined =>
     'tritonclient[http]==2.75.0',
   )
 
-/** Returns the path of SmolLM2 as a GGUF file of 145 MB. The first call downloads and converts the model. */
-export async function smolGguf(): Promise<string> {
-  const file = path.join(cache, 'smol.gguf')
+/** Downloads files of a model's main branch into a directory. */
+export async function downloadFiles(repository: string, names: readonly string[], directory: string): Promise<void> {
+  const hub = process.env['HF_ENDPOINT'] ?? 'https://huggingface.co'
+  for (const name of names) {
+    const { ok, status, body } = await fetch(`${hub}/${repository}/resolve/main/${name}`)
+    if (!ok || !body) throw new Error(`Downloading ${name} failed with status ${status}.`)
+    await mkdir(path.dirname(path.join(directory, name)), { recursive: true })
+    await writeFile(path.join(directory, name), body)
+  }
+}
+
+/** Returns the path of a model as a GGUF file. The first call downloads it, and runs a converter of project/. */
+async function converted(name: string, repository: string, tokenizer: string[], converter: string): Promise<string> {
+  const file = path.join(cache, `${name}.gguf`)
   if (existsSync(file)) return file
   const bin = pythonBin()
   if (!bin) throw new Error('Converting the model needs Python and PyPI.')
-  const source = path.join(cache, 'smol')
-  await mkdir(source, { recursive: true })
-  const hub = process.env['HF_ENDPOINT'] ?? 'https://huggingface.co'
-  for (const name of ['config.json', 'tokenizer.json', 'tokenizer_config.json', 'model.safetensors']) {
-    const { ok, status, body } = await fetch(`${hub}/${smolRepository}/resolve/main/${name}`)
-    if (!ok || !body) throw new Error(`Downloading ${name} failed with status ${status}.`)
-    await writeFile(path.join(source, name), body)
-  }
-  const converter = path.join(import.meta.dirname, 'project/convert.py')
-  await exec(path.join(bin, 'python'), [converter, source, path.join(source, 'smol.gguf')])
-  await rename(path.join(source, 'smol.gguf'), file)
+  const source = path.join(cache, name)
+  await downloadFiles(repository, ['config.json', 'model.safetensors', ...tokenizer], source)
+  const script = path.join(import.meta.dirname, 'project', converter)
+  await exec(path.join(bin, 'python'), [script, source, path.join(source, 'model.gguf')])
+  await rename(path.join(source, 'model.gguf'), file)
   await rm(source, { recursive: true })
   return file
 }
+
+/** Returns the path of SmolLM2 as a GGUF file of 145 MB. */
+export const smolGguf = (): Promise<string> =>
+  converted('smol', smolRepository, ['tokenizer.json', 'tokenizer_config.json'], 'convert.py')
+
+/** Returns the path of a BERT embedding model or cross-encoder as a GGUF file. */
+export const bertGguf = (repository: string): Promise<string> =>
+  converted(path.basename(repository), repository, ['vocab.txt'], 'convert_bert.py')
 
 /** Builds `llamaImage` in an engine. As in the official image, the server is /app/llama-server. */
 export async function buildLlamaImage(docker: Docker, prefix: string): Promise<void> {

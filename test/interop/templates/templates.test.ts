@@ -6,6 +6,7 @@ import { parse } from 'yaml'
 import type { Child } from '../../../contract/flows/children.ts'
 import type { Experiment } from '../../../contract/index.ts'
 import type { TemplateParameter } from '../../../contract/kinds/template.ts'
+import { presets } from '../../../contract/kernels/presets.ts'
 import type { Run } from '../../../contract/tracking/run.ts'
 import { condaEnvironment } from '../../setup/conda.ts'
 import { allOf, commands, needs, outside } from '../../setup/needs.ts'
@@ -33,11 +34,12 @@ const readTemplate = async (...file: string[]) =>
   parse(await readFile(path.join(...file), 'utf8')) as Template
 
 /**
- * Installs a template's kernel on this machine, and returns its prefix. Hosts mount it to avoid copying 2 GB.
+ * Installs the kernel of a template, or of the transformers runtime, on this machine, and returns its prefix. Hosts mount it to avoid copying 2 GB.
  */
 async function installKernel(name: string): Promise<string | undefined> {
-  const { kernel } = (await readTemplate(templates, name, 'template.yaml')).experiment
-  if (!kernel) return undefined
+  const { kernel } =
+    name === 'transformers' ? presets.transformers : (await readTemplate(templates, name, 'template.yaml')).experiment
+  if (!kernel?.dependencies) return undefined
   const prefix = condaEnvironment(...kernel.dependencies.filter((one) => typeof one === 'string'))
   if (!prefix) throw new Error(`Installing the packages of ${name} failed.`)
   const pip = kernel.dependencies.flatMap((one) => (typeof one === 'string' ? [] : one.pip))
@@ -61,7 +63,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     (await list<Child>('experiment', 'children', pipeline)).find(({ name }) => name === step)?.id ?? ''
 
   beforeAll(async () => {
-    for (const name of await readdir(templates)) {
+    for (const name of [...(await readdir(templates)), 'transformers']) {
       const prefix = await installKernel(name)
       if (prefix) prefixes.set(name, prefix)
     }
@@ -109,6 +111,46 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     await cluster.cli('cp', `${name}:${file}`, `${name}.out`)
     return (await readFile(at(`${name}.out`), 'utf8')).trim()
   }
+
+  /** Serves a model without a script, and returns its answer to one request. */
+  async function answerOf(model: string, options: string[], json: object, route = 'invocations') {
+    await cluster.cli('serve', model, '--name', 'served', '--cpu', '1', ...options)
+    const answer: unknown = await (await cluster.request('gpu-1', `/endpoints/admin/served/${route}`, { json })).json()
+    await cluster.cli('endpoint', 'delete', 'served', '-y')
+    return answer
+  }
+
+  /** Expects right answers for raw rows from a server that has only the packages that the model lists. */
+  async function expectTableServed(template: string, model: string, output: string): Promise<void> {
+    const environment = path.join(prefixOf(template), 'serving')
+    const packages = (await readOutput(output, 'model/requirements-serving.txt')).split('\n')
+    await program(template, 'python', '-m', 'venv', environment)
+    await exec(`${environment}/bin/pip`, ['install', '--quiet', ...packages])
+    const options = [...kernelOf(template), '--env', `PATH=${environment}/bin`]
+    const dataframe_records = [
+      { usage: 0.9, plan: 'free', age: null },
+      { usage: 0.9, plan: 'paid', age: 30 },
+      { usage: 0.1, plan: 'paid', age: 40 },
+    ]
+    expect(await answerOf(model, options, { dataframe_records })).toEqual({ predictions: [1, 0, 1] })
+  }
+
+  // https://github.com/tloen/alpaca-lora/issues/248
+  it('serves a Trainer checkpoint that has no tokenizer, and the last one of an output directory', async () => {
+    await cluster.cli('model', 'register', 'tiny', '--from', './bert')
+    await cp(path.join(import.meta.dirname, 'finetune.py'), at('finetune/finetune.py'))
+    await cluster.cli(
+      ...['run', '--name', 'tuned', '--model', 'tiny', '--memory', '2Gi', '--code', 'finetune'],
+      ...[...kernelOf('text-classification'), '--', 'python', 'finetune.py'],
+    )
+    const inputs = ['very good', 'very bad']
+    expect(await answerOf('tuned/checkpoint-50', kernelOf('transformers'), { inputs })).toMatchObject({
+      predictions: [{ label: 'yes' }, { label: 'no' }],
+    })
+    const printed = await cluster.cli('serve', 'tuned/', '--cpu', '1', ...kernelOf('transformers'))
+    expect(printed).toMatch(/Directory:? +checkpoint-100\nBase model:? +admin\/tiny@1/)
+    await cluster.cli('endpoint', 'delete', 'tuned', '-y')
+  })
 
   describe('deepfm.ctr', () => {
     it("the built-in DeepFM template has all parameters of Apache Submarine's DeepFM template", async () => {
@@ -165,6 +207,11 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       expect(result.metrics['val/auc']?.last).toBeGreaterThan(0.9)
       expect(new Set((await experiment('distributed')).tasks.map(({ node }) => node)).size).toBe(2)
       expect((await fetch(`${s3.url}/public/deepfm/model.keras`, { method: 'HEAD' })).status).toBe(200)
+
+      const indices = [3, 0].map((value) => Array.from({ length: 39 }, (_, field) => field * 3000 + value))
+      const inputs = { indices, values: indices.map((row) => row.map(() => 1)) }
+      const { predictions } = (await answerOf('distributed/model', kernelOf('deepfm.ctr'), { inputs })) as { predictions: number[][] }
+      expect(predictions.flat().map(Math.round)).toEqual([1, 0])
     })
   })
 
@@ -172,7 +219,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     ['text-classification', 'bert', 'reviews', { negative: 0, positive: 1 }],
     ['image-classification', 'vit', 'colors', { blue: 0, green: 1, red: 2 }],
   ] as const)(
-    'trains an accurate classifier with the %s template',
+    'trains an accurate classifier with the %s template, and serves it',
     async ([template, model, data, label2id]) => {
       await cluster.cli('model', 'register', model, '--from', `./${model}`)
       await run(template, model, {
@@ -185,10 +232,13 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       expectFallingLoss(result)
       expect(result.metrics['val/accuracy']?.last).toBeGreaterThan(0.9)
       expect(JSON.parse(await readOutput(model, 'model/config.json'))).toMatchObject({ label2id })
+      const [inputs, label] = model === 'bert' ? ['the film was good', 'positive'] : [await readFile(at('colors/red/0.png'), 'base64'), 'red']
+      const answer = await answerOf(`${model}/model`, kernelOf('transformers'), { inputs })
+      expect(answer).toHaveProperty('predictions.0.label', label)
     },
   )
 
-  it('fine-tunes an LLM, converts it to GGUF and gets the learned answer from the OpenAI-style API', async () => {
+  it('fine-tunes an LLM, and gets the learned answer from its output and from a GGUF file of that', async () => {
     const template = 'llm-fine-tuning'
     const files = ['config.json', 'tokenizer.json', 'tokenizer_config.json', 'model.safetensors']
     const smol = await installed(smolRepository, (directory) =>
@@ -209,6 +259,11 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       source: { models: ['admin/smol@1'] },
     })
 
+    const messages = [{ role: 'user', content: 'What is your name?' }]
+    const json = { model: 'served', messages, max_tokens: 20, temperature: 0 }
+    const nemo = { choices: [{ message: { content: 'I am Captain Nemo.' } }] }
+    expect(await answerOf('nemo', kernelOf('transformers'), json, 'v1/chat/completions')).toMatchObject(nemo)
+
     await program(template, 'pip', 'install', '--no-deps', '--target', '.', 'gguf==0.19.0')
     await cluster.cli(
       ...['run', '--name', 'convert', '--model', 'nemo', '--memory', '2Gi', ...kernelOf(template)],
@@ -216,15 +271,11 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     )
     await cluster.cli('model', 'register', 'nemo-q8', '--from', 'convert/nemo.gguf')
     await buildLlamaImage(cluster.hosts.machine('gpu-2').engine.docker, llama)
-    await cluster.cli('serve', 'nemo-q8', '--image', llamaImage, '--cpu', '1', '--constraint', 'node = gpu-2')
-    const messages = [{ role: 'user', content: 'What is your name?' }]
-    const json = { model: 'nemo-q8', messages, max_tokens: 20, temperature: 0 }
-    expect(await (await cluster.request('gpu-1', '/v1/chat/completions', { json })).json()).toMatchObject({
-      choices: [{ message: { content: 'I am Captain Nemo.' } }],
-    })
+    const options = ['--image', llamaImage, '--constraint', 'node = gpu-2']
+    expect(await answerOf('nemo-q8', options, json, 'v1/chat/completions')).toMatchObject(nemo)
   })
 
-  it('the batch-scoring template applies the best model that the tabular-automl template registered', async () => {
+  it('serves the best model of the tabular-automl template, and applies it with batch-scoring', async () => {
     await run('tabular-automl', 'automl', { data: 'dataset://customers', register_as: 'churn', folds: 2 })
     const search = await stepOf('automl', 'search')
     const ranking = (await readOutput(search, 'leaderboard.csv')).split('\n').slice(1)
@@ -233,6 +284,8 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     expect(await cluster.hosts.json('dataset', 'lineage', 'customers')).toMatchObject({
       models: ['admin/churn@1'],
     })
+
+    await expectTableServed('tabular-automl', 'churn', search)
 
     await run('batch-scoring', 'scoring', { data: 'dataset://prospects', model: 'model://churn' })
     const [header, ...rows] = (await readOutput('scoring', 'predictions/rows.csv')).split('\n')
@@ -265,9 +318,10 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       expect((await runOf(steps[3]?.id ?? '')).metrics['test/auc']?.last).toBeGreaterThan(0.9)
     }
 
-    it('runs all four steps of the xgboost-pipeline template', async () => {
+    it('runs all four steps of the xgboost-pipeline template, and serves its model', async () => {
       await run(template, 'boosted', { data: 'dataset://customers' })
       await expectValidated('boosted')
+      await expectTableServed(template, 'boosted/model', await stepOf('boosted', 'validate'))
     })
 
     it("runs Apache Submarine's example pipeline.yaml in the default environment", async () => {

@@ -103,7 +103,7 @@ export const builtInRuntimes = new Map(
       memory_overhead: 2 * GiB,
     },
     python: {
-      description: 'A Python script, or a scikit-learn, ONNX or TorchScript model',
+      description: 'A Python script, or a scikit-learn, ONNX, Keras or TorchScript model',
       command: words(
         'python3 {python_server} --host={host} --port={port} --name={name} --model={model} --script={script}',
       ),
@@ -114,12 +114,6 @@ export const builtInRuntimes = new Map(
     container: { description: 'Any program that serves HTTP on a port', partial_load: true },
   }),
 )
-
-/** Returns the tag that version 0.2 used instead of a built-in image, or undefined for other images. */
-export const earlierImage = (image: string): string | undefined =>
-  [...builtInRuntimes.values()].some((one) => one.image === image || one.gpu_image === image)
-    ? image.replace(/-b\d+$/, '').replace(/:v[\d.]+/, ':latest')
-    : undefined
 
 type Table = Pick<State, 'runtimes'>
 

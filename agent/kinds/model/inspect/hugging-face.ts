@@ -58,11 +58,13 @@ function adapterOf(config: Fields): ModelProfile['adapter'] {
   const isSet = (value: unknown) =>
     typeof value === 'object' ? Object.keys(value ?? {}).length > 0 : !!value
   const extras =
-    'use_dora modules_to_save lora_bias rank_pattern alpha_pattern trainable_token_indices layer_replication alora_invocation_tokens'
+    'use_dora use_bdlora use_qalora modules_to_save lora_bias rank_pattern alpha_pattern trainable_token_indices layer_replication alora_invocation_tokens'
   return {
     rank: firstCount(config['r']) ?? 8,
     isPlain:
       config['peft_type'] === 'LORA' &&
+      // These initializations change the weights of the base model.
+      !/^(pissa|olora|corda|loftq)/i.test(nameIn(config['init_lora_weights'])) &&
       (config['bias'] ?? 'none') === 'none' &&
       !extras.split(' ').some((key) => isSet(config[key])),
   }
