@@ -83,7 +83,7 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
     directory = await mkdtemp(path.join(os.tmpdir(), 'vllm-'))
     sim = await Simulation.create(2)
     for (const node of ['node-1', 'node-2'])
-      sim.world.report(node, { state_level: 2, runtimes: ['docker'], allocatable: { cpu: 8, memory: 2 ** 36, gpu: 1, disk: 2 ** 40 } })
+      sim.world.report(node, { state_level: 2, runtimes: ['docker'], gpus: [{ uuid: node, index: 0, vendor: 'nvidia', model: 'L4', memory: 2 ** 35 }], gpuIds: [node], allocatable: { cpu: 8, memory: 2 ** 36, gpu: 1, disk: 2 ** 40 } })
     const lines: Record<string, string[]> = {}
     for (const [task, [repository, names]] of Object.entries(repositories)) {
       await downloadFiles(repository, names, path.join(directory, task))

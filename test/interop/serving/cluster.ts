@@ -38,8 +38,8 @@ export class ServingCluster {
   }
 
   /** `mounts` are further host paths that tasks can mount. */
-  static async start(options: HostsOptions = {}, mounts: string[] = []): Promise<ServingCluster> {
-    const cluster = new ServingCluster(await Hosts.start(3, { share: ['4', '8Gi'], ...options }))
+  static async start(options: HostsOptions = {}, mounts: string[] = [], size = 3): Promise<ServingCluster> {
+    const cluster = new ServingCluster(await Hosts.start(size, { share: ['4', '8Gi'], ...options }))
     await cluster.#prepare(mounts).catch(async (error: unknown) => {
       await cluster.stop()
       throw error

@@ -14,27 +14,27 @@ describe('GGUF models', { ...allOf(needs.engine, outside(!!bin, 'conda-forge and
   let cluster: ServingCluster
 
   const serve = (file: string, ...options: string[]) =>
-    cluster.cli('serve', file, '--name', 'm', '--constraint', 'node = gpu-2', ...options)
+    cluster.cli('serve', file, '--name', 'm', ...options)
   const call = async <T>(route: string, fields: object) =>
     (await cluster.request('gpu-1', `/v1/${route}`, { json: { model: 'm', ...fields } })).json() as T
 
   beforeAll(async () => {
-    cluster = await ServingCluster.start()
-    await buildLlamaImage(cluster.hosts.machine('gpu-2').engine.docker, llama)
+    cluster = await ServingCluster.start({}, [], 1)
+    await buildLlamaImage(cluster.hosts.machine('gpu-1').engine.docker, llama)
     await cluster.cli('endpoint', 'runtime', 'set', 'llama.cpp', '--image', llamaImage)
   }, 400_000)
   afterEach(() => cluster.cli('endpoint', 'delete', 'm', '-y'))
   afterAll(() => cluster?.stop())
 
   it("accepts a prompt of 5,000 tokens, and refuses one beyond the model's 8,192", async () => {
-    expect(await serve(await smolGguf(), '--cpu', '1')).toMatch(/Task:? +chat.*\nContext:? +8192 tokens/)
-    const ask = (words: number) =>
-      call<{ usage: { prompt_tokens: number } }>('chat/completions', {
-        messages: [{ role: 'user', content: 'word '.repeat(words) }],
-        max_tokens: 1,
-      })
-    expect((await ask(5000)).usage.prompt_tokens).toBeGreaterThan(5000)
-    expect(await ask(9000)).toMatchObject({ error: { message: expect.stringContaining('8192') } })
+    expect(await serve(await smolGguf(), '--cpu', '1', '--env', 'LLAMA_ARG_BATCH=32')).toMatch(/Task:? +chat.*\nContext:? +8192 tokens/)
+    const prompt = (words: number) => ({ model: 'm', messages: [{ role: 'user', content: 'word '.repeat(words) }] })
+    expect(await call('chat/completions', prompt(9000))).toMatchObject({ error: { message: expect.stringContaining('8192') } })
+    // The first report of progress is enough. The whole prompt would take minutes on a busy CPU.
+    const json = { ...prompt(5000), stream: true, return_progress: true }
+    const reader = (await cluster.request('gpu-1', '/v1/chat/completions', { json })).body?.getReader()
+    expect(Buffer.from((await reader?.read())?.value as Uint8Array).toString()).toMatch(/"prompt_progress":\{"total":50\d\d/)
+    await reader?.cancel()
   })
 
   it("returns tool calls if the model's chat template has them", async () => {
