@@ -11,7 +11,11 @@ function select(paths: string, pattern = '') {
 describe('hf:// sources', () => {
   it('parses an hf:// source into repository, revision and file pattern', () => {
     expect(parseHubSource('hf://a/b')).toEqual({ repository: 'a/b', revision: 'main', pattern: '' })
-    expect(parseHubSource('hf://gpt2@v1/onnx')).toEqual({ repository: 'gpt2', revision: 'v1', pattern: 'onnx' })
+    expect(parseHubSource('hf://gpt2@v1/onnx')).toEqual({
+      repository: 'gpt2',
+      revision: 'v1',
+      pattern: 'onnx',
+    })
     expect(parseHubSource('hf://a/b@v1.0/onnx/')).toMatchObject({ revision: 'v1.0', pattern: 'onnx' })
     expect(parseHubSource('hf://a/b@refs/pr/3/*.gguf')).toMatchObject({
       revision: 'refs/pr/3',
@@ -45,7 +49,8 @@ describe('selectFiles', () => {
 
   it("leaves out a repository's checkpoints, and its weights in other precisions or as pickles", () => {
     const kept = 'config.json model.safetensors 2_Dense/config.json 2_Dense/model.safetensors'
-    const copies = 'model.fp32-00001-of-00002.safetensors model.safetensors.index.fp32.json 2_Dense/pytorch_model.bin'
+    const copies =
+      'model.fp32-00001-of-00002.safetensors model.safetensors.index.fp32.json 2_Dense/pytorch_model.bin'
     expect(select(`${kept} ${copies} checkpoint-9/optimizer.pt`)).toBe(kept)
     const adapter = 'adapter_config.json adapter_model.safetensors'
     expect(select(`${adapter} adapter_model.bin last-checkpoint/optimizer.pt`)).toBe(adapter)

@@ -4,7 +4,7 @@ import { type ModelTask, modelTasks } from '../../../contract/serving/tasks.ts'
 import { isLanguageTask, type ModelProfile } from '../model/inspect/profile.ts'
 import { transformersHas, transformersVersion, vllmHas, vllmVersion } from '../model/inspect/supported.ts'
 import { refusal } from './refusal.ts'
-import type { ServedModel } from './served-model.ts'
+import { type ServedModel, taskFor } from './served-model.ts'
 import { servingRuntimeOf, servingRuntimes } from './rules/runtime-catalog.ts'
 import type { State } from '../../state/state.ts'
 
@@ -58,7 +58,7 @@ function loaderOf(state: State, source: Deployment, model: ServedModel, gpus: nu
   const { profile } = model
   // The user's own image may have a newer vLLM, whose architectures neither list has yet.
   const isNew = !!source.environment && !!profile?.type && !transformersHas('all', profile.type)
-  const prefersVllm = gpus > 0 && (!profile || isNew || vllmServes(profile, source.task ?? profile.task))
+  const prefersVllm = gpus > 0 && (!profile || isNew || vllmServes(profile, taskFor(source, model)))
   // An admin who has taken the format from vLLM prefers the runtime that they added.
   const added = names.find((name) => name !== 'vllm' && name !== 'transformers')
   if (!names.includes('vllm') && added && (prefersVllm || !servingRuntimeOf(state, added)?.needs_gpu))
@@ -90,14 +90,11 @@ const vllmLoads = (adapter: ModelProfile['adapter']) =>
   !adapter || (adapter.isPlain && adapter.rank <= Math.max(...loraRanks))
 
 /** Throws ProblemError `invalid_spec` if a built-in runtime is known to fail with a model, or to serve something else. */
-export function checkSupport(
-  { name, origin }: ServingRuntime,
-  source: Deployment,
-  { id, title = id, profile }: ServedModel,
-): void {
+export function checkSupport({ name, origin }: ServingRuntime, source: Deployment, model: ServedModel): void {
+  const { id, title = id, profile } = model
   if (!profile) return
   const { architecture, type, quantization, adapter } = profile
-  const task = source.task ?? profile.task
+  const task = taskFor(source, model)
   const refuse = (problem: string, hint: string) => refusal('/model', `${title} ${problem}`, hint)
   if (name !== 'transformers' && adapter && !(name === 'vllm' && isLanguageTask(task) && vllmLoads(adapter)))
     throw refuse(`is an adapter that runtime ${name} cannot load`, 'Use --runtime transformers.')

@@ -32,7 +32,9 @@ export async function checkBeforeDownload(
   if (format === 'other' && entries.some(({ path }) => path.endsWith('.keras'))) return
   // A checkpoint has .pt files too.
   const isAmbiguous = format === 'torchscript'
-  const directory = mayBeDirectory(source, isAmbiguous ? { ...model, format: 'other' } : model) && (await readDirectory(files))
+  const directory =
+    mayBeDirectory(source, isAmbiguous ? { ...model, format: 'other' } : model) &&
+    (await readDirectory(files))
   if (directory && directory.adapter) return
   if (directory) model = withProfile({ ...model, format: 'transformers' }, profileOf(directory))
   try {

@@ -9,7 +9,9 @@ export function availableImage(state: State, image: string): string {
   const isBuiltIn = builtInRuntimes.values().some((one) => one.image === image || one.gpu_image === image)
   const earlier = image.replace(/-b\d+$/, '').replace(/:v[\d.]+/, ':latest')
   const onNodes = environmentSettingsOf(state).offline
-    ? [...state.engineImages.values()].flatMap(({ images }) => images.flatMap(({ names }) => names.map(normalImage)))
+    ? [...state.engineImages.values()].flatMap(({ images }) =>
+        images.flatMap(({ names }) => names.map(normalImage)),
+      )
     : []
   const has = (name: string) => !!imageFor(state, name) || onNodes.includes(normalImage(name))
   return isBuiltIn && !has(image) && has(earlier) ? earlier : image

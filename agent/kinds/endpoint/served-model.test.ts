@@ -158,7 +158,7 @@ describe('the choice of a runtime for a Hugging Face model', () => {
     [/which runtime vllm does not serve/, classifier, { runtime: 'vllm', ...gpu }],
     [/no tokenizer or processor.*--base-model/, { 'config.json': llama, 'model.safetensors': 'w' }],
     [/Omit --base-model/, { 'model.joblib': 'w' }, { base_model: 'm' }],
-[/can list only these packages/, { 'model.joblib': 'w', 'requirements-serving.txt': 'evil==1' }],
+    [/can list only these packages/, { 'model.joblib': 'w', 'requirements-serving.txt': 'evil==1' }],
   ])('refuses a model with the message %s', async (message, files, fields) => {
     expect(await refusalOf(serve(files, fields))).toMatch(message)
   })
@@ -168,6 +168,11 @@ describe('the choice of a runtime for a Hugging Face model', () => {
     expect(env).toMatchObject({ MODEL_TASK: 'embedding', MODEL_TRUST_REMOTE_CODE: '1' })
     expect(sim.view('chat')).toMatchObject({ model_task: 'embedding', protocols: ['openai'] })
     expect((await serve(awq, gpu)).line).not.toContain('--trust-remote-code')
+  })
+
+  test("takes the task from a runtime's own argument", async () => {
+    const { env } = await serve(modelWith(llama), { ...gpu, args: ['--convert', 'embed'] })
+    expect(env?.['MODEL_TASK']).toBe('embedding')
   })
 
   test('serves the last checkpoint of a directory, unless it has a final model', async () => {

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import type { Actor } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
+import type { ModelTask } from '../../../contract/serving/tasks.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { modelOf, type ResolvedModel, selectVersion } from '../../state/models.ts'
 import { TreeView } from '../../store/trees/view.ts'
@@ -38,6 +39,15 @@ async function filesOf({ cluster, blobs }: Deps, { id, version }: ResolvedModel)
 export const usesRuntime = ({ script, command, runtime }: Deployment): boolean =>
   !script && command === undefined && runtime !== 'container'
 
+/** Returns the task to serve. Besides `--task`, an argument for llama.cpp or vLLM can override the model's own. */
+export function taskFor(source: Deployment, { profile }: ServedModel): ModelTask | undefined {
+  if (source.task || !usesRuntime(source)) return source.task
+  const args = ` ${source.args?.join(' ') ?? ''} `
+  if (/ --rerank(ing)? | --pooling rank /.test(args)) return 'reranking'
+  if (profile?.task !== 'reranking' && / --embeddings? | --convert[ =]embed /.test(args)) return 'embedding'
+  return profile?.task === 'completion' && args.includes(' --chat-template') ? 'chat' : profile?.task
+}
+
 export const withProfile = (model: ServedModel, profile: ModelProfile | undefined): ServedModel =>
   profile ? { ...model, profile, file: profile.file, bytes: profile.bytes } : model
 
@@ -54,7 +64,8 @@ export async function inspectModel(
 ): Promise<ServedModel> {
   if (model.format === 'gguf' && model.file !== null)
     return withProfile(model, await inspectGguf(await filesOf(deps, model), model.file))
-  if (!usesRuntime(source) || !['transformers', 'other', 'sklearn', 'onnx'].includes(model.format)) return model
+  if (!usesRuntime(source) || !['transformers', 'other', 'sklearn', 'onnx'].includes(model.format))
+    return model
   const files = await filesOf(deps, model)
   const own = mayBeDirectory(source, model) && (await readDirectory(files))
   if (!own) return forPythonServer(files, source, model)
@@ -85,7 +96,11 @@ export async function inspectModel(
 export const mayBeDirectory = ({ runtime = 'vllm' }: Deployment, { format }: ServedModel): boolean =>
   format === 'transformers' || (format === 'other' && ['transformers', 'vllm'].includes(runtime))
 
-async function forPythonServer(files: ModelFiles, source: Deployment, model: ServedModel): Promise<ServedModel> {
+async function forPythonServer(
+  files: ModelFiles,
+  source: Deployment,
+  model: ServedModel,
+): Promise<ServedModel> {
   if ((source.runtime ?? 'python') !== 'python') return model
   const keras = [...files.sizes.keys()].filter((path) => path.endsWith('.keras'))
   const file = model.file ?? (keras.length === 1 ? keras[0] : undefined)
@@ -95,7 +110,11 @@ async function forPythonServer(files: ModelFiles, source: Deployment, model: Ser
   return { ...model, file, ...(packages.length > 0 && { packages }) }
 }
 
-/** Two versions with the same fingerprint are served with the same options. */
-export function fingerprintOf({ profile, base, packages }: ServedModel): string {
-  return hash('sha256', JSON.stringify([{ ...profile, file: null, bytes: null }, base, packages])).slice(0, 16)
+/** Two versions with the same fingerprint are served with the same options. It is undefined if none depend on the files. */
+export function fingerprintOf({ profile, base, packages, file }: ServedModel): string | undefined {
+  if (!profile && !packages && !file?.endsWith('.keras')) return undefined
+  return hash('sha256', JSON.stringify([{ ...profile, file: null, bytes: null }, base, packages])).slice(
+    0,
+    16,
+  )
 }

@@ -138,8 +138,16 @@ test("builds the transformers preset once for a user's endpoints, unless they ha
 
 test("uses a runtime's tag of version 0.2 while the cluster has imported only that", async () => {
   function add(name: string, digit: string) {
-    const image = { digest: `sha256:${digit.repeat(64)}`, media_type: '', manifests: [], names: [normalImage(name)] }
-    world.log.propose({ type: 'image.import', ...image, holders: ['node-1'], created_at: null, replaces: [] }, admin)
+    const image = {
+      digest: `sha256:${digit.repeat(64)}`,
+      media_type: '',
+      manifests: [],
+      names: [normalImage(name)],
+    }
+    world.log.propose(
+      { type: 'image.import', ...image, holders: ['node-1'], created_at: null, replaces: [] },
+      admin,
+    )
     onTestFinished(() => void world.log.propose({ type: 'image.remove', digest: image.digest }, admin))
   }
   const imageOf = async () => (await roleOf({ resources: 'gpu=1' }, model('transformers')))?.image ?? ''

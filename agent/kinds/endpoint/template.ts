@@ -31,7 +31,7 @@ import { sizedFor } from './fit.ts'
 import { availableImage } from './runtime-image.ts'
 import { withPreset } from './preset.ts'
 import { protocolsOf, withModelOptions } from './model-options.ts'
-import { fingerprintOf, type ServedModel, usesRuntime } from './served-model.ts'
+import { fingerprintOf, type ServedModel, taskFor, usesRuntime } from './served-model.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 import { withDefaultResources } from '../../api/workloads/default-resources.ts'
@@ -53,7 +53,11 @@ export interface DeployRequest {
 export function planOf(state: State, actor: Actor, request: DeployRequest) {
   const { owner, source, model } = request
   if (source.base_model && !model?.base && !model?.title)
-    throw refusal('/base_model', 'only a Hugging Face model that a runtime loads can have a base model', 'Omit --base-model.')
+    throw refusal(
+      '/base_model',
+      'only a Hugging Face model that a runtime loads can have a base model',
+      'Omit --base-model.',
+    )
   if ((source.task ?? source.trust_remote_code ?? model?.base) !== undefined && !supportsLevel(state, 2))
     throw new ProblemError(
       'conflict',
@@ -72,7 +76,7 @@ export function planOf(state: State, actor: Actor, request: DeployRequest) {
   if (model && usesRuntime(source)) checkSupport(runtime, source, model)
   const spec = specOf(state, request, runtime, compute)
   if (!model) return { runtime, spec, task: source.task }
-  const task = source.task ?? (usesRuntime(source) ? model.profile?.task : undefined)
+  const task = taskFor(source, model)
   const { role, context } = sizedFor({ state, spec, owner, source, runtime, model, task })
   const server = withModelOptions(role, { source, runtime, model, task, context })
   return { runtime, spec: { ...spec, roles: { server } }, task, context }
@@ -129,7 +133,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     runtime: runtime.name,
     protocols: source.protocol ? [source.protocol] : protocolsOf(runtime, task),
     ...present({ port: source.port, task, context, base: model?.base }),
-    ...((model?.profile ?? model?.packages) && usesRuntime(source) && { fingerprint: fingerprintOf(model) }),
+    ...(model && usesRuntime(source) && present({ fingerprint: fingerprintOf(model) })),
     health_path: source.health_path ?? runtime.health_path,
     spec: await withKernels(deps, actor, withModelPackages(state, request, runtime, fetched), owner, preset),
   }

@@ -20,7 +20,11 @@ import { downloadFiles, smolRepository } from '../serving/programs.ts'
 const version = /:v(.*)/.exec(builtInRuntimes.get('vllm')?.image ?? '')?.[1]
 const transformers = /transformers\[serving\]==([\d.]+)/.exec(JSON.stringify(presets.transformers))?.[1]
 const packages = [`vllm==${version}`, `transformers==${transformers}`]
-const environment = path.join(import.meta.dirname, '../../../node_modules/.cache/vllm', `${version}-${transformers}`)
+const environment = path.join(
+  import.meta.dirname,
+  '../../../node_modules/.cache/vllm',
+  `${version}-${transformers}`,
+)
 const python = path.join(environment, 'bin/python')
 
 /** The packages take 9 GB. */
@@ -42,7 +46,10 @@ const tokenizer = ['config.json', 'tokenizer.json', 'tokenizer_config.json']
 const repositories = {
   chat: [smolRepository, tokenizer],
   completion: ['openai-community/gpt2', tokenizer],
-  embedding: ['sentence-transformers/all-MiniLM-L6-v2', [...tokenizer, 'modules.json', '1_Pooling/config.json']],
+  embedding: [
+    'sentence-transformers/all-MiniLM-L6-v2',
+    [...tokenizer, 'modules.json', '1_Pooling/config.json'],
+  ],
   reranking: ['cross-encoder/ms-marco-MiniLM-L6-v2', tokenizer],
 } as const
 /** A class and a `model_type` for each entry of `toolParsers`. */
@@ -67,14 +74,29 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
   let results: Record<string, object>
 
   /** Returns the command of a model's replica on a GPU, with its mounts replaced by directories of this machine. */
-  async function commandOf(name: string, files: Record<string, string>, fields: object = {}): Promise<string[]> {
+  async function commandOf(
+    name: string,
+    files: Record<string, string>,
+    fields: object = {},
+  ): Promise<string[]> {
     const deps = sim.world.deps()
     const upload = sim.world.uploadTree({ 'model.safetensors': 'weights', ...files })
     await addVersion(deps, admin, name, await contentOf(deps, admin, { upload }))
-    await sim.serve(name, { command: undefined, environment: undefined, model: name, resources: 'gpu=1', ...fields })
+    await sim.serve(name, {
+      command: undefined,
+      environment: undefined,
+      model: name,
+      resources: 'gpu=1',
+      ...fields,
+    })
     const row = sim.row(name)
     const [command = []] = row.status.revisions.map((one) => replicaSpec(row, one).roles['server']?.command)
-    const values = { '/model': path.join(directory, name), '/base-model': path.join(directory, 'chat'), '{port}': '8000', '{host}': '0.0.0.0' }
+    const values = {
+      '/model': path.join(directory, name),
+      '/base-model': path.join(directory, 'chat'),
+      '{port}': '8000',
+      '{host}': '0.0.0.0',
+    }
     return command.map((word) => word.replace(/\/(base-)?model$|\{\w+\}/, (key) => values[key as '/model']))
   }
 
@@ -83,11 +105,18 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
     directory = await mkdtemp(path.join(os.tmpdir(), 'vllm-'))
     sim = await Simulation.create(2)
     for (const node of ['node-1', 'node-2'])
-      sim.world.report(node, { state_level: 2, runtimes: ['docker'], gpus: [{ uuid: node, index: 0, vendor: 'nvidia', model: 'L4', memory: 2 ** 35 }], gpuIds: [node], allocatable: { cpu: 8, memory: 2 ** 36, gpu: 1, disk: 2 ** 40 } })
+      sim.world.report(node, {
+        state_level: 2,
+        runtimes: ['docker'],
+        gpus: [{ uuid: node, index: 0, vendor: 'nvidia', model: 'L4', memory: 2 ** 35 }],
+        gpuIds: [node],
+        allocatable: { cpu: 8, memory: 2 ** 36, gpu: 1, disk: 2 ** 40 },
+      })
     const lines: Record<string, string[]> = {}
     for (const [task, [repository, names]] of Object.entries(repositories)) {
       await downloadFiles(repository, names, path.join(directory, task))
-      const read = async (name: string) => [name, await readFile(path.join(directory, task, name), 'utf8')] as const
+      const read = async (name: string) =>
+        [name, await readFile(path.join(directory, task, name), 'utf8')] as const
       lines[task] = await commandOf(task, Object.fromEntries(await Promise.all(names.map(read))))
     }
     for (const [, marker, parser] of toolParsers) {
@@ -100,7 +129,9 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
     await mkdir(path.join(directory, 'lora'))
     await writeFile(path.join(directory, 'lora/adapter_config.json'), lora)
     lines['lora'] = await commandOf('lora', { 'adapter_config.json': lora }, { base_model: 'chat' })
-    const [input = '', output = ''] = ['commands.json', 'results.json'].map((name) => path.join(directory, name))
+    const [input = '', output = ''] = ['commands.json', 'results.json'].map((name) =>
+      path.join(directory, name),
+    )
     await writeFile(input, JSON.stringify(lines))
     await run('vllm_arguments.py', input, output)
     results = JSON.parse(await readFile(output, 'utf8')) as typeof results
@@ -120,7 +151,13 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
     ['reranking', 'pooling'],
   ])('accepts the arguments for a %s model, and chooses the runner %s', (task, runner) => {
     const context = sim.view(task).context_tokens ?? (expect.any(Number) as number)
-    expect(results[task]).toMatchObject({ runner, context, names: [task, `admin/${task}`], remote_code: false, parser: null })
+    expect(results[task]).toMatchObject({
+      runner,
+      context,
+      names: [task, `admin/${task}`],
+      remote_code: false,
+      parser: null,
+    })
   })
 
   it.each(toolParsers.map(([, , parser]) => parser))('accepts the tool-call parser %s', (parser) => {
@@ -129,6 +166,10 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
 
   // https://github.com/vllm-project/vllm/issues/2847
   it("accepts a LoRA adapter above its default rank, under the endpoint's names", () => {
-    expect(results['lora']).toMatchObject({ architecture: 'LlamaForCausalLM', names: ['lora:base'], adapters: ['lora', 'admin/lora'] })
+    expect(results['lora']).toMatchObject({
+      architecture: 'LlamaForCausalLM',
+      names: ['lora:base'],
+      adapters: ['lora', 'admin/lora'],
+    })
   })
 })

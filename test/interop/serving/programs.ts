@@ -33,7 +33,11 @@ export const pythonBin = (): string | undefined =>
   )
 
 /** Downloads files of a model's main branch into a directory. */
-export async function downloadFiles(repository: string, names: readonly string[], directory: string): Promise<void> {
+export async function downloadFiles(
+  repository: string,
+  names: readonly string[],
+  directory: string,
+): Promise<void> {
   const hub = process.env['HF_ENDPOINT'] ?? 'https://huggingface.co'
   for (const name of names) {
     const { ok, status, body } = await fetch(`${hub}/${repository}/resolve/main/${name}`)
@@ -44,7 +48,12 @@ export async function downloadFiles(repository: string, names: readonly string[]
 }
 
 /** Returns the path of a model as a GGUF file. The first call downloads it, and runs a converter of project/. */
-async function converted(name: string, repository: string, tokenizer: string[], converter: string): Promise<string> {
+async function converted(
+  name: string,
+  repository: string,
+  tokenizer: string[],
+  converter: string,
+): Promise<string> {
   const file = path.join(cache, `${name}.gguf`)
   if (existsSync(file)) return file
   const bin = pythonBin()

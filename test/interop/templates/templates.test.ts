@@ -38,7 +38,9 @@ const readTemplate = async (...file: string[]) =>
  */
 async function installKernel(name: string): Promise<string | undefined> {
   const { kernel } =
-    name === 'transformers' ? presets.transformers : (await readTemplate(templates, name, 'template.yaml')).experiment
+    name === 'transformers'
+      ? presets.transformers
+      : (await readTemplate(templates, name, 'template.yaml')).experiment
   if (!kernel?.dependencies) return undefined
   const prefix = condaEnvironment(...kernel.dependencies.filter((one) => typeof one === 'string'))
   if (!prefix) throw new Error(`Installing the packages of ${name} failed.`)
@@ -115,7 +117,9 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
   /** Serves a model without a script, and returns its answer to one request. */
   async function answerOf(model: string, options: string[], json: object, route = 'invocations') {
     await cluster.cli('serve', model, '--name', 'served', '--cpu', '1', ...options)
-    const answer: unknown = await (await cluster.request('gpu-1', `/endpoints/admin/served/${route}`, { json })).json()
+    const answer: unknown = await (
+      await cluster.request('gpu-1', `/endpoints/admin/served/${route}`, { json })
+    ).json()
     await cluster.cli('endpoint', 'delete', 'served', '-y')
     return answer
   }
@@ -210,7 +214,9 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
 
       const indices = [3, 0].map((value) => Array.from({ length: 39 }, (_, field) => field * 3000 + value))
       const inputs = { indices, values: indices.map((row) => row.map(() => 1)) }
-      const { predictions } = (await answerOf('distributed/model', kernelOf('deepfm.ctr'), { inputs })) as { predictions: number[][] }
+      const { predictions } = (await answerOf('distributed/model', kernelOf('deepfm.ctr'), { inputs })) as {
+        predictions: number[][]
+      }
       expect(predictions.flat().map(Math.round)).toEqual([1, 0])
     })
   })
@@ -232,7 +238,10 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       expectFallingLoss(result)
       expect(result.metrics['val/accuracy']?.last).toBeGreaterThan(0.9)
       expect(JSON.parse(await readOutput(model, 'model/config.json'))).toMatchObject({ label2id })
-      const [inputs, label] = model === 'bert' ? ['the film was good', 'positive'] : [await readFile(at('colors/red/0.png'), 'base64'), 'red']
+      const [inputs, label] =
+        model === 'bert'
+          ? ['the film was good', 'positive']
+          : [await readFile(at('colors/red/0.png'), 'base64'), 'red']
       const answer = await answerOf(`${model}/model`, kernelOf('transformers'), { inputs })
       expect(answer).toHaveProperty('predictions.0.label', label)
     },

@@ -91,7 +91,7 @@ export async function inspectGguf(files: ModelFiles, file: string): Promise<Mode
     architecture,
     bytes: files.sizes
       .entries()
-      .reduce((sum, [path, size]) => sum + (stem(path) === stem(file) ? size : 0), 0),
+      .reduce((sum, [path, size]) => sum + (stem(path) === stem(file) || /mmproj/i.test(path) ? size : 0), 0),
     context: count('context_length'),
     tokenBytes: 2 * (count('block_count') ?? 0) * (count('attention.head_count_kv') ?? heads) * perHead,
     pooling: pooling ? undefined : isEncoder ? 'mean' : 'last',
