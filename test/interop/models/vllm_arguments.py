@@ -12,9 +12,12 @@ from vllm.engine.arg_utils import AsyncEngineArgs
 from vllm.entrypoints.cli.serve import ServeSubcommand
 from vllm.entrypoints.common.cli_args import validate_api_server_args
 from vllm.lora.peft_helper import PEFTHelper
+from vllm.model_executor.models import registry
 from vllm.tool_parsers import ToolParserManager
 from vllm.utils.argparse_utils import FlexibleArgumentParser
 
+# A process for each architecture keeps CUDA out of the server's process, and would take minutes here.
+registry._run_in_subprocess = lambda inspect: inspect()
 parser, serve = FlexibleArgumentParser(), ServeSubcommand()
 serve.subparser_init(parser.add_subparsers(dest="subparser"))
 

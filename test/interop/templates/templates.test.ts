@@ -142,9 +142,9 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
   // https://github.com/tloen/alpaca-lora/issues/248
   it('serves a Trainer checkpoint that has no tokenizer, and the last one of an output directory', async () => {
     await cluster.cli('model', 'register', 'tiny', '--from', './bert')
-    await cp(path.join(import.meta.dirname, 'finetune.py'), at('finetune/finetune.py'))
+    await cp(path.join(import.meta.dirname, 'finetune.py'), at('finetune.py'))
     await cluster.cli(
-      ...['run', '--name', 'tuned', '--model', 'tiny', '--memory', '2Gi', '--code', 'finetune'],
+      ...['run', '--name', 'tuned', '--model', 'tiny', '--memory', '2Gi'],
       ...[...kernelOf('text-classification'), '--', 'python', 'finetune.py'],
     )
     const inputs = ['very good', 'very bad']
@@ -211,10 +211,20 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       expect(result.metrics['val/auc']?.last).toBeGreaterThan(0.9)
       expect(new Set((await experiment('distributed')).tasks.map(({ node }) => node)).size).toBe(2)
       expect((await fetch(`${s3.url}/public/deepfm/model.keras`, { method: 'HEAD' })).status).toBe(200)
+    })
 
+    it('serves the trained DeepFM model', async () => {
+      await run('deepfm.ctr', 'clicks', {
+        'input.train_data': 'dataset://clicks/tr.libsvm',
+        'input.valid_data': 'dataset://clicks/va.libsvm',
+        'output.save_model_dir': 'model',
+        'training.batch_size': 512,
+        'training.field_size': 39,
+        'training.feature_size': 117_581,
+      })
       const indices = [3, 0].map((value) => Array.from({ length: 39 }, (_, field) => field * 3000 + value))
       const inputs = { indices, values: indices.map((row) => row.map(() => 1)) }
-      const { predictions } = (await answerOf('distributed/model', kernelOf('deepfm.ctr'), { inputs })) as {
+      const { predictions } = (await answerOf('clicks/model', kernelOf('deepfm.ctr'), { inputs })) as {
         predictions: number[][]
       }
       expect(predictions.flat().map(Math.round)).toEqual([1, 0])
