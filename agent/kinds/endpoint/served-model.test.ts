@@ -214,7 +214,7 @@ describe('the context and resources of a language model', () => {
 })
 
 test("installs the packages that a template's model lists, unless the user chooses an image", async () => {
-  const files = { 'model/model.keras': 'w', 'model/requirements-serving.txt': 'keras==3.9.0\n' }
+  const files = { 'model/model.keras': 'w', 'model/requirements-serving.txt': 'keras==3.9.*\n' }
   expect(await serve(files)).toMatchObject({ runtime: 'python', kernels: [{}] })
   expect(replica().line).toContain('--model=/model/model/model.keras')
   expect(await serve(files, { environment: { image: 'own:1' } })).not.toHaveProperty('kernels')

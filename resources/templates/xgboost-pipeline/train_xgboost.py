@@ -39,7 +39,9 @@ prepare = compose.make_column_transformer(("passthrough", numbers), *encoders).f
 (output / "model").mkdir(exist_ok=True)
 joblib.dump(pipeline.make_pipeline(prepare, model), output / "model/model.joblib")
 # `submarine serve` installs these. A pickle loads reliably only with the versions that wrote it.
-packages = {"scikit-learn": sklearn, "xgboost-cpu": xgboost, "pandas": pd}
-(output / "model/requirements-serving.txt").write_text("".join(f"{n}=={p.__version__}\n" for n, p in packages.items()))
+packages = [f"scikit-learn=={sklearn.__version__}", f"pandas=={pd.__version__}"]
+# PyPI lacks some of the patch releases that conda-forge has.
+packages.append(f"xgboost-cpu=={xgboost.__version__.rpartition('.')[0]}.*")
+(output / "model/requirements-serving.txt").write_text("\n".join(packages) + "\n")
 predictions = test[["label"]].assign(probability=model.predict_proba(test[train.columns])[:, 1])
 predictions.to_parquet(output / "predictions.parquet")

@@ -14,7 +14,7 @@ const libraries =
 export async function packagesFor(files: ModelFiles, file: string): Promise<string[]> {
   const text = (await files.read(file.slice(0, -nameOf(file).length) + fileName, 1024)).toString()
   const lines = [...new Set(text.split(/\s+/).filter(Boolean))]
-  if (lines.every((line) => libraries.includes(/^([\w-]+)==\d[\w.]{0,20}$/.exec(line)?.[1] ?? '')))
+  if (lines.every((line) => libraries.includes(/^([\w-]+)==\d[\w.*]{0,20}$/.exec(line)?.[1] ?? '')))
     return lines
   throw new ProblemError(
     'invalid_spec',
