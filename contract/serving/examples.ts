@@ -74,7 +74,7 @@ export function pythonExample(endpoint: Served, access: ExampleAccess): string {
   const [ca, task] = [caOf(access), taskOf(endpoint)]
   const key = access.key ? literal(access.key) : `os.environ[${literal(apiKeyVariable)}]`
   const [call, file] = [task && openAiCall(task, literal(endpoint.id)), task && sampleFile(task)]
-  const json = body && literal(body)
+  const json = body && literal(body).replaceAll('":true', '":True')
   const lines = call
     ? [
         ca && 'import ssl',

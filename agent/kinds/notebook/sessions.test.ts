@@ -154,3 +154,9 @@ test("denies access to another user's private notebook by name or by content has
   const job = { name: 'x', type: 'notebook', notebook: 'ana/a' }
   await expect(services.experiments.create(ben, job, { dryRun: true })).rejects.toThrow('not found')
 })
+
+test('passes the option to call endpoints on to the workload of a session', async () => {
+  for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 2 })
+  const { id } = await start(ana, { call_endpoints: true })
+  expect(world.log.state.workloads.get(id)?.spec.call_endpoints).toBe(true)
+})
