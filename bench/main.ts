@@ -4,13 +4,15 @@ import { cliGoals, compareCli } from './cli.ts'
 import { compareNotebooks, notebookGoals } from './notebooks.ts'
 import { compare } from './raft/compare.ts'
 import { compareAllReduce, distributedGoals } from './distributed/compare.ts'
+import { compareEmbeddings, embeddingGoals } from './embeddings.ts'
 import { compareEnvironments, environmentGoals } from './environments.ts'
 import { compareFiles, filesGoals, largeFiles } from './files.ts'
 import { images, imagesGoals } from './images.ts'
+import { largeMirrorFile, mirrorGoals } from './mirror.ts'
 import { soakCluster } from './placements/soak.ts'
 import { placements, usualPlacements } from './placements/placements.ts'
 import { people, usualPeople } from './people.ts'
-import { report } from './report.ts'
+import { report, type Row } from './report.ts'
 import { schedule, scheduleGoals, usualSchedule } from './schedule.ts'
 import { consoleSpeed } from './console.ts'
 import { compareStarts, startGoals } from './start/compare.ts'
@@ -29,6 +31,9 @@ const usage = `Usage: npm run bench -- NAME [options]
       Upload, save and download a 5 GB file and 100,000 files, and track the agents' memory (needs 50 GB of disk)
   serving [--quick] [--json FILE]
       Compare the gateway with nginx, and a model's cold start with Ollama (requires root on Debian, and micromamba)
+  models [--quick] [--json FILE] [--only embeddings|mirror]
+      Compare embeddings through the gateway with sentence-transformers, and carry a 2 GB file through the mirror
+      (same requirements)
   notebooks [--quick] [--json FILE]
       Compare a session with a bare JupyterLab container, and starts with and without a kernel (same requirements)
   environments --vs uv [--quick] [--json FILE]
@@ -92,6 +97,13 @@ async function main(): Promise<number> {
   }
   if (positionals[0] === 'serving') {
     await report(await compareServing({ quick: values.quick }), values.json, 'peer', servingGoals)
+    return 0
+  }
+  if (positionals[0] === 'models') {
+    const rows: Row[] = []
+    for (const [name, measure] of Object.entries({ embeddings: compareEmbeddings, mirror: largeMirrorFile }))
+      if (name.includes(values.only ?? '')) rows.push(...(await measure({ quick: values.quick })))
+    await report(rows, values.json, 'peer', { ...embeddingGoals, ...mirrorGoals })
     return 0
   }
   if (positionals[0] === 'notebooks') {

@@ -98,12 +98,10 @@ async function stageCommon(
   await bundleStandaloneCli(path.join(lib, 'cli'), version)
   for (const name of ['install.sh', 'install.ps1'])
     await copyFile(path.join(root, 'resources/cli-installer', name), path.join(lib, 'cli', name))
+  const sources = { recursive: true, filter: (from: string) => !from.endsWith('__pycache__') }
   for (const name of ['tools', 'templates', 'remote', 'serving'])
-    await cp(path.join(root, 'resources', name), path.join(lib, name), { recursive: true })
-  await cp(path.join(root, 'sdk/python'), path.join(lib, 'python'), {
-    recursive: true,
-    filter: (from) => !from.endsWith('__pycache__'),
-  })
+    await cp(path.join(root, 'resources', name), path.join(lib, name), sources)
+  await cp(path.join(root, 'sdk/python'), path.join(lib, 'python'), sources)
   await mkdir(path.join(lib, 'demo'))
   for (const name of demoFiles)
     await copyFile(path.join(root, 'resources/demo', name), path.join(lib, 'demo', name))

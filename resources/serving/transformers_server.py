@@ -62,7 +62,7 @@ def explain(error):
     if isinstance(error, ImportError):
         return f"A package is missing or too old. {text[:200]} Add it with --with PACKAGE."
     if "does not recognize this architecture" in text:
-        return "This version of Transformers does not know the model's architecture. Use an --environment with a newer one."
+        return "This Transformers does not know the model's architecture. Use an --environment with a newer one."
     return f"Failed to load the model ({type(error).__name__}: {text[:200]}). Check its files and --task."
 
 

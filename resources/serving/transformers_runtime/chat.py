@@ -50,7 +50,8 @@ class Limits:
     held = ""
 
     def render_messages(self, engine, messages, body):
-        check_content(messages, engine.modality != utils.Modality.LLM)
+        takes_images = engine.modality != utils.Modality.LLM
+        check_content(messages, body.get("tools"), takes_images, self.generation_state.max_model_len)
         if not engine.processor.chat_template:
             raise Refusal("This model has no chat template. Use POST /v1/completions.")
         if body.get("tools") and not utils.get_response_template(engine.processor, engine.model_config):
@@ -176,8 +177,8 @@ def chat_server(model, options):
         server.should_exit |= manager.is_dead
 
     settings = {"log_level": "warning", "timeout_keep_alive": 120, "timeout_notify": 1}
-    app = create_app(manager, options.name)
-    server = uvicorn.Server(uvicorn.Config(app, options.host, options.port, callback_notify=stop_without_engine, **settings))
+    settings.update(host=options.host, port=options.port, callback_notify=stop_without_engine)
+    server = uvicorn.Server(uvicorn.Config(create_app(manager, options.name), **settings))
 
     def run():
         server.run()

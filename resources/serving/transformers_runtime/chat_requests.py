@@ -55,27 +55,31 @@ def check_fields(request, context):
     for name, value in body.get("chat_template_kwargs", {}).items():
         checks.choice("A name in chat_template_kwargs", name, "enable_thinking", "thinking", "reasoning_effort")
         checks.choice(name, value, True, False, "low", "medium", "high")
-    if characters(body) > context * checks.MAX_CHARACTERS_PER_TOKEN + 4096:
-        raise Refusal(f"The prompt has {characters(body)} characters, but the model takes at most {context} tokens. Shorten it.")
+    check_size(characters(body.get("prompt")), context)
     return body
+
+
+def check_size(size, context):
+    if size > context * checks.MAX_CHARACTERS_PER_TOKEN:
+        raise Refusal(f"The prompt has about {size} characters, but the limit is {context} tokens. Shorten it.")
 
 
 def characters(value):
     if isinstance(value, dict):
-        is_image = value.get("type") in ("image_url", "input_image") and value.keys() <= {"type", "image_url", "detail"}
-        return 1 if is_image else sum(len(key) + characters(one) for key, one in value.items())
+        return 1 + sum(len(key) + characters(one) for key, one in value.items())
     return 1 + sum(map(characters, value)) if isinstance(value, list) else len(str(value))
 
 
-def check_content(messages, takes_images):
+def check_content(messages, tools, takes_images, context):
     """The library would fetch URLs and read paths, and would drop the parts that the model cannot take."""
     parts = [part for one in messages if not isinstance(one.get("content"), str) for part in one.get("content") or []]
     images = [part for part in parts if part["type"] not in ("text", "input_text", "output_text")]
     if images and not takes_images or any(part["type"] not in ("image_url", "input_image") for part in images):
         raise Refusal(f"This model takes only text{' and images' if takes_images else ''}.")
     checks.number("The number of images", len(images), 0, MAX_IMAGES)
-    for part in images:
-        url = part["image_url"]["url"] if isinstance(part["image_url"], dict) else part["image_url"]
+    urls = [one["url"] if isinstance(one, dict) else one for one in (part["image_url"] for part in images)]
+    check_size(characters([messages, tools]) - sum(map(len, urls)), context)
+    for url in urls:
         if not re.match(r"data:image/[\w.+-]+;base64,", url):
             raise Refusal("Send an image as a data: URL. Paths and other URLs are not read.")
         media.decode_image(media.from_base64(url), MAX_IMAGE_PIXELS)

@@ -46,7 +46,7 @@ class TokenLimit:
         self.limit, self.remedy = limit, remedy
 
     def check(self, name, parts, truncate=False):
-        """Returns a text or a pair, without what is far beyond the limit, and the number of tokens that the model gets."""
+        """Returns a text or a pair, cut far beyond the limit, and the number of tokens that the model gets."""
         kept = [part[: self.limit * MAX_CHARACTERS_PER_TOKEN] for part in parts]
         try:
             with self.lock:

@@ -15,7 +15,8 @@ REMEDY = ', or send "truncate": true to use only its start'
 class Encoder:
     def __init__(self, kind, model, options):
         model.check_tokenizer()
-        self.model = kind(model.path, device=model.device, model_kwargs=model.dtype, **model.trust)
+        dtype = {"model_kwargs": model.dtype} if model.dtype else {}
+        self.model = kind(model.path, device=model.device, **model.trust, **dtype)
         self.name, self.truncate = options.name, options.truncate
         limit = getattr(self.model, "max_seq_length", None) or self.model.tokenizer.model_max_length
         self.tokens = checks.TokenLimit(self.model.tokenizer, limit, REMEDY)
@@ -46,7 +47,8 @@ class Embeddings(Encoder):
         dimensions = checks.number("dimensions", request.get("dimensions") or self.dimensions, 1, self.dimensions)
         prompt_name = request.get("prompt_name") or self.model.default_prompt_name
         prompt = self.model.prompts.get(checks.choice("prompt_name", prompt_name, None, *self.model.prompts)) or ""
-        texts, tokens = self.check("input", ([prompt + one] for one in checks.texts("input", given, MAX_INPUTS)), request)
+        inputs = ([prompt + one] for one in checks.texts("input", given, MAX_INPUTS))
+        texts, tokens = self.check("input", inputs, request)
         vectors = self.batcher([text[len(prompt) :] for text, in texts], tokens, prompt)
         data = [
             {"object": "embedding", "index": at, "embedding": encode(vector, dimensions, encoding)}
@@ -60,6 +62,10 @@ class Reranking(Encoder):
 
     def __init__(self, model, options):
         super().__init__(sentence_transformers.CrossEncoder, model, options)
+        # The library would add a head with random weights.
+        saved = "" if model.is_adapter else "".join(model.config().architectures or [])
+        if "Classification" in type(self.model.model).__name__ and saved.endswith(("Model", "LM")):
+            raise Refusal("The model was not trained for reranking. Check --task.")
         if numpy.ndim(self.run([("Test", "Test")], "")[0]):
             raise Refusal("The model has several labels, so it cannot rerank. Use --task text-classification.")
 

@@ -46,6 +46,7 @@ class QuestionAnswering:
             for logits in (output.start_logits, output.end_logits)
         )
         scores = torch.outer(starts, ends).triu().tril(max_answer_len - 1)
-        first, last = (inputs.word_to_chars(inputs.token_to_word(at), sequence_index=1) for at in divmod(int(scores.argmax()), len(ends)))
+        words = map(inputs.token_to_word, divmod(int(scores.argmax()), len(ends)))
+        first, last = (inputs.word_to_chars(word, sequence_index=1) for word in words)
         answer = value["context"][first.start : last.end]
         return {"score": float(scores.max()), "start": first.start, "end": last.end, "answer": answer}

@@ -1,5 +1,5 @@
 """Serves one route with the standard library, so that an environment for training needs no web framework."""
-import json, os, time, traceback
+import json, os, re, time, traceback
 
 import model_server
 from model_server import Refusal, plain, summary
@@ -18,7 +18,7 @@ def model_list(name):
 
 def exit_if_gpu_failed(error):
     """After such an error, the process can no longer use the GPU. The cluster starts a new replica."""
-    if "CUDA error" in str(error):
+    if re.match(r"(\w+: )?CUDA error", str(error)):
         os._exit(1)
 
 

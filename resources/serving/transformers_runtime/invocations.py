@@ -1,9 +1,10 @@
 """POST /invocations, with the pipelines of Transformers."""
-import re, threading
+import json, re
+from concurrent.futures import ThreadPoolExecutor
 
 import transformers
 
-from model_server import Refusal
+from model_server import MAX_BODY, Refusal, plain
 
 from . import checks, former_pipelines, media
 
@@ -14,7 +15,8 @@ MAX_AUDIO_SECONDS = 60
 
 ZERO_SHOT = "candidate_labels hypothesis_template"
 GENERATION = "max_new_tokens min_new_tokens num_beams do_sample temperature top_p"
-# Each task has its kind of input, the classes AutoModel<head> that can load it, and the parameters that callers may set.
+SEGMENTERS = "ForImageSegmentation ForSemanticSegmentation ForUniversalSegmentation"
+# Each task has its kind of input, the classes AutoModel<head> that can load it, and the parameters for callers.
 TASKS = {
     "text-classification": ("text", "ForSequenceClassification", "top_k function_to_apply truncation"),
     "token-classification": ("text", "ForTokenClassification", "aggregation_strategy ignore_labels"),
@@ -26,7 +28,7 @@ TASKS = {
     "zero-shot-image-classification": ("image", "ForZeroShotImageClassification", ZERO_SHOT),
     "image-feature-extraction": ("image", "", "pool"),
     "object-detection": ("image", "ForObjectDetection", "threshold"),
-    "image-segmentation": ("image", "ForImageSegmentation ForSemanticSegmentation ForUniversalSegmentation", "threshold subtask"),
+    "image-segmentation": ("image", SEGMENTERS, "threshold subtask"),
     "depth-estimation": ("image", "ForDepthEstimation", ""),
     "image-to-text": ("image", None, GENERATION),
     "audio-classification": ("audio", "ForAudioClassification", "top_k function_to_apply"),
@@ -71,7 +73,8 @@ class Invocations:
     def __init__(self, model, options):
         if model.task not in TASKS:
             raise Refusal(f"The task {model.task} is not known. Add --task.")
-        self.task, self.lock = model.task, threading.Lock()
+        # Requests take turns for each input, and only one decoded input is in memory.
+        self.task, self.worker = model.task, ThreadPoolExecutor(1)
         self.kind, heads, parameters = TASKS[self.task]
         self.allowed = parameters.split()
         self.defaults = {"truncation": True} if options.truncate and "truncation" in self.allowed else {}
@@ -96,24 +99,27 @@ class Invocations:
             remedy = ', or set the parameter "truncation": true' if "truncation" in self.allowed else ""
             self.tokens = checks.TokenLimit(tokenizer, limit, remedy)
 
-    def __call__(self, body, headers):
-        # Decoded inputs are large, so only one is in memory at a time.
-        with self.lock:
-            is_raw = self.kind != "text" and not re.match(rb"\s*\{", body)
-            request = {"inputs": body} if is_raw else checks.parse_json(body)
-            inputs, parameters = request.get("inputs"), self.parameters(request)
-            if inputs is None or inputs == [] or (isinstance(inputs, list) and len(inputs) > self.max_inputs):
-                raise Refusal(f'The request needs "inputs": one {self.kind}, or a list of 1 to {self.max_inputs}.')
-            if not isinstance(inputs, list):
-                return {"predictions": self.predict("inputs", inputs, parameters)}
-            results = [self.predict(f"inputs[{at}]", one, parameters) for at, one in enumerate(inputs)]
+    def __call__(self, body, _headers):
+        inputs, parameters = self.worker.submit(self.parse, body).result()
+        if not isinstance(inputs, list):
+            return {"predictions": self.worker.submit(self.predict, "inputs", inputs, parameters).result()}
+        results, size = [], 0
+        for at, one in enumerate(inputs):
+            results.append(self.worker.submit(self.predict, f"inputs[{at}]", one, parameters).result())
+            size += len(json.dumps(results[-1], default=plain))
+            if size > MAX_BODY:
+                raise Refusal(f"The answer is larger than {MAX_BODY >> 20} MiB. Send fewer inputs at a time.")
         # For a list, these pipelines return the best result of each input without a list around it.
-        is_flat = self.task == "text2text-generation" or (self.task == "text-classification" and "top_k" not in parameters)
+        is_flat = self.task in ("text2text-generation", "text-classification") and "top_k" not in parameters
         return {"predictions": [one[0] for one in results] if is_flat else results}
 
-    @property
-    def max_inputs(self):
-        return 4 if self.task in ("image-segmentation", "depth-estimation", "image-feature-extraction") else MAX_INPUTS
+    def parse(self, body):
+        is_raw = self.kind != "text" and not re.match(rb"\s*\{", body)
+        request = {"inputs": body} if is_raw else checks.parse_json(body)
+        inputs = request.get("inputs")
+        if inputs is None or (isinstance(inputs, list) and not 0 < len(inputs) <= MAX_INPUTS):
+            raise Refusal(f'The request needs "inputs": one {self.kind}, or a list of 1 to {MAX_INPUTS}.')
+        return inputs, self.parameters(request)
 
     def parameters(self, request):
         given = request.get("parameters") or request.get("params") or {}
@@ -143,7 +149,8 @@ class Invocations:
         keys = ("question", "context") if self.task == "question-answering" else ("text", "text_pair")
         parts = [value.get(key) for key in keys] if is_pair and isinstance(value, dict) else [value]
         if len(parts) != 1 + is_pair or not all(isinstance(part, str) for part in parts):
-            raise Refusal(f"{name} must be {f'an object with the texts {keys[0]} and {keys[1]}' if is_pair else 'a text'}.")
+            expected = f"an object with the texts {keys[0]} and {keys[1]}" if is_pair else "a text"
+            raise Refusal(f"{name} must be {expected}.")
         if self.task == "zero-shot-classification":
             template = parameters.get("hypothesis_template", "This example is {}.")
             parts.append(template.format(max(parameters["candidate_labels"], key=len)))

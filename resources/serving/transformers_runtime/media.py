@@ -48,9 +48,13 @@ def decode_audio(data, rate, max_seconds=MAX_AUDIO_SECONDS):
 
     parts, samples = [], 0
     resampler = av.AudioResampler("flt", "mono", rate)
+    allowed = {"format_whitelist": AUDIO_FORMATS, "protocol_whitelist": "none"}
     try:
-        with av.open(io.BytesIO(data), options={"format_whitelist": AUDIO_FORMATS, "protocol_whitelist": "none"}) as file:
+        with av.open(io.BytesIO(data), options=allowed) as file:
             for frame in file.decode(audio=0):
+                # The resampler's memory grows with the rate.
+                if not 0 < frame.sample_rate <= 384_000:
+                    raise ValueError
                 samples += frame.samples / frame.sample_rate * rate
                 if samples > max_seconds * rate:
                     raise Refusal(f"The audio is longer than {max_seconds} seconds. Split it.")

@@ -9,6 +9,7 @@ from model_server import Refusal
 WEIGHTS = re.compile(r"\.(safetensors|bin)(\.index\.json)?$")
 TOKENIZER = re.compile(r"token|vocab|merges|\.(model|spm)$")
 HEAD = re.compile(r"(^|\.)(classifier|score|qa_outputs|lm_head|cls)\.")
+LABELS = re.compile(r"\.(classifier|score|out_proj)\.weight$")
 
 
 class Model:
@@ -53,7 +54,7 @@ class Model:
             raise Refusal(f"The architecture {config.model_type} cannot do the task {self.task}. Check --task.")
         saved = adapter_shapes(self.path) if self.is_adapter else {}
         # An adapter does not record its number of labels.
-        labels = [shape[0] for name, shape in saved.items() if re.search(r"\.(classifier|score|out_proj)\.weight$", name)]
+        labels = [shape[0] for name, shape in saved.items() if LABELS.search(name)]
         if labels and labels[-1] != config.num_labels:
             config.num_labels = labels[-1]
         model, report = fitting[0].from_pretrained(
@@ -68,7 +69,7 @@ class Model:
         # Transformers only warns about these, and the answers would be random.
         missing = [key for key in report["missing_keys"] if HEAD.search(key) and not any(key in one for one in saved)]
         if missing:
-            raise Refusal(f"The model has no weights for {min(missing)}, so it was not trained for {self.task}. Check --task.")
+            raise Refusal(f"The model has no weights for {min(missing)}, so it cannot do {self.task}. Check --task.")
         if not self.gpus and model.dtype != torch.float32:
             print(f"The model uses {model.dtype}. On many CPUs, `-- --dtype float32` is faster, with twice the memory.")
         if self.is_adapter:
@@ -98,7 +99,7 @@ def with_base(model, base):
     inherited = {
         file.name: file
         for file in base.iterdir()
-        if not WEIGHTS.search(file.name)
+        if ("adapter_config.json" in own or not WEIGHTS.search(file.name))
         and not (has_tokenizer and (TOKENIZER.search(file.name) or file.name.startswith("chat_template")))
     }
     directory = Path(tempfile.mkdtemp(prefix="model-"))

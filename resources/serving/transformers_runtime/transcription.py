@@ -78,7 +78,8 @@ def reply(result, seconds, form):
     if form in ("srt", "vtt"):
         mark = "," if form == "srt" else "."
         clock = lambda at: f"{at // 3600:02.0f}:{at // 60 % 60:02.0f}:{at % 60:06.3f}".replace(".", mark)
-        cues = [f"{one['id'] + 1}\n{clock(one['start'])} --> {clock(one['end'])}\n{one['text'].strip()}\n" for one in segments]
+        span = lambda one: f"{clock(one['start'])} --> {clock(one['end'])}"
+        cues = [f"{one['id'] + 1}\n{span(one)}\n{one['text'].strip()}\n" for one in segments]
         return "\n".join(cues if form == "srt" else ["WEBVTT\n", *cues])
     details = {"duration": seconds, "segments": segments} if form == "verbose_json" else {}
     return text if form == "text" else {"text": text, **details, "usage": {"type": "duration", "seconds": seconds}}
