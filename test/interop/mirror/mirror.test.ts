@@ -44,6 +44,7 @@ describe(
 
     beforeAll(async () => {
       site = await Site.start(cleanup)
+      await site.import(await site.fetch(['einops', 'tabulate==0.9.0', '--python', '3.11']))
       empty = await site.directory('empty', { 'README.md': '' })
       for (const name of ['current', 'old'] as const) {
         projects[name] = await site.directory(name, { 'requirements.txt': clients[name].join('\n') })
@@ -69,12 +70,12 @@ describe(
     })
 
     it('runs a job unchanged after one file has brought the package and the model that it missed', async () => {
-      const command = 'pip install -q einops; python model.py && python -c "import einops"'
+      const command = 'pip install -q humanize; python model.py && python -c "import humanize"'
       const { code, output } = await site.job(projects.current, command)
       expect(code).toBe(1)
-      expect(output).toMatch(/^submarine: einops is not in .*`submarine mirror add einops --python 3.11`/m)
+      expect(output).toMatch(/^submarine: humanize is not in .*`submarine mirror add humanize --python 3.11`/m)
       expect(output).toMatch(new RegExp(`^submarine: .*\`submarine mirror add hf://${model}\``, 'm'))
-      expect(output).toMatch(/Hint: .*mirror add (einops hf:\S+|hf:\S+ einops) --python 3.11/)
+      expect(output).toMatch(/Hint: .*mirror add (humanize hf:\S+|hf:\S+ humanize) --python 3.11/)
       expect(output).not.toContain('sdc_mirror_')
       await site.fillMisses()
       expect(await site.outputOf(projects.current, command)).toContain(modelOutput)
@@ -142,11 +143,11 @@ describe(
         '--no-pin-python',
         '--python=/usr/bin/python3',
       )
-      await uv(cwd, 'add', '--no-sync', 'six==1.15.0', 'tabulate==0.9.0')
+      await uv(cwd, 'add', '--no-sync', 'six==1.15.0', 'tabulate==0.8.10')
       const command = `cp uv.lock /tmp; uv sync --frozen && uv run python -c "import locked, six; print('six', six.__version__)" &&
       uv venv -q && uv sync --locked && cmp uv.lock /tmp/uv.lock && uv add einops && grep -h einops- uv.lock`
       const { output } = await site.job(cwd, command)
-      expect(await site.misses()).toEqual(['editables', 'hatchling', 'six==1.15.0', 'tabulate==0.9.0'])
+      expect(await site.misses()).toEqual(['editables', 'hatchling', 'six==1.15.0', 'tabulate==0.8.10'])
       await site.followAdvice(output)
       const second = await site.outputOf(cwd, command)
       expect(second).toContain('six 1.15.0\n')
@@ -244,10 +245,12 @@ describe(
     })
 
     it('registers a model from the mirror, and serves its files when only the registry has them', async () => {
+      await site.import(await site.fetch(['huggingface-hub==2.8.0', '--python', '3.11']))
       const id = await site.import(await site.fetchRepository('lab/tiny', { 'config.json': '{"tiny": 1}' }))
       await site.hosts.cli(['model', 'register', 'tiny', '--from', 'hf://lab/tiny'])
       await site.hosts.cli(['mirror', 'delete', id, '--yes'])
-      expect(await site.outputOf(projects.current, download('lab/tiny'))).toContain('{"tiny": 1}')
+      const cwd = await site.directory('registry', { 'requirements.txt': 'huggingface-hub' })
+      expect(await site.outputOf(cwd, download('lab/tiny'))).toContain('{"tiny": 1}')
     })
 
     it('imports nothing from a truncated file', async () => {
