@@ -102,8 +102,9 @@ describe(
         const first = await run('python model.py && python data.py && touch $HF_HOME/filled')
         expect(first).toContain(modelOutput)
         expect(first).toContain("rows {'test': 1, 'train': 2}\nfirst {'text': 'fine', 'label': 1}\n")
-        const changed =
-          'find $HF_HOME -type f -newer $HF_HOME/filled -size +0 ! -name main; grep -rl sdc_mirror_ ~/.cache/'
+        // Version 2 of datasets saves each README in `downloads`, under its URL.
+        const changed = `find $HF_HOME -type f -newer $HF_HOME/filled | grep -E '/blobs/|arrow$'
+          grep -rl --exclude-dir=downloads sdc_mirror_ ~/.cache/`
         const second = await run(`python model.py >&2 && python data.py && echo changed: $(${changed})`)
         expect(second).toContain(`${/^cache .*/m.exec(first)?.[0]}\nchanged:\n`)
         expect(await site.misses()).toEqual([])
