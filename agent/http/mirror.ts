@@ -37,6 +37,8 @@ export function mountMirror(app: FastifyInstance, services: MirrorServices): voi
       handler: (request, reply) => handle(request.actor as Actor, request, reply),
     })
   for (const url of ['/pypi/simple/:name/', '/pypi/simple/:name']) route(url, project(services))
+  // uv refuses an ordinary index at the address of its proxy index, and tasks have both.
+  route('/pypi/index/:name/', project(services))
   route('/pypi/files/*', distribution(services))
   route('/conda/*', conda(services))
   for (const url of ['/hub/~:key/*', '/hub/*']) route(url, hub(services), ['POST', 'PUT', 'DELETE'])

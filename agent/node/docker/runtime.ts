@@ -386,7 +386,7 @@ export class DockerRuntime implements Runtime {
       if (launch.caFile) await writeCaBundle(launch, await files.certificates())
       if (launch.mirrors) {
         const uvSettings = (await files.text('/etc/uv/uv.toml')) || (await files.text('/etc/xdg/uv/uv.toml'))
-        await writeMirrorSettings(launch, caBundleMount, !!uvSettings)
+        await writeMirrorSettings(launch, caBundleMount, uvSettings)
       }
       return imageSetup(launch, files, mountTargets(launch))
     })

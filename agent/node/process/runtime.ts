@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
-import { closeSync, existsSync, openSync } from 'node:fs'
-import { chmod, mkdir, readdir, rm } from 'node:fs/promises'
+import { closeSync, openSync } from 'node:fs'
+import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { getCACertificates } from 'node:tls'
@@ -81,7 +81,8 @@ export class ProcessRuntime implements Runtime {
     const files = filesIn(handle)
     if (!(await readJson(files.launch))) {
       await writeCaBundle(launch, getCACertificates('system'))
-      await writeMirrorSettings(launch, caBundleOf(launch), existsSync('/etc/uv/uv.toml'))
+      const uvSettings = launch.mirrors ? await readFile('/etc/uv/uv.toml', 'utf8').catch(() => '') : ''
+      await writeMirrorSettings(launch, caBundleOf(launch), uvSettings)
       await writeJson(files.launch, processLaunch(launch, this.#vendorOf(launch), await cwdOf(launch)))
     }
     let found = await observe(handle, launch)

@@ -40,6 +40,7 @@ export function mirrorsOf(
   }
 }
 
+const pypiIndex = 'https://pypi.org/simple'
 const indexOf = (cluster: string) => `${cluster}/pypi/simple/`
 
 /** Each of these would make a library wait for a public host. */
@@ -72,9 +73,10 @@ export function mirrorVariables(
     // With a proxy index, uv reads and writes locks that name PyPI, and downloads from the mirror.
     ...(cluster &&
       index === indexOf(cluster) &&
-      !given['UV_PROXY_INDEX'] && {
+      !given['UV_PROXY_INDEX'] &&
+      !given['UV_CONFIG_FILE'] && {
         UV_PROXY_INDEX: `submarine=${index}`,
-        UV_PROXY_INDEX_SUBMARINE_PROXY_FOR: 'https://pypi.org/simple',
+        UV_PROXY_INDEX_SUBMARINE_PROXY_FOR: pypiIndex,
         UV_PROXY_INDEX_SUBMARINE_ARTIFACT_BASE_URL: `${cluster}/pypi/files/`,
         ...withOurs('UV_PREVIEW_FEATURES', 'proxy-index', ','),
       }),
@@ -86,12 +88,12 @@ export const mirrorSettingsOf = ({ ownFolder }: Pick<Launch, 'ownFolder'>): stri
 
 /**
  * Writes system-wide settings for pip and uv. Unlike variables, they yield to the files of the image, the user and the
- * project. uv reads only one such file, so `hasUvSettings` tells whether the image has its own.
+ * project. uv reads only one such file, so ours includes `imageUvSettings`, the text of the image's.
  */
 export async function writeMirrorSettings(
   launch: Pick<Launch, 'mirrors' | 'ownFolder' | 'caFile'>,
   bundle: string,
-  hasUvSettings = false,
+  imageUvSettings: string,
 ): Promise<void> {
   const { cluster, index, isBuild } = launch.mirrors ?? {}
   if (!index) return
@@ -101,15 +103,11 @@ export async function writeMirrorSettings(
     ...(index.startsWith('http:') ? [`trusted-host = ${URL.parse(index)?.host}`] : []),
     ...(cluster ? ['disable-pip-version-check = true'] : []),
   ]
-  // The section `pip` serves the versions of uv that have no proxy indexes, and keeps the address out of their locks.
-  const uv = [
-    ...(cluster && index === indexOf(cluster) ? ['[pip]'] : []),
-    `index-url = ${JSON.stringify(index)}`,
-  ]
   // A build chooses its index itself (resources/tools/kernel_build/indexes.py).
-  const files: Record<string, string[]> = isBuild
-    ? {}
-    : { 'pip/pip.conf': pip, ...(cluster && !hasUvSettings && { 'uv/uv.toml': uv }) }
+  const files = {
+    ...(!isBuild && { 'pip/pip.conf': pip }),
+    ...(cluster && { 'uv/uv.toml': uvSettings(cluster, index, isBuild, imageUvSettings) }),
+  }
   const root = mirrorSettingsOf(launch)
   for (const directory of [root, `${root}/pip`, `${root}/uv`]) {
     await mkdir(directory, { recursive: true })
@@ -119,4 +117,14 @@ export async function writeMirrorSettings(
     await writeFile(path.join(root, name), `${lines.join('\n')}\n`)
     await chmod(path.join(root, name), 0o644)
   }
+}
+
+function uvSettings(cluster: string, index: string, isBuild: boolean | undefined, ofImage: string): string[] {
+  const isFree = !ofImage && !isBuild
+  if (index !== indexOf(cluster)) return [isFree ? `index-url = ${JSON.stringify(index)}` : ofImage]
+  // Older versions of uv have no proxy indexes. With the section `pip`, the address stays out of their locks.
+  const forOlder = ['[pip]', `index-url = "${cluster}/pypi/index/"`]
+  // uv refuses a proxy for an index that it does not know, as when a project has its own default index.
+  const pypi = ['[[index]]', 'name = "submarine-pypi"', `url = "${pypiIndex}"`, 'explicit = true']
+  return [...(isFree ? forOlder : [ofImage]), ...(/^index *=/m.test(ofImage) ? [] : pypi)]
 }

@@ -73,7 +73,9 @@ describe(
       const command = 'pip install -q humanize; python model.py && python -c "import humanize"'
       const { code, output } = await site.job(projects.current, command)
       expect(code).toBe(1)
-      expect(output).toMatch(/^submarine: humanize is not in .*`submarine mirror add humanize --python 3.11`/m)
+      expect(output).toMatch(
+        /^submarine: humanize is not in .*`submarine mirror add humanize --python 3.11`/m,
+      )
       expect(output).toMatch(new RegExp(`^submarine: .*\`submarine mirror add hf://${model}\``, 'm'))
       expect(output).toMatch(/Hint: .*mirror add (humanize hf:\S+|hf:\S+ humanize) --python 3.11/)
       expect(output).not.toContain('sdc_mirror_')
@@ -130,6 +132,10 @@ describe(
           `pip config set global.index-url ${url}; pip install --retries 0 --target /tmp/t einops`,
         )
       expect(await withIndex('http://127.0.0.1:1/simple')).toMatchObject({ code: 1 })
+      const own = await site.directory('own', {
+        'requirements.txt': '-i http://127.0.0.1:1/simple\neinops\n',
+      })
+      expect((await site.job(own, 'true')).output).toContain('Cannot reach 127.0.0.1:1.')
       expect(await withIndex('https://pypi.org/simple')).toMatchObject({ code: 0 })
       expect(await site.misses()).toEqual([])
     })
