@@ -1,5 +1,5 @@
 """Runs the inputs of concurrent requests together."""
-import collections, queue, threading
+import collections, itertools, math, queue, threading
 from concurrent.futures import Future
 
 # A request queues this many inputs at a time, so that a large one does not block the others.
@@ -17,8 +17,8 @@ class Batcher:
 
     def __init__(self, run, has_gpu):
         self.run, self.queue = run, queue.SimpleQueue()
-        # Another batch costs about as much as this many tokens of padding.
-        self.max_padding = 4096 if has_gpu else 48
+        # Starting a batch takes about as long as this many tokens.
+        self.batch_cost = 4096 if has_gpu else 32
         threading.Thread(target=self.work, daemon=True).start()
 
     def __call__(self, inputs, tokens, option=""):
@@ -32,29 +32,40 @@ class Batcher:
         return [item.result.result() for item in items]
 
     def work(self):
+        waiting = []
         while True:
-            items = self.queue.get()
-            while not self.queue.empty():
-                items += self.queue.get()
-            for batch in self.batches(items):
-                try:
-                    results = self.run([item.input for item in batch], batch[0].option)
-                except Exception as error:
-                    for item in batch:
-                        item.result.set_exception(error)
-                else:
-                    for item, result in zip(batch, results):
-                        item.result.set_result(result)
+            while not waiting or not self.queue.empty():
+                waiting += self.queue.get()
+            batch = self.next_batch(waiting)
+            try:
+                results = self.run([item.input for item in batch], batch[0].option)
+            except Exception as error:
+                for item in batch:
+                    item.result.set_exception(error)
+            else:
+                for item, result in zip(batch, results):
+                    item.result.set_result(result)
+            taken = {item.result for item in batch}
+            waiting = [item for item in waiting if item.result not in taken]
 
-    def batches(self, items):
-        """Groups inputs of similar length, because each is padded to the longest of its batch."""
-        batch, tokens = [], 0
-        for item in sorted(items, key=lambda item: item[:2]):
-            padded = len(batch) * item.tokens
-            is_full = padded - tokens > self.max_padding or padded + item.tokens > MAX_BATCH_TOKENS
-            if batch and (is_full or item.option != batch[0].option):
-                yield batch
-                batch, tokens = [], 0
-            batch.append(item)
-            tokens += item.tokens
-        yield batch
+    def next_batch(self, waiting):
+        """Returns the oldest input, and those of similar length. Each is padded to the longest of its batch."""
+        oldest = waiting[0]
+        items = sorted((item for item in waiting if item.option == oldest.option), key=lambda item: item.tokens)
+        sums = [0, *itertools.accumulate(item.tokens for item in items)]
+
+        def waste_per_input(span):
+            start, end = span
+            if start < 0 or end > len(items):
+                return math.inf
+            padded = (end - start) * items[end - 1].tokens
+            waste = self.batch_cost + padded - (sums[end] - sums[start])
+            return waste / (end - start) if padded <= MAX_BATCH_TOKENS else math.inf
+
+        start = items.index(oldest)
+        end = start + 1
+        while True:
+            best = min((start, end), (start - 1, end), (start, end + 1), key=waste_per_input)
+            if best == (start, end):
+                return items[start:end]
+            start, end = best

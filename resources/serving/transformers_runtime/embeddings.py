@@ -1,5 +1,5 @@
 """POST /v1/embeddings and POST /v1/rerank, with sentence-transformers."""
-import base64
+import base64, functools
 
 import numpy, sentence_transformers
 
@@ -17,6 +17,10 @@ class Encoder:
         model.check_tokenizer()
         dtype = {"model_kwargs": model.dtype} if model.dtype else {}
         self.model = kind(model.path, device=model.device, **model.trust, **dtype)
+        # For each batch, the library checks the mode and device of every layer. That takes as long as a short text.
+        for name in ("eval", "_resolve_inference_device"):
+            if hasattr(self.model, name):
+                setattr(self.model, name, functools.lru_cache(getattr(self.model, name)))
         self.name, self.truncate = options.name, options.truncate
         limit = getattr(self.model, "max_seq_length", None) or self.model.tokenizer.model_max_length
         self.tokens = checks.TokenLimit(self.model.tokenizer, limit, REMEDY)

@@ -31,7 +31,7 @@ const repositories = {
   rerank: 'hf://cross-encoder/ms-marco-MiniLM-L6-v2',
 }
 
-describe('Hugging Face models', { ...requirements, timeout: 900_000 }, () => {
+describe('Hugging Face models', { ...requirements, timeout: 1_200_000 }, () => {
   const cleanup = new AsyncDisposableStack()
   let site: Site
   let answers: Answers
@@ -47,7 +47,7 @@ describe('Hugging Face models', { ...requirements, timeout: 900_000 }, () => {
     expect(code, stderr).toBe(0)
     const { name } = JSON.parse(stdout) as { name: string }
     stopLater(name)
-    return { name, stderr, invocations: `/e/admin/${name}/invocations` }
+    return { name, stderr, invocations: `/endpoints/admin/${name}/invocations` }
   }
 
   /** Runs a script of the project as a job with the openai client, and returns the JSON that it prints. */
@@ -139,8 +139,8 @@ describe('Hugging Face models', { ...requirements, timeout: 900_000 }, () => {
   })
 
   it('lets a job embed, rerank and chat through the gateway', async () => {
-    const models = Object.entries(repositories)
-    await Promise.all(models.map(([name, model]) => serve(model, '--name', name, '--cpu', '0.5')))
+    for (const [name, model] of Object.entries(repositories))
+      await serve(model, '--name', name, '--cpu', '0.5')
     expect(await runJob('rag.py')).toEqual({
       nearest: [expect.stringContaining('Berlin'), expect.stringContaining('Paris')],
       answer: expect.stringContaining('Paris'),
