@@ -52,8 +52,8 @@ describe('Hugging Face models', { ...requirements, timeout: 1_200_000 }, () => {
 
   /** Runs a script of the project as a job with the openai client, and returns the JSON that it prints. */
   async function runJob(script: string): Promise<unknown> {
-    const options = ['--code', project, '--with', 'openai==3.76.1', '--cpu', '0.5', '--call-endpoints']
-    return JSON.parse(await site.hosts.cli(['run', ...options, '--', 'python', script]))
+    const options = ['--with', 'openai==3.76.1', '--cpu', '0.5', '--call-endpoints']
+    return JSON.parse(await site.run(project, ...options, '--', 'python', script))
   }
 
   beforeAll(async () => {
@@ -167,7 +167,7 @@ describe('Hugging Face models', { ...requirements, timeout: 1_200_000 }, () => {
   it("serves a job's Trainer checkpoint, and keeps serving it after updates with bad models", async () => {
     const { texts, full } = await training
     const save = ['--cpu', '0.5', '--image', 'python:3.12', '--', 'cp -r checkpoint-10 /output']
-    await site.hosts.cli(['run', '--name', 'finetune', '--code', at('full'), ...save])
+    await site.run(at('full'), '--name', 'finetune', ...save)
     const base = ['--base-model', repositories.embed]
     const { name, invocations } = await serve('finetune/checkpoint-10', ...base)
     const edit = async (file: string, change: object) =>

@@ -37,6 +37,12 @@ export async function startSite(cleanup: AsyncDisposableStack) {
       if (code) throw new Error(stderr)
       return stderr
     },
+    /** Runs `submarine run` in a directory, and returns the job's output. Throws if it fails. */
+    async run(cwd: string, ...args: string[]): Promise<string> {
+      const { code, stdout, stderr } = await runCli(['run', ...args], { env: hosts.env, cwd })
+      if (code) throw new Error(stdout + stderr)
+      return stdout
+    },
     /** Posts JSON or a form to the gateway. */
     async post(route: string, value: object): Promise<{ status: number; body: unknown }> {
       const isForm = value instanceof FormData
