@@ -55,7 +55,8 @@ assert hashlib.file_digest(file, "sha256").hexdigest() == "${sha256}"`
       ...Object.entries({ add: added, import: imported, download: read }).map(([step, { time }]) =>
         row(`${name}: ${step}`, 's', [time], []),
       ),
-      row(`${name}: CLI's RSS growth`, 'MiB', [Math.max(added.cli, imported.cli) - idle.cli], []),
+      row(`${name}: add, CLI's RSS growth`, 'MiB', [added.cli - idle.cli], []),
+      row(`${name}: import, CLI's RSS growth`, 'MiB', [imported.cli - idle.cli], []),
       row(`${name}: agents' RSS growth`, 'MiB', [Math.max(imported.agent, read.agent) - idle.agent], []),
     ]
   })
