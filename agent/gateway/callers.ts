@@ -2,15 +2,15 @@
 import { type Actor, permits, ProblemError, type UserActor } from '../../contract/index.ts'
 import { asOfNow } from '../api/access/actors.ts'
 import { authorizeOwn } from '../api/access/authorize.ts'
-import { endpointOf, type EndpointRow } from '../state/endpoints.ts'
+import type { EndpointRow } from '../state/endpoints.ts'
 import { resourceTarget } from '../state/references.ts'
-import { hasHadGuests } from '../state/rules/sharing.ts'
+import { type Confinement, confinementOf, isWithin } from '../state/shared-workloads.ts'
 import type { State, WorkloadRow } from '../state/state.ts'
 
 /** The user who is charged for a call. */
 export interface Caller extends UserActor {
-  /** Set for a task whose token other users can get. `team` is the team of its workload. */
-  readonly confined?: { readonly team: string | undefined }
+  /** Set for a task whose token other users can get. */
+  readonly confined?: Confinement | undefined
 }
 
 /** Returns the caller, who is the owner in the case of a task. Throws ProblemError `forbidden`. */
@@ -33,26 +33,12 @@ function ownerOf(state: State, workload: WorkloadRow | undefined): Caller {
     ...owner,
     // An admin's job runs third-party code like any other, so it gets no access to other users' endpoints.
     role: owner.role === 'admin' ? 'member' : owner.role,
-    ...(isShared(state, workload) && { confined: { team: workload.spec.team } }),
+    confined: confinementOf(state, workload),
   }
 }
 
-/** Whether another user can run code in the workload, through a shell or by updating its endpoint. */
-function isShared(state: State, workload: WorkloadRow): boolean {
-  const { spec, session, replica } = workload
-  const endpoint = replica && endpointOf(state, replica.endpoint)
-  const hasEditors = endpoint?.team ?? endpoint?.sharing.shares.some(({ level }) => level !== 'read')
-  return [spec.team, hasHadGuests(workload), session?.shared, hasEditors].some(Boolean)
-}
-
-export function mayCall(caller: Caller, row: EndpointRow): boolean {
-  if (!permits(caller, 'endpoint:call', resourceTarget(row))) return false
-  const { visibility, shares } = row.sharing
-  if (!caller.confined || visibility === 'everyone') return true
-  const { team } = caller.confined
-  if (!team) return false
-  return (row.team === team && visibility === 'team') || shares.some((one) => one.with === `team:${team}`)
-}
+export const mayCall = (caller: Caller, row: EndpointRow): boolean =>
+  permits(caller, 'endpoint:call', resourceTarget(row)) && isWithin(caller.confined, row)
 
 /** Returns a sentence to append to a "not found" error, which is empty for most callers. */
 export const confinementHint = ({ confined }: Caller): string =>

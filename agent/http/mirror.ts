@@ -115,7 +115,7 @@ const conda =
   async (actor, request, reply) => {
     const [subdir = '', name] = request.params['*'].split('/').slice(-2)
     const files = (await services.mirror.content(actor)).packageFiles('conda')
-    if (name === 'repodata.json') return repodata(subdir, files)
+    if (name === 'repodata.json') return reply.type('application/json').send(repodata(subdir, files))
     const found = files.find(({ file }) => file === `${subdir}/${name}`)
     if (!found) throw notFound()
     return sendFile(request, reply, attachment(services.mirror.download(found)))

@@ -161,7 +161,7 @@ class Sources {
       const [[first], names] = [misses, misses.map(({ name }) => name)]
       if (!first || seen.size === seen.add(JSON.stringify(misses)).size) return
       try {
-        if (first.type === 'hub') return await addHubFiles(this.#collection, first.name)
+        if (first.type === 'hub') return await addHubFiles(this.#collection, first.name, true)
         for (const python of first.python ? [first.python] : pythons) {
           const target = { python, arch: first.arch ?? arch }
           await (first.type === 'conda'

@@ -14,7 +14,7 @@ const source =
   /^hf:\/\/(datasets\/)?([^/@]+(?:\/[^/@]+)?)(?:@(refs\/(?:pr|convert)\/\w+|\w[\w.+-]*))?(?:\/(.*?))?\/?$/
 
 /** Adds the files of hf://[datasets/]ORG/NAME[@REVISION][/PATH] that the mirror lacks. */
-export async function addHubFiles(collection: Collection, text: string): Promise<void> {
+export async function addHubFiles(collection: Collection, text: string, isMiss = false): Promise<void> {
   const { terminal, dispatcher, inventory, snapshots } = collection
   const [, isDataset, given = '', revision, pattern = ''] = source.exec(text) ?? []
   if (!HubName.safeParse(given).success)
@@ -27,6 +27,12 @@ export async function addHubFiles(collection: Collection, text: string): Promise
   const { name, ...about } = await open(given)
     .describe(revision ?? 'main')
     .catch(forThisComputer)
+  // Another user may have chosen the name, and may receive the file.
+  if (isMiss && about.private)
+    throw new UsageError(
+      `${name} is gated or private.`,
+      `To download it with your token, run \`submarine mirror add ${text}\`.`,
+    )
   const hub = open(name)
 
   // One more file must not move `main` to a commit of which the mirror has nothing else.
@@ -73,7 +79,8 @@ export async function addHubFiles(collection: Collection, text: string): Promise
     omitted: all.filter((file) => !collection.files.has(pathOf(file))).map((file) => file.path),
   }
   snapshots.push(HubSnapshot.parse(snapshot))
-  if (about.private) terminal.err(`${name} is gated or private. Only the user who imports it gets it.\n`)
+  if (about.private)
+    terminal.err(`${name} is gated or private. The cluster serves it only to the user who imports it.\n`)
 }
 
 /** The client's message for an unreachable hub is about an agent. */

@@ -1,8 +1,20 @@
 import { text } from 'node:stream/consumers'
 import { limits } from '../../contract/api/limits.ts'
+import { parseJson } from '../../contract/grammar/json.ts'
 import { parseDefinition } from '../../contract/kernels/definition.ts'
 import type { Environment } from '../../contract/kinds/environment.ts'
+import {
+  condaRecordsOf,
+  condaSubdirs,
+  hubFile,
+  HubSnapshot,
+  namesOf,
+  parseDistribution,
+  Repodata,
+  repodataPath,
+} from '../../contract/mirror/content.ts'
 import type { MirrorImport } from '../../contract/mirror/mirror.ts'
+import { nameOf } from '../../contract/trees/path.ts'
 import { importImageFile } from '../connection/image-upload.ts'
 import type { Connection } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
@@ -21,6 +33,27 @@ export async function importContent(
 ): Promise<MirrorImport> {
   const upload = await uploadContent(terminal, connection, content)
   return connection.client.call('mirror.import', { body: { upload, requested: content.requested } })
+}
+
+/** Returns the repositories and packages of a file, by the names under which the mirror would serve them. */
+export async function namesIn({ files }: MirrorContent): Promise<string[]> {
+  const read = async (at: string) => {
+    const file = files.get(treePrefix + at)
+    // The cluster refuses a larger file.
+    return file && file.bytes <= limits.mirrorCatalogBytes
+      ? parseJson(await text(readStored(file)))
+      : undefined
+  }
+  const repositories = HubSnapshot.array().safeParse(await read(hubFile)).data ?? []
+  const wheels = [...files.keys()].flatMap((at) => parseDistribution(nameOf(at))?.name ?? [])
+  const conda: string[] = []
+  for (const subdir of condaSubdirs)
+    conda.push(
+      ...condaRecordsOf(Repodata.safeParse(await read(repodataPath(subdir))).data).map(
+        ([, { name }]) => `conda:${name}`,
+      ),
+    )
+  return [...new Set([...repositories.map((one) => `hf://${namesOf(one)}`), ...wheels, ...conda])]
 }
 
 /** Creates or updates the environment of a pack. The mirror serves its packages to the environment's users. */

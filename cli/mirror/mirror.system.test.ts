@@ -308,7 +308,7 @@ describe('submarine mirror', needs.python, () => {
     expect(await wheelsIn('a.tar')).toEqual(['backend-1.0-py3-none-any', 'native-1.0.tar.gz'])
   })
 
-  it.each(['-e .', './evil', 'a @ http://127.0.0.1/a.whl'])(
+  it.each(['-e .', './evil', 'evil-1.0.tar.gz', 'a @ http://127.0.0.1/a.whl'])(
     'refuses a request file that asks for %s',
     async (name) => {
       await writeFile(
@@ -323,6 +323,18 @@ describe('submarine mirror', needs.python, () => {
     await ok('laptop', 'mirror add hf://org/gated --to a.tar', { HF_TOKEN: 'hf_ana' })
     expect(await jsonIn('a.tar', 'hub.json')).toMatchObject([{ private: true }])
     expect((await cli('laptop', 'mirror add hf://org/gated')).said).toContain('denied access')
+  })
+
+  it("does not fetch a gated model for a request file with the user's token", async () => {
+    const misses = [[{ type: 'hub', name: 'hf://org/gated' }]]
+    await writeFile(path.join(cwd, 'r.json'), JSON.stringify({ format: 1, files: {}, misses }))
+    const { said } = await cli('laptop', 'mirror add -f r.json --to gated.tar', { HF_TOKEN: 'hf_ana' })
+    expect(said).toMatch(/Skipping hf:\/\/org\/gated: org\/gated is gated/)
+  })
+
+  it('shows an admin all names in a file that they import', async () => {
+    await ok('laptop', 'mirror add hf://org/bert --to a.tar')
+    expect((await cli('admin', 'mirror import a.tar')).said).toContain('The file has: hf://org/bert (= bert)')
   })
 
   it('adds a part of a dataset with its README', async () => {

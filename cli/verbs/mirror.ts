@@ -4,19 +4,27 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { presets } from '../../contract/kernels/presets.ts'
-import type { MirrorItem } from '../../contract/mirror/content.ts'
+import { type MirrorItem, namesOf } from '../../contract/mirror/content.ts'
 import { fillCommand, type Mirror, type MirrorImport, type MirrorMiss } from '../../contract/mirror/mirror.ts'
 import { Exit, exitCode, UsageError } from '../failure.ts'
 import type { AddOptions } from '../mirror/add.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { ago } from '../output/time.ts'
-import { confirm, confirmationRequired, requireConfirmation, yesOption } from '../prompt.ts'
+import {
+  confirm,
+  confirmationRequired,
+  confirmIfInteractive,
+  requireConfirmation,
+  yesOption,
+} from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { repeated } from './options.ts'
 import { deleteVerb } from './standard.ts'
 
 type Confirmed = CommonOptions & { yes?: boolean }
+
+const approvalQuestion = 'The cluster cannot check that these are the public files. Serve them to all users?'
 
 const missColumns: Column<MirrorMiss>[] = [
   { title: 'ID', cell: ({ id }) => id },
@@ -42,7 +50,7 @@ const importColumns: Column<MirrorImport>[] = [
 ]
 const itemColumns: Column<MirrorItem>[] = [
   { title: 'TYPE', cell: ({ type }) => type },
-  { title: 'NAME', cell: (item) => plain(item.name) + (item.private ? ' (private)' : '') },
+  { title: 'NAME', cell: (item) => plain(namesOf(item)) + (item.private ? ' (private)' : '') },
   { title: 'VERSION', cell: ({ version }) => plain(version).replace(/^([0-9a-f]{12})[0-9a-f]{28}$/, '$1') },
   { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
 ]
@@ -203,9 +211,13 @@ function fileVerbs(group: Command, tool: Tool): void {
     .action((file: string, options: Confirmed) =>
       connected(tool, { ...options, wait: true }, async (connection) => {
         const { readMirrorFile, definitionPath } = await import('../mirror/mirror-file.ts')
-        const { importContent, importPack } = await import('../mirror/import.ts')
+        const { importContent, importPack, namesIn } = await import('../mirror/import.ts')
         const content = await readMirrorFile(terminal, path.resolve(terminal.cwd, file))
+        // The file may come from a member, and all users get an admin's import.
+        const isAdmin = (await connection.client.call('me.get', {})).role === 'admin'
+        if (isAdmin) terminal.err(`The file has: ${plain((await namesIn(content)).join(', '))}\n`)
         if (!content.files.has(definitionPath)) {
+          if (isAdmin) await confirmIfInteractive(terminal, approvalQuestion, options.yes)
           const imported = await importContent(terminal, connection, content)
           return print(terminal, options.output, imported, () => describeImport(imported))
         }
@@ -230,11 +242,7 @@ function approveVerb(group: Command, tool: Tool): void {
           terminal.err(
             table(itemColumns, (await client.call('mirror.content', { query: { import: id } })).items),
           )
-          const question = () =>
-            confirm(
-              terminal,
-              'The cluster cannot check that these are the public files. Serve them to all users?',
-            )
+          const question = () => confirm(terminal, approvalQuestion)
           await requireConfirmation(terminal, 'mirror approve', { yes: options.yes, question })
         }
         const changed = await client.call('mirror.approve', {

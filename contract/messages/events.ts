@@ -399,7 +399,7 @@ export const events = templates({
 
   'mirror.imported': [
     ({ who, id }: Args<'who' | 'id'>) => `${who} added the import ${id} to the offline mirror`,
-    ({ who, id }) => `${who} 向离线镜像源添加了导入 ${id}`,
+    ({ who, id }) => `${who} 向离线源添加了导入 ${id}`,
   ],
   'mirror.approved': [
     ({ who, id, owner }: Args<'who' | 'id' | 'owner'>) =>
@@ -414,7 +414,7 @@ export const events = templates({
   'mirror.deleted': [
     ({ who, id, owner }: Args<'who' | 'id' | 'owner'>) =>
       `${who} deleted the import ${id} of ${owner} from the offline mirror`,
-    ({ who, id, owner }) => `${who} 从离线镜像源删除了 ${owner} 的导入 ${id}`,
+    ({ who, id, owner }) => `${who} 从离线源删除了 ${owner} 的导入 ${id}`,
   ],
 
   'runtime.reset': [

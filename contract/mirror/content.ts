@@ -37,6 +37,15 @@ export type HubSnapshot = z.output<typeof HubSnapshot>
 export const hubDirectory = ({ type, name, commit }: Pick<HubSnapshot, 'type' | 'name' | 'commit'>): string =>
   `hub/${type}s/${name}/${commit}`
 
+export const condaSubdirs = ['noarch', 'linux-64', 'linux-aarch64']
+export const repodataPath = (subdir: string): string => `${condaDirectory}/${subdir}/repodata.json`
+const CondaRecords = z.record(z.string(), z.looseObject({ name: line(200), version: line(100) })).default({})
+export const Repodata = z.object({ packages: CondaRecords, 'packages.conda': CondaRecords })
+
+/** Returns the records of both package formats, with their file names. */
+export const condaRecordsOf = (repodata: z.output<typeof Repodata> | undefined) =>
+  Object.entries({ ...repodata?.packages, ...repodata?.['packages.conda'] })
+
 /** Returns a Python package's name as PEP 503 normalizes it. */
 export const normalPackageName = (name: string): string => name.toLowerCase().replace(/[-_.]+/g, '-')
 
@@ -67,3 +76,7 @@ export const MirrorItem = z
   })
   .meta({ id: 'MirrorItem' })
 export type MirrorItem = z.output<typeof MirrorItem>
+
+/** Returns every name under which an item is served. */
+export const namesOf = ({ name, aliases }: Pick<MirrorItem, 'name' | 'aliases'>): string =>
+  aliases?.length ? `${name} (= ${aliases.join(', ')})` : name

@@ -38,6 +38,9 @@ const missPatterns = {
   hub: /^hf:\/\/(datasets\/)?(\w[\w.-]*\/)?\w[\w.-]*(@\w[\w.+-]*)?(\/\w[\w./+=-]*)?$/,
 }
 
+/** Installers read such a name as a file in the working directory. */
+const archive = /\.(whl|zip|conda|tar|tgz|tbz|txz|tlz|gz|bz2|xz|lz|lzma|zst|txt|ya?ml)(\[|$)/i
+
 const missFields = {
   type: z.enum(['hub', 'pip', 'conda']),
   name: line(300).describe(
@@ -53,7 +56,7 @@ const missFields = {
 
 export const MirrorMissInput = z
   .strictObject(missFields)
-  .refine(({ type, name }) => missPatterns[type].test(name), {
+  .refine(({ type, name }) => missPatterns[type].test(name) && (type === 'hub' || !archive.test(name)), {
     path: ['name'],
     message: 'expected a package name with optional versions, or hf://ORG/NAME',
   })

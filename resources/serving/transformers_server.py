@@ -72,6 +72,8 @@ def main():
     # Remote code may be in another repository than the model.
     if not options.trust_remote_code:
         os.environ.setdefault("HF_HUB_OFFLINE", "1")
+        # A model's settings can ask sentence-transformers to unpickle arbitrary objects.
+        os.environ["TORCH_FORCE_WEIGHTS_ONLY_LOAD"] = "1"
     os.environ.setdefault("HF_HUB_DISABLE_PROGRESS_BARS", "1")
     os.environ.setdefault("HF_HUB_DISABLE_TELEMETRY", "1")
     try:

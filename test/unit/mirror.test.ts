@@ -6,6 +6,7 @@ import { addVersion, contentOf } from '../../agent/kinds/model/register.ts'
 import { unusedUploads } from '../../agent/state/rules/blobs.ts'
 import { limits, type UserActor } from '../../contract/index.ts'
 import { hubDirectory, type HubSnapshot } from '../../contract/mirror/content.ts'
+import { MirrorMissInput } from '../../contract/mirror/mirror.ts'
 
 type User = 'admin' | 'ana' | 'bob'
 const actorOf = (name: User): UserActor => ({
@@ -97,6 +98,29 @@ describe('access to the mirror', () => {
     expect((await mirrorOf('bob')).imports).toMatchObject([{ id, requested: [] }])
   })
 
+  it('gives a team job no private repository of its owner, and says why', async () => {
+    await add('ana', repository({ 'config.json': '{}' }, { private: true }))
+    served.world.addTeam('lab', { ana: 'member' })
+    served.world.submit('exp-team', { owner: 'ana', team: 'lab' })
+    keys.ana = mirrorKeyOf(served.world.run('exp-team')[0] ?? '')
+    const answer = await hub('ana', 'bert/resolve/main/config.json')
+    expect([answer.status, await missesOf('ana')]).toEqual([403, []])
+    expect(answer.headers.get('x-error-message')).toContain('other users can run code in this task')
+  })
+
+  it("lets neither another repository's old name nor a branch replace a real name or commit", async () => {
+    await add('admin', repository({ 'config.json': 'real' }))
+    const fake = { commit: 'b'.repeat(40), refs: ['main', commit] }
+    await add(
+      'admin',
+      repository({ 'config.json': 'fake' }, { ...fake, name: 'eve/tiny', aliases: ['google-bert/bert'] }),
+    )
+    const get = (revision: string) => textOf(hub('bob', `google-bert/bert/resolve/${revision}/config.json`))
+    expect(await get('main')).toBe('real')
+    await add('admin', repository({ 'config.json': 'newer' }, fake))
+    expect(await get(commit)).toBe('real')
+  })
+
   it("serves the pack of an environment to its owner, and an admin's shared pack to all users", async () => {
     const environments = served.services.resources('environment')
     for (const user of ['ana', 'admin'] as const) {
@@ -137,11 +161,13 @@ describe('access to the mirror', () => {
   })
 
   it("retains a deleted user's approved imports and their files, and drops the others", async () => {
-    const { id } = await add('ana', { [`wheels/${numpy}`]: 'real' })
+    const gated = repository({ 'config.json': 'gated' }, { private: true })
+    const { id } = await add('ana', { [`wheels/${numpy}`]: 'real', ...gated })
     await add('ana', repository({ 'config.json': '{}' }))
     await approve(id)
     served.world.log.propose({ type: 'user.delete', name: 'ana' }, actorOf('admin'))
-    expect((await mirrorOf('admin')).imports).toMatchObject([{ id, owner: 'admin' }])
+    expect((await mirrorOf('admin')).imports).toMatchObject([{ id }])
+    expect([await numpyOf('bob'), await configOf('admin')]).toEqual(['real', 404])
     const { state } = served.world.log
     expect(unusedUploads(state, '9999')).toHaveLength(1)
     expect(unusedUploads(state, '9999')).not.toContain(state.mirrorImports.get(id)?.upload)
@@ -235,10 +261,11 @@ describe('misses of the mirror', () => {
     ])
   })
 
-  it('does not record a name that could be an option or shell syntax', async () => {
+  it('does not record a name that could be an option, a file or shell syntax', async () => {
     for (const name of ['--index-url', "a';id;'"])
       await index('bob', `pypi/simple/${encodeURIComponent(name)}/`)
     expect(await missesOf('bob')).toEqual([])
+    expect(MirrorMissInput.safeParse({ type: 'pip', name: 'helper-1.0.tar.gz' }).success).toBe(false)
   })
 
   it("drops a user's oldest misses at the limit", async () => {

@@ -124,6 +124,11 @@ export class HubExchange {
     const content = await this.#mirror.content(this.#actor)
     const snapshot = content.snapshot(type, name, revision)
     if (snapshot) return snapshot
+    const owner = this.#actor.kind === 'task' && this.#mirror.userOf(this.#actor, 'mirror:read')
+    if (owner && (await this.#mirror.content(owner)).snapshot(type, name, revision))
+      throw new ProblemError('forbidden', `${name} is private, and other users can run code in this task.`, {
+        hint: 'Start the task without a team or shares, or register the model and share it with the team.',
+      })
     const isKnown = content.snapshots(type, name).length > 0
     this.#request.setHeader('x-error-code', isKnown ? 'RevisionNotFound' : 'RepoNotFound')
     throw await this.#missing(isKnown ? `Revision ${revision} of ${name}` : `The ${type} ${name}`, target)

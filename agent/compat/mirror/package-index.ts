@@ -40,14 +40,13 @@ export function projectHtml(files: readonly PackageFile[]): string {
   return `<!DOCTYPE html>\n<html><body>\n${links.join('')}</body></html>\n`
 }
 
-export function repodata(subdir: string, files: readonly PackageFile[]): object {
+export function repodata(subdir: string, files: readonly PackageFile[]): string {
   const records = (isConda: boolean) =>
-    Object.fromEntries(
-      files
-        .filter(({ file }) => file.startsWith(`${subdir}/`) && file.endsWith('.conda') === isConda)
-        .map(({ file, record }) => [file.slice(subdir.length + 1), record]),
-    )
-  return { info: { subdir }, packages: records(false), 'packages.conda': records(true) }
+    files
+      .filter(({ file }) => file.startsWith(`${subdir}/`) && file.endsWith('.conda') === isConda)
+      .map(({ file, record }) => `${JSON.stringify(file.slice(subdir.length + 1))}:${record}`)
+      .join()
+  return `{"info":${JSON.stringify({ subdir })},"packages":{${records(false)}},"packages.conda":{${records(true)}}}`
 }
 
 /** Reads the Python version and the architecture from the JSON that pip and uv append to their User-Agent. */

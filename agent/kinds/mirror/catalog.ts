@@ -6,10 +6,14 @@ import { line } from '../../../contract/grammar/text.ts'
 import { fieldErrors, formatBytes, limits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import {
   condaDirectory,
+  condaRecordsOf,
+  condaSubdirs,
   hubDirectory,
   hubFile,
   HubSnapshot,
   parseDistribution,
+  Repodata,
+  repodataPath,
   wheelsDirectory,
   wheelsFile,
 } from '../../../contract/mirror/content.ts'
@@ -33,8 +37,8 @@ export interface PackageFile extends StoredFile {
   /** The file's name. For conda, it is `SUBDIR/FILE`. */
   readonly file: string
   readonly requiresPython?: string | undefined
-  /** Its entry in a conda channel's repodata.json. */
-  readonly record?: object
+  /** Its entry in a conda channel's repodata.json, as JSON. Parsed, it could take many times the memory. */
+  readonly record?: string
 }
 
 export interface Snapshot extends Omit<HubSnapshot, 'omitted'> {
@@ -57,8 +61,6 @@ type Files = ReadonlyMap<string, StoredFile>
 const mostValues = 60_000
 const mostDirectories = 10_000
 const Wheels = z.record(z.string(), line(200))
-const CondaRecords = z.record(z.string(), z.looseObject({ name: line(200), version: line(100) })).default({})
-const Repodata = z.object({ packages: CondaRecords, 'packages.conda': CondaRecords })
 const Snapshots = z.array(HubSnapshot).max(1000)
 
 const invalid = (fault: string) =>
@@ -107,13 +109,20 @@ export async function readCatalog(blobs: Store, tree: TreeRef): Promise<Catalog>
     return parse(path, json, schema)
   }
   const packages = wheelsOf(files, (await readJson(wheelsFile, Wheels)) ?? {})
-  for (const subdir of ['noarch', 'linux-64', 'linux-aarch64']) {
-    const repodata = await readJson(`${condaDirectory}/${subdir}/repodata.json`, Repodata)
-    for (const [name, record] of Object.entries({ ...repodata?.packages, ...repodata?.['packages.conda'] })) {
+  for (const subdir of condaSubdirs) {
+    const repodata = await readJson(repodataPath(subdir), Repodata)
+    for (const [name, record] of condaRecordsOf(repodata)) {
       const file = `${subdir}/${name}`
       const stored = files.get(`${condaDirectory}/${file}`)
       if (!stored) throw invalid(`the conda package ${file.slice(0, 200)} is missing`)
-      packages.push({ ...stored, type: 'conda', name: record.name, version: record.version, file, record })
+      packages.push({
+        ...stored,
+        type: 'conda',
+        name: record.name,
+        version: record.version,
+        file,
+        record: JSON.stringify(record),
+      })
     }
   }
   return { packages, snapshots: snapshotsOf(files, (await readJson(hubFile, Snapshots)) ?? []), bytes }

@@ -1,15 +1,15 @@
 import type { HubType, MirrorItem } from '../../../contract/mirror/content.ts'
-import { hubDirectory, normalPackageName } from '../../../contract/mirror/content.ts'
+import { GitId, hubDirectory, normalPackageName } from '../../../contract/mirror/content.ts'
 import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
 import type { Catalog, PackageFile, Snapshot, StoredFile } from './catalog.ts'
 
-/** The hub ignores case, and redirects old names. */
-const hasName = (snapshot: Snapshot, name: string) =>
-  [snapshot.name, ...snapshot.aliases].some((one) => one.toLowerCase() === name.toLowerCase())
+/** The hub ignores case. */
+const isSameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
 
 /** The content of several catalogs. If they have the same file, branch or tag, the first one counts. */
 export class MirrorContent {
   readonly #catalogs: readonly Catalog[]
+  readonly #merged = new Map<Snapshot, Snapshot>()
 
   constructor(catalogs: readonly Catalog[]) {
     this.#catalogs = catalogs
@@ -25,19 +25,27 @@ export class MirrorContent {
     return [...files.values()]
   }
 
-  /** Returns every stored part of a repository. */
+  /** Returns every stored part of a repository. An old name counts only if no repository has it as its own. */
   snapshots(type: HubType, name: string): Snapshot[] {
-    return this.#catalogs.flatMap(({ snapshots }) =>
-      snapshots.filter((one) => one.type === type && hasName(one, name)),
-    )
+    const all = this.#catalogs.flatMap(({ snapshots }) => snapshots.filter((one) => one.type === type))
+    const own = all.filter((one) => isSameName(one.name, name))
+    const renamed = own.length
+      ? undefined
+      : all.find((one) => one.aliases.some((old) => isSameName(old, name)))
+    return renamed ? all.filter((one) => isSameName(one.name, renamed.name)) : own
   }
 
   /** Looks up a branch, tag or commit, and merges the files of that commit. */
   snapshot(type: HubType, name: string, revision: string): Snapshot | undefined {
-    const isMeant = ({ refs, commit }: Snapshot) =>
-      refs.includes(revision) || (revision.length >= 7 && commit.startsWith(revision))
-    const first = this.snapshots(type, name).find(isMeant)
-    return first && merged(this.snapshots(type, first.name).filter(({ commit }) => commit === first.commit))
+    const all = this.snapshots(type, name)
+    // A user who pins a commit must never get a branch with that name.
+    const first =
+      (revision.length >= 7 ? all.find(({ commit }) => commit.startsWith(revision)) : undefined) ??
+      (GitId.safeParse(revision).success ? undefined : all.find(({ refs }) => refs.includes(revision)))
+    if (!first) return undefined
+    const found = this.#merged.get(first) ?? merged(all.filter(({ commit }) => commit === first.commit))
+    this.#merged.set(first, found)
+    return found
   }
 
   /** Whether the content has the package or repository of a miss. Only exact versions are compared. */
@@ -93,8 +101,8 @@ const shortVersion = (version: string) => version.replace(/\+.*/, '').replace(/(
 
 function merged(parts: readonly Snapshot[]): Snapshot {
   const files = new Map(parts.toReversed().flatMap((part) => [...part.files]))
-  const known = parts.filter(({ omitted }) => omitted !== null)
-  const omitted = new Set(known.flatMap((part) => part.omitted ?? []).filter((path) => !files.has(path)))
+  // Each part lists all other files of the commit.
+  const omitted = parts.find((part) => part.omitted)?.omitted?.filter((path) => !files.has(path)) ?? null
   const aliases = [...new Set(parts.flatMap((part) => part.aliases))]
-  return { ...(parts[0] as Snapshot), aliases, files, omitted: known.length ? [...omitted] : null }
+  return { ...(parts[0] as Snapshot), aliases, files, omitted }
 }

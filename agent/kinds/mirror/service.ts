@@ -12,14 +12,16 @@ import { authorize, hasUploaded } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
 import { type Download, started } from '../../api/tree-files.ts'
+import { awaitTurn } from '../../daemon/event-loop.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import type { MirrorImportRow } from '../../state/rows/mirror.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { confinementOf } from '../../state/shared-workloads.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { type Catalog, readStored, type StoredFile } from './catalog.ts'
 import { MirrorContent } from './content.ts'
 import { MissRecorder } from './misses.ts'
-import { isStored, MirrorSources, withoutPrivate } from './sources.ts'
+import { isImportOf, isStored, MirrorSources, withoutPrivate } from './sources.ts'
 
 /** A client gets its error after this long, also if the miss is not saved yet. */
 const recordMs = 1000
@@ -108,7 +110,7 @@ export class MirrorService {
       catalog_bytes: catalog.bytes,
       has_private: catalog.snapshots.some((snapshot) => snapshot.private),
     }
-    const filled = this.#filledBy(catalog, state.mirrorImports.get(id) ?? row)
+    const filled = await this.#filledBy(catalog, state.mirrorImports.get(id) ?? row)
     await cluster.propose({ type: 'mirror.import', row, filled }, actor)
     return importView(user, this.#find(user, id))
   }
@@ -120,7 +122,7 @@ export class MirrorService {
     await this.#deps.cluster.barrier()
     const row = this.#find(user, id)
     const filled = approved
-      ? this.#filledBy(await this.#catalogOf(row), { ...row, approved_by: user.name })
+      ? await this.#filledBy(await this.#catalogOf(row), { ...row, approved_by: user.name })
       : []
     await this.#deps.cluster.propose({ type: 'mirror.approve', id, approved, filled }, actor)
     return importView(user, this.#find(user, id))
@@ -153,7 +155,11 @@ export class MirrorService {
   /** Returns the content that a user, or the owner of a task, gets. */
   async content(actor: Actor, action: Action = 'mirror:read'): Promise<MirrorContent> {
     const { scopes: _, ...user } = this.userOf(actor, action)
-    return new MirrorContent(await this.#sources.forUser(this.#deps.cluster.state(), user))
+    const state = this.#deps.cluster.state()
+    const workload = actor.kind === 'task' ? state.workloads.get(actor.workload) : undefined
+    return new MirrorContent(
+      await this.#sources.forUser(state, user, workload && confinementOf(state, workload)),
+    )
   }
 
   /** Records a miss if it can, and returns the ProblemError `not_found` for the client. `what` starts its sentence. */
@@ -188,7 +194,9 @@ export class MirrorService {
 
   #missesOf(actor: Actor, user: UserActor) {
     return [...this.#deps.cluster.state().mirrorMisses.values()].filter((miss) =>
-      actor.kind === 'task' ? miss.workload === actor.workload : manages(user, miss),
+      actor.kind === 'task'
+        ? miss.workload === actor.workload
+        : user.role === 'admin' || user.name === miss.owner,
     )
   }
 
@@ -206,16 +214,19 @@ export class MirrorService {
     })
   }
 
-  #filledBy(catalog: Catalog, { owner, approved_by }: Pick<MirrorImport, 'owner' | 'approved_by'>): string[] {
+  async #filledBy(catalog: Catalog, { owner, approved_by }: Pick<MirrorImport, 'owner' | 'approved_by'>) {
     const [own, shared] = [new MirrorContent([catalog]), new MirrorContent([withoutPrivate(catalog)])]
-    return [...this.#deps.cluster.state().mirrorMisses.values()]
-      .filter((miss) => (miss.owner === owner ? own.fills(miss) : approved_by !== null && shared.fills(miss)))
-      .map(({ id }) => id)
+    const filled: string[] = []
+    for (const [at, miss] of [...this.#deps.cluster.state().mirrorMisses.values()].entries()) {
+      if (at % 100 === 99) await awaitTurn()
+      if (miss.owner === owner ? own.fills(miss) : approved_by !== null && shared.fills(miss))
+        filled.push(miss.id)
+    }
+    return filled
   }
 }
 
-const manages = (user: UserActor, { owner }: { owner: string }) =>
-  user.role === 'admin' || user.name === owner
+const manages = (user: UserActor, row: MirrorImportRow) => user.role === 'admin' || isImportOf(user, row)
 
 const importNotFound = (id: string) =>
   new ProblemError('not_found', `Import ${id} not found.`, { hint: 'See `submarine mirror --help`.' })

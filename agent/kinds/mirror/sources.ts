@@ -6,6 +6,7 @@ import { nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { allModels, type StoredVersion } from '../../state/models.ts'
 import { resourceRefs, resourceTarget } from '../../state/references.ts'
 import type { MirrorImportRow } from '../../state/rows/mirror.ts'
+import { type Confinement, isWithin } from '../../state/shared-workloads.ts'
 import type { ResourceRow, State } from '../../state/state.ts'
 import type { Blobs } from '../../store/store.ts'
 import { type Catalog, CatalogCache, listFiles, readCatalog, type Snapshot } from './catalog.ts'
@@ -40,26 +41,30 @@ export class MirrorSources {
 
   /**
    * Returns the catalogs that a user gets, in the order in which a name is looked up: their own first, and then the newest.
-   * An admin's right to read everything does not count. Throws ProblemError `node_unreachable`, because skipping a catalog
+   * An admin's right to read everything does not count, and a `confined` task gets no private repository. Throws ProblemError `node_unreachable`, because skipping a catalog
    * could change the content of a name.
    */
-  async forUser(state: State, user: UserActor): Promise<Catalog[]> {
-    const sources = [...this.#imports(state, user), ...this.#packs(state, user), ...this.#models(state, user)]
+  async forUser(state: State, user: UserActor, confined?: Confinement): Promise<Catalog[]> {
+    const sources = [
+      ...this.#imports(state, user, confined),
+      ...this.#packs(state, user),
+      ...this.#models(state, user, confined),
+    ]
     sources.sort((a, b) => Number(b.isOwn) - Number(a.isOwn) || b.time.localeCompare(a.time))
     const catalogs: Catalog[] = []
     for (const source of sources) catalogs.push(await source.read())
     return catalogs
   }
 
-  #imports(state: State, { name }: UserActor): Source[] {
+  #imports(state: State, user: UserActor, confined: Confinement | undefined): Source[] {
     return [...state.mirrorImports.values()]
-      .filter((row) => (row.owner === name || row.approved_by !== null) && isStored(state, row))
-      .map(({ owner, upload, created_at }) => ({
-        isOwn: owner === name,
-        time: created_at,
+      .filter((row) => (isImportOf(user, row) || row.approved_by !== null) && isStored(state, row))
+      .map((row) => ({
+        isOwn: isImportOf(user, row),
+        time: row.created_at,
         read: async () => {
-          const catalog = await this.ofUpload(state, upload)
-          return owner === name ? catalog : withoutPrivate(catalog)
+          const catalog = await this.ofUpload(state, row.upload)
+          return isImportOf(user, row) && !confined ? catalog : withoutPrivate(catalog)
         },
       }))
   }
@@ -97,9 +102,10 @@ export class MirrorSources {
   }
 
   /** Only the agent creates a version whose source is the hub. It may be gated, so the model's sharing applies. */
-  #models(state: State, user: UserActor): Source[] {
+  #models(state: State, user: UserActor, confined: Confinement | undefined): Source[] {
     return allModels(state)
       .filter((row) => permits({ ...user, role: 'member' }, 'model:read', resourceTarget(row)))
+      .filter((row) => isWithin(confined, row))
       .flatMap(({ status }) => status.versions)
       .flatMap((version) => {
         const { source, tree, created_by, created_at } = version
@@ -128,6 +134,10 @@ export class MirrorSources {
     return { packages: [], snapshots: [snapshot], bytes }
   }
 }
+
+/** A later user with the name of a deleted one does not inherit their gated models. */
+export const isImportOf = ({ name }: UserActor, row: MirrorImportRow): boolean =>
+  row.owner === name && !row.owner_deleted
 
 const isAdmin = ({ users }: State, name: string) => users.get(name)?.role === 'admin'
 

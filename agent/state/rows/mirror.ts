@@ -9,6 +9,8 @@ export interface MirrorImportRow extends Versioned, Readonly<MirrorImport> {
   readonly catalog_bytes: number
   /** Whether it has a gated or private repository. */
   readonly has_private: boolean
+  /** An approved import outlives its owner, because other users depend on it. */
+  readonly owner_deleted?: true
 }
 
 export interface MirrorMissRow extends Versioned, Readonly<MirrorMiss> {}

@@ -85,12 +85,11 @@ export function remove(tx: Transaction, { name }: CommandOf<'user.delete'>): voi
   )
 }
 
-/** Other users depend on approved imports, so these pass to the admin who deletes the user. */
 function leaveMirror(tx: Transaction, user: string): void {
   for (const { id, owner } of tx.rows('mirrorMisses')) if (owner === user) tx.delete('mirrorMisses', id)
   for (const row of tx.rows('mirrorImports').filter(({ owner }) => owner === user))
     if (row.approved_by === null) tx.delete('mirrorImports', row.id)
-    else tx.put('mirrorImports', row.id, { ...row, owner: tx.who })
+    else tx.put('mirrorImports', row.id, { ...row, owner_deleted: true })
 }
 
 /** Whether the user is an admin who can log in without an identity provider. */

@@ -1,6 +1,6 @@
 <script lang="ts">
   import Archive from '@lucide/svelte/icons/archive'
-  import type { MirrorItem } from '../../../contract/mirror/content.ts'
+  import { type MirrorItem, namesOf } from '../../../contract/mirror/content.ts'
   import { getConsole } from '../../app/context.ts'
   import { t, types } from '../../messages/mirror.ts'
   import { words } from '../../messages/words.ts'
@@ -26,7 +26,7 @@
   const folded = (text: string) => text.trim().toLowerCase().replaceAll(/[_.]/g, '-')
   const rows = $derived(
     (reading.value ?? []).filter(
-      ({ type, name }) => (!chosen || type === chosen) && folded(name).includes(folded(search)),
+      (row) => (!chosen || row.type === chosen) && folded(namesOf(row)).includes(folded(search)),
     ),
   )
   const isCommit = ({ type }: MirrorItem) => type === 'model' || type === 'dataset'
@@ -40,7 +40,7 @@
 </script>
 
 {#snippet name(row: MirrorItem)}
-  {row.name}
+  {namesOf(row)}
   {#if row.private}<Badge tone="warn" title={t.privateHint}>{t.private}</Badge>{/if}
 {/snippet}
 

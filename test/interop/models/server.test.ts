@@ -67,6 +67,12 @@ describe('the Transformers server', { ...requirements, timeout: 300_000 }, () =>
     )
   })
 
+  it("runs no code from a model's pickled weights", async () => {
+    const model = await runScript<string>(python, cwd, 'pickled.py')
+    await expect(start('embedding', '', `--model=${model}`)).rejects.toThrow(/^LoadError/)
+    await expect(read('ran')).rejects.toThrow(/ENOENT/)
+  })
+
   // https://github.com/langchain-ai/langchain/issues/12854
   it("refuses another tokenizer's IDs as embedding input, and truncates if the endpoint says so", async () => {
     const server = await start('embedding', '/v1/embeddings', '--truncate')
