@@ -78,11 +78,13 @@ export async function addToMirror(terminal: Terminal, names: string[], options: 
         const labels = [...names, ...projects].map((name) =>
           isLocal(name) ? path.basename(path.resolve(terminal.cwd, name)) : name,
         )
-        const requested = [...labels, ...(preset ? [preset] : []), ...fetched].slice(0, 50).map((label) =>
-          plain(label)
-            .replace(/(https?:\/\/)[^/\s]*@/, '$1')
-            .slice(0, 200),
-        )
+        const requested = [...labels, ...(preset ? [`--preset ${preset}`] : []), ...fetched]
+          .slice(0, 50)
+          .map((label) =>
+            plain(label)
+              .replace(/(https?:\/\/)[^/\s]*@/, '$1')
+              .slice(0, 200),
+          )
         const content = { requested, files: inTree(await collection.download()) }
         if (connection && !to) return { imported: await importContent(terminal, connection, content), failed }
         const file = path.resolve(

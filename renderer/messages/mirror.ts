@@ -49,6 +49,10 @@ export const t = texts({
     'Check the names for typing errors, then run this on a computer with internet access.',
     '请先检查名称是否有拼写错误，再在能访问互联网的计算机上运行以下命令。',
   ],
+  carryHint: [
+    'If that computer cannot reach the cluster, carry the files. Run only the second command there.',
+    '如果该计算机无法访问集群，请通过文件传递。只有第二条命令在该计算机上运行。',
+  ],
   platform: ['Platform', '平台'],
   requestedBy: ['Requested by', '请求方'],
   dismiss: ['Dismiss', '忽略'],

@@ -71,7 +71,7 @@ describe('the mirror in the console', needs.chromium, () => {
     expect(await button(ana, /^Set to/).count()).toBe(0)
   })
 
-  it('shows one command for the misses of each platform, and dismisses a miss', async () => {
+  it('shows the misses with the command that adds them, and dismisses one', async () => {
     const misses = [
       { type: 'pip', name: 'einops', python: '3.12', arch: 'x64' },
       { type: 'pip', name: 'nunpy', python: '3.10', arch: 'x64' },
@@ -79,12 +79,12 @@ describe('the mirror in the console', needs.chromium, () => {
     ] as const
     await asAna.call('mirror.report', { body: { misses: [...misses] } })
     await ana.goto('/mirror?tab=misses')
-    await shows(ana, 'submarine mirror add nunpy --python 3.10')
+    await shows(ana, 'Python 3.10, x64')
+    await shows(ana, 'submarine mirror add')
     await expectAccessible(ana)
     await button(ana, 'Dismiss nunpy').click()
-    await expect
-      .poll(() => ana.page.locator('pre').innerText())
-      .toBe(`submarine mirror add einops hf://${bert.name} --python 3.12`)
+    await button(ana, 'Dismiss nunpy').waitFor({ state: 'detached' })
+    await shows(ana, `hf://${bert.name}`)
   })
 
   it("shows an admin the actual content of a member's import before the approval", async () => {

@@ -1,6 +1,6 @@
 <script lang="ts">
   import SearchCheck from '@lucide/svelte/icons/search-check'
-  import { fillCommand, type MirrorMiss } from '../../../contract/mirror/mirror.ts'
+  import type { MirrorMiss } from '../../../contract/mirror/mirror.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t, types } from '../../messages/mirror.ts'
@@ -23,12 +23,11 @@
   const mayDismiss = login.may('mirror.dismiss')
   const platformOf = ({ python, arch }: MirrorMiss) =>
     [python && `Python ${python}`, arch].filter(Boolean).join(', ')
-  /** A command fetches packages for one version of Python and one architecture. */
-  const commands = $derived.by(() => {
-    const [first] = misses.filter(platformOf)
-    const groups = Map.groupBy(misses, (miss) => platformOf(miss) || (first && platformOf(first)))
-    return [...groups.values()].map(fillCommand).join('\n')
-  })
+  const carrying = [
+    'submarine mirror request',
+    'submarine mirror add -f mirror-request.json --to missing.tar',
+    'submarine mirror import missing.tar',
+  ].join('\n')
   const typeOf = ({ type, name }: MirrorMiss) =>
     types[type !== 'hub' ? type : name.startsWith('hf://datasets/') ? 'dataset' : 'model']
   const columns: Column<MirrorMiss>[] = [
@@ -66,7 +65,9 @@
         {/if}
       {/snippet}
       <p>{t.fetchHint}</p>
-      <CodeBlock code={commands} />
+      <CodeBlock code="submarine mirror add" />
+      <p>{t.carryHint}</p>
+      <CodeBlock code={carrying} />
     </Card>
     <Card flush><Table label={t.misses} rows={misses} {columns} key={(row) => row.id} /></Card>
   </div>

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { selectFiles } from '../../../../contract/hub/selection.ts'
-import type { Actor, TreeEntry } from '../../../../contract/index.ts'
-import { parseHubSource } from '../../../../contract/serving/hub.ts'
+import { type Actor, ProblemError, type TreeEntry } from '../../../../contract/index.ts'
+import { type HubImport, parseHubSource } from '../../../../contract/serving/hub.ts'
 import { partsOf } from '../../../../contract/trees/entry.ts'
 import { encodeName } from '../../../../contract/trees/path.ts'
 import { copied } from '../../../api/blobs.ts'
@@ -11,6 +11,9 @@ import type { MirrorService } from '../../mirror/service.ts'
 import { storageOf } from '../register.ts'
 import { manifestWithDirectories } from './download.ts'
 
+const presetHint =
+  'For the packages of the runtime, add `--preset transformers`, or `--preset transformers-gpu`.'
+
 /**
  * Returns the files of an hf:// source from the offline mirror. No content is copied. If the mirror lacks a file, it
  * records the miss and throws ProblemError `not_found`.
@@ -19,11 +22,18 @@ export async function contentFromMirror(
   deps: ServiceDeps,
   mirror: MirrorService,
   actor: Actor,
-  text: string,
+  { source: text, endpoint }: HubImport,
 ): Promise<VersionContent> {
   const { repository, revision, pattern } = parseHubSource(text)
-  const missing = () => mirror.missing(actor, `The model ${text}`, { type: 'hub', name: text })
-  const snapshot = (await mirror.content(actor, 'model:create')).snapshot('model', repository, revision)
+  const content = await mirror.content(actor, 'model:create')
+  async function missing() {
+    const { message, hint } = await mirror.missing(actor, `The model ${text}`, { type: 'hub', name: text })
+    // Otherwise the user would carry the model, and only then learn that its runtime is missing too.
+    const lacksRuntime =
+      endpoint && !/gguf/i.test(text) && !content.packageFiles('pip', 'sentence-transformers').length
+    return new ProblemError('not_found', message, { hint: lacksRuntime ? `${hint} ${presetHint}` : hint })
+  }
+  const snapshot = content.snapshot('model', repository, revision)
   if (!snapshot) throw await missing()
   const all = [...snapshot.files.keys(), ...(snapshot.omitted ?? [])].map((path) => ({ path }))
   const { files, prefix } = selectFiles(all, repository, pattern)

@@ -76,7 +76,7 @@ export class HubImports {
         this.#deps,
         actor,
         model,
-        await contentFromMirror(this.#deps, this.#mirror, actor, text),
+        await contentFromMirror(this.#deps, this.#mirror, actor, request),
         fields,
       )
     if (expected !== undefined && withoutSlash(expected) !== url)
