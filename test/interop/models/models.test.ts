@@ -51,9 +51,9 @@ describe('Hugging Face models', { ...requirements, timeout: 1_200_000 }, () => {
   }
 
   /** Runs a script of the project as a job with the openai client, and returns the JSON that it prints. */
-  async function runJob(script: string): Promise<unknown> {
+  async function runJob(...args: string[]): Promise<unknown> {
     const options = ['--with', 'openai==3.76.1', '--cpu', '0.5', '--call-endpoints']
-    return JSON.parse(await site.run(project, ...options, '--', 'python', script))
+    return JSON.parse(await site.run(project, ...options, '--', 'python', ...args))
   }
 
   beforeAll(async () => {
@@ -139,6 +139,8 @@ describe('Hugging Face models', { ...requirements, timeout: 1_200_000 }, () => {
   })
 
   it('lets a job embed, rerank and chat through the gateway', async () => {
+    // The build of the job's packages needs a whole CPU, which the three models do not leave.
+    await runJob('-c', 'print(0)')
     for (const [name, model] of Object.entries(repositories))
       await serve(model, '--name', name, '--cpu', '0.5')
     expect(await runJob('rag.py')).toEqual({
