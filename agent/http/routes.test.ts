@@ -175,6 +175,7 @@ const queries: Partial<Record<RouteId, Record<string, unknown>>> = {
   'datasets.download': { path: 'a.csv' },
   'runs.download': { path: 'a.txt' },
   'runs.upload': { path: 'a.txt' },
+  'endpoints.upload': { path: '/', content_type: 'image/png' },
 }
 function requestTo(id: RouteId, route: Route, experiment: string): [string, RequestInit] {
   const params = {
