@@ -63,11 +63,11 @@ export async function compareEmbeddings({ quick }: { quick: boolean }): Promise<
   const python = await presetPython()
   if (!python) throw new Error('This benchmark needs micromamba, PyPI and the Hugging Face Hub.')
   console.log(description)
-  const texts = await sampleTexts(quick ? 320 : 1600)
+  const texts = await sampleTexts(quick ? 320 : 800)
   await using cleanup = new AsyncDisposableStack()
   const site = await startSite(cleanup)
   await site.serve(`hf://${repository}`, '--name', 'embed', '--cpu', '1')
-  const [ours = [], peer = []] = await alternate(quick ? 1 : 5, [
+  const [ours = [], peer = []] = await alternate(quick ? 1 : 3, [
     () => throughGateway(site, texts),
     () => inOneProcess(python, texts),
   ])
