@@ -10,6 +10,7 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'cli.commands': 'the console shows them to users who have no CLI yet',
   'cli.file': 'the installers download them',
   'endpoints.invoke': 'the console uses it; the CLI calls the gateway',
+  'endpoints.upload': 'the console uses it; the CLI calls the gateway',
   'cluster.join': 'agents call it',
   'identityProviders.public': 'the buttons of the login page',
   'login.begin': 'browsers are sent there',
