@@ -2,7 +2,7 @@
 import type { Endpoint } from '../kinds/endpoint.ts'
 import { type ModelTask, modelTasks } from './tasks.ts'
 
-/** What a user gives a model. For question answering, `text` is the question, and the one document is the context. */
+/** A model's input. For question answering, `text` is the question, and the one document is the context. */
 export interface ModelInput {
   readonly text?: string | undefined
   readonly documents?: readonly string[] | undefined

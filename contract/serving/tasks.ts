@@ -8,7 +8,7 @@ interface TaskApi {
 
 const invocations = (input: TaskApi['input']): TaskApi => ({ path: '/invocations', input })
 
-/** What a served model does. Those under `/invocations` have the names of Transformers' pipelines. */
+/** The tasks of served models. Those under `/invocations` have the names of Transformers' pipelines. */
 export const modelTasks = {
   chat: { path: '/v1/chat/completions', input: 'text' },
   /** A language model without a chat template. */

@@ -17,7 +17,7 @@
   /** In base64, such a file still fits the gateway's limit. */
   const maxFileBytes = 40 * 1024 ** 2
 
-  /** The form for a model's task. Create it anew if the task changes. */
+  /** The form for a model's task. Create a new one if the task changes. */
   const props: { id: string; task: ModelTask } = $props()
   const { id, task } = untrack(() => ({ ...props }))
   const call = new EndpointCall(getConsole().api)

@@ -62,7 +62,7 @@ describe(
       const parameters = { type: 'object', properties: { city: { enum: ['Paris'] } }, required: ['city'] }
       const example = { name: 'weather', arguments: '{"city": "Paris"}' }
       const question = { role: 'user', content: 'How is the weather in Paris?' }
-      // So small a model needs examples.
+      // This small model needs examples in its prompt.
       const turn = [
         question,
         { role: 'assistant', tool_calls: [{ id: '1', type: 'function', function: example }] },

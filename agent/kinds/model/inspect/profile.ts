@@ -1,6 +1,6 @@
 import type { ModelTask } from '../../../../contract/serving/tasks.ts'
 
-/** What a model's files say about how to serve it. */
+/** The serving requirements that are read from a model's files. */
 export interface ModelProfile {
   /** The file or subdirectory to load. null: the whole directory. */
   readonly file: string | null
