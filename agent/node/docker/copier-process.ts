@@ -62,7 +62,11 @@ export class CopierProcess {
         resolve(isTaken)
       }
       const answered = (container: unknown) => container === job.container && end(true)
-      const failed = () => end(false)
+      const failed = () => {
+        // A write to a dead process can fail before its channel reports the disconnection.
+        if (this.#child === child) this.#child = undefined
+        end(false)
+      }
       child.on('message', answered).on('disconnect', failed)
       child.channel?.ref()
       child.send(job, (error) => error && failed())
