@@ -4,6 +4,7 @@ import { defineConfig } from 'vite'
 import { dependencyList } from './dependencies.ts'
 import { firstLoad } from './first-load.ts'
 import { plainIcons } from './icons.ts'
+import { llmsTxt } from './llms-txt.ts'
 import { markdownModules } from './markdown-modules.ts'
 import { routeTable } from './route-table.ts'
 
@@ -17,6 +18,7 @@ export default defineConfig({
     svelte({ configFile: false, preprocess: vitePreprocess() }),
     routeTable(),
     markdownModules(),
+    llmsTxt(`${root}../docs`),
     firstLoad(200_000),
     dependencyList(`${root}..`),
   ],

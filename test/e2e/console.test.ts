@@ -94,7 +94,13 @@ describe('the console', needs.chromium, () => {
     await article.getByRole('link', { name: /Write a submitter/ }).click()
     await article.getByText('(agent/submitters/interface.ts in the source repository)').waitFor()
     await page.getByRole('link', { name: 'Documentation', exact: true }).click()
-    await article.getByRole('cell', { name: 'Install the CLI' }).waitFor()
+    await article.getByRole('link', { name: 'Concepts', exact: true }).click()
+    await article.getByRole('img').evaluate((image: { decode(): Promise<void> }) => image.decode())
+
+    // Coding assistants have no login.
+    const read = async (file: string) => (await fetch(new URL(file, page.url()))).text()
+    expect(await read('/llms.txt')).toContain('- [Concepts](/docs/guide/concepts.md)')
+    expect(await read('/docs/guide/concepts.md')).toMatch(/^# Concepts\n/)
   })
 
   it('the web console rejects a wrong password, and keeps a login across reloads until logout', async () => {

@@ -34,9 +34,8 @@ export function sectionsOf(markdown: string): Section[] {
 
 export const sourceOf = ({ blocks }: Section): string => blocks.map(({ raw }) => raw).join('\n')
 
-/** Returns the pages that a section of a README.md lists in the first column of a table. */
-export const listedIn = (section: Section): { title: string; page: string }[] =>
-  [...sourceOf(section).matchAll(/^\| \[(.+?)\]\(([\w-]+)\.md\)/gm)].map(([, title = '', page = '']) => ({
-    title,
-    page,
-  }))
+/** Returns the pages that a section of a README.md lists in a table, whose second column is the summary. */
+export const listedIn = (section: Section): { title: string; page: string; summary: string }[] =>
+  [...sourceOf(section).matchAll(/^\| \[(.+?)\]\(([\w-]+)\.md\) *\| (.*?) *\|$/gm)].map(
+    ([, title = '', page = '', summary = '']) => ({ title, page, summary }),
+  )
