@@ -1,7 +1,5 @@
 name: wine
 type: pipeline
-environment: wine
-kernel: { file: false } # The environment already has the packages in requirements.txt.
 resources: cpu=1, memory=512Mi
 steps:
   - name: split

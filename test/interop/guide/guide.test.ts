@@ -27,6 +27,7 @@ describe('the documentation', { ...requirements, timeout: 900_000 }, () => {
 
   beforeAll(async () => {
     cluster = await ServingCluster.start({
+      withoutDefaultImage: true,
       agentEnv: async (address) => ((proxy = await startProxy(address)), {}),
     })
     await cluster.cli('environment', 'settings', '--proxy', proxy.url)
