@@ -2,7 +2,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { type HubFile, HubRepository } from '../../contract/hub/repository.ts'
 import { selectFiles } from '../../contract/hub/selection.ts'
 import { isInside } from '../../contract/grammar/text.ts'
-import { hubDirectory, HubName, HubSnapshot } from '../../contract/mirror/content.ts'
+import { hubDirectory, HubName, HubSnapshot, parseHubAddress } from '../../contract/mirror/content.ts'
 import { defaultHub } from '../../contract/serving/hub.ts'
 import { encodeName, nameOf } from '../../contract/trees/path.ts'
 import { hubToken } from '../connection/hub-import.ts'
@@ -10,16 +10,12 @@ import { UsageError } from '../failure.ts'
 import { plain } from '../output/table.ts'
 import type { Collection } from './collection.ts'
 
-const source =
-  /^hf:\/\/(datasets\/)?([^/@]+(?:\/[^/@]+)?)(?:@(refs\/(?:pr|convert)\/\w+|\w[\w.+-]*))?(?:\/(.*?))?\/?$/
-
 /** Adds the files of hf://[datasets/]ORG/NAME[@REVISION][/PATH] that the mirror lacks. */
 export async function addHubFiles(collection: Collection, text: string, isMiss = false): Promise<void> {
   const { terminal, dispatcher, inventory, snapshots } = collection
-  const [, isDataset, given = '', revision, pattern = ''] = source.exec(text) ?? []
+  const { type, name: given, revision, path: pattern } = parseHubAddress(text)
   if (!HubName.safeParse(given).success)
     throw new UsageError(`${plain(text)} is not valid.`, 'Use hf://[datasets/]ORG/NAME[@REVISION][/PATH].')
-  const type = isDataset ? 'dataset' : 'model'
   const url = (terminal.env.HF_ENDPOINT || defaultHub).replace(/\/$/, '')
   const token = await hubToken(terminal)
   const open = (name: string) =>

@@ -18,6 +18,20 @@ export const GitId = z.string().regex(/^[0-9a-f]{40}$/, 'expected a git commit')
 export const HubType = z.enum(['model', 'dataset'])
 export type HubType = z.output<typeof HubType>
 
+const hubAddress =
+  /^hf:\/\/(datasets\/)?([^/@]+(?:\/[^/@]+)?)(?:@(refs\/(?:pr|convert)\/\w+|\w[\w.+-]*))?(?:\/(.*?))?\/?$/
+
+/** Splits `hf://[datasets/]ORG/NAME[@REVISION][/PATH]`. `name` is empty if the text has another form. */
+export function parseHubAddress(text: string): {
+  type: HubType
+  name: string
+  revision?: string
+  path: string
+} {
+  const [, isDataset, name = '', revision, path = ''] = hubAddress.exec(text) ?? []
+  return { type: isDataset ? 'dataset' : 'model', name, ...(revision && { revision }), path }
+}
+
 /** One commit of a repository on the Hugging Face Hub. */
 export const HubSnapshot = z.object({
   type: HubType,

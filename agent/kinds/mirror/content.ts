@@ -1,5 +1,5 @@
 import type { HubType, MirrorItem } from '../../../contract/mirror/content.ts'
-import { GitId, hubDirectory, normalPackageName } from '../../../contract/mirror/content.ts'
+import { GitId, hubDirectory, normalPackageName, parseHubAddress } from '../../../contract/mirror/content.ts'
 import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
 import type { Catalog, PackageFile, Snapshot, StoredFile } from './catalog.ts'
 
@@ -55,10 +55,9 @@ export class MirrorContent {
       const files = this.packageFiles(type, type === 'pip' ? normalPackageName(base) : base)
       return files.some((file) => !version || shortVersion(file.version) === shortVersion(version))
     }
-    const [, dataset, repository = '', revision = 'main', path] =
-      /^hf:\/\/(datasets\/)?([^/@]+(?:\/[^/@]+)?)(?:@([^/]+))?(?:\/(.+))?$/.exec(name) ?? []
-    const found = this.snapshot(dataset ? 'dataset' : 'model', repository, revision)
-    return !!found && (!path || found.files.has(path))
+    const wanted = parseHubAddress(name)
+    const found = this.snapshot(wanted.type, wanted.name, wanted.revision ?? 'main')
+    return !!found && (!wanted.path || found.files.has(wanted.path))
   }
 
   items(withFiles: boolean): MirrorItem[] {
