@@ -28,7 +28,7 @@ export interface GangPlacement {
   readonly hostfilePath: string
 }
 
-/** What a framework needs in one task. */
+/** A framework's settings for one task. */
 export interface MemberSetup {
   /** Variables of the same name in the spec take precedence. */
   readonly env: Readonly<Record<string, string>>

@@ -16,7 +16,7 @@ interface Interval {
   readonly latencies: number[]
 }
 
-/** What one agent contributes to an endpoint's statistics. */
+/** One agent's part of an endpoint's statistics. */
 export interface RecentTraffic {
   readonly inFlight: number
   readonly intervals: readonly Interval[]

@@ -271,7 +271,7 @@ export class TaskRunner {
     await following.catch(() => undefined)
   }
 
-  /** What fails here is left to the reconciler's sweep. */
+  /** The reconciler's sweep repeats any step that fails here. */
   async #cleanUp(): Promise<void> {
     const { runtime, folders, records, leases } = this.#context
     const { found, task } = this.#attempt

@@ -22,7 +22,7 @@ export const contentName = 'content'
 /** The file or directory in the tree of one of a spec's `localize_artifacts`. */
 export const localizedName = 'data'
 
-/** What each operation takes and returns. `path` is relative to the source. */
+/** The arguments and the result of each operation. `path` is relative to the source. */
 export interface Operations {
   /** Checks out a repository to `content/DIRECTORY`. The login is used only for its server. */
   git: [

@@ -99,7 +99,7 @@ export type Command =
   | { type: 'workload.wait'; id: string; reason: StoredReason }
   | { type: 'workload.place'; id: string; placements: readonly Placement[] }
   | TaskReport
-  /** What one node observed of several attempts at about the same time. */
+  /** One node's reports on several attempts, from about the same time. */
   | { type: 'task.reports'; reports: readonly TaskReport[] }
   | AttemptCommand
   | AuditCommand

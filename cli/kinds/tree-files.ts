@@ -1,4 +1,4 @@
-// What the `files` and `download` verbs of volumes and models share.
+// The shared code of the `files` and `download` verbs of volumes and models.
 import { createWriteStream } from 'node:fs'
 import { open, rm } from 'node:fs/promises'
 import path from 'node:path'

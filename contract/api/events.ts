@@ -177,7 +177,7 @@ export const resourceEvents = {
 }
 
 type ListedCode = keyof typeof eventCodes
-/** What can happen to a workload. Every kind of workload has the events that are listed for experiments. */
+/** The events of a workload. Every kind of workload has the events that are listed for experiments. */
 export type WorkloadEvent<Code = ListedCode> = Code extends `experiment.${infer Name}` ? Name : never
 export type EventCode =
   ListedCode | `${KindName}.${keyof typeof resourceEvents}` | `${WorkloadKind}.${WorkloadEvent}`

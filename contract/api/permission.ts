@@ -48,7 +48,7 @@ export interface AccessTarget {
 }
 
 /**
- * What an action needs. `logged-in`: any user. `member`: any user except viewers. `team-admin`: an admin of the
+ * The role that an action requires. `logged-in`: any user. `member`: any user except viewers. `team-admin`: an admin of the
  * team in question. `cluster-admin`: a cluster admin. A level: that access to the object, or an admin if there is none.
  */
 type Requirement = 'logged-in' | 'member' | 'team-admin' | 'cluster-admin' | Level

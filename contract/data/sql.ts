@@ -6,7 +6,7 @@ export const sqlResultFile = 'result.csv'
 /** The image of a task that runs a query. It stands for the node's sandbox, so nothing is pulled. */
 export const sandboxImage = 'submarine-sandbox'
 
-/** What a task needs to know besides its query. `tables` has the mount and host path of each dataset, and `memory` is in bytes. */
+/** A task's settings besides its query. `tables` has the mount and host path of each dataset, and `memory` is in bytes. */
 export interface SqlJob {
   readonly database?: string | undefined
   readonly tables: readonly { name: string; target: string; path?: string | undefined }[]

@@ -7,7 +7,7 @@ import type { Invalid } from '../messages/validation.ts'
 /** A file or directory on a storage, a web server, or the nodes. */
 export interface DataLocation {
   readonly type: Exclude<StorageType, 'postgres'> | 'http' | 'path'
-  /** What selects the storage: a bucket, a NameNode, an Azure account, or the name of an NFS storage. */
+  /** The part that selects the storage: a bucket, a NameNode, an Azure account, or the name of an NFS storage. */
   readonly authority: string
   /** The key within the storage, without a first or last "/". For S3 and Azure it begins with the bucket. */
   readonly key: string

@@ -44,7 +44,7 @@ export const withoutSpelling = <T>(value: T | Literal): T | number | boolean =>
 export const floatText = (value: number): string => String(value).replace(/^-?\d+(?=e|$)/, '$&.0')
 
 /**
- * What a part of a document holds. `fields` are for the cluster. `text` is for a program, and has only strings. `values`
+ * The type of content in a part of a document. `fields` are for the cluster. `text` is for a program, and has only strings. `values`
  * are for a program too, but have types. `declarations` are a template's parameters, and the keys of `roles` are names.
  */
 export type Part = 'fields' | 'text' | 'values' | 'declarations' | 'roles'

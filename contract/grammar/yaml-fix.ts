@@ -2,7 +2,7 @@
 export interface YamlFix {
   readonly offset: number
   readonly kind: 'comma' | 'equals' | 'block' | 'indent' | 'tab'
-  /** What is wrong and how to correct it, in English. */
+  /** The mistake and its fix, in English. */
   readonly message: string
 }
 

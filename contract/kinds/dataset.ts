@@ -121,7 +121,7 @@ export type TablePreview = z.output<typeof TablePreview>
 /** Whether a file can be read as a table, by its name. */
 export const isTableFile = (path: string): boolean => /\.(parquet|(csv|tsv|jsonl|ndjson)(\.gz)?)$/i.test(path)
 
-/** What was made from a dataset, as far as the caller may see it. Each `version` is that of the dataset. */
+/** The objects that were made from a dataset and that the caller may see. Each `version` is that of the dataset. */
 export const DatasetLineage = z
   .object({
     experiments: z

@@ -20,7 +20,7 @@ export const deploymentBytes = 16 * 1024
 const Scalar = z.union([z.string(), z.number()])
 const Words = z.array(text(deploymentBytes))
 
-/** What the replicas run. A change starts a rolling update. Fields that experiments also have use their syntax. */
+/** The configuration of the replicas. A change starts a rolling update. Fields that experiments also have use their syntax. */
 export const Deployment = z.object({
   model: ModelRef.optional().describe(
     'The model to serve. With @ALIAS, the endpoint follows the alias. A bare name is pinned to its latest version.',

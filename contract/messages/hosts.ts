@@ -3,7 +3,7 @@ import { catalog, type Message, templates } from './catalog.ts'
 
 type Named<K extends string> = Record<K, string>
 
-/** What a check found (a fragment shown after its title), and why that matters (sentences). */
+/** The result of a check (a fragment shown after its title), and why that matters (sentences). */
 const checks = templates({
   'check.timeout': ['timed out', '超时'],
   'sudo.root': ['logged in as root', '以 root 登录'],

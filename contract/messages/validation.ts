@@ -1,6 +1,6 @@
 import { catalog, type Language, type Message, templates } from './catalog.ts'
 
-/** What the user wrote, quoted. */
+/** Quotes the user's input. */
 type Input = { input: string }
 type Most = { most: string }
 type Limit = { limit: number; unit: string }

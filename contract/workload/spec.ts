@@ -283,7 +283,7 @@ export const ExperimentSpec = z
   })
   .meta({ id: 'ExperimentSpec' })
 export type ExperimentSpec = z.infer<typeof ExperimentSpec>
-/** What the scheduler and the nodes run. An experiment's spec is used as it is; other kinds generate one. */
+/** The spec that the scheduler and the nodes run. An experiment's spec is used as it is; other kinds generate one. */
 export type WorkloadSpec = ExperimentSpec
 export type RoleSpec = z.infer<typeof Role>
 

@@ -1,7 +1,7 @@
 import type { Event, ExperimentSummary, WatchEvent } from '../../contract/api/objects.ts'
 import type { Node } from '../../contract/cluster/nodes.ts'
 
-/** What the console knows of the cluster. Replaced whole on every change, never mutated. */
+/** The console's copy of the cluster state. Every change replaces the whole copy. */
 export interface Snapshot {
   readonly nodes: ReadonlyMap<string, Node>
   readonly experiments: ReadonlyMap<string, ExperimentSummary>

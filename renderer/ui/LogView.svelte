@@ -11,7 +11,7 @@
 
   interface Props {
     model: LogModel
-    /** What the log belongs to, for the download's name. */
+    /** The log's owner, which names the downloaded file. */
     name: string
     /** The placeholder text for an empty log. */
     waiting: string

@@ -10,7 +10,7 @@ const mostBytes = 1024 ** 2
 /** Other fields can hold names, paths or whole commands of users. */
 const publicFields = `task attempt node member leader voters learners port code reason cause error why version
   runtime index applied expires bytes protocol`.split(/\s+/)
-/** What Node.js prints when it crashes. Other plain lines are dropped, because the first start prints a password. */
+/** The lines of a Node.js crash report. Other plain lines are dropped, because the first start prints a password. */
 const crashLine = /^(\s+at |FATAL ERROR|[A-Z]\w*Error\b)/
 
 /** Returns the last lines of the log as text: from the log file or the journal, or else from `inMemory`. */

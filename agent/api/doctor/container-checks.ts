@@ -14,7 +14,7 @@ import { livenessOf } from '../views.ts'
 import type { Tell } from './host-checks.ts'
 import { type Job, resultPrefix, type TestJobs } from './jobs.ts'
 
-/** What a task sees. A limit is null if there is none, and an error is null if there was none. */
+/** The results of the probe inside a task. A limit is null if there is none, and an error is null if there was none. */
 export interface Seen {
   readonly limits: Record<'memory' | 'cpu' | 'pids', number | null>
   readonly devices: readonly { readonly file: string; readonly error: string | null }[]

@@ -25,7 +25,7 @@ export interface BaseImage {
   language: Language
 }
 
-/** What an image holds at a path. Files are read when they are packed. */
+/** One entry of an image. Files are read when they are packed. */
 type Entry =
   | { type: 'Directory'; mode: number }
   | { type: 'SymbolicLink'; target: string }

@@ -10,7 +10,7 @@ import { NodeQuestion } from '../cluster/node-question.ts'
 import type { ServiceDeps } from '../context.ts'
 import { serversOf } from '../../state/servers.ts'
 
-/** What a node has answered: null if it has no such account, and undefined if it did not answer. */
+/** A node's answer: null if it has no such account, and undefined if it did not answer. */
 type Answer = readonly [node: string, account: HostIdentity | null | undefined]
 
 /** Returns a function that looks up an account on all nodes. It changes nothing. */

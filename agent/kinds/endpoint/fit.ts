@@ -12,7 +12,7 @@ import { givenContext } from './model-options.ts'
 import type { ServedModel } from './served-model.ts'
 
 const GiB = 1024 ** 3
-/** What the driver's context and the buffers take on each GPU, and the driver's libraries on the host, in bytes. */
+/** The memory of the driver's context and buffers on each GPU, and of its libraries on the host, in bytes. */
 const gpuOverhead = GiB
 const step = 64 * 1024 ** 2
 const roundedUp = (bytes: number) => Math.max(1, Math.ceil(bytes / step)) * step

@@ -30,7 +30,7 @@ export interface GpuState {
   readonly minors: ReadonlyMap<string, number>
   /** The vendors whose driver listed its devices. */
   readonly answered: ReadonlySet<Gpu['vendor']>
-  /** What could not be read, a sentence each. */
+  /** One sentence for each value that could not be read. */
   readonly warnings: readonly Message[]
 }
 

@@ -7,7 +7,7 @@ import type { Footprint } from '../runtime.ts'
 import { deletedFiles } from './open-files.ts'
 
 /**
- * What a task can exhaust: the disk of the tasks' directories, the disk of the containers' writable layers (often the
+ * A task can exhaust three things: the disk of the tasks' directories, the disk of the containers' writable layers (often the
  * same one), and inodes. An inode counts as its share of the disk's bytes, so that all three can be compared.
  */
 export const pools = ['files', 'layers', 'inodes'] as const

@@ -9,7 +9,7 @@ import { absent } from '../files.ts'
 import type { DeviceCheck } from '../runtime.ts'
 import { FrameParser } from './frames.ts'
 
-/** What the node knows of its host's devices. */
+/** The detected devices of the node's host. */
 export interface HostDevices {
   readonly gpus: readonly Gpu[]
   /** The N of `/dev/nvidiaN`, by UUID. */

@@ -21,7 +21,7 @@ export interface GpuAttachmentOptions {
   readonly onRecovery?: () => void
 }
 
-/** What the node reports about its GPUs in containers. */
+/** The node's report on its GPUs in containers. */
 export interface AttachmentReport {
   /** The GPUs that containers cannot use, by UUID. */
   readonly faults: ReadonlyMap<string, StoredReason>

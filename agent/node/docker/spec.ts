@@ -62,7 +62,7 @@ const leastMemory = 6 * 1024 ** 2
 const leastCpu = 0.01
 
 /**
- * What root needs to install packages and to work on files of others, and nothing that reaches out of the container.
+ * Root needs these capabilities to install packages and to change other users' files. None affects the host.
  * Other users have no capabilities at all: nothing in the container can give them any (no-new-privileges).
  */
 const rootCapabilities = ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'KILL', 'SETGID', 'SETUID']

@@ -20,7 +20,7 @@ interface Known {
   readonly passing?: true
 }
 
-/** What MIT's kinit says in the C locale. */
+/** The messages of MIT's kinit in the C locale. */
 const known: readonly Known[] = [
   {
     says: /Cannot (contact|find|resolve).*KDC|Cannot resolve network address/i,

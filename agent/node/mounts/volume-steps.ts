@@ -33,7 +33,7 @@ export interface VolumeResult {
   readonly dev?: number
   /** The UID that owns the storage, if that is sticky. It can rename every volume. */
   readonly stickyOwner?: number
-  /** What the command has printed, and its exit code. */
+  /** The command's output and exit code. */
   readonly output?: string
   readonly exitCode?: number | null
 }

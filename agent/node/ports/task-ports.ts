@@ -143,7 +143,7 @@ export class AttemptPorts {
 
   close(): void {
     this.#refusing.abort()
-    // What the task sent before it ended may still be on its way to the client.
+    // The task's last bytes may still be on its way to the client.
     for (const socket of this.#sockets) setTimeout(() => socket.destroy(), 1000).unref()
   }
 

@@ -9,7 +9,7 @@ export interface ResourceVersion<Spec = object> {
   readonly version: number
   readonly description: string
   readonly spec: Spec
-  /** What this version depends on. None of it is deleted or collected while the version is retained. */
+  /** The dependencies of this version. None is deleted or collected while the version is retained. */
   readonly refs: readonly Ref[]
   readonly updated_at: string
   readonly updated_by: string

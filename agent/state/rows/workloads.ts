@@ -189,7 +189,7 @@ export interface Eviction {
   readonly reason: StoredReason
   /** From SIGTERM to SIGKILL. */
   readonly grace_seconds: number
-  /** What happens to the task after its node has stopped it. */
+  /** The next step after the node has stopped the task. */
   readonly then: 'queue' | 'stop' | 'fail'
   readonly at: string
 }

@@ -10,7 +10,7 @@
   import { withoutShare, withShare } from './sharing.ts'
 
   interface Props {
-    /** What is shared. */
+    /** The shared object. */
     name: string
     sharing: Sharing
     team?: string | null
