@@ -1,4 +1,5 @@
 import { isFinal, ProblemError, type RunState } from '../../contract/index.ts'
+import type { Sweep } from '../../contract/flows/sweep.ts'
 import { descendantsOf, workloadRefs } from './references.ts'
 import type { ChildOf, FlowOf, State, WorkloadRow } from './state.ts'
 
@@ -11,6 +12,13 @@ export const isCurrentChild = (row: WorkloadRow): row is ChildRow => !!row.child
 /** Returns the children of a flow, without those that are replaced or archived. */
 export const childrenOf = ({ workloads }: State, id: string): ChildRow[] =>
   workloadRefs.find(workloads, `workload:${id}`).filter(isCurrentChild)
+
+/** Returns the children of a flow that a retry has replaced, without those that are archived. */
+export const replacedChildrenOf = ({ workloads }: State, id: string): ChildRow[] =>
+  workloadRefs.find(workloads, `workload:${id}`).filter((row): row is ChildRow => !!row.child?.replaced)
+
+export const hasResult = ({ objective }: Sweep, { state, child }: ChildRow): boolean =>
+  state === 'Succeeded' && (!objective || child.value !== undefined)
 
 export const childState = ({ state, child }: ChildRow): RunState => (child.failure ? 'Failed' : state)
 

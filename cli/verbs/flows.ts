@@ -26,10 +26,10 @@ export function flowVerbs(experiment: Command, tool: Tool): void {
         print(terminal, options.output, list, () => childrenTable(found, list.items))
       }),
   )
-  verb(experiment, 'retry <id>', 'Resume a pipeline from the steps that did not succeed')
-    .option('--code <dir>', "Upload this directory as the pipeline's new code")
-    .option('-f, --file <file>', 'Use this corrected pipeline')
-    .option('--wait', 'Stream the logs until the pipeline finishes')
+  verb(experiment, 'retry <id>', 'Resume a failed or stopped pipeline or sweep')
+    .option('--code <dir>', 'Upload this directory as the new code')
+    .option('-f, --file <file>', 'Use this corrected spec')
+    .option('--wait', 'Stream the logs until the pipeline or sweep finishes')
     .action((id: string, options: CommonOptions & { code?: string; file?: string; wait?: boolean }) =>
       connected(tool, options, async (connection) => {
         const { client } = connection

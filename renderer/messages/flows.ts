@@ -30,6 +30,10 @@ export const t = texts({
   earlier: ['Earlier attempts', '之前的尝试'],
   editAndRetry: ['Edit and retry', '编辑并重试'],
   retryHint: ['Steps that have succeeded do not run again.', '已成功的步骤不会再次运行。'],
+  resumeHint: [
+    'Trials that have a result or were stopped early do not run again.',
+    '已有结果或被提前停止的试验不会再次运行。',
+  ],
   retried: [(name: string) => `Retrying ${name}`, (name) => `正在重试 ${name}`],
   notRetried: [(name: string) => `Could not retry ${name}`, (name) => `无法重试 ${name}`],
   run: ['Run', '运行'],

@@ -35,7 +35,10 @@ def replay(parameters):
         study.tell(trial, state=TrialState.FAIL)
     study.sampler.reseed_rng()
     study.enqueue_trial(parameters)
-    return study.ask(space)
+    trial = study.ask(space)
+    # Optuna draws lazily. Without a draw, QMC would repeat its sequence and CMA-ES would ignore the result.
+    _ = trial.relative_params
+    return trial
 
 
 def tell(trial, state, value, rungs, **_):

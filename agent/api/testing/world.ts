@@ -301,6 +301,7 @@ export class World {
   finish(
     task: string,
     outputs: {
+      state?: 'Stopped'
       log?: StoredOutput
       metrics?: StoredOutput
       artifacts?: StoredOutput

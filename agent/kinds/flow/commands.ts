@@ -17,4 +17,10 @@ export type FlowCommand =
   | { type: 'flow.suggest'; id: string; suggestion: NonNullable<FlowOf['suggestion']> }
   /** Records a child that has no tasks: an action that was performed, or a submission that was refused. */
   | { type: 'flow.record'; id: string; parent: string; child: ChildOf; spec: WorkloadSpec; end: Ending }
-  | { type: 'workload.retry'; id: string; flow: FlowOf; code: WorkloadSpec['code'] }
+  | {
+      type: 'workload.retry'
+      id: string
+      flow: FlowOf
+      code: WorkloadSpec['code']
+      sweep?: WorkloadSpec['sweep']
+    }

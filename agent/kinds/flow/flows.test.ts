@@ -71,6 +71,7 @@ async function complete(
   const id = await start(name)
   if (loss !== undefined)
     await services.metrics.log(ana, id, { points: [{ key: 'loss', value: loss, step: 1 }] })
+  await tracking.spool.flush(`${id}-worker-0`, AbortSignal.timeout(10_000))
   world.finish(`${id}-worker-0`, files ? { artifacts: world.keep(files) } : {})
   return id
 }
@@ -303,6 +304,99 @@ describe('sweeps', () => {
     await complete('0')
     await start('1')
     await eventually(async () => (await get('job.1')).stop_requested).toBe(true)
+  })
+
+  describe('resuming', () => {
+    beforeEach(() => {
+      for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 2 })
+    })
+    const retry = (document?: Record<string, unknown>) => services.flows.retry(ana, 'job', document)
+    async function stop(...running: string[]) {
+      await services.experiments.stop(ana, 'job')
+      for (const id of running) world.finish(`${id}-worker-0`, { state: 'Stopped' })
+      await reaches('Stopped')
+    }
+
+    it('repeats only the running and pending trials of a stopped sweep, and then starts the rest', async () => {
+      await sweep({ algorithm: 'grid', parameters: { x: 'int:1:4' }, parallel: 2 })
+      const finished = await complete('0', { loss: 1 })
+      const interrupted = await start('1')
+      await eventually(async () => (await children()).length).toBe(3)
+      await stop(interrupted)
+      archiveAll()
+      await retry()
+      for (const name of ['1', '2', '3']) await complete(name, { loss: 5 })
+      await reaches('Succeeded')
+      expect(await children()).toMatchObject([
+        { id: finished, earlier: [] },
+        { parameters: { x: 2 }, earlier: [interrupted] },
+        { parameters: { x: 3 }, earlier: [expect.any(String)] },
+        { parameters: { x: 4 }, earlier: [] },
+      ])
+      expect((await get('job')).progress).toMatchObject({ result: finished, counts: { Succeeded: 4 } })
+    })
+
+    it('stops trials of a resumed sweep early by the values of finished trials, not of interrupted ones', async () => {
+      const log = (id: string, value: number) =>
+        services.metrics.log(ana, id, { points: [{ key: 'loss', value, step: 1 }] })
+      async function prune(name: string, loss: number) {
+        const id = await start(name)
+        await log(id, loss)
+        await eventually(async () => (await get(id)).stop_requested).toBe(true)
+        world.finish(`${id}-worker-0`, { state: 'Stopped' })
+      }
+      await sweep({ trials: 4, parallel: 1, early_stopping: true })
+      await complete('0', { loss: 5 })
+      await prune('1', 9)
+      const interrupted = await start('2')
+      await log(interrupted, 1)
+      await eventually(() => world.log.state.workloads.get(interrupted)?.child?.rungs).toEqual([1])
+      await stop(interrupted)
+      await retry()
+      const repeated = await start('2')
+      await log(repeated, 4)
+      await eventually(() => world.log.state.workloads.get(repeated)?.child?.rungs).toEqual([4])
+      world.finish(`${repeated}-worker-0`)
+      await prune('3', 4.5)
+      await reaches('Succeeded')
+      expect((await children()).map(({ pruned, earlier }) => [!!pruned, earlier?.length])).toEqual([
+        [false, 0],
+        [true, 0],
+        [false, 1],
+        [true, 0],
+      ])
+    })
+
+    it('resumes a failed sweep with a corrected command, but not with another search space', async () => {
+      await sweep({ trials: 1 })
+      await complete('0')
+      await reaches('Failed')
+      const [before] = await children()
+      const corrected = (x: string) => ({
+        name: 'job',
+        command: 'fixed {{x}}',
+        sweep: { parameters: { x }, minimize: 'loss', trials: 1 },
+      })
+      expect(await errorOf(retry(corrected('int:1:9')))).toContain('cannot change its parameters')
+      await retry(corrected('int:1:3'))
+      const id = await complete('0', { loss: 1 })
+      await reaches('Succeeded')
+      expect(JSON.stringify((await get(id)).spec)).toContain(`fixed ${String(before?.parameters?.['x'])}`)
+    })
+
+    it('counts the GPU-hours of interrupted trials when a sweep is resumed', async () => {
+      world.report('node-1', { gpuIds: ['GPU-1', 'GPU-2'], state_level: 2 })
+      await sweep({ parallel: 1, max_gpu_hours: 1.5 }, { resources: 'gpu=1' })
+      const first = await start('0')
+      await eventually(async () => (await get(first)).stop_requested).toBe(true)
+      await stop(first)
+      await retry()
+      const second = await start('0')
+      await eventually(async () => (await get(second)).stop_requested).toBe(true)
+      world.finish(`${second}-worker-0`, { state: 'Stopped' })
+      await reaches('Stopped')
+      expect(await errorOf(retry())).toContain('has used its 1.5 GPU-hours')
+    })
   })
 
   it('rejects unused and unknown sweep parameters', async () => {

@@ -1,7 +1,7 @@
 import { isFinal, jsonBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import { childrenOf, childState, isFlow, wholeFamily } from '../../state/flows.ts'
+import { type ChildRow, childrenOf, childState, hasResult, isFlow, wholeFamily } from '../../state/flows.ts'
 import { activeFlow, addChild } from '../../state/rules/children.ts'
 import type { Ending, WorkloadRow } from '../../state/state.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
@@ -55,29 +55,37 @@ function suggest(tx: Transaction, { id, suggestion }: CommandOf<'flow.suggest'>)
     tx.put('workloads', id, { ...row, flow: { ...row.flow, suggestion } })
 }
 
-/** Reopens a pipeline. Only a workload without tasks can leave a final state, so no late report can interfere. */
-function retry(tx: Transaction, { id, flow, code }: CommandOf<'workload.retry'>): void {
+/** Whether a retry keeps a child. If no trial had a result, the pruned ones were compared with faulty ones. */
+function isKept({ spec: { sweep }, reason }: WorkloadRow, one: ChildRow): boolean {
+  if (!sweep) return childState(one) === 'Succeeded'
+  if (!one.child.parameters || reason?.code === 'no_result') return false
+  return hasResult(sweep, one) || !!one.child.pruned
+}
+
+/** Reopens a pipeline or a sweep. Only a workload without tasks can leave a final state, so no late report can interfere. */
+function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.retry'>): void {
   const row = tx.getOrThrow('workloads', id, 'experiment')
   if (!isFlow(row) || (row.state !== 'Failed' && row.state !== 'Stopped'))
     throw new ProblemError('conflict', `Cannot retry ${row.name}: its state is ${row.state}.`, {
-      hint: 'Only a failed or stopped pipeline can be retried. To run all steps again, use `submarine experiment rerun`.',
+      hint: 'Only a failed or stopped pipeline or sweep can be retried. To start again from the beginning, use `submarine experiment rerun`.',
     })
   const { children } = row.flow
-  if (children + flow.progress.total > limits.children)
+  const kept = childrenOf(tx.state, id).filter((one) => isKept(row, one))
+  if (children + flow.progress.total - (sweep ? kept.length - 1 : 0) > limits.children)
     throw new ProblemError('conflict', `${row.name} has been retried too often.`, {
       hint: 'Use `submarine experiment rerun`.',
     })
+  // Later steps read the outputs of earlier ones. Trials do not.
   for (const one of wholeFamily(tx.state, row))
-    if (one.state === 'Succeeded') checkNotExpired(tx.state, one, 'outputs')
+    if (one.state === 'Succeeded' && !sweep) checkNotExpired(tx.state, one, 'outputs')
   checkActive(tx.state, row.owner, { workloads: 1, tasks: 0, bytes: jsonBytes(flow) })
   for (const one of childrenOf(tx.state, id))
-    if (childState(one) !== 'Succeeded')
-      tx.put('workloads', one.id, { ...one, child: { ...one.child, replaced: true } })
+    if (!isKept(row, one)) tx.put('workloads', one.id, { ...one, child: { ...one.child, replaced: true } })
   const reopened = { state: 'Running', reason: null, stop_requested: false, finished_at: null } as const
   tx.put('workloads', id, {
     ...row,
     ...reopened,
-    spec: { ...row.spec, ...(code && { code }) },
+    spec: { ...row.spec, ...(code && { code }), ...(sweep && { sweep }) },
     flow: { ...flow, children },
   })
   workloadEvent(tx, row, 'retried', message('flow.retried', { who: tx.who, name: row.name }))

@@ -7,7 +7,14 @@ import { userOf } from '../../api/access/actors.ts'
 import { recallChildren } from '../../cluster/recall.ts'
 import { findTemplate } from '../template/service.ts'
 import { invalidSpec } from '../template/expand.ts'
-import { type ChildRow, childrenOf, childState, isCurrentChild } from '../../state/flows.ts'
+import {
+  type ChildRow,
+  childrenOf,
+  childState,
+  hasResult,
+  isCurrentChild,
+  isFlow,
+} from '../../state/flows.ts'
 import { workloadRefs } from '../../state/references.ts'
 import type { FlowOf } from '../../state/state.ts'
 import { authorize, experimentFor, findExperiment } from '../../api/access/authorize.ts'
@@ -16,9 +23,10 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import { viewOf } from '../../api/workloads/submit.ts'
 import { stepsOf } from './documents.ts'
 import { Preparation } from './prepare.ts'
+import { checkResumable } from './resume-sweep.ts'
 import { isInSpace } from './search.ts'
 import { flowOf, prepare } from './submit.ts'
-import { freeSlots, hasResult, trialsOf } from './sweep.ts'
+import { freeSlots, trialsOf, trialsToRepeat } from './sweep.ts'
 
 /** The requests about pipelines and sweeps, other than those for every experiment. */
 export class FlowService {
@@ -42,29 +50,24 @@ export class FlowService {
       ...new Map([...archived.map(({ workload }) => workload), ...live].map((row) => [row.id, row])).values(),
     ]
     const children = rows.filter(isCurrentChild)
+    const byName = Map.groupBy(rows, ({ child }) => child?.name)
+    const earlierOf = (name: string) =>
+      (byName.get(name) ?? []).flatMap(({ id, child }) => (child?.replaced ? [id] : [])).sort()
     if (spec.sweep)
       return {
         items: [...trialsOf({ children }), ...children.filter(({ child }) => !child.parameters)].map(
-          childView,
+          (row) => ({ ...childView(row), earlier: earlierOf(row.child.name) }),
         ),
       }
-    const byName = Map.groupBy(rows, ({ child }) => child?.name)
     const items = stepsOf(flow.document).map((step) => {
-      const all = byName.get(step.name) ?? []
-      const [current, earlier] = [
-        all.find(isCurrentChild),
-        all
-          .filter(({ child }) => child?.replaced)
-          .map((row) => row.id)
-          .sort(),
-      ]
+      const current = byName.get(step.name)?.find(isCurrentChild)
       const type = formOf(step) === 'spec' ? ((step.type as string | undefined) ?? 'script') : formOf(step)
       return {
         ...(current ? childView(current) : notSubmitted),
         name: step.name,
         type,
         needs: step.needs,
-        earlier,
+        earlier: earlierOf(step.name),
       }
     })
     return { items }
@@ -86,7 +89,7 @@ export class FlowService {
   }
 
   async retry(actor: Actor, ref: string, corrected: Document | undefined): Promise<Experiment> {
-    const { cluster } = this.#deps
+    const { cluster, now = Date.now } = this.#deps
     authorize(actor, 'experiment:create')
     await cluster.barrier()
     const {
@@ -101,22 +104,25 @@ export class FlowService {
     if (owner !== userOf(actor))
       throw new ProblemError(
         'forbidden',
-        `Permission denied: only ${owner} can retry ${name}, because its steps run as that user.`,
+        `Permission denied: only ${owner} can retry ${name}, because its ${spec.sweep ? 'trials' : 'steps'} run as that user.`,
         { hint },
       )
-    if (!before || spec.sweep || parent)
-      throw new ProblemError('conflict', `Cannot retry ${name}: it is not a top-level pipeline.`, { hint })
+    if (!before || parent)
+      throw new ProblemError('conflict', `Cannot retry ${name}: it is not a top-level pipeline or sweep.`, {
+        hint,
+      })
     const document = corrected
       ? await this.#costly.run(actor, () => prepare(this.#deps, actor, corrected))
       : before.document
-    if (formOf(document) !== 'pipeline')
-      throw invalidSpec([{ pointer: '/steps', message: 'expected a pipeline' }])
+    if (formOf(document) !== spec.type)
+      throw invalidSpec([{ pointer: spec.sweep ? '/sweep' : '/steps', message: `expected a ${spec.type}` }])
     const {
       flow,
-      spec: { code },
+      spec: { code, sweep },
     } = flowOf(actor, document)
     await recallChildren(cluster, id)
-    await cluster.propose({ type: 'workload.retry', id, flow, code }, actor)
+    if (sweep) checkResumable(cluster.state(), id, sweep, now())
+    await cluster.propose({ type: 'workload.retry', id, flow, code, ...(sweep && { sweep }) }, actor)
     return viewOf(cluster.state(), id)
   }
 
@@ -128,10 +134,15 @@ export class FlowService {
     const sampler = actor.kind === 'task' ? state.workloads.get(actor.workload) : undefined
     const row = sampler?.child?.name === samplerName ? state.workloads.get(sampler.parent ?? '') : undefined
     const sweep = row?.spec.sweep
-    if (!row || !sweep)
+    if (!isFlow(row) || !sweep)
       throw new ProblemError('forbidden', "Permission denied: only a sweep's sampler can suggest trials.")
-    const trials = trialsOf({ children: childrenOf(state, row.id) })
-    const wanted = freeSlots(sweep, trials) > 0 && row.flow?.suggestion?.number !== trials.length
+    const flow = { state, row, children: childrenOf(state, row.id) }
+    const trials = trialsOf(flow)
+    // The sampler numbers the trials by their position, so it must not see gaps.
+    const wanted =
+      freeSlots(sweep, trials) > 0 &&
+      row.flow.suggestion?.number !== trials.length &&
+      !trialsToRepeat(flow).length
     if (suggestion && !isInSpace(sweep, suggestion.parameters))
       throw new ProblemError('invalid_request', 'The parameters are outside the search space.')
     if (wanted && suggestion?.number === trials.length)

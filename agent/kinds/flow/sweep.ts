@@ -3,7 +3,7 @@ import { samplerName } from '../../../contract/flows/children.ts'
 import { type Sweep, usesOptuna } from '../../../contract/flows/sweep.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { ChildChange } from './commands.ts'
-import type { ChildRow } from '../../state/flows.ts'
+import { type ChildRow, hasResult, replacedChildrenOf } from '../../state/flows.ts'
 import { gpusOf } from '../../state/rules/billing.ts'
 import type { ChildOf, Ending } from '../../state/state.ts'
 import { tasksOf } from '../../api/access/authorize.ts'
@@ -20,8 +20,14 @@ const sweepOf = ({ row }: Flow) => row.spec.sweep as Sweep
 export const trialsOf = ({ children }: Pick<Flow, 'children'>): ChildRow[] =>
   children.filter(({ child }) => child.parameters).sort((a, b) => Number(a.child.name) - Number(b.child.name))
 
-export const hasResult = ({ objective }: Sweep, { state, child }: ChildRow): boolean =>
-  state === 'Succeeded' && (!objective || child.value !== undefined)
+/** Returns the trials that a retry has replaced and that have not started again. They retain their parameters. */
+export function trialsToRepeat({ state, row, children }: Flow): ChildOf[] {
+  const current = new Set(children.map(({ child }) => child.name))
+  const replaced = trialsOf({ children: replacedChildrenOf(state, row.id) })
+  return [...new Map(replaced.map(({ child }) => [child.name, child.parameters ?? {}]))]
+    .filter(([name]) => !current.has(name))
+    .map(([name, parameters]) => ({ name, parameters }))
+}
 
 /** Returns how many more trials may start now. */
 export function freeSlots(sweep: Sweep, trials: readonly ChildRow[]): number {
@@ -100,6 +106,8 @@ function decide(flow: Flow, now: number): Decision {
       },
     }))
   if (!slots) return { progress, stop }
+  const repeated = trialsToRepeat(flow)
+  if (repeated.length) return { progress, stop, start: repeated.slice(0, slots) }
   return {
     progress,
     stop,
@@ -163,9 +171,12 @@ function endOf(sweep: Sweep, trials: readonly ChildRow[]): Ending {
   return { state: 'Failed', reason: { code: 'no_result', text } }
 }
 
-function gpuHoursOf({ state, children }: Flow, now: number): number {
+/** Includes the trials that a retry has replaced. `now` is in milliseconds. */
+export function gpuHoursOf({ state, row, children }: Flow, now: number): number {
   let ms = 0
-  for (const task of children.flatMap((row) => tasksOf(state, row)))
+  for (const task of [...children, ...replacedChildrenOf(state, row.id)].flatMap((one) =>
+    tasksOf(state, one),
+  ))
     for (const { started_at, finished_at } of [task, ...(task.past ?? [])])
       if (started_at && (finished_at ?? holdsResources(task.state)))
         ms += gpusOf(task) * ((finished_at ? Date.parse(finished_at) : now) - Date.parse(started_at))

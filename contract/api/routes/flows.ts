@@ -22,7 +22,9 @@ const FlowInput = z
 export const Submission = z.union([ExperimentInput, FlowInput])
 
 const Retry = z.strictObject({
-  document: Document.optional().describe('A corrected pipeline. Steps that have succeeded do not run again.'),
+  document: Document.optional().describe(
+    'A corrected pipeline or sweep. Steps and trials that have succeeded do not run again.',
+  ),
 })
 const Suggestion = z.strictObject({
   trial: z.strictObject({ number: z.int(), parameters: TrialValues }).optional(),
@@ -32,7 +34,7 @@ const Suggestion = z.strictObject({
 export const flowRoutes = {
   'experiments.children': { method: 'GET', path: '/experiments/{experiment}/children', summary: 'List the steps of a pipeline or the trials of a sweep', access: 'experiment:read', query: z.object(consistency), status: 200, reply: z.object({ items: z.array(Child) }), problems: ['not_found'] },
   'experiments.document': { method: 'GET', path: '/experiments/{experiment}/document', summary: 'Get an experiment, pipeline or sweep in the form that can be submitted', access: 'experiment:read', query: z.object(consistency), status: 200, reply: Document, problems: ['not_found', 'conflict'] },
-  'experiments.retry': { method: 'POST', path: '/experiments/{experiment}/retry', summary: 'Resume your failed or stopped pipeline from the steps that did not succeed', access: 'experiment:create', body: Retry, status: 200, reply: Experiment, problems: ['not_found', 'data_expired', 'conflict', 'invalid_spec', 'never_fits', 'source_failed', 'busy', 'outcome_unknown'] },
+  'experiments.retry': { method: 'POST', path: '/experiments/{experiment}/retry', summary: 'Resume your failed or stopped pipeline or sweep from the steps or trials that did not succeed', access: 'experiment:create', body: Retry, status: 200, reply: Experiment, problems: ['not_found', 'data_expired', 'conflict', 'invalid_spec', 'never_fits', 'source_failed', 'busy', 'outcome_unknown'] },
   'sweeps.sample': { method: 'POST', path: '/sweep-sampler', summary: "For a sweep's sampler task: suggest the next trial, and get the earlier ones", access: 'metric:write', body: Suggestion, status: 200, reply: SamplerState, problems: ['not_found', 'conflict', 'outcome_unknown'] },
   'templates.builtin': { method: 'GET', path: '/builtin-templates', summary: 'List the built-in templates', access: 'template:read', status: 200, reply: z.object({ items: z.array(BuiltinTemplate) }), problems: [] },
   'templates.expand': { method: 'POST', path: '/templates/{template}/expand', summary: 'Get the document that a template produces from `parameters` and overriding spec fields', access: 'experiment:create', body: Document, status: 200, reply: Document, problems: ['not_found', 'invalid_spec', 'storage_quota_exceeded', 'disk_low', 'busy', 'outcome_unknown'] },

@@ -22,7 +22,7 @@ export const canDelete = (login: Rights, experiment: ExperimentSummary): boolean
   isFinal(experiment.state) && login.may('experiments.delete', asked(experiment))
 /** Only the owner can retry a pipeline, because its steps run as that user. */
 export const canRetry = (login: Rights & Pick<Login, 'owns'>, experiment: ExperimentSummary): boolean =>
-  experiment.spec.type === 'pipeline' &&
+  ['pipeline', 'sweep'].includes(experiment.spec.type) &&
   !experiment.parent &&
   ['Failed', 'Stopped'].includes(experiment.state) &&
   login.owns(experiment) &&

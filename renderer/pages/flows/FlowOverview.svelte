@@ -92,7 +92,7 @@
 <div class="stack">
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
   {#if reading.value}
-    {#if sweep}<SweepResults {experiment} trials={rows} />
+    {#if sweep}<RetryButtons {experiment} /><SweepResults {experiment} trials={rows} />
     {:else}
       <Card title={t.graph}>
         {#snippet aside()}<RetryButtons {experiment} />{/snippet}

@@ -22,8 +22,11 @@
 
 {#if canRetry(login, experiment)}
   <div class="toolbar">
-    <small>{t.retryHint}</small>
-    <Button href={href('newPipeline', undefined, { retry: experiment.id })}>{t.editAndRetry}</Button>
+    {#if experiment.spec.sweep}<small>{t.resumeHint}</small>
+    {:else}
+      <small>{t.retryHint}</small>
+      <Button href={href('newPipeline', undefined, { retry: experiment.id })}>{t.editAndRetry}</Button>
+    {/if}
     <Button kind="primary" {busy} onclick={() => void retry(experiment)}>{words.retry}</Button>
   </div>
 {/if}

@@ -90,7 +90,7 @@ class Experiment:
         return next((child for child in self.children() if best and child["id"] == best), None)
 
     def retry(self) -> Experiment:
-        """Resumes a failed or stopped pipeline from the steps that did not succeed."""
+        """Resumes a failed or stopped pipeline or sweep from the steps or trials that did not succeed."""
         self._client.experiments.retry(self.id)
         return self
 

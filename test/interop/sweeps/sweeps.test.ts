@@ -68,6 +68,11 @@ describe('sweeps', { ...needs.engine, timeout: 600_000 }, () => {
       (one) => one.parameters,
     )
   const get = (name: string) => hosts.json<Experiment>('experiment', 'get', name)
+  async function plainTrials(name: string): Promise<unknown> {
+    const version = /Optuna (\S+)/.exec(await hosts.cli(['logs', `${name}.sampler`]))?.[1]
+    const python = `${pythonEnvironment(`optuna==${version}`)}/python`
+    return JSON.parse(execFileSync(python, ['-c', plainOptuna], { encoding: 'utf8', stdio: 'pipe' }))
+  }
 
   it("a sweep chooses the same trials as Optuna's own TPE sampler, even if the sampler restarts", async () => {
     await sweep(
@@ -94,12 +99,43 @@ describe('sweeps', { ...needs.engine, timeout: 600_000 }, () => {
     process.kill(Number(Processes.at(-1)?.[1]), 'SIGKILL')
     await hosts.cli(['logs', '--follow', 'tpe'])
     expect((await get('tpe.sampler')).tasks[0]?.attempt).toBe(2)
-    const version = /Optuna (\S+)/.exec(await hosts.cli(['logs', 'tpe.sampler']))?.[1]
-    const expected = execFileSync(`${pythonEnvironment(`optuna==${version}`)}/python`, ['-c', plainOptuna], {
-      encoding: 'utf8',
-      stdio: 'pipe',
-    })
-    expect((await trialsOf('tpe')).map(({ parameters }) => parameters)).toEqual(JSON.parse(expected))
+    expect((await trialsOf('tpe')).map(({ parameters }) => parameters)).toEqual(await plainTrials('tpe'))
+  })
+
+  /** Stops a sweep after some trials, and resumes it. Returns its trials before and after. */
+  async function stopAndResume(name: string, options: string, after: number) {
+    await sweep(
+      name,
+      `${space} ${options} --detach`,
+      `${trial}\nimport time; time.sleep(1)`,
+      '{{lr}}',
+      '{{depth}}',
+      '{{act}}',
+    )
+    await expect
+      .poll(async () => (await trialsOf(name)).length, { timeout: 400_000, interval: 200 })
+      .toBeGreaterThan(after)
+    await hosts.cli(['experiment', 'stop', name])
+    await expect.poll(async () => (await get(name)).state, { timeout: 60_000 }).toBe('Stopped')
+    const before = await trialsOf(name)
+    await hosts.cli(['experiment', 'retry', name, '--wait'])
+    return [before, await trialsOf(name)] as const
+  }
+
+  it('a resumed sweep keeps its finished trials, and chooses the same trials as an uninterrupted Optuna study', async () => {
+    const [before, after] = await stopAndResume(
+      'resumed',
+      '--algorithm tpe --seed 7 --trials 20 --parallel 1',
+      12,
+    )
+    for (const [number, { id, state }] of before.entries())
+      expect(after[number]).toMatchObject(state === 'Succeeded' ? { id } : { earlier: [id] })
+    expect(after.map(({ parameters }) => parameters)).toEqual(await plainTrials('resumed'))
+  })
+
+  it('a resumed parallel QMC sweep does not repeat its points', async () => {
+    const [, after] = await stopAndResume('sobol', '--algorithm qmc --trials 10 --parallel 2', 5)
+    expect(new Set(after.map(({ parameters }) => parameters?.['lr'])).size).toBe(10)
   })
 
   it.each(['tpe', 'cmaes', 'qmc'])('runs parallel sweep trials with %s', async (algorithm) => {
