@@ -18,9 +18,10 @@ const has = (command: Command, flag: string) => command.options.some(({ long }) 
 const distinct = (values: unknown[]) => [...new Set(values)].sort()
 
 it('uses consistent verbs for CLI subcommands', () => {
-  const others = named('ls show describe inspect new put update rm revoke destroy kill log artifacts')
+  const others = named('ls show describe inspect new put update rm destroy kill log artifacts')
   expect(others.map(pathOf)).toEqual([])
   expect(named('remove').map(pathOf)).toEqual(['node remove', 'team remove'])
+  expect(named('revoke').map(pathOf).sort()).toEqual(['account token revoke', 'endpoint api-key revoke'])
   expect(named('add').map(pathOf)).toEqual(['context add', 'mirror add', 'cluster compute add', 'team add'])
   expect(commands.flatMap((command) => command.aliases())).toEqual([])
 })
@@ -39,7 +40,7 @@ it('gives every resource kind the standard CLI subcommands', () => {
 
 it.each([
   ['list get set create edit delete', '--output'],
-  ['delete', '--yes'],
+  ['delete revoke', '--yes'],
   ['download', '--to'],
   ['logs', '--follow --tail'],
   ['share', '--with --without --level --visibility'],
@@ -96,6 +97,7 @@ it.each([
   ['experiment artifacts x', 'experiment files x'],
   ['team remove a b', 'team remove a b'],
   ['team rm a b', 'team remove a b'],
+  ['account token delete x', 'account token revoke x'],
   ['runs ls', 'runs list'],
   ['run ls', 'run ls'],
   ['sweeps list', 'sweeps list'],

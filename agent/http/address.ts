@@ -23,7 +23,7 @@ const browserLogin = /^\/api\/v2\/login\//
 export function checkAddress(url: string): void {
   if (!carriesSecret(url)) return
   throw new ProblemError('invalid_request', 'The URL contains a token or a password.', {
-    hint: 'Send tokens in the `Authorization: Bearer …` header. This one may have leaked, so revoke it with `submarine account token delete`.',
+    hint: 'Send tokens in the `Authorization: Bearer …` header. This one may have leaked, so revoke it with `submarine account token revoke`.',
   })
 }
 

@@ -36,7 +36,8 @@ export function userHandlers(
 
     'tokens.list': ({ actor, query }) => tokens.list(actor, query),
     'tokens.create': ({ actor, body, request }) => tokens.create(actor, body, request.ip),
-    'tokens.delete': ({ actor, params }) => tokens.delete(actor, params.token),
+    'tokens.work': ({ actor, params }) => tokens.work(actor, params.token),
+    'tokens.delete': ({ actor, params, query }) => tokens.delete(actor, params.token, query),
 
     'experiments.share': ({ actor, params, body, request }) =>
       sharing.shareExperiment(actor, params.experiment, body, ifMatch(request)),

@@ -46,6 +46,8 @@ import { type Rules, Transaction } from './transaction.ts'
 import { moved, setOutputStorage } from './output-storage.ts'
 import { updatePublicAccess } from './rules/public-access.ts'
 import { adopt } from './rules/remote.ts'
+import { stopTokenWork } from './rules/token-work.ts'
+import { tokensOf } from './token-trail.ts'
 import { recordBuiltImage } from './image-builds.ts'
 
 /** These rules check every invariant of the cluster. */
@@ -76,6 +78,7 @@ const rules: Rules<Command> = {
   'team.member': teams.setMember,
   'token.create': tokens.create,
   'token.delete': tokens.remove,
+  'token.stop_work': stopTokenWork,
   'tokens.used': tokens.used,
   'identityProvider.put': identity.put,
   'identityProvider.delete': identity.remove,
@@ -182,7 +185,7 @@ export function apply(state: State, index: number, entry: Entry): Audited {
     throw new UnknownCommand(
       `Entry ${index} contains the unknown command ${String(entry.command.type)} (version ${String(entry.v)}).`,
     )
-  const tx = new Transaction(state, index, entry.at, actorName(entry.actor))
+  const tx = new Transaction(state, index, entry.at, actorName(entry.actor), tokensOf(entry.actor))
   try {
     const value = rule(tx, entry.command) ?? null
     return audited(state, index, entry, { ...tx.end(), outcome: { value } })

@@ -25,6 +25,8 @@ export interface KindTable<K extends KindName> {
   checkSpec?(tx: Transaction, before: ResourceRow, spec: SpecOf<K>): void
   /** Throws ProblemError to refuse a request to delete a resource. Deleting its owner deletes it in any case. */
   checkDelete?(tx: Transaction, row: ResourceRow): void
+  /** For a kind that runs or submits work. Revoking the token that started it can stop it. */
+  readonly work?: { isActive(row: ResourceRow): boolean; stop(tx: Transaction, row: ResourceRow): void }
   /** For a kind with `status` fields: the stored status of a new resource, and the fields that the API shows. */
   readonly status?: {
     initial(state: State, logIndex: number): object

@@ -87,16 +87,19 @@ export class Transaction {
   /** The proposer's time (RFC 3339). Rules use it instead of a clock, so that all members get the same result. */
   readonly at: string
   readonly actor: string
+  /** The IDs of the actor's token and of the tokens behind it, oldest first. */
+  readonly tokens: readonly string[]
   #state: State
   readonly #changed = new Map<TableName, Set<string>>()
   readonly #events: EventRow[] = []
   readonly #archived = new Map<string, ArchiveChange>()
 
-  constructor(state: State, index: number, at: string, actor: string) {
+  constructor(state: State, index: number, at: string, actor: string, tokens: readonly string[] = []) {
     this.#state = state
     this.index = index
     this.at = at
     this.actor = actor
+    this.tokens = tokens
   }
 
   /** The name of the user, task or node that proposed the command, or `system`. */

@@ -33,12 +33,13 @@ export function userActorOf(state: Pick<State, 'users' | 'teams'>, name: string)
   return { kind: 'user', name, role: user.role, teams }
 }
 
-/** Returns the actor for work that a user has left to the cluster. `scopes` are those of the token that they used. */
+/** Returns the actor for work that a user has left to the cluster. `scopes` and `via` describe the token that they used. */
 export function delegateOf(
   state: Pick<State, 'users' | 'teams'>,
   name: string,
   scopes: readonly string[] | undefined,
+  via?: readonly string[],
 ): UserActor | undefined {
   const user = userActorOf(state, name)
-  return user && { ...user, ...(scopes && { scopes }) }
+  return user && { ...user, ...(scopes && { scopes }), ...(via && { via }) }
 }

@@ -39,6 +39,8 @@ interface Options {
   cwd?: string
   /** The whole of stdin. */
   input?: string
+  /** Simulates a terminal, on which a user answers each yes/no question with the next of these. */
+  answers?: readonly string[]
 }
 
 const environment = ({ env }: Options) => ({
@@ -88,14 +90,23 @@ export function startCli(args: readonly string[], options: Options = {}): Runnin
 
 /** Starts a CLI command in this process, for tests of its output while it runs. */
 export function followCli(args: readonly string[], options: Options = {}): Followed {
-  const stdin = Readable.from(options.input ? [Buffer.from(options.input)] : [], { objectMode: false })
+  const answers = options.answers?.values()
+  const stdin = answers
+    ? new Readable({ read: () => undefined })
+    : Readable.from(options.input ? [Buffer.from(options.input)] : [], { objectMode: false })
   const terminal = {
     env: environment(options),
     cwd: options.cwd ?? process.cwd(),
     stdin: stdin as NodeJS.ReadStream,
-    interactive: false,
+    interactive: !!answers,
   }
-  return observe((out, err) => runCommand({ ...terminal, out, err, paint: (_style, text) => text }, args))
+  return observe((out, write) => {
+    const err = (text: string) => {
+      write(text)
+      if (answers && text.includes('[y/N]')) setImmediate(() => stdin.push(`${answers.next().value}\n`))
+    }
+    return runCommand({ ...terminal, out, err, paint: (_style, text) => text }, args)
+  })
 }
 
 /** Runs a CLI command to its end in this process. */

@@ -64,6 +64,7 @@ export function apiKeyVerbs(parent: Command, tool: Tool): void {
       }),
     )
   deleteVerb(key, tool, {
+    action: 'revoke',
     noun: 'API key',
     names: 'Names or IDs of the keys',
     remove: async (client, ref) => {

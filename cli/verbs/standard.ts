@@ -24,6 +24,8 @@ export function listVerb<K extends ListRoute>(
 }
 
 interface Deletion<Options> {
+  /** Credentials are revoked. The default is `delete`. */
+  action?: 'revoke'
   /** The default is the name of the group. */
   noun?: string
   /** Describes the arguments in the help. */
@@ -38,24 +40,25 @@ interface Deletion<Options> {
   remove: (client: Client, name: string, options: Options) => Promise<unknown>
 }
 
-/** Adds `delete`, which asks once, deletes the objects in order, and stops at the first failure. */
+/** Adds `delete` or `revoke`, which asks once, deletes the objects in order, and stops at the first failure. */
 export function deleteVerb<Options>(group: Command, tool: Tool, deletion: Deletion<Options>): Command {
   const { terminal } = tool
-  const { noun = group.name(), note = '', requiresYes, find, remove } = deletion
+  const { action = 'delete', noun = group.name(), note = '', requiresYes, find, remove } = deletion
   const plural = `${noun.replace(/ry$/, 'rie')}s`
-  return verb(group, 'delete', `Delete ${plural}\n\n${note}`.trim())
+  const title = action === 'revoke' ? 'Revoke' : 'Delete'
+  return verb(group, action, `${title} ${plural}\n\n${note}`.trim())
     .argument('<names...>', deletion.names ?? `Names of the ${plural}`)
     .option(...yesOption)
     .action((names: string[], options: Options & CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         if (requiresYes && !options.yes && !terminal.interactive)
-          throw confirmationRequired(`${pathOf(group)} delete`)
+          throw confirmationRequired(`${pathOf(group)} ${action}`)
         if (find && names.length > 1) for (const name of names) await find(client, name)
-        const question = `Delete ${names.length > 1 ? plural : noun} ${plain(names.join(', '))}? ${note}`
+        const question = `${title} ${names.length > 1 ? plural : noun} ${plain(names.join(', '))}? ${note}`
         await confirmIfInteractive(terminal, question.trim(), options.yes)
         for (const name of names) {
           const result = await remove(client, name, options)
-          const message = typeof result === 'string' ? result : `Deleted ${noun} ${name}.`
+          const message = typeof result === 'string' ? result : `${title}d ${noun} ${name}.`
           printItem(terminal, options.output, { name, deleted: true }, () => `${plain(message)}\n`)
         }
       }),

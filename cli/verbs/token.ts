@@ -1,8 +1,11 @@
 import type { Command } from 'commander'
-import type { MadeToken, Token } from '../../contract/cluster/users.ts'
+import type { Client } from '../../contract/api/client.ts'
+import { failedWith } from '../../contract/api/problem.ts'
+import type { MadeToken, Token, TokenWork } from '../../contract/cluster/users.ts'
 import { actions } from '../../contract/api/actions.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
+import { confirm } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
@@ -36,12 +39,49 @@ export function tokenVerbs(parent: Command, tool: Tool): void {
           printNewToken(terminal, options, await client.call('tokens.create', { body }), 'token')
         }),
     )
-  deleteVerb(token, tool, {
+  deleteVerb<RevokeOptions>(token, tool, {
+    action: 'revoke',
     names: 'IDs of API tokens or logins, from `submarine account token list`',
-    note: 'Deleting a token revokes it at once.',
-    remove: (client, name) => client.call('tokens.delete', { params: { token: name } }),
-  })
+    remove: (client, id, options) => revoke(terminal, client, id, options),
+  }).option('--stop', 'Also stop the work that the tokens started, and revoke the tokens that they created')
   describeArguments(token, { name: 'Name that identifies the token' })
+}
+
+interface RevokeOptions {
+  stop?: boolean
+  yes?: boolean
+}
+
+const workColumns: Column<TokenWork>[] = (['kind', 'name', 'owner', 'id'] as const).map((field) => ({
+  title: field.toUpperCase(),
+  cell: (row) => plain(row[field]),
+}))
+
+/** Lists what the token started, and asks whether to stop it. Returns the message to print. */
+async function revoke(
+  terminal: Terminal,
+  client: Client,
+  id: string,
+  options: RevokeOptions,
+): Promise<string> {
+  const params = { token: id }
+  const listed = await client.call('tokens.work', { params }).catch((error: unknown) => {
+    // A token that cannot list work must still be able to revoke.
+    if (!failedWith(error, 'forbidden', 'not_found')) throw error
+  })
+  const work = listed?.items ?? []
+  if (work.length) terminal.err(`Token ${plain(id)} started this work:\n${table(workColumns, work)}`)
+  const asks = work.length > 0 && terminal.interactive && !options.yes
+  const stop =
+    options.stop ?? (asks && (await confirm(terminal, 'Stop this work, and revoke the listed tokens?')))
+  await client.call('tokens.delete', { params, ...(stop && { query: { stop } }) })
+  if (stop && listed && !work.length) return `Revoked token ${id}. It has no active work on record.`
+  if (stop) return `Revoked token ${id}, and stopped the work that it started.`
+  if (work.length || !listed)
+    terminal.err(
+      `${listed ? 'This work' : 'Any work that it started'} keeps running. To stop it, run: submarine account token revoke --stop ${plain(id)}\n`,
+    )
+  return `Revoked token ${id}.`
 }
 
 export function printNewToken(

@@ -21,6 +21,8 @@ export interface UserActor {
   readonly scopes?: readonly string[]
   /** The ID of the request's token. */
   readonly token?: string
+  /** The IDs of the tokens behind the request, oldest first: those that created its token, or that started its pipeline or schedule. */
+  readonly via?: readonly string[]
   /** Whether the user logged in with a one-time password, and can do nothing but change it. */
   readonly must_change?: boolean
 }

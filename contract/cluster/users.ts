@@ -163,6 +163,17 @@ export const Token = z
   .meta({ id: 'Token' })
 export type Token = z.infer<typeof Token>
 
+/** Active work that a token has started, or a token that it has created. */
+export const TokenWork = z
+  .object({
+    kind: z.enum(['experiment', 'pipeline', 'sweep', 'session', 'build', 'endpoint', 'schedule', 'token']),
+    id: z.string(),
+    name: z.string(),
+    owner: z.string(),
+  })
+  .meta({ id: 'TokenWork' })
+export type TokenWork = z.infer<typeof TokenWork>
+
 export const MadeToken = Token.extend({ token: z.string().describe('Shown only once.') }).meta({
   id: 'MadeToken',
 })

@@ -1,3 +1,4 @@
+import type { TokenWork } from '../../contract/cluster/users.ts'
 import { texts } from './language.ts'
 
 export const t = texts({
@@ -124,6 +125,22 @@ export const t = texts({
   revokeEffect: [
     'Any client that uses this token loses access immediately.',
     '使用此令牌的客户端将立即失去访问权限。',
+  ],
+  startedWork: ['Work that this token started', '此令牌启动的工作'],
+  stopWork: ['Also stop this work, and revoke the listed tokens', '同时停止这些工作，并撤销列出的令牌'],
+  workKind: [
+    (kind: TokenWork['kind']) => kind.replace(/^./, (first) => first.toUpperCase()),
+    (kind) =>
+      ({
+        experiment: '实验',
+        pipeline: '流水线',
+        sweep: '超参数搜索',
+        session: '会话',
+        build: '构建',
+        endpoint: '服务端点',
+        schedule: '定时计划',
+        token: '令牌',
+      })[kind],
   ],
   notRevoked: ['Failed to revoke the token', '无法撤销令牌'],
   currentLogin: ['current login', '当前登录'],

@@ -192,16 +192,25 @@ describe('users and their resources in the console', needs.chromium, () => {
     const page = await at('/users?tab=tokens', lab.token)
     await press(page, 'New token')
     await page.getByLabel('Name').fill('dashboard')
-    await page.getByLabel('Scopes').fill('node:read')
+    await page.getByLabel('Scopes').fill('node:read token:create')
     await press(page, 'Create token')
     const token = (await page.getByRole('dialog').locator('.secret').innerText()).trim().split(/\s/)[0] ?? ''
     const statusOf = async (path: string) =>
       (await fetch(`${lab.agents[0]?.url}/api/v2${path}`, { headers: { authorization: `Bearer ${token}` } }))
         .status
     expect([await statusOf('/nodes'), await statusOf('/experiments')]).toEqual([200, 403])
+    await fetch(`${lab.agents[0]?.url}/api/v2/tokens`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+      body: JSON.stringify({ name: 'backdoor', scopes: ['node:read'] }),
+    })
     await press(page, 'Done')
+    await row(page, 'backdoor').waitFor()
     await row(page, 'dashboard').getByRole('button').click()
+    await page.getByRole('dialog').getByText('backdoor').waitFor()
+    await page.getByLabel('Also stop this work').check()
     await press(page, 'Revoke')
+    await row(page, 'backdoor').waitFor({ state: 'detached' })
     await row(page, 'dashboard').waitFor({ state: 'detached' })
     expect(await statusOf('/nodes')).toBe(401)
   })

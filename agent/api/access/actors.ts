@@ -34,6 +34,7 @@ export function userActorOf(state: State, user: UserRow, token: TokenRow, sha256
     ...(teams ? { teams } : {}),
     ...(token.scopes ? { scopes: token.scopes } : {}),
     token: tokenId(sha256, token),
+    ...(token.via ? { via: token.via } : {}),
     ...(must_change ? { must_change } : {}),
   }
 }

@@ -8,10 +8,13 @@ import {
   type TokenInput,
   type UserActor,
 } from '../../../contract/index.ts'
+import type { TokenWork } from '../../../contract/cluster/users.ts'
 import { newToken } from '../../pki/crypto/seal.ts'
 import { tokenId } from '../../state/rules/tokens.ts'
-import type { TokenRow } from '../../state/state.ts'
-import { authorize } from '../access/authorize.ts'
+import { workOfToken } from '../../state/rules/token-work.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { State, TokenRow, WorkloadRow } from '../../state/state.ts'
+import { authorize, authorizeOwn } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { newTokenId } from './login.ts'
@@ -60,19 +63,68 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       if (!row) throw new ProblemError('not_found', 'The token was created, but has since been revoked.')
       return { ...viewFor(caller)([sha256, row]), token }
     },
-    async delete(actor: Actor, id: string): Promise<void> {
+    async work(actor: Actor, id: string): Promise<{ items: TokenWork[] }> {
+      authorize(actor, 'token:read')
+      await cluster.barrier()
+      return { items: findToken(cluster.state(), onlyUsers(actor), id).work }
+    },
+    /** With `stop`, the token may already be revoked or expired. */
+    async delete(actor: Actor, id: string, { stop = false } = {}): Promise<void> {
       authorize(actor, 'token:delete')
       const caller = onlyUsers(actor)
       await cluster.barrier()
-      const found = [...cluster.state().tokens].find((entry) => tokenId(...entry) === id)
-      const mine = found?.[1].user === caller.name || permits(actor, 'user:admin')
-      if (!found || !mine)
-        throw new ProblemError('not_found', `Token ${id} not found.`, {
-          hint: 'Run `submarine account token list` to see your tokens.',
-        })
-      await cluster.propose({ type: 'token.delete', sha256: found[0] }, actor)
+      const { sha256, work } = findToken(cluster.state(), caller, id)
+      // Nodes of version 0.2 do not know the command, and no work is recorded while there are any.
+      if (stop && supportsLevel(cluster.state(), 2)) {
+        for (const one of work) authorizeOwn(actor, actionToStop(one, caller))
+        await cluster.propose({ type: 'token.stop_work', id, sha256 }, actor)
+      } else if (sha256) await cluster.propose({ type: 'token.delete', sha256 }, actor)
+      else throw unknownToken(id)
     },
   }
+}
+
+const unknownToken = (id: string) =>
+  new ProblemError('not_found', `Token ${id} not found.`, {
+    hint: 'Run `submarine account token list` to see your tokens.',
+  })
+
+/** `sha256` is null for a token that is gone, but whose work is still active. Throws ProblemError `not_found`. */
+function findToken(
+  state: State,
+  caller: UserActor,
+  id: string,
+): { sha256: string | null; work: TokenWork[] } {
+  const [sha256 = null, row] = [...state.tokens].find((entry) => tokenId(...entry) === id) ?? []
+  const { workloads, resources, tokens } = workOfToken(state, id, caller.name)
+  const work: TokenWork[] = [
+    ...workloads.map((one) => ({ kind: kindOf(one), id: one.id, name: one.name, owner: one.owner })),
+    ...resources.map(({ kind, id, owner }) => ({
+      kind: kind as 'endpoint' | 'schedule',
+      id,
+      name: id.slice(owner.length + 1),
+      owner,
+    })),
+    ...tokens.map(([key, one]) => ({
+      kind: 'token' as const,
+      id: tokenId(key, one),
+      name: one.name ?? '',
+      owner: one.user,
+    })),
+  ]
+  const isVisible = row ? row.user === caller.name || permits(caller, 'user:admin') : work.length > 0
+  if (!isVisible) throw unknownToken(id)
+  return { sha256, work }
+}
+
+function kindOf({ kind, spec: { type } }: WorkloadRow): TokenWork['kind'] {
+  if (kind === 'session' || kind === 'build') return kind
+  return type === 'pipeline' || type === 'sweep' ? type : 'experiment'
+}
+
+function actionToStop({ kind, owner }: TokenWork, caller: UserActor) {
+  if (kind === 'token') return owner === caller.name ? 'token:delete' : 'user:admin'
+  return kind === 'endpoint' || kind === 'schedule' ? (`${kind}:edit` as const) : 'experiment:stop'
 }
 
 function onlyUsers(actor: Actor): UserActor {

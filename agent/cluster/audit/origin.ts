@@ -28,6 +28,6 @@ export function originOf(command: Command, actor: Actor): Origin | undefined {
 /** Returns the actor as stored in the log, without teams and scopes, which can be large. */
 export function actorInLog(actor: Actor): Actor {
   if (actor.kind !== 'user') return actor
-  const { kind, name, role, token } = actor
-  return token === undefined ? { kind, name, role } : { kind, name, role, token }
+  const { kind, name, role, token, via } = actor
+  return { kind, name, role, ...(token !== undefined && { token }), ...(via && { via }) }
 }

@@ -15,13 +15,17 @@ import {
   whyUnavailable,
 } from '../../state/endpoints.ts'
 import { requestStop } from '../../state/rules/status.ts'
-import { deploy, type Release } from './rules/revisions.ts'
+import { deploy, edit, type Release } from './rules/revisions.ts'
 import type { EndpointStatus, Revision, State } from '../../state/state.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 
 export const endpointTable: KindTable<'endpoint'> = {
   refs: ({ code }) => (code ? [`blob:${code.upload}`] : []),
   afterPut: (tx, row, release) => deploy(tx, row as EndpointRow, release as Release),
+  work: {
+    isActive: (row) => !(row as EndpointRow).spec.stopped,
+    stop: (tx, { id }) => edit(tx, { type: 'endpoint.edit', id, patch: { stopped: true } }),
+  },
 
   /** Replicas follow the endpoint's sharing, and stop when it is deleted. */
   checkChange(tx, { id, sharing }, after) {

@@ -60,7 +60,7 @@ async function advance(deps: ServiceDeps, driver: Driver, flow: Flow, now: numbe
   if (end ?? !isDeepStrictEqual(progress, row.flow.progress)) await update(deps, row, { progress, end })
   if (row.stop_requested || end) return
   for (const { id, reason } of decision.stop ?? []) await stop(id, reason)
-  const actor = delegateOf(flow.state, row.owner, row.flow.scopes)
+  const actor = delegateOf(flow.state, row.owner, row.flow.scopes, row.via)
   if (!actor) return void (await stop(row.id, { code: 'stopped', text: message('flow.no_owner') }))
   await pMap(decision.start ?? [], (child) => start(deps, driver, flow, child, actor), { concurrency: 4 })
 }

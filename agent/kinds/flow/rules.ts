@@ -4,6 +4,7 @@ import type { CommandOf } from '../../state/commands.ts'
 import { type ChildRow, childrenOf, childState, hasResult, isFlow, wholeFamily } from '../../state/flows.ts'
 import { activeFlow, addChild } from '../../state/rules/children.ts'
 import type { Ending, WorkloadRow } from '../../state/state.ts'
+import { trailOf } from '../../state/token-trail.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import { checkActive } from '../../state/rules/limits.ts'
 import { checkNotExpired } from '../../state/rules/retention.ts'
@@ -85,6 +86,7 @@ function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.r
   tx.put('workloads', id, {
     ...row,
     ...reopened,
+    ...trailOf(tx),
     spec: { ...row.spec, ...(code && { code }), ...(sweep && { sweep }) },
     flow: { ...flow, children },
   })

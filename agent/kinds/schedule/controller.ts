@@ -24,7 +24,7 @@ export function scheduleController(cluster: Cluster, experiments: ExperimentServ
     const idempotencyKey = `schedule ${row.id} ${row.created_at} ${due}`
     const earlier = state.idempotency.get(idempotencyKeyOf(owner, idempotencyKey))
     if (earlier) return { outcome: 'submitted', experiment: earlier.made }
-    const actor = delegateOf(state, owner, scopes ?? undefined)
+    const actor = delegateOf(state, owner, scopes ?? undefined, row.via)
     if (!actor) return { outcome: 'failed', error: `The user ${owner} is disabled or was deleted.` }
     const last = state.workloads.get(previous ?? '')
     if (last && !isFinal(last.state)) {

@@ -1,5 +1,6 @@
 import { uploadsIn } from '../../../contract/flows/document.ts'
 import type { ScheduledRun } from '../../../contract/kinds/schedule.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { resourceKey } from '../../state/references.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import type { Transaction } from '../../state/transaction.ts'
@@ -22,9 +23,17 @@ export function update(tx: Transaction, row: ResourceRow, change: Partial<Schedu
     tx.put('resources', resourceKey(row), { ...row, status })
 }
 
+function pause(tx: Transaction, row: ResourceRow): void {
+  const { kind, id } = row
+  const changed = { version: row.version + 1, updated_at: tx.at, updated_by: tx.actor }
+  update(tx, { ...row, ...changed, spec: { ...row.spec, paused: true } }, { next_run: null })
+  tx.event('schedule.updated', { kind, id }, message('resource.updated', { who: tx.who, kind, id }))
+}
+
 export const scheduleTable: KindTable<'schedule'> = {
   refs: ({ experiment }) => uploadsIn(experiment).map((sha256) => `blob:${sha256}` as const),
   afterPut: update,
+  work: { isActive: (row) => statusOf(row).next_run !== null, stop: pause },
   status: {
     initial: (): ScheduleStatus => ({ next_run: null, last_runs: [], previous: null, scopes: [] }),
     view: (_, row) => ({ next_run: statusOf(row).next_run, last_runs: statusOf(row).last_runs }),

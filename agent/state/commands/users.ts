@@ -39,6 +39,8 @@ export type UserCommand =
       address?: string
     }
   | { type: 'token.delete'; sha256: string }
+  /** Revokes a token and the tokens that it created, and stops the work that they started. */
+  | { type: 'token.stop_work'; id: string; sha256: string | null }
   /** When tokens were last used, as one agent saw it. */
   | { type: 'tokens.used'; used: readonly { readonly sha256: string; readonly at: string }[] }
   /** `if_version` is the version that the workload is shown with. */

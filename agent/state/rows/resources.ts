@@ -24,6 +24,8 @@ export interface ResourceRow<Spec = object> extends ResourceVersion<Spec>, Versi
   readonly team: string | null
   readonly sharing: Sharing
   readonly created_at: string
+  /** For a kind that runs work: the IDs of the tokens that saved or started it, and of their creators. */
+  readonly via?: readonly string[]
   /** Confidential content, encrypted with the cluster key. It is never returned, and key rotation re-wraps it. */
   readonly sealed?: string
   /** The status fields, which the cluster maintains. A PUT does not change them. */

@@ -58,6 +58,8 @@ export interface TokenRow extends Versioned {
   /** Default: all of the user's permissions. */
   readonly scopes?: readonly string[]
   readonly address?: string
+  /** The IDs of the token that created it, and of that token's own creators. */
+  readonly via?: readonly string[]
   /** Accurate to about an hour. */
   readonly last_used_at?: string
   readonly user: string

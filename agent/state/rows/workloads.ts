@@ -28,6 +28,8 @@ export interface WorkloadRow extends Versioned {
   readonly awaits?: string | null
   readonly name: string
   readonly owner: string
+  /** The IDs of the token that started it, and of that token's creators. Absent for work from before version 0.3. */
+  readonly via?: readonly string[]
   readonly spec: WorkloadSpec
   readonly description?: string
   readonly tags?: Readonly<Record<string, string>>

@@ -7,6 +7,7 @@ import type { CommandOf } from '../commands.ts'
 import type { ResourceCommand } from '../commands/resources.ts'
 import { resourceKey, resourceRefs, resourceTarget } from '../references.ts'
 import type { Ref, ResourceRow, ResourceVersion } from '../state.ts'
+import { trailOf } from '../token-trail.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
 import { replayOf } from './idempotency.ts'
@@ -19,6 +20,11 @@ export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
   const { kind, id, data } = command
   if (replayOf(tx, command.idempotency, id) !== undefined) return
   putSpec(tx, command)
+  const row = tx.getOrThrow('resources', resourceKey(command), kind)
+  // The owner's PUT replaces all that the resource runs. Another user's may leave it as it was.
+  const { via } = trailOf(tx, tx.who === row.owner ? [] : row.via)
+  if (via && tableOf(kind).work && via.join() !== row.via?.join())
+    tx.restore('resources', resourceKey(row), { ...row, via })
   if (data) tableOf(kind).afterPut?.(tx, tx.getOrThrow('resources', resourceKey(command), kind), data)
 }
 

@@ -2,6 +2,7 @@ import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { TokenRow } from '../state.ts'
+import { trailOf } from '../token-trail.ts'
 import type { Transaction } from '../transaction.ts'
 
 type Entry = readonly [sha256: string, token: TokenRow]
@@ -43,7 +44,7 @@ function createApi(
         hint: 'Revoke tokens that you no longer use. See `submarine account token list`.',
       },
     )
-  tx.put('tokens', sha256, { ...token, created_at: tx.at })
+  tx.put('tokens', sha256, { ...token, ...trailOf(tx), created_at: tx.at })
   const { name = '', user, expires_at } = token
   tx.record('token.created', { kind: 'token', id: tokenId(sha256, token) }, { user, name, until: expires_at })
 }

@@ -32,6 +32,7 @@ import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } fr
 import { checkVersion } from './versions.ts'
 import { checkVolumes, ensureHome } from './volume-use.ts'
 import { dataUploadsOf } from '../datasets.ts'
+import { trailOf } from '../token-trail.ts'
 import { wholeFamily } from '../flows.ts'
 import { dropBuiltImage } from '../image-builds.ts'
 
@@ -65,6 +66,8 @@ export function create(
     ...(parent === undefined ? {} : { parent }),
     name: spec.name,
     owner,
+    // A replica stops with its endpoint.
+    ...(kind !== 'replica' && trailOf(tx)),
     spec,
     state: 'Accepted',
     reason: null,

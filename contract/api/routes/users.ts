@@ -10,13 +10,14 @@ import {
   TeamInput,
   Token,
   TokenInput,
+  TokenWork,
   User,
   UserInput,
   UserPatch,
 } from '../../cluster/users.ts'
 import { Sharing } from '../sharing.ts'
 import { actions } from '../actions.ts'
-import { consistency, page, pageOf, type Route } from '../route.ts'
+import { consistency, flag, page, pageOf, type Route } from '../route.ts'
 
 const list = z.object({ ...page, ...consistency })
 const one = z.object(consistency)
@@ -43,7 +44,8 @@ export const userRoutes = {
 
   'tokens.list': { method: 'GET', path: '/tokens', summary: 'List logins and API tokens; user=* lists those of all users', access: 'token:read', query: z.object({ ...page, user: z.string().max(63).optional().describe('Default: the current user.') }), status: 200, reply: pageOf(Token), problems: ['not_found'] },
   'tokens.create': { method: 'POST', path: '/tokens', summary: 'Create an API token for the current user', access: 'token:create', body: TokenInput, status: 201, reply: MadeToken, problems: ['conflict', 'outcome_unknown'] },
-  'tokens.delete': { method: 'DELETE', path: '/tokens/{token}', summary: 'Revoke an API token or login by ID', access: 'token:delete', status: 204, problems: ['not_found', 'outcome_unknown'] },
+  'tokens.work': { method: 'GET', path: '/tokens/{token}/work', summary: 'List the active work that a token started, and the tokens that it created', access: 'token:read', status: 200, reply: z.object({ items: z.array(TokenWork) }), problems: ['not_found'] },
+  'tokens.delete': { method: 'DELETE', path: '/tokens/{token}', summary: 'Revoke an API token or login by ID', access: 'token:delete', query: z.object({ stop: flag.describe('Also stop the work that the token started, and revoke the tokens that it created.') }), status: 204, problems: ['not_found', 'outcome_unknown'] },
 
   'experiments.share': { method: 'PUT', path: '/experiments/{experiment}/sharing', summary: 'Set who can access an experiment, and at which level', access: 'experiment:share', body: Sharing, status: 200, reply: Sharing, problems: ['not_found', 'conflict', 'precondition_failed', 'outcome_unknown'] },
 

@@ -3,36 +3,29 @@
   import type { Token } from '../../../contract/cluster/users.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Badge from '../../ui/Badge.svelte'
+  import Button from '../../ui/Button.svelte'
   import List from '../../ui/List.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
   import OneTimeDialog from './OneTimeDialog.svelte'
+  import RevokeDialog from './RevokeDialog.svelte'
   import { scopesText, tokenTitle } from './users.ts'
   import TokenDialog from './TokenDialog.svelte'
 
-  const { api, notices } = getConsole()
+  const { api } = getConsole()
   const reading = new Reading(
     async () => (await api.call('tokens.list', { query: { page_size: 1000 } })).items,
   )
   let once = $state<string>()
+  let revoking = $state.raw<Token>()
   const columns: Column<Token>[] = [
     { key: 'name', title: t.token, cell: name, grow: true },
     { key: 'may', title: t.scopes, text: ({ scopes }) => scopesText(scopes) },
     { key: 'used', title: t.lastUsed, cell: used },
     { key: 'until', title: t.expires, cell: until },
   ]
-
-  async function finish({ id }: Token) {
-    try {
-      await api.call('tokens.delete', { params: { token: id } })
-    } catch (error) {
-      notices.bad(t.notRevoked, error)
-    }
-    await reading.refresh()
-  }
 </script>
 
 {#snippet name(token: Token)}
@@ -47,13 +40,12 @@
 {#snippet until({ expires_at }: Token)}<Time at={expires_at} />{/snippet}
 {#snippet actions(token: Token)}
   {#if !token.current}
-    <ConfirmButton
-      verb={t.revoke}
+    <Button
+      small
+      kind="danger"
       label={`${t.revoke} ${tokenTitle(token)} (${token.id})`}
-      title={t.revokeTitle(tokenTitle(token))}
-      effect={t.revokeEffect}
-      act={() => finish(token)}
-    />
+      onclick={() => (revoking = token)}>{t.revoke}</Button
+    >
   {/if}
 {/snippet}
 
@@ -72,6 +64,9 @@
 >
   {#snippet form(close)}<TokenDialog made={(token) => (once = token)} {close} />{/snippet}
 </List>
+{#if revoking}
+  <RevokeDialog token={revoking} revoked={() => reading.refresh()} close={() => (revoking = undefined)} />
+{/if}
 {#if once}
   <OneTimeDialog
     title={t.yourNewToken}

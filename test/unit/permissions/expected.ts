@@ -264,6 +264,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'teams.remove_member': '401 401 403 403 +   403 +   +   403 403',
   'tokens.list': '401 401 +   +   +   +   +   +   403 403',
   'tokens.create': '401 401 +   +   +   +   +   +   403 403',
+  'tokens.work': '401 401 404 404 404 +   404 +   403 403',
   'tokens.delete': '401 401 404 404 404 +   404 +   403 403',
   'experiments.share': {
     own:    '401 401 404 404 404 +   404 +   403 403',

@@ -12,6 +12,7 @@ import {
 import { readableVersion } from '../../../state/models.ts'
 import { resourceKey, resourceTarget } from '../../../state/references.ts'
 import type { EndpointStatus, Ref, Revision } from '../../../state/state.ts'
+import { trailOf } from '../../../state/token-trail.ts'
 import type { Transaction } from '../../../state/transaction.ts'
 import { recheckAccess } from '../../../state/rules/sharing.ts'
 
@@ -106,7 +107,8 @@ export function follow(tx: Transaction, { id, inspected }: CommandOf<'endpoint.f
 function edited(tx: Transaction, row: EndpointRow, spec: EndpointRow['spec']): EndpointRow {
   recheckAccess(tx, 'endpoint:edit', resourceTarget(row))
   const max_replicas = Math.max(spec.max_replicas, spec.min_replicas)
-  const next = { ...row, spec: { ...spec, max_replicas }, version: row.version + 1 }
+  const trail = row.spec.stopped && !spec.stopped ? trailOf(tx, row.via) : {}
+  const next = { ...row, ...trail, spec: { ...spec, max_replicas }, version: row.version + 1 }
   tx.put('resources', resourceKey(row), { ...next, updated_at: tx.at, updated_by: tx.actor })
   const text = message('resource.updated', { who: tx.who, kind: 'endpoint', id: row.id })
   tx.event('endpoint.updated', { kind: 'endpoint', id: row.id }, text)

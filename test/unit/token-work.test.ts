@@ -1,0 +1,148 @@
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import type { World } from '../../agent/api/testing/world.ts'
+import { serve, type Served } from '../../agent/http/testing/served.ts'
+import { scheduleController } from '../../agent/kinds/schedule/controller.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import { createClient } from '../../contract/index.ts'
+
+let served: Served
+let world: World
+beforeEach(async () => {
+  served = await serve({ nodes: 1 })
+  world = served.world
+  world.report('node-1', { state_level: 2 })
+  for (const user of ['ana', 'ben']) world.addUser(user)
+})
+afterEach(() => served.close())
+
+const clientOf = (token: string) =>
+  createClient((path, init) =>
+    served.fetch(path, {
+      ...init,
+      headers: { ...(init.headers as object), authorization: `Bearer ${token}` },
+    }),
+  )
+const revoke = (token: string, args: string[], answers?: string[]) =>
+  runCli(['account', 'token', 'revoke', ...args], {
+    env: { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: token },
+    ...(answers && { answers }),
+  })
+const createToken = (creator: string, name: string, scopes = ['*']) =>
+  clientOf(creator).call('tokens.create', { body: { name, scopes } })
+const submit = (token: string, name: string, more: object = { command: 'true' }) =>
+  clientOf(token).call('experiments.create', { body: { name, ...more } })
+const active = () =>
+  [...world.log.state.workloads.values()].flatMap((row) => (row.stop_requested ? [] : [row.name])).sort()
+const workOf = async (token: string, id: string) =>
+  (await clientOf(token).call('tokens.work', { params: { token: id } })).items
+    .map(({ kind, name }) => `${kind} ${name}`)
+    .sort()
+
+it('stops all that a leaked token started, also through a token that is gone, and nothing else', async () => {
+  const ana = world.logIn('ana')
+  const leaked = await createToken(ana, 'ci')
+  const [thief, environment] = [clientOf(leaked.token), { image: 'python:3.12' }]
+  await submit(ana, 'own')
+  await submit(leaked.token, 'miner')
+  const { id } = await submit(leaked.token, 'steps', {
+    steps: [{ name: 'a', command: 'true' }],
+  })
+  const advance = () => served.services.flowController.reconcile(world.log.state, id, world.now).effect?.()
+  await advance()
+  await thief.call('sessions.create', { body: { name: 'lab', environment } })
+  await thief.call('endpoints.put', {
+    params: { endpoint: 'chat' },
+    body: { command: 'serve {port}', environment },
+  })
+  const hidden = await createToken(leaked.token, 'hidden')
+  const backdoor = await createToken(hidden.token, 'backdoor')
+  const experiment = { name: 'tick', command: 'true' }
+  await clientOf(hidden.token).call('schedules.put', {
+    params: { schedule: 'nightly' },
+    body: { cron: '@daily', experiment },
+  })
+  await thief.call('tokens.delete', { params: { token: hidden.id } })
+  await scheduleController(world.cluster, served.services.experiments)
+    .reconcile(world.log.state, 'ana/nightly', world.now + 2 * 86_400_000)
+    .effect?.()
+  expect(active()).toEqual(expect.arrayContaining(['lab', 'miner', 'own', 'steps', 'steps.a', 'tick']))
+  expect(await workOf(ana, leaked.id)).toEqual(
+    expect.arrayContaining([
+      'endpoint chat',
+      'experiment miner',
+      'experiment tick',
+      'pipeline steps',
+      'schedule nightly',
+      'session lab',
+      'token backdoor',
+    ]),
+  )
+
+  expect(await revoke(world.logIn('admin'), ['--stop', leaked.id])).toMatchObject({ code: 0 })
+  expect(active()).toEqual(['own'])
+  const owner = clientOf(ana)
+  expect(await owner.call('endpoints.get', { params: { endpoint: 'chat' } })).toMatchObject({ stopped: true })
+  expect(await owner.call('schedules.get', { params: { schedule: 'nightly' } })).toMatchObject({
+    paused: true,
+    next_run: null,
+  })
+  for (const { token } of [leaked, backdoor])
+    await expect(submit(token, 'again')).rejects.toMatchObject({ status: 401 })
+})
+
+it('names the work that keeps running without a terminal, and can stop it after the token is revoked', async () => {
+  const ana = world.logIn('ana')
+  const { id, token } = await createToken(ana, 'ci')
+  await submit(token, 'train')
+  const { code, stderr } = await revoke(ana, [id])
+  expect([code, active()]).toEqual([0, ['train']])
+  expect(stderr).toMatch(/experiment +train[^]*keeps running.*token revoke --stop tok-/)
+  await expect(submit(token, 'again')).rejects.toMatchObject({ status: 401 })
+  expect((await revoke(world.logIn('ben'), ['--stop', id])).stderr).toContain('not found')
+  expect(await revoke(ana, ['--stop', id])).toMatchObject({ code: 0 })
+  expect(active()).toEqual([])
+})
+
+it.each([
+  ['y', []],
+  ['n', ['train']],
+])('asks on a terminal whether to stop the work of a revoked token (answer: %s)', async (answer, left) => {
+  const ana = world.logIn('ana')
+  const { id, token } = await createToken(ana, 'ci')
+  await submit(token, 'train')
+  expect(await revoke(ana, [id], ['y', answer])).toMatchObject({ code: 0 })
+  expect(active()).toEqual(left)
+})
+
+it('does not let a token that can only manage tokens stop work', async () => {
+  const ana = world.logIn('ana')
+  const [{ id, token }, narrow] = [
+    await createToken(ana, 'ci'),
+    await createToken(ana, 'janitor', ['token:*']),
+  ]
+  await submit(token, 'train')
+  expect((await revoke(narrow.token, ['--stop', id])).stderr).toContain('does not allow experiment:stop')
+  expect(active()).toEqual(['train'])
+})
+
+it('no longer attributes an endpoint to a token after its owner has deployed it with another', async () => {
+  const ana = world.logIn('ana')
+  const [old, rotated] = [await createToken(ana, 'old'), await createToken(ana, 'new')]
+  const body = { command: 'serve {port}', environment: { image: 'llm' } }
+  for (const { token } of [old, rotated])
+    await clientOf(token).call('endpoints.put', { params: { endpoint: 'chat' }, body })
+  expect([await workOf(ana, old.id), await workOf(ana, rotated.id)]).toEqual([[], ['endpoint chat']])
+})
+
+it('records no token while a node runs version 0.2, and still revokes it', async () => {
+  world.report('node-1', { state_level: 1 })
+  const ana = world.logIn('ana')
+  const { id, token } = await createToken(ana, 'ci')
+  const job = await submit(token, 'train')
+  expect(world.log.state.workloads.get(job.id)).not.toHaveProperty('via')
+  expect(await revoke(ana, ['--stop', id])).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('no active work') as string,
+  })
+  await expect(submit(token, 'again')).rejects.toMatchObject({ status: 401 })
+})
