@@ -71,6 +71,7 @@ const usageTable = (rows: readonly StorageUsage[]) =>
       { title: 'OUTPUTS', cell: (row) => formatBytes(row.outputs) },
       { title: 'VOLUMES', cell: (row) => formatBytes(row.volumes) },
       { title: 'MODELS', cell: (row) => formatBytes(row.models) },
+      { title: 'IMAGES', cell: (row) => formatBytes(row.images) },
     ],
     rows,
   )

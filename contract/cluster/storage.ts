@@ -11,6 +11,7 @@ export const StorageUsage = z
     outputs: z.int().describe('Output files, logs and metrics, including those of earlier attempts.'),
     volumes: z.int(),
     models: z.int().describe('Model versions, except those whose files still count as uploads.'),
+    images: z.int().describe('Imported and built images. A layer that several of them share counts once.'),
   })
   .meta({ id: 'StorageUsage' })
 export type StorageUsage = z.infer<typeof StorageUsage>

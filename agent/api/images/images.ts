@@ -21,6 +21,7 @@ import type { Contained } from './archive-reader.ts'
 import { checkManifests, contents, withNames } from './contents.ts'
 import { controlsName, mayName, namesakesOf, neededBy, ownerOf, ownsImage } from './names.ts'
 import { checkPrefix } from './prefixes.ts'
+import { checkImageQuota } from './quota.ts'
 import { imageViews, importedView, keyOf } from './views.ts'
 import { nodeFor } from '../cluster/nodes.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
@@ -62,6 +63,7 @@ export function createImages(deps: ServiceDeps) {
       if (name !== undefined) checkPrefix(cluster.state(), actor, name)
       if (bytes > maxUpload) throw tooLarge(maxUpload)
       space.check()
+      checkImageQuota(cluster.state(), actor)
       const release = slots.take(actor)
       try {
         const files = new Provisional(deps.blobs)
@@ -74,6 +76,7 @@ export function createImages(deps: ServiceDeps) {
           .then((found) => {
             const wanted = found.filter((image) => mayName(cluster.state(), actor, image))
             wanted.forEach(checkManifests)
+            checkImageQuota(cluster.state(), actor, wanted)
             return { found, wanted }
           })
           .catch((error: unknown) => {
@@ -190,9 +193,10 @@ async function take(deps: ServiceDeps, actor: Actor, image: Contained): Promise<
   const { digest, media_type, manifests, names, created_at } = image
   const files = blobsOf(image).map((blob) => ({ sha256: hexOf(blob.digest), bytes: blob.bytes }))
   const holders = await copiedTogether(deps, files, digest)
-  // Check again, because a name may have changed during replication.
+  // Check again, because a name or the user's usage may have changed during replication.
   await cluster.barrier()
   if (!mayName(cluster.state(), actor, image)) return
+  checkImageQuota(cluster.state(), actor, [image])
   const replaces = namesakesOf(cluster.state(), image).map((row) => row.digest)
   const command = { type: 'image.import', digest, media_type, manifests, names, created_at } as const
   const same = cluster.state().images.get(digest)

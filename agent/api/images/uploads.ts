@@ -12,6 +12,7 @@ import { limited, tooLarge } from '../blobs.ts'
 import type { ServiceDeps } from '../context.ts'
 import type { ImageService } from './images.ts'
 import { checkPrefix } from './prefixes.ts'
+import { checkImageQuota } from './quota.ts'
 
 const hourMs = 3600_000
 /** An upload is deleted this long after its last write. */
@@ -52,6 +53,7 @@ export class ImageUploads {
   /** Writes a part, unless it would leave a gap. A part may be sent again. Returns the number of bytes received. */
   async write(actor: Actor, id: string, offset: number, body: Readable): Promise<{ bytes: number }> {
     authorize(actor, 'image:create')
+    checkImageQuota(this.#deps.cluster.state(), actor)
     const file = this.#fileOf(actor, id)
     return this.#slots.run(actor, async () => {
       if (offset >= this.#most) throw tooLarge(this.#most)

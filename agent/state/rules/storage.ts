@@ -2,10 +2,12 @@ import { Map as ImmutableMap } from 'immutable'
 import { formatBytes, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import { volumeUses } from '../../../contract/kinds/volume.ts'
 import { derived } from '../derived.ts'
+import { imageBytesOf } from '../image-storage.ts'
 import { sharedKernelBytes } from '../kernel-storage.ts'
 import { modelsOwnedBy, treesOfModel } from '../models.ts'
 import type { BlobRow, State, TaskRow } from '../state.ts'
 import { volumeBytesOf } from '../volumes.ts'
+import { supportsLevel } from './upgrade.ts'
 
 /** Bytes by user name. */
 type Totals = ImmutableMap<string, number>
@@ -14,10 +16,10 @@ const outputTotals = derived<State['tasks'], Totals>()
 
 /** Returns a user's stored bytes and storage quota in bytes. It reads cached totals, not every row. */
 export function storageOf(state: State, user: string): { used: number; limit: number } {
-  const { uploads, outputs, volumes, models } = storageParts(state, user)
+  const { uploads, outputs, volumes, models, images } = storageParts(state, user)
   const limitOf = (subject: string) => state.quotas.get(subject)?.limits.storage
   return {
-    used: uploads + outputs + volumes + models,
+    used: uploads + outputs + volumes + models + images,
     limit: limitOf(`user:${user}`) ?? limitOf('user:*') ?? limits.defaultStorageBytes,
   }
 }
@@ -26,7 +28,7 @@ export function storageOf(state: State, user: string): { used: number; limit: nu
 export function storageParts(
   state: State,
   user: string,
-): Record<'uploads' | 'outputs' | 'volumes' | 'models', number> {
+): Record<'uploads' | 'outputs' | 'volumes' | 'models' | 'images', number> {
   const archived = state.archive.first()?.stored.find(([owner]) => owner === user)?.[1] ?? 0
   const runs = state.tracking.first()?.usage.find(([owner]) => owner === user)?.[1] ?? 0
   return {
@@ -34,6 +36,8 @@ export function storageParts(
     outputs: outputsByUser(state).get(user, 0) - sharedKernelBytes(state, user) + archived + runs,
     volumes: volumeBytesOf(state, user),
     models: modelBytesOf(state, user),
+    // Rules check the quota, and must agree with the nodes of version 0.2, which do not count images.
+    images: supportsLevel(state, 2) ? imageBytesOf(state, user) : 0,
   }
 }
 
@@ -53,15 +57,15 @@ export function checkAddedStorage(before: State, after: State, user: string): vo
   if (added > 0) checkStorage(before, user, added)
 }
 
-/** Throws ProblemError `storage_quota_exceeded` if the user is at the quota, or `added` bytes would exceed it. */
-export function checkStorage(state: State, user: string, added = 0): void {
+/** Throws ProblemError `storage_quota_exceeded` if the user is at the quota, or `added` bytes of `what` would exceed it. */
+export function checkStorage(state: State, user: string, added = 0, what = 'upload'): void {
   const { used, limit } = storageOf(state, user)
   if (used < limit && used + added <= limit) return
   const usage = `${user} uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota`
   throw new ProblemError(
     'storage_quota_exceeded',
     used < limit
-      ? `${usage}, and the upload needs more than the ${formatBytes(limit - used)} left.`
+      ? `${usage}, and the ${what} needs more than the ${formatBytes(limit - used)} left.`
       : `${usage}.`,
   )
 }

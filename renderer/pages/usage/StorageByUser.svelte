@@ -4,7 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { kindTitles } from '../../kinds/index.ts'
-  import { t } from '../../messages/storage.ts'
+  import { dataNames, t } from '../../messages/storage.ts'
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'
   import { bytes } from '../../ui/format.ts'
@@ -45,6 +45,7 @@
     figure('outputs', t.outputs),
     figure('volumes', t.volumes),
     figure('models', kindTitles.models),
+    figure('images', dataNames.images),
     figure('used', t.used),
     figure('limit', t.quota),
   ]

@@ -1,0 +1,37 @@
+// A user's images share layers, and the storage quota counts each layer once.
+import { blobsOf } from './images.ts'
+import { memoize } from './memoize.ts'
+import type { ImageRow, State } from './state.ts'
+
+type Content = Pick<ImageRow, 'digest' | 'media_type' | 'manifests'>
+
+/** Each user who has a name for an image pays in full, because any of them keeps it from being deleted. */
+const payersOf = ({ names, named_by, imported_by }: ImageRow): string[] =>
+  names.length ? names.map((name) => named_by?.[name] ?? imported_by) : [imported_by]
+
+/** The sizes of the blobs that each actor pays for, by digest. */
+const blobsByActor = memoize((images: State['images']) => {
+  const byActor = new Map<string, Map<string, number>>()
+  for (const row of images.values())
+    for (const actor of new Set(payersOf(row))) {
+      const blobs = byActor.get(actor) ?? new Map<string, number>()
+      for (const { digest, bytes } of blobsOf(row)) blobs.set(digest, bytes)
+      byActor.set(actor, blobs)
+    }
+  return byActor
+})
+
+const totalOf = memoize((blobs: Map<string, number>) => blobs.values().reduce((sum, bytes) => sum + bytes, 0))
+
+/** Returns the bytes of a user's imported and built images. */
+export function imageBytesOf({ images }: State, user: string): number {
+  const blobs = blobsByActor(images).get(`user:${user}`)
+  return blobs ? totalOf(blobs) : 0
+}
+
+/** Returns the bytes that these images would add to those of a user. */
+export function addedImageBytes({ images }: State, user: string, added: readonly Content[]): number {
+  const known = blobsByActor(images).get(`user:${user}`)
+  const blobs = added.flatMap(blobsOf).filter(({ digest }) => !known?.has(digest))
+  return totalOf(new Map(blobs.map(({ digest, bytes }) => [digest, bytes])))
+}
