@@ -5,6 +5,7 @@ import type { ClusterIndex } from './cluster-index.ts'
 import { type Gang, leastGpus } from './gang.ts'
 import { within } from './holds.ts'
 import type { Hold } from './hold.ts'
+import { mayNeverEnd } from './overdue.ts'
 import { type Bounds, type PlaceContext, placeGang } from './place.ts'
 import type { Calendar } from './reservations.ts'
 import { CapacityWatch } from './capacity-watch.ts'
@@ -12,6 +13,8 @@ import type { Bound, NodeCapacity } from './node-capacity.ts'
 
 /** Everything besides running tasks that limits where a gang can be placed. */
 export interface BackfillSlot {
+  /** Whether the gang goes first because it is overdue. */
+  readonly overdue?: boolean
   /** The limits from other workloads' holds. */
   readonly bounds: Bounds
   readonly calendar: Calendar
@@ -101,7 +104,7 @@ function* firstFit(
   context: PlaceContext,
   { view, releases, lanes }: ClusterIndex,
   gang: Gang,
-  { bounds, calendar, placed }: BackfillSlot,
+  { bounds, calendar, placed, overdue }: BackfillSlot,
   now: number,
   ended: Ending[],
 ): Generator<void, Found | undefined, void> {
@@ -130,7 +133,8 @@ function* firstFit(
   const waited = now - (lanes.entry(workload.id)?.waitingSince ?? now)
   const aside = new Aside(view, gang)
   let scanned = 0
-  for (const ending of withEstimates(endings(releases.from(now), others), now, waited)) {
+  const running = overdue ? releases.from(now).filter((one) => !mayNeverEnd(one, now)) : releases.from(now)
+  for (const ending of withEstimates(endings(running, others), now, waited)) {
     // Apply all simultaneous endings before trying a placement.
     if (last && ending.at > last.at) {
       const takes = attempt(last.at)

@@ -5,6 +5,7 @@ import type { State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
 import { CapacityView } from './capacity-view.ts'
 import { endOf, waitingGangs } from './gang.ts'
+import { overdueAt } from './overdue.ts'
 import { type Entry, Lanes } from './lanes.ts'
 import { type VictimGang, victimGangsOf } from './victim-gangs.ts'
 import { Releases } from './releases.ts'
@@ -137,6 +138,7 @@ export class ClusterIndex {
       gangs,
       createdAt,
       waitingSince: Math.max(createdAt, lastServed(tasks)),
+      overdueAt: overdueAt(createdAt, first),
       span: endOf(workload, 0),
       hasOwnCapacity,
       running: tasks.filter((task) => holdsResources(task.state)).length,

@@ -1,12 +1,15 @@
 import { priorityClasses } from '../../contract/index.ts'
 import { Aging, liftAfterMs } from './aging.ts'
 import { before, type Entry, type Lane, type Turn } from './lanes.ts'
+import { Overdue } from './overdue.ts'
 
 /** Past usage divided by weight. Subjects are `team:NAME` and `user:NAME`. */
 export interface Shares {
   readonly of: (subject: string) => number
   /** Whether the team or user has had more than its fair share. Waiting then does not raise its priority. */
   readonly overserved: (team: string, user: string) => boolean
+  /** Whether the user's overdue workload with this submission time (ms) may go first. */
+  readonly mayStartOverdue: (user: string, createdAt: number) => boolean
 }
 
 /** The fair-share usage that a placement adds to a user or team. */
@@ -24,13 +27,14 @@ type TeamTurns = Served & { readonly users: Map<string, UserTurns> }
 
 /**
  * Orders pending workloads by priority, then aging, then the fair share of the team, then that of the user, then
- * submission time. After 48 hours of waiting, a workload moves up one priority level.
+ * submission time. After 48 hours of waiting, a workload moves up one priority level. Overdue workloads go first.
  */
 export class FairShareQueue {
   readonly #classes: Map<string, TeamTurns>[] = []
   readonly #shares: Shares
   readonly #now: number
   readonly #aging: Aging
+  readonly #overdue: Overdue
   /** The usage that this pass has added, by subject. */
   readonly #charged = new Map<string, number>()
 
@@ -44,10 +48,17 @@ export class FairShareQueue {
     }
     for (const turn of turns) this.#enter(turn)
     this.#aging = new Aging(turns, now)
+    this.#overdue = new Overdue(turns, shares.mayStartOverdue, now)
+  }
+
+  /** Whether the current turn goes first because it is overdue. */
+  isOverdue(turn: Turn): boolean {
+    return turn === this.#overdue.first
   }
 
   /** Returns the same turn until it is skipped or ended. */
   next(): Turn | undefined {
+    if (this.#overdue.first) return this.#overdue.first
     for (let level = priorityClasses.length; level >= 0; level--) {
       const oldest = this.#aging.first(level)
       if (oldest) return oldest
@@ -62,11 +73,13 @@ export class FairShareQueue {
   /** Passes the aging advantage on if it would not help, as when the entry waits for a quota or an unreachable node. */
   waive(turn: Turn): void {
     this.#aging.remove(turn)
+    this.#overdue.waive(turn)
   }
 
   /** Advances to the lane's next entry that does not match `isPassed`. */
   skip(turn: Turn, isPassed?: (entry: Entry) => boolean): void {
     this.#aging.hadTurn(turn)
+    this.#overdue.hadTurn(turn)
     const { lane } = turn
     let at = turn.at + 1
     let next = lane.members[at]
@@ -83,6 +96,7 @@ export class FairShareQueue {
   /** Removes the rest of the lane from the queue. */
   end(turn: Turn): void {
     this.#aging.hadTurn(turn)
+    this.#overdue.hadTurn(turn)
     const teams = this.#classes[this.#priorityOf(turn.head, turn.lane)]
     const team = teams?.get(turn.lane.team)
     const user = team?.users.get(turn.lane.user)
@@ -99,7 +113,7 @@ export class FairShareQueue {
     for (const teams of this.#classes)
       teams?.forEach((team) => {
         team.users.forEach((user) => {
-          user.turns = user.turns.filter((turn) => !isOver(turn))
+          user.turns = user.turns.filter((turn) => !isOver(turn) || this.#overdue.has(turn))
           if (!user.turns.length) team.users.delete(user.name)
         })
         if (!team.users.size) teams.delete(team.name)

@@ -1,9 +1,11 @@
 import { wholeGpusAsked } from '../state/rules/prices.ts'
 import { sharesOf, weightOf } from '../state/rules/fair-share.ts'
 import { billOf, sharersOf } from '../state/rules/billing.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
 import type { State } from '../state/state.ts'
 import type { Gang } from './gang.ts'
 import type { Lanes } from './lanes.ts'
+import { mayStartOverdue } from './overdue.ts'
 import type { Charge, Shares } from './fair-share-queue.ts'
 
 /** Returns the fair-share usage of the users and teams with pending workloads. */
@@ -17,7 +19,14 @@ export function shareTable(state: State, lanes: Lanes, now: number): Shares {
   }
   // Computed lazily, because only workloads that have waited for days need it.
   let overserved: Shares['overserved'] | undefined
-  return { of, overserved: (team, user) => (overserved ??= overservedAmong(lanes, of))(team, user) }
+  let isSupported: boolean | undefined
+  return {
+    of,
+    overserved: (team, user) => (overserved ??= overservedAmong(lanes, of))(team, user),
+    mayStartOverdue: (user, createdAt) =>
+      (isSupported ??= supportsLevel(state, 2)) &&
+      mayStartOverdue(state.shares.get(user)?.overdue, createdAt, now),
+  }
 }
 
 function overservedAmong(lanes: Lanes, of: Shares['of']): Shares['overserved'] {

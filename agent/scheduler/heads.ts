@@ -63,7 +63,7 @@ export class Heads {
     return this.#pools.size < mostHeads && this.#tried < mostTried && !this.#pools.has(poolOf(gang))
   }
 
-  *makeWay(gang: Gang): Generator<void, Headway, void> {
+  *makeWay(gang: Gang, overdue: boolean): Generator<void, Headway, void> {
     const { context, index, state, now, calendar, quotas, placed, held, leaving, commands } = this.#parts
     const { workload } = gang
     if (held.holds.some(({ kind, owner }) => kind === 'nominated' && owner.id === workload.id))
@@ -83,7 +83,7 @@ export class Heads {
       return { leave: verdicts.preempts(victims.names) }
     }
     yield
-    const hold = yield* holdFor(context, index, gang, { bounds: beyond, calendar, placed }, now)
+    const hold = yield* holdFor(context, index, gang, { bounds: beyond, calendar, placed, overdue }, now)
     if (!hold) return {}
     this.#pools.add(poolOf(gang))
     held.add(hold)

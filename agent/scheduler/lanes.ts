@@ -15,6 +15,8 @@ export interface Entry {
   readonly createdAt: number
   /** When the workload was submitted or last served, in ms. Infinity while one of its tasks is starting. */
   readonly waitingSince: number
+  /** When it will have waited long enough to go before all priorities, in ms. */
+  readonly overdueAt: number
   /** The maximum run time, in ms. */
   readonly span: number
   /** Replicas were drained for it, so it may fit although older entries with the same requests do not. */

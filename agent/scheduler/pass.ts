@@ -218,7 +218,7 @@ export class Pass {
       }
       // The next pass, which that placement triggers, knows the volume's node.
       if (gang.workload.volumes?.some(({ id }) => this.#attached.has(id))) break
-      const verdict = this.#try(gang, head.running + placed === 0)
+      const verdict = this.#try(gang, head.running + placed === 0, !placed && turns.isOverdue(turn))
       if (verdict) {
         if (verdict.first && this.#heads.mayBe(gang)) return { entry: head, gang, verdict }
         this.#refuse(turns, turn, gang, verdict)
@@ -277,7 +277,7 @@ export class Pass {
   }
 
   /** Places the gang and returns null, or returns the first rule that blocks it. */
-  #try(gang: Gang, first: boolean): Verdict | null {
+  #try(gang: Gang, first: boolean, overdue: boolean): Verdict | null {
     const { workload } = gang
     const { now } = this.#surroundings
     const quota = this.quotaAgainst(gang, first)
@@ -289,7 +289,7 @@ export class Pass {
     const out = this.#heldOut.size ? this.#heldOut.get(this.#held.signature(gang)) : undefined
     if (out && isPast(end - now, out.from)) return out.why
     const takes = placeGang(this.#context, gang, this.#held.boundsFor(workload, end))
-    if (takes) return this.#take(gang, takes, end, first)
+    if (takes) return this.#take(gang, takes, end, first, overdue)
     // A gang that only holds block is behind their owners. One that a reservation blocks may get its own hold.
     const behind = this.#fits(gang, this.#held.reserved(workload))
     if (!behind && !this.#fits(gang, noBounds)) return this.#noCapacityFor(gang)
@@ -310,7 +310,7 @@ export class Pass {
     return found !== undefined
   }
 
-  #take(gang: Gang, takes: readonly Take[], end: number, first: boolean): null {
+  #take(gang: Gang, takes: readonly Take[], end: number, first: boolean, overdue: boolean): null {
     const { workload } = gang
     for (const { id, isPinned } of workload.volumes ?? []) if (!isPinned) this.#attached.add(id)
     this.#takes.push(...takes)
@@ -324,7 +324,7 @@ export class Pass {
       this.#place.set(workload.id, (placements = []))
       this.#commands.push({ type: 'workload.place', id: workload.id, placements })
     }
-    placements.push(...placementsOf(gang, takes))
+    placements.push(...placementsOf(gang, takes, overdue))
     const entry = this.#index.lanes.entry(workload.id)
     if (entry) this.#trace?.visited(entry, gang, null, takes, this.#held)
     return null
@@ -332,7 +332,7 @@ export class Pass {
 
   /** Preempts or holds capacity for a gang, and returns its verdict. After a long wait, a hold makes it next in line. */
   *#head(turns: FairShareQueue, turn: Turn, blocked: Blocked): Generator<void, Verdict, void> {
-    const { leave, hold } = yield* this.#heads.makeWay(blocked.gang)
+    const { leave, hold } = yield* this.#heads.makeWay(blocked.gang, turns.isOverdue(turn))
     if (leave) return leave
     if (!hold) turns.waive(turn)
     else if (this.#starves(blocked.entry)) {

@@ -51,7 +51,7 @@ export class VictimIndex {
       for (const one of victimGangs) {
         if (this.#now - one.youngest <= preemptionBounds.youngestMs) continue
         const { workload, level: own, tasks } = one
-        const lender = own >= level || !workload.preemptible
+        const lender = own >= level || !workload.preemptible || !!tasks[0]?.overdue
         if ((lender && !reclaims) || wasOften(one, this.#since)) continue
         const loss = one.billed * (this.#now / 1000) - one.billedSince
         found.push({ workload, level: own, tasks, loss, lender })

@@ -155,6 +155,8 @@ export interface Placement {
   readonly node: string
   readonly runtime: RuntimeName
   readonly gpus: readonly string[]
+  /** The task goes before higher priorities, because it has waited for days. */
+  readonly overdue?: true
 }
 
 /** A node's observation of an attempt. Duplicate and late reports have no effect. */

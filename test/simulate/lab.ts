@@ -3,6 +3,7 @@ import type { Applied, Command } from '../../agent/state/commands.ts'
 import type { State } from '../../agent/state/state.ts'
 import { emptyState } from '../../agent/state/transaction.ts'
 import { ClusterIndex } from '../../agent/scheduler/cluster-index.ts'
+import { stateLevel } from '../../agent/daemon/version.ts'
 import type { Actor, ExperimentSpec, Gpu, Inventory } from '../../contract/index.ts'
 
 export const GiB = 1024 ** 3
@@ -150,6 +151,7 @@ function inventoryOf(node: string, host: HostSpec): Inventory {
     disk: { path: '/', total: 5000 * GiB, free: 4000 * GiB },
     gpus,
     docker: null,
+    state_level: stateLevel,
     runtimes: ['docker'],
     default_image: 'base',
     agent_version: '0',

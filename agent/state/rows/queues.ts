@@ -39,6 +39,8 @@ export interface ShareRow extends Versioned {
   readonly gpu_seconds: number
   /** The time up to which decay has been applied. */
   readonly at: string
+  /** The last workload of the user that started because it was overdue. */
+  readonly overdue?: { readonly created_at: string; readonly started_at: string }
 }
 
 /** The usage on one day (UTC) by one user's workloads of one name. The key is `DAY/OWNER/TEAM/NAME`. */

@@ -177,6 +177,8 @@ export interface TaskRow extends Versioned {
   readonly retried?: number
   /** The end of the retry delay. The task is not placed before this time. */
   readonly not_before?: string | null
+  /** This attempt started because it was overdue, so a higher priority cannot preempt it. */
+  readonly overdue?: boolean
   /** Earlier attempts, the newest last. */
   readonly past?: readonly PastAttempt[]
   /** Digest of the image of the newest attempt, as its engine names it. */

@@ -1,4 +1,4 @@
-import type { QuotaRow, State } from '../state.ts'
+import type { QuotaRow, State, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { billedFrom, heldBy } from './allocations.ts'
 
@@ -43,8 +43,14 @@ export function chargeShares(tx: Transaction, subjects: readonly string[], gpuSe
     // If this proposer's clock is behind, keep the later time, so that decay is not applied twice. A stored time that is
     // ahead by a half-life or more is discarded.
     const at = before.at > tx.at && -seconds < halfLifeSeconds ? before.at : tx.at
-    tx.put('shares', subject, { gpu_seconds: Math.round(sum * 1000) / 1000, at })
+    tx.put('shares', subject, { ...before, gpu_seconds: Math.round(sum * 1000) / 1000, at })
   }
+}
+
+/** Records that a workload has started because it was overdue. */
+export function noteOverdueStart(tx: Transaction, { owner, created_at }: WorkloadRow): void {
+  const before = tx.get('shares', `user:${owner}`) ?? { gpu_seconds: 0, at: tx.at }
+  tx.put('shares', `user:${owner}`, { ...before, overdue: { created_at, started_at: tx.at } })
 }
 
 /**

@@ -13,6 +13,7 @@ import { checkQuota, reservedOn } from './admission.ts'
 import { waivesLease } from './leases.ts'
 import { leasePort } from './ports.ts'
 import { wholeGpus } from './prices.ts'
+import { noteOverdueStart } from './fair-share.ts'
 import { failGang } from './status.ts'
 import { attachVolumes } from './volume-use.ts'
 import { checkRemotePlacement } from './remote.ts'
@@ -52,6 +53,7 @@ export function place(tx: Transaction, { id, placements }: CommandOf<'workload.p
     start(tx, port ? { ...task, port } : task, placement, node.name)
   }
   attachVolumes(tx, row, placements)
+  if (placements.some(({ overdue }) => overdue)) noteOverdueStart(tx, row)
   tx.put('workloads', id, {
     ...row,
     reason: null,
@@ -154,7 +156,7 @@ function take(task: TaskRow, node: NodeRow, { attempt, gpus }: Placement, free: 
 function start(
   tx: Transaction,
   task: TaskRow,
-  { attempt, node, runtime, gpus }: Placement,
+  { attempt, node, runtime, gpus, overdue }: Placement,
   nodeName: string,
 ): void {
   const isPart = task.gpu?.mig !== undefined || task.gpu?.share !== undefined
@@ -163,6 +165,7 @@ function start(
   tx.put('tasks', task.id, {
     ...task,
     ...whole,
+    ...((overdue ?? task.overdue) && { overdue: !!overdue }),
     ...((lease_waived || task.lease_waived) && { lease_waived }),
     state: 'Starting',
     reason: null,

@@ -114,6 +114,8 @@ function checkReason(
 ): void {
   if (mayReclaim(tx.state, preemptor, waiting, victim, leaving)) return
   if (!victim.preemptible) throw refusal(victim, 'it is not preemptible')
+  if (leaving.some((task) => task.workload === victim.id && task.overdue))
+    throw refusal(victim, 'it was overdue when it started')
   if (priorityOf(preemptor.priority) <= priorityOf(victim.priority))
     throw refusal(victim, `it has ${victim.priority} priority`)
   if (!mayTakeFrom(tx.state, preemptor, victim, leaving)) throw refusal(victim, 'its GPUs are guaranteed')
