@@ -17,6 +17,7 @@ export const commandTable: Record<string, Record<string, () => Promise<AddComman
     logout: async () => (await import('./verbs/login.ts')).logoutVerb,
     context: async () => (await import('./verbs/context.ts')).contextVerbs,
     account: async () => (await import('./verbs/account.ts')).accountVerbs,
+    'account apache-proxy': async () => (await import('./verbs/apache-proxy.ts')).apacheProxyVerb,
     'account token': async () => (await import('./verbs/token.ts')).tokenVerbs,
     'account notification': async () =>
       kind('notification', (await import('./kinds/notification.ts')).notificationCommand),

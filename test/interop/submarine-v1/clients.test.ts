@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs'
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { loadBaseImage } from '../../../agent/api/images/base-image.ts'
+import { startCli } from '../../../cli/testing/run-cli.ts'
 import { Lab, password } from '../../cluster/lab.ts'
 import { type Engine, startEngine } from '../../docker/engine.ts'
 import { allOf, needs, outside } from '../../setup/needs.ts'
@@ -45,14 +46,25 @@ describe('apache-submarine', { ...allOf(needs.engine, outside(!!bin, 'PyPI')), t
   const connect = /```python\n(.*?)```/s.exec(guide)?.[1]
   const scenarios = readFileSync(path.join(import.meta.dirname, 'scenarios.py'), 'utf8')
 
+  async function run(name: string, more = {}) {
+    const script = path.join(lab.folder, `${name}.py`)
+    await writeFile(script, `${connect}\n${scenarios}\n${name}()\nprint("passed")`)
+    expect(
+      (await exec(`${bin}/python`, [script], { env: { ...env, ...more }, timeout: 300_000 })).stdout,
+    ).toBe('passed\n')
+  }
+
   it.each(['login', 'experiments', 'replacement', 'templates', 'notebooks', 'models'])(
     'runs the "%s" scenario with the Apache Submarine Python client',
-    async (name) => {
-      const script = path.join(lab.folder, `${name}.py`)
-      await writeFile(script, `${connect}\n${scenarios}\n${name}()\nprint("passed")`)
-      expect((await exec(`${bin}/python`, [script], { env, timeout: 90_000 })).stdout).toBe('passed\n')
-    },
+    (name) => run(name),
   )
+
+  it("forwards the commands of Apache Submarine's CLI, but only with the key and only to its API", async () => {
+    const proxy = startCli(['account', 'apache-proxy'], { env: env as Record<string, string> })
+    onTestFinished(() => proxy.kill())
+    await proxy.saw('connection.hostname')
+    await run('command_line', { PRINTED: /^submarine config .*/m.exec(proxy.said())?.[0] })
+  })
 })
 
 it('builds the Java example with Maven, and submits a job', { ...needs.engine, timeout }, async () => {

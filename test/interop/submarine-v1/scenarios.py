@@ -1,7 +1,11 @@
 # Runs after the guide's first example, which defines `api` and `client`.
+import http.client
 import io
 import logging
 import os
+import shutil
+import subprocess
+import sys
 import time
 
 import requests
@@ -153,3 +157,45 @@ def models():
     refused(409, registry.delete_registered_model, "net")
     serving.delete_serve("net", 1, False)
     equal([one["currentStage"] for one in versions.list_model_versions("net").result], ["None"])
+
+
+def command_line():
+    # The CLI writes its configuration into its package, so it runs from a copy.
+    home = os.path.dirname(os.path.abspath(__file__))
+    shutil.copytree(os.path.dirname(os.path.dirname(v1.__file__)), f"{home}/copy/submarine")
+    program = [sys.executable, os.path.join(os.path.dirname(sys.executable), "submarine")]
+
+    def cli(line):
+        env = {"PYTHONPATH": f"{home}/copy", "COLUMNS": "250"}
+        return subprocess.check_output(program + line.split(), env=env, text=True)
+
+    def shows(line, text):
+        output = cli(line)
+        assert text in output, output
+
+    setting = os.environ["PRINTED"].removeprefix("submarine ").strip()
+    address, key = setting.split()[-1].split("/")
+    id = client.create_experiment(spec_of("true"))["experimentId"]
+    follow(id)
+    rest("POST", "/v1/environment", {"name": "shell", "dockerImage": IMAGE})
+    spec = {"meta": {"name": "from-cli"}, "environment": {"name": "shell"}, "spec": {"resources": SMALL}}
+    notebook = rest("POST", "/v1/notebook", spec)["notebookId"]
+
+    cli(setting.replace(key, "0" * len(key)))
+    shows("list experiment", "Wrong address")
+    for path in ["api/v1/experiment", f"{key}/api/v2/tokens", f"{key}/api/v1/%2e%2e/v2/tokens"]:
+        connection = http.client.HTTPConnection(address)
+        connection.request("GET", f"/{path}")
+        equal(connection.getresponse().status, 401)
+
+    cli(setting)
+    for kind, name in [("experiment", id), ("notebook", notebook), ("environment", "shell")]:
+        shows(f"list {kind}", name)
+        shows(f"get {kind} {name}", IMAGE)
+    shows("create serve missing 1", "not found")
+    shows(f"delete experiment {id} --wait", "deleted")
+    refused(404, client.get_experiment, id)
+    shows(f"delete notebook {notebook}", "deleted")
+    while rest("GET", f"/v1/notebook/{notebook}")["status"] not in ("not_found", "failed"):
+        time.sleep(0.1)
+    shows("delete environment shell", "deleted")
