@@ -8,7 +8,7 @@ import { blobsOf, hexOf } from './images.ts'
 import { allModels, modelOf, type ModelRow, treesOfModel } from './models.ts'
 import { resourceKey } from './references.ts'
 import { withoutPrevious } from './rules/outputs.ts'
-import { payersOf } from './rules/storage.ts'
+import { payersOf } from './storage-totals.ts'
 import { manifestOf } from './rules/upgrade.ts'
 import { replaceVolumeNodes } from './rules/volume-use.ts'
 import type {

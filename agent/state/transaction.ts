@@ -5,7 +5,7 @@ import type { message } from '../../contract/messages/cluster.ts'
 import { resourceRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
 import { updateTotals } from './rules/limits.ts'
-import { updateOutputTotals, updateUploadTotals } from './rules/storage.ts'
+import { updateOutputTotals, updateUploadTotals } from './storage-totals.ts'
 import type { Archived, EventRow, Rows, State, TableName } from './state.ts'
 
 export const tableNames = [

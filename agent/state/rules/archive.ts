@@ -3,7 +3,7 @@ import type { CommandOf } from '../commands.ts'
 import type { Archived, ArchiveRow, State, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { tasksOf } from './status.ts'
-import { storedBytesOf } from './storage.ts'
+import { storedBytesOf } from '../storage-totals.ts'
 import { isOnStorage } from '../output-storage.ts'
 import { isInActiveFlow } from '../flows.ts'
 

@@ -2,7 +2,7 @@ import type { CommandOf } from '../commands.ts'
 import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { forget } from './blobs.ts'
-import { payersOf } from './storage.ts'
+import { payersOf } from '../storage-totals.ts'
 import { dataUploadsOf } from '../datasets.ts'
 import { isFinal } from '../../../contract/index.ts'
 
