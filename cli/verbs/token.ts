@@ -74,7 +74,7 @@ async function revoke(
   const asks = work.length > 0 && terminal.interactive && !options.yes
   const stop =
     options.stop ?? (asks && (await confirm(terminal, 'Stop this work, and revoke the listed tokens?')))
-  await client.call('tokens.delete', { params, ...(stop && { query: { stop } }) })
+  await client.call('tokens.delete', { params, query: stop ? { stop: '1' } : {} })
   if (stop && listed && !work.length) return `Revoked token ${id}. It has no active work on record.`
   if (stop) return `Revoked token ${id}, and stopped the work that it started.`
   if (work.length || !listed)

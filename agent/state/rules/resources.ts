@@ -23,10 +23,13 @@ export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
   const row = tx.getOrThrow('resources', resourceKey(command), kind)
   // The owner's PUT replaces all that the resource runs. Another user's may leave it as it was.
   const { via } = trailOf(tx, tx.who === row.owner ? [] : row.via)
-  if (via && tableOf(kind).work && via.join() !== row.via?.join())
+  if (via && workOf(row) && via.join() !== row.via?.join())
     tx.restore('resources', resourceKey(row), { ...row, via })
   if (data) tableOf(kind).afterPut?.(tx, tx.getOrThrow('resources', resourceKey(command), kind), data)
 }
+
+/** Returns how to find out whether a resource runs work, and how to stop it. Undefined for kinds that run none. */
+export const workOf = ({ kind }: ResourceRow) => tableOf(kind).work
 
 function putSpec(tx: Transaction, command: CommandOf<'resource.put'>): void {
   const { kind, id, version, description, spec, sealed } = command

@@ -1,10 +1,10 @@
 import { isFinal, permits } from '../../../contract/index.ts'
-import { tableOf } from '../../kinds/index.ts'
 import type { CommandOf } from '../commands.ts'
 import { resourceTarget } from '../references.ts'
 import type { ResourceRow, State, TokenRow, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { userActorOf } from '../user-ids.ts'
+import { workOf } from './resources.ts'
 import { remove } from './tokens.ts'
 import { stop } from './workloads.ts'
 
@@ -29,7 +29,7 @@ export function workOfToken(state: State, id: string, userName: string): Started
       .filter((row) => isOwn(row.owner) && !row.parent && !isFinal(row.state) && !row.stop_requested),
     resources: started(state.resources)
       .map(([, row]) => row)
-      .filter((row) => tableOf(row.kind).work?.isActive(row))
+      .filter((row) => workOf(row)?.isActive(row))
       .filter((row) => isOwn(row.owner) || permits(user, `${row.kind}:edit`, resourceTarget(row))),
     tokens: started(state.tokens).filter(([, row]) => isOwn(row.user)),
   }
@@ -40,7 +40,7 @@ export function stopTokenWork(tx: Transaction, { id, sha256 }: CommandOf<'token.
   const { workloads, resources, tokens } = workOfToken(tx.state, id, tx.who)
   for (const key of [sha256 ?? [], tokens.map(([key]) => key)].flat())
     remove(tx, { type: 'token.delete', sha256: key })
-  for (const row of resources) tableOf(row.kind).work?.stop(tx, row)
+  for (const row of resources) workOf(row)?.stop(tx, row)
   for (const { id } of workloads) {
     // A workload can end with the kernel build that it waits for.
     if (!isFinal(tx.getOrThrow('workloads', id, 'workload').state)) stop(tx, { type: 'workload.stop', id })

@@ -18,7 +18,7 @@
 
   async function revoke() {
     try {
-      await api.call('tokens.delete', { params: { token: token.id }, query: { stop } })
+      await api.call('tokens.delete', { params: { token: token.id }, query: { stop: stop ? '1' : '0' } })
     } catch (error) {
       notices.bad(t.notRevoked, error)
     }
