@@ -73,7 +73,7 @@ describe('storage usage', () => {
     archive('large', 'other')
     expect([used('ana'), used('ben')]).toEqual([2105, 45])
     expect((await cli('ana', 'storage', 'usage')).stdout).toMatch(
-      /ana +2.1 KiB +1 TiB +5 B +2.1 KiB +0 B +0 B\n[^]*large .* 2 KiB.*\nsmall .* 100 B.*\n\n/,
+      /ana +2.1 KiB +1 TiB +5 B +2.1 KiB +0 B +0 B +0 B\n[^]*large .* 2 KiB.*\nsmall .* 100 B.*\n\n/,
     )
     await served.services.experiments.delete(ana, 'large')
     expect([used('ana'), used('ben')]).toEqual([105, 45])
