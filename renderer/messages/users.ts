@@ -1,4 +1,3 @@
-import type { TokenWork } from '../../contract/cluster/users.ts'
 import { texts } from './language.ts'
 
 export const t = texts({
@@ -128,20 +127,6 @@ export const t = texts({
   ],
   startedWork: ['Work that this token started', '此令牌启动的工作'],
   stopWork: ['Also stop this work, and revoke the listed tokens', '同时停止这些工作，并撤销列出的令牌'],
-  workKind: [
-    (kind: TokenWork['kind']) => kind.replace(/^./, (first) => first.toUpperCase()),
-    (kind) =>
-      ({
-        experiment: '实验',
-        pipeline: '流水线',
-        sweep: '超参数搜索',
-        session: '会话',
-        build: '构建',
-        endpoint: '服务端点',
-        schedule: '定时计划',
-        token: '令牌',
-      })[kind],
-  ],
   notRevoked: ['Failed to revoke the token', '无法撤销令牌'],
   currentLogin: ['current login', '当前登录'],
   login: ['login', '登录'],
@@ -165,4 +150,15 @@ export const t = texts({
   expectedDays: ['Enter a whole number of days from 1 to 3660.', '应为 1 到 3660 之间的整数天数。'],
   days: ['Expiration (days)', '有效天数'],
   createToken: ['Create token', '创建令牌'],
+})
+
+export const workKinds = texts({
+  experiment: ['Experiment', '实验'],
+  pipeline: ['Pipeline', '流水线'],
+  sweep: ['Sweep', '超参数搜索'],
+  session: ['Session', '会话'],
+  build: ['Build', '构建'],
+  endpoint: ['Endpoint', '服务端点'],
+  schedule: ['Schedule', '定时计划'],
+  token: ['API token', 'API 令牌'],
 })

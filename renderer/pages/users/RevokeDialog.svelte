@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { Token } from '../../../contract/cluster/users.ts'
   import { getConsole } from '../../app/context.ts'
-  import { t } from '../../messages/users.ts'
+  import { t, workKinds } from '../../messages/users.ts'
   import Confirm from '../../ui/Confirm.svelte'
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
@@ -33,7 +33,7 @@
       <strong>{t.startedWork}</strong>
       <ul>
         {#each reading.value.items as { kind, id, name } (`${kind} ${id}`)}
-          <li>{name || id} <small>{t.workKind(kind)}</small></li>
+          <li>{name || id} <small>{workKinds[kind]}</small></li>
         {/each}
       </ul>
       <label><input type="checkbox" bind:checked={stop} /> {t.stopWork}</label>
