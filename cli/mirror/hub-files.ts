@@ -39,7 +39,9 @@ export async function addHubFiles(collection: Collection, text: string, isMiss =
   const earlier = pattern && !revision && !commits.includes(about.commit) ? commits[0] : undefined
   const { commit, files: all } = await hub.list(earlier ?? about.commit)
   if (!all.every((file) => isInside(file.path))) throw new Error(`${name} has invalid file names.`)
-  const chosen = isDataset && !pattern ? all : selectFiles(all, `${isDataset ?? ''}${name}`, pattern).files
+  const isDataset = type === 'dataset'
+  const chosen =
+    isDataset && !pattern ? all : selectFiles(all, `${isDataset ? 'datasets/' : ''}${name}`, pattern).files
   // `load_dataset` reads the splits from the README.
   const files = new Set([...chosen, ...all.filter((file) => isDataset && file.path === 'README.md')])
   const pathOf = (file: HubFile) => `${root}${commit}/${encodeName(file.path)}`
