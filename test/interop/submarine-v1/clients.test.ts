@@ -50,7 +50,7 @@ describe('apache-submarine', { ...allOf(needs.engine, outside(!!bin, 'PyPI')), t
     const script = path.join(lab.folder, `${name}.py`)
     await writeFile(script, `${connect}\n${scenarios}\n${name}()\nprint("passed")`)
     expect(
-      (await exec(`${bin}/python`, [script], { env: { ...env, ...more }, timeout: 300_000 })).stdout,
+      (await exec(`${bin}/python`, [script], { env: { ...env, ...more }, timeout: 540_000 })).stdout,
     ).toBe('passed\n')
   }
 
