@@ -24,6 +24,18 @@ describe('the OpenAPI document', () => {
     expect(validator.version).toBe('3.1')
   })
 
+  it('requires only those fields of a request that have no default, and marks none as read-only', () => {
+    expect(document.components.schemas).toMatchObject({
+      Sharing: { required: ['visibility', 'shares'] },
+      SharingInput: { required: ['visibility'] },
+      OidcSettingsInput: { required: ['kind', 'issuer', 'client_id'] },
+    })
+    expect(JSON.stringify(document.components.schemas['IdentityProviderInput'])).toContain(
+      '/OidcSettingsInput',
+    )
+    expect(JSON.stringify(document)).not.toContain('"readOnly":true')
+  })
+
   it('the OpenAPI document lists every API route once, with its parameters and errors', () => {
     const operations = Object.values(document.paths).flatMap((path) => Object.values(path))
     expect(operations.map((each) => each.operationId).toSorted()).toEqual(Object.keys(routes).toSorted())

@@ -19,6 +19,8 @@ const common: readonly ProblemCode[] = [
 export function openApi(version: string): Json {
   const components: Json = {}
   const paths: Record<string, Json> = {}
+  // Replies come first, because they keep a name that a request shares with them.
+  for (const { reply } of Object.values<Route>(routes)) if (reply) schemaOf(reply, 'output', components)
   for (const id of Object.keys(routes) as RouteId[]) {
     const route: Route = routes[id]
     const path = `/api/v2${route.path.replace('*}', '}')}`
@@ -67,7 +69,7 @@ function parameters(route: Route): Json[] {
     schema: { type: 'string' },
   }))
   const query = route.query
-    ? (z.toJSONSchema(route.query, { io: 'input', unrepresentable: 'any', override: markInt64 }) as {
+    ? (z.toJSONSchema(route.query, { io: 'input', unrepresentable: 'any', override: adjust }) as {
         properties?: Json
         required?: string[]
       })
@@ -159,20 +161,31 @@ function failures(route: Route): Json {
   )
 }
 
-/** Without this format, generated clients use 32 bits, which cannot hold a size of 2 GiB. */
-function markInt64({ jsonSchema }: { jsonSchema: z.core.JSONSchema.BaseSchema }): void {
+function adjust({ jsonSchema }: { jsonSchema: z.core.JSONSchema.BaseSchema }): void {
+  // Zod means an immutable value, but OpenAPI would tell clients to leave the field out of requests.
+  delete jsonSchema.readOnly
+  // Without this format, generated clients use 32 bits, which cannot hold a size of 2 GiB.
   if (jsonSchema.type === 'integer' && (jsonSchema.maximum ?? 0) >= 2 ** 31) jsonSchema.format = 'int64'
 }
 
-/** JSON Schema of a zod type, its named parts collected under components. */
+/**
+ * Returns the JSON Schema of a zod type, and adds its named parts to `components`. If a reply requires fields of a part
+ * that a request may omit, the request's version is named NAMEInput.
+ */
 function schemaOf(type: z.ZodType, io: 'input' | 'output', components: Json): Json {
   const {
     $defs,
     $schema: _schema,
     ...schema
-  } = z.toJSONSchema(type, { io, unrepresentable: 'any', override: markInt64, reused: 'inline' }) as Json & {
+  } = z.toJSONSchema(type, { io, unrepresentable: 'any', override: adjust, reused: 'inline' }) as Json & {
     $defs?: Json
   }
+  const id = schema.id
+  const named = { ...$defs, ...(typeof id === 'string' && { [id]: schema }) } as Record<string, Json>
+  const requiredOf = (definition: unknown) => String((definition as Json | undefined)?.required)
+  const nameOf = (name: string) =>
+    name in components && requiredOf(components[name]) !== requiredOf(named[name]) ? `${name}Input` : name
+  const referenceTo = (name: string) => `#/components/schemas/${nameOf(name)}`
   const rewrite = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(rewrite)
     if (typeof value !== 'object' || value === null) return value
@@ -182,14 +195,11 @@ function schemaOf(type: z.ZodType, io: 'input' | 'output', components: Json): Js
         .map(([key, inner]) => [
           key,
           key === '$ref' && typeof inner === 'string'
-            ? inner.replace('#/$defs/', '#/components/schemas/')
+            ? inner.replace(/^#\/\$defs\/(.*)/, (_, name: string) => referenceTo(name))
             : rewrite(inner),
         ]),
     )
   }
-  for (const [name, definition] of Object.entries($defs ?? {})) components[name] ??= rewrite(definition)
-  const id = schema.id
-  if (typeof id !== 'string') return rewrite(schema) as Json
-  components[id] ??= rewrite(schema)
-  return { $ref: `#/components/schemas/${id}` }
+  for (const [name, definition] of Object.entries(named)) components[nameOf(name)] ??= rewrite(definition)
+  return typeof id === 'string' ? { $ref: referenceTo(id) } : (rewrite(schema) as Json)
 }
