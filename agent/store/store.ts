@@ -79,7 +79,7 @@ export interface StreamRead {
    * available.
    */
   readonly nodes: readonly string[]
-  /** The sealed stream, if there is one. It is downloaded first if it was moved to a storage. */
+  /** The sealed stream, or null if the state has none. It is downloaded first if it was moved to a storage. */
   readonly sealed?: { readonly sha256: string; readonly holders: readonly string[] } | null | undefined
   /** Begin at the first record of the last `tail` records instead of `from`. */
   readonly tail?: number

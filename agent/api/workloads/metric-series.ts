@@ -1,12 +1,15 @@
 import pLimit from 'p-limit'
 import { limits, type MetricSeries, ProblemError } from '../../../contract/index.ts'
-import type { MetricRecord, StreamKey, Streams } from '../../store/store.ts'
+import type { MetricRecord, StreamKey, StreamRead, Streams } from '../../store/store.ts'
 import { Downsampler } from './downsampler.ts'
 
 export interface SeriesQuery {
   readonly key?: string | undefined
   readonly max_points: number
 }
+
+/** A stream, and where it is stored. */
+type Located = { readonly stream: StreamKey } & Pick<StreamRead, 'nodes' | 'sealed'>
 
 /** The maximum number of cached points, which take some tens of MB. */
 const mostRemembered = 500_000
@@ -46,10 +49,7 @@ export class SeriesReader {
   }
 
   /** The series of several streams, downsampled further when there are many. Throws ProblemError `too_large`. */
-  async readAll(
-    streams: readonly { stream: StreamKey; nodes: readonly string[] }[],
-    query: SeriesQuery,
-  ): Promise<MetricSeries[]> {
+  async readAll(streams: readonly Located[], query: SeriesQuery): Promise<MetricSeries[]> {
     const share = Math.floor(
       limits.metricPoints / streams.length / (query.key === undefined ? usualSeries : 1),
     )
@@ -57,11 +57,11 @@ export class SeriesReader {
     const found = new Map<StreamKey, MetricSeries[]>()
     let points = 0
     try {
-      const readOne = async ({ stream, nodes }: (typeof streams)[number]) => {
+      const readOne = async (located: Located) => {
         if (points > limits.metricPoints) return
-        const series = await this.#read(stream, thinned, nodes)
+        const series = await this.#read(located, thinned)
         points += series.reduce((sum, one) => sum + one.points.length, 0)
-        found.set(stream, series)
+        found.set(located.stream, series)
       }
       await pLimit(4).map(streams, readOne)
     } finally {
@@ -71,13 +71,14 @@ export class SeriesReader {
     return streams.flatMap(({ stream }) => found.get(stream) ?? [])
   }
 
-  async #read(stream: StreamKey, query: SeriesQuery, nodes: readonly string[]): Promise<MetricSeries[]> {
+  async #read(located: Located, query: SeriesQuery): Promise<MetricSeries[]> {
+    const { stream } = located
     const { key, max_points } = query
     const name = JSON.stringify([stream.task, stream.attempt, key ?? null, max_points])
     const reading = this.#readings.get(name) ?? new Reading()
     this.#readings.delete(name)
     this.#readings.set(name, reading)
-    const done = reading.last.then(() => this.#goOn(reading, stream, query, nodes))
+    const done = reading.last.then(() => this.#goOn(reading, located, query))
     reading.last = done.catch(() => undefined)
     await done
     return [...reading.series].map(([each, thinner]) => ({
@@ -87,14 +88,9 @@ export class SeriesReader {
     }))
   }
 
-  async #goOn(
-    reading: Reading,
-    stream: StreamKey,
-    query: SeriesQuery,
-    nodes: readonly string[],
-  ): Promise<void> {
+  async #goOn(reading: Reading, located: Located, query: SeriesQuery): Promise<void> {
     try {
-      await this.#readOn(reading, stream, query, nodes)
+      await this.#readOn(reading, located, query)
     } catch (error) {
       const code = error instanceof ProblemError ? error.code : undefined
       // Nothing has been logged yet, or the node is unreachable and the cached points must do.
@@ -103,22 +99,21 @@ export class SeriesReader {
       if (code !== 'invalid_request' || reading.next === 0) throw error
       reading.series.clear()
       reading.next = 0
-      await this.#readOn(reading, stream, query, nodes)
+      await this.#readOn(reading, located, query)
     }
   }
 
   async #readOn(
     reading: Reading,
-    stream: StreamKey,
+    { stream, ...place }: Located,
     { key, max_points }: SeriesQuery,
-    nodes: readonly string[],
   ): Promise<void> {
     const { series } = reading
     let added = 0
     for await (const { next, value } of this.#streams.read(stream, {
       from: reading.next,
       follow: false,
-      nodes,
+      ...place,
     })) {
       reading.next = next
       const { k, v, n, t } = value as MetricRecord

@@ -51,6 +51,7 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
     const streams = begun.map(({ id: task, attempt, ...stored }) => ({
       stream: { task, attempt, kind: 'metrics' } as const,
       nodes: nodesToAsk(state, stored, stored.metrics?.holders ?? []),
+      sealed: stored.metrics ?? null,
     }))
     return reading.run(actor, () => reader.readAll(streams, query))
   }

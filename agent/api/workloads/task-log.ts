@@ -116,7 +116,7 @@ export class TaskLog {
       from,
       follow,
       nodes,
-      sealed: ran?.log,
+      sealed: ran?.log ?? null,
       signal,
       ...(tail === undefined ? {} : { tail }),
       ...(before === undefined ? { live: live ?? false } : { before }),

@@ -367,6 +367,17 @@ describe('stream reads', () => {
     expect(seen).toEqual(numbers(0, 3))
   })
 
+  test('reads the log of a task that has printed nothing as empty while another node is down', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    await rig.agent('c').peers.kill()
+    const read = (name: string, sealed: { sha256: string; holders: string[] } | null = null) =>
+      collect(rig.agent(name).streams.read(log, { from: 0, follow: false, nodes: ['a', 'b', 'c'], sealed }))
+    expect([await read('a'), await read('b')]).toEqual([[], []])
+    await expect(read('a', { sha256: 'a'.repeat(64), holders: ['c'] })).rejects.toMatchObject({
+      code: 'node_unreachable',
+    })
+  })
+
   test('throws node_unreachable when no replica of a task log is reachable', async () => {
     rig = await Rig.start('a', 'b', 'c')
     await rig.agent('a').streams.append(log, numbers(0, 2), 1)

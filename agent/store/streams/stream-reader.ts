@@ -117,6 +117,7 @@ export class StreamReader {
       }
     const others = nodes.filter((node) => node !== self)
     let unreachable = 0
+    let writerHasNone = nodes[0] === self
     for (const node of living(this.#group, others)) {
       try {
         const source = await this.#there(node, follow && node === nodes[0])
@@ -127,11 +128,14 @@ export class StreamReader {
         if (failedWith(error, 'invalid_request')) throw error
         if (failedWith(error, 'data_damaged')) isDamaged = true
         else if (!failedWith(error, 'not_found')) unreachable += 1
+        else if (node === nodes[0]) writerHasNone = true
       }
     }
     if (isDamaged) throw new Damaged(`Stream ${streamName(this.#key)}`)
     if (here && (here.size > this.#at || this.#tail !== undefined)) return this.#here(here, false)
     const nothingRead = this.#at === this.#options.from && goal === 0
+    // A task that has written nothing has no stream, whichever other node is down.
+    if (writerHasNone && this.#options.sealed === null) return undefined
     if (unreachable > 0 && !here && !follow && nothingRead)
       throw new ProblemError('node_unreachable', 'No reachable agent has the stream.')
     return undefined
