@@ -7,14 +7,30 @@ import { locate } from '../../unit/permissions/compat-calls.ts'
 type Values = Readonly<Record<string, unknown>>
 interface Definition {
   readonly parameters: { name: string; in: string; schema: unknown }[]
+  readonly requestBody?: { content: Record<string, object> }
+  readonly responses?: object
+  readonly operationId?: string
+}
+export interface Example {
+  /** The values of the parameters. Those that the operation lacks are ignored. */
+  readonly path: Values
+  readonly query: Values
+  readonly body?: unknown
+  /** A raw body, sent instead of JSON. */
+  readonly bytes?: Uint8Array | undefined
 }
 export interface Operation {
+  /** Such as `nodes.list`, or the key in a compatibility API's table. */
+  readonly id: string
   /** Such as `GET /api/v2/nodes`. */
   readonly name: string
   readonly definition: Definition
 }
 
 const native = openApi('0')
+const anyResponse = { default: { description: '' } }
+/** Schemathesis rejects these valid schemas, which have a tuple and a pattern with a lookahead. */
+const unreadableReplies = ['nodes.load', 'watch']
 const inference = z.object({ model: z.string(), stream: z.boolean().optional(), input: z.unknown() })
 /** The routes that are in no table. The gateway passes every POST below /v1 on to a replica. */
 const others = {
@@ -35,7 +51,7 @@ const others = {
 const pinned = (value: unknown, schema: unknown) => (value === undefined ? schema : { enum: [value] })
 
 /** Describes a route whose schema joins its path parameters with its query or body. */
-function describe(route: string, fields: z.ZodType, values: Values): Operation {
+function describe(id: string, route: string, fields: z.ZodType, values: Values): Operation {
   const name = route
     .replace('artifacts/*', `artifacts/${String(values['path'])}/*`)
     .replace('*', ':rest')
@@ -68,45 +84,71 @@ function describe(route: string, fields: z.ZodType, values: Values): Operation {
     parameters,
     requestBody: { required: true, content: { 'application/json': { schema } } },
   }
-  return { name, definition: name.startsWith('GET') ? { parameters: [...parameters, ...rest] } : withBody }
+  return {
+    id,
+    name,
+    definition: name.startsWith('GET') ? { parameters: [...parameters, ...rest] } : withBody,
+  }
 }
 
 /** Returns every operation of the OpenAPI document, of both compatibility APIs and of the gateway. */
 export function operationsFor(values: Record<'native' | 'mlflow' | 'submarine', Values>): Operation[] {
   const fromTable = (routes: Record<string, { schema: z.ZodType }>, known: Values) =>
     Object.entries(routes).map(([key, { schema }]) =>
-      describe(Object.values(locate(key)).join(' '), schema, known),
+      describe(key, Object.values(locate(key)).join(' '), schema, known),
     )
   const fromDocument = Object.entries(native.paths as Record<string, Record<string, Definition>>).flatMap(
     ([path, methods]) =>
       Object.entries(methods).map(([method, definition]) => {
         // The node must stay cordoned.
         const known: Values = {
-          ...values.native,
           node: ['get', 'patch'].includes(method) ? 'host-1' : 'other',
+          ...values.native,
         }
         const parameters = definition.parameters.map((one) =>
           one.in === 'path' ? { ...one, schema: pinned(known[one.name], one.schema) } : one,
         )
-        return { name: `${method.toUpperCase()} ${path}`, definition: { ...definition, parameters } }
+        const name = `${method.toUpperCase()} ${path}`
+        return { id: definition.operationId ?? '', name, definition: { ...definition, parameters } }
       }),
   )
   return [
-    ...Object.entries(others).map(([route, schema]) => describe(route, schema, { model: 'chat' })),
+    ...Object.entries(others).map(([route, schema]) => describe(route, route, schema, { model: 'chat' })),
     ...fromTable(mlflowRoutes, { ...values.mlflow, value: undefined, description: undefined }),
     ...fromTable(submarineRoutes, values.submarine),
     ...fromDocument,
   ]
 }
 
-/** Responses are left out. Schemathesis would otherwise reuse their values, such as the names of the node and the admin. */
+/** Adds an example to an operation. Schemathesis downloads a raw body from the URL that `urlOf` returns for it. */
+export function withExample(
+  operation: Operation,
+  { path, query, body = {}, bytes }: Example,
+  urlOf: (bytes: Uint8Array) => string,
+): Operation {
+  const { parameters, requestBody } = operation.definition
+  const example = bytes ? { examples: { bytes: { externalValue: urlOf(bytes) } } } : { example: body }
+  // Further media types, such as that of a merge patch, would repeat the request.
+  const [type = '', media] = Object.entries(requestBody?.content ?? {})[0] ?? []
+  const definition = {
+    ...operation.definition,
+    ...(unreadableReplies.includes(operation.id) && { responses: anyResponse }),
+    parameters: parameters.map((one) => ({
+      ...one,
+      example: one.in === 'path' ? String(path[one.name]) : query[one.name],
+    })),
+    ...(requestBody && { requestBody: { ...requestBody, content: { [type]: { ...media, ...example } } } }),
+  }
+  return { ...operation, definition }
+}
+
 export function documentOf(operations: readonly Operation[]): object {
   const paths: Record<string, object> = {}
   for (const { name, definition } of operations) {
     const [method = '', path = ''] = name.split(' ')
     paths[path] = {
       ...paths[path],
-      [method.toLowerCase()]: { ...definition, responses: { default: { description: '' } } },
+      [method.toLowerCase()]: { responses: anyResponse, ...definition },
     }
   }
   return { ...native, security: [], paths }
