@@ -7,6 +7,7 @@ import * as authority from './rules/ca.ts'
 import * as blobs from './rules/blobs.ts'
 import * as clusterKey from './rules/cluster-key.ts'
 import { extend } from './rules/extension.ts'
+import { namedEvent } from './event-names.ts'
 import { nextDay } from './rules/event-days.ts'
 import * as eviction from './rules/eviction.ts'
 import { expire, setRetention, setTeamStorage } from './rules/retention.ts'
@@ -188,7 +189,9 @@ export function apply(state: State, index: number, entry: Entry): Audited {
   const tx = new Transaction(state, index, entry.at, actorName(entry.actor), tokensOf(entry.actor))
   try {
     const value = rule(tx, entry.command) ?? null
-    return audited(state, index, entry, { ...tx.end(), outcome: { value } })
+    const result = audited(state, index, entry, { ...tx.end(), outcome: { value } })
+    // Unlike audit records, events are not part of the state's digest, so versions may word them differently.
+    return { ...result, events: result.events.map((event) => namedEvent(event, result.state, state)) }
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     return audited(state, index, entry, {

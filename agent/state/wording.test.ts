@@ -48,7 +48,7 @@ it('stores translation keys instead of English text in cluster state, events and
   expect(rendered).toEqual(
     expect.arrayContaining([
       'b is pending: Insufficient capacity (host-1: 1 GPU requested, 0 free).',
-      'a-worker-0 is pending: Exited with code 127 (command not found). Retrying in 5s (1 of 1).',
+      'a is pending: Exited with code 127 (command not found). Retrying in 5s (1 of 1).',
       'Refused: not found',
       'admin cordoned host-1: a note',
     ]),

@@ -25,6 +25,9 @@ const pairs = (all: Pairs, word: (name: string) => string, comma: string) =>
 const days = (seconds: number | null, unit: string, forever: string) =>
   seconds === null ? forever : `${seconds / 86_400} ${unit}`
 
+const workloadNoun = lookup({ session: 'notebook', replica: 'endpoint replica' })
+const workloadNounZh = lookup({ session: 'Notebook', replica: '服务端点副本', build: '构建' })
+
 const limitName = lookup({
   gpu: 'GPUs',
   cpu: 'CPUs',
@@ -527,6 +530,10 @@ export const events = templates({
     ({ who, user }) => `${who} 撤销了 ${user} 的一次登录`,
   ],
 
+  'workload.named': [
+    ({ name, kind }: Args<'name' | 'kind'>) => `${name} (${workloadNoun(kind)})`,
+    ({ name, kind }) => `${name}（${workloadNounZh(kind)}）`,
+  ],
   'workload.accepted': [
     ({ who, name }: Args<'who' | 'name'>) => `${who} submitted ${name}`,
     ({ who, name }) => `${who} 提交了 ${name}`,

@@ -85,7 +85,7 @@ describe('idle detection', () => {
     run(['GPU-a', 'GPU-b'])
     expect(await after(0, { 'GPU-a': 0, 'GPU-b': 2 })).toEqual([])
     expect(await after(9.9, { 'GPU-a': 1, 'GPU-b': 0 })).toEqual([])
-    expect(await after(0.1, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual(['e-worker-0: GPUs idle for 10m 0s.'])
+    expect(await after(0.1, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual(['e: GPUs idle for 10m 0s.'])
     expect(await after(60, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
     expect(Date.parse(task()?.idle_since ?? '')).toBeLessThan(Date.now())
     expect(await after(1, { 'GPU-a': 0, 'GPU-b': 3 })).toEqual([])
@@ -102,7 +102,7 @@ describe('idle detection', () => {
     const unknown: Parameters<typeof after>[1][] = [undefined, { 'GPU-a': 0, 'GPU-b': null }, { 'GPU-a': 0 }]
     for (const used of unknown) expect(await after(20, used)).toEqual([])
     expect(await after(4, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
-    expect(await after(1, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual(['e-worker-0: GPUs idle for 10m 0s.'])
+    expect(await after(1, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual(['e: GPUs idle for 10m 0s.'])
     // One busy GPU resets the idle time, even if the other has no measurement.
     expect(await after(1, { 'GPU-a': 50, 'GPU-b': null })).toEqual([])
     expect(await after(9, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
@@ -113,7 +113,7 @@ describe('idle detection', () => {
     await after(0, { 'GPU-a': 0 })
     expect(await after(1.9, { 'GPU-a': 0 })).toEqual([])
     expect(task()?.evict).toBeFalsy()
-    expect(await after(0.1, { 'GPU-a': 0 })).toEqual(['e-worker-0: GPUs idle for 2m 0s.'])
+    expect(await after(0.1, { 'GPU-a': 0 })).toEqual(['e: GPUs idle for 2m 0s.'])
     expect(task()?.evict).toMatchObject({ cause: 'idle', then: 'stop' })
     expect(await after(60, { 'GPU-a': 0 })).toEqual([])
   })
@@ -174,7 +174,7 @@ describe('idle detection', () => {
     await after(0, { 'GPU-a': null }, use(1))
     expect(await after(60, { 'GPU-a': null }, use(1))).toEqual([])
     await after(0, { 'GPU-a': null }, use(0.001))
-    expect(await after(10, { 'GPU-a': null }, use(0.001))).toEqual(['e-worker-0: GPUs idle for 10m 0s.'])
+    expect(await after(10, { 'GPU-a': null }, use(0.001))).toEqual(['e: GPUs idle for 10m 0s.'])
   })
 
   it('restarts task idle timers after a leader change, and skips tasks without utilization data', async () => {
@@ -199,7 +199,7 @@ describe('idle detection', () => {
     await after(0, {}, use(0.4))
     expect(await after(60, {}, use(0.4))).toEqual([])
     await after(1, {}, use(0.002))
-    expect(await after(10, {}, use(0.002))).toEqual(['notebook-worker-0: Idle for 10m 0s.'])
+    expect(await after(10, {}, use(0.002))).toEqual(['notebook: Idle for 10m 0s.'])
     expect(await after(60, {}, use(0.002))).toEqual([])
   })
 

@@ -11,6 +11,7 @@ import { authorize } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
+import { withNames } from '../../state/event-names.ts'
 import type { Notice } from '../../state/rows/notifications.ts'
 import { resourceContext, smtpContext } from '../../state/sealed.ts'
 import type { ResourceRow } from '../../state/state.ts'
@@ -121,8 +122,9 @@ export class NotificationService extends ResourceService<'notification'> {
       : undefined
   }
 
-  async #send(actor: Actor, row: ResourceRow, notice: Notice): Promise<void> {
+  async #send(actor: Actor, row: ResourceRow, stored: Notice): Promise<void> {
     const { cluster, open } = this.#deps
+    const notice = { ...stored, text: withNames(stored.text, stored.experiment?.id ?? '', [cluster.state()]) }
     const { settings, sealed } = settingsOf(cluster.state())
     const owner = cluster.state().users.get(row.owner)
     if (!owner || owner.disabled) throw new Error(`The user ${row.owner} is disabled or was deleted.`)

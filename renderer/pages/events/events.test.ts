@@ -13,7 +13,7 @@ const about = (kind: Event['subject']['kind'], id: string): Event => ({
   actor: 'system',
 })
 
-test('the console hides task events for an experiment with a single task', () => {
+test('the console hides task events of notebooks and of experiments with a single task', () => {
   const experiments = [
     experiment({ id: 'lone', tasks: [task({ id: 'lone-worker-0' })] }),
     experiment({ id: 'pair', tasks: [task({ id: 'pair-worker-0' }), task({ id: 'pair-worker-1' })] }),
@@ -22,13 +22,12 @@ test('the console hides task events for an experiment with a single task', () =>
     about('experiment', 'lone'),
     about('task', 'lone-worker-0'),
     about('task', 'pair-worker-1'),
-    about('task', 'deleted-worker-0'),
+    about('task', 'ses-1-lab-0'),
     about('node', 'lone-worker-0'),
   ]
   expect(withoutDuplicateTaskEvents(events, experiments).map(({ id }) => id)).toEqual([
     'experiment-lone',
     'task-pair-worker-1',
-    'task-deleted-worker-0',
     'node-lone-worker-0',
   ])
 })

@@ -40,16 +40,13 @@ export function told(event: Pick<Event, 'subject' | 'message' | 'text'>, known: 
     const name = known.nodeName(id) ?? id
     return cut(message, name, name, href('node', { name }))
   }
-  if (kind === 'experiment') {
-    const experiment = known.experiment(id)
-    return experiment && cut(message, experiment.name, experiment.name, href('experiment', { id }))
-  }
-  if (kind !== 'task') return undefined
-  const experiment = known.experiment(experimentOfTask(id))
+  const experiment = known.experiment(kind === 'task' ? experimentOfTask(id) : id)
   if (!experiment) return undefined
-  // Show the experiment's name instead of its ID.
-  const name = `${experiment.name} ${id.slice(experiment.id.length + 1)}`
-  return cut(message, id, name, href('experiment', { id: experiment.id }))
+  const at = href('experiment', { id: experiment.id })
+  // The events of version 0.2 have the ID of a task instead of its name.
+  const old =
+    kind === 'task' && cut(message, id, `${experiment.name} ${id.slice(experiment.id.length + 1)}`, at)
+  return old || cut(message, experiment.name, experiment.name, at)
 }
 
 function cut(message: string, wanted: string, name: string, at: string): Told | undefined {
@@ -69,13 +66,13 @@ export function actorName(actor: string, known: Pick<Known, 'nodeName'>): string
   return kind === 'user' ? id : actor
 }
 
-/** Drops the task events of single-task experiments, because the experiment's events repeat them. */
+/** Keeps only the task events of experiments with several tasks. Other workloads have events that repeat them. */
 export function withoutDuplicateTaskEvents(
   events: readonly Event[],
   experiments: readonly ExperimentSummary[],
 ): readonly Event[] {
-  const lone = new Set(experiments.filter((one) => countTasks(one, 'all') === 1).map(({ id }) => id))
-  return events.filter(({ subject }) => subject.kind !== 'task' || !lone.has(experimentOfTask(subject.id)))
+  const several = new Set(experiments.filter((one) => countTasks(one, 'all') > 1).map(({ id }) => id))
+  return events.filter(({ subject }) => subject.kind !== 'task' || several.has(experimentOfTask(subject.id)))
 }
 
 /** Merges two lists of events, newest first and without duplicates. */
