@@ -55,6 +55,8 @@ linux:
   synopsis: Desktop console for submarine-docker-cluster
   description: Manage the experiments, logs, metrics and nodes of a cluster from your desktop.
   executableName: submarine-console
+  # Names the menu entry after desktopName in package.json. Otherwise, docks show a generic icon for the window.
+  syncDesktopName: true
   # The cluster hands it out under this name, so no spaces.
   artifactName: submarine-console_${version}_${arch}.${ext}
 deb:

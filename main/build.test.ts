@@ -6,7 +6,7 @@ import { isBuiltin } from 'node:module'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { buildDesktop } from './build.js'
-import { findElectron, howToGetElectron } from './electron-binary.js'
+import { crashAdvice, findElectron, howToGetElectron, whyNotRunnable } from './electron-binary.js'
 
 let dir: string
 beforeAll(async () => {
@@ -78,6 +78,22 @@ describe('Electron’s binary', () => {
     expect(findElectron({ ELECTRON_OVERRIDE_DIST_PATH: dist }, modules, 'linux')).toBe(
       path.join(dist, 'electron'),
     )
+  })
+})
+
+describe('starting the desktop app from source', () => {
+  it('refuses to start on Linux as root or without a display', () => {
+    expect(whyNotRunnable({ DISPLAY: ':0' }, 'linux', 0)).toContain('as root')
+    expect(whyNotRunnable({}, 'linux', 1000)).toContain('DISPLAY')
+    expect(whyNotRunnable({ WAYLAND_DISPLAY: 'wayland-0' }, 'linux', 1000)).toBeUndefined()
+    expect(whyNotRunnable({}, 'darwin', 501)).toBeUndefined()
+  })
+
+  it('says how to repair the sandbox if Electron aborts and its helper is not setuid', async () => {
+    const electron = path.join(dir, 'electron')
+    await writeFile(path.join(dir, 'chrome-sandbox'), '', { mode: 0o755 })
+    expect(crashAdvice(electron, null, 'SIGTRAP')).toContain(`sudo chmod 4755 '${dir}/chrome-sandbox'`)
+    expect(crashAdvice(electron, 1, null)).toBe('Electron exited with code 1. See the lines above.')
   })
 })
 

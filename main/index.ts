@@ -1,5 +1,6 @@
-import { writeFile } from 'node:fs/promises'
+import { access, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type Handlers, serveBridge } from './bridge/serve.ts'
 import { createApiProxy } from './desktop/api-proxy.ts'
 import { hideOnClose } from './desktop/closing.ts'
@@ -9,24 +10,29 @@ import { CurrentCluster } from './desktop/current-cluster.ts'
 import { hostHandlers } from './desktop/hosts/handlers.ts'
 import { openHosts } from './desktop/hosts/open.ts'
 import { diagnostics } from './desktop/diagnostics.ts'
+import { causeText, createReport, type Report } from './desktop/failures.ts'
 import { Journal } from './desktop/journal.ts'
+import { linkHandlers } from './desktop/links.ts'
 import { LocalCluster, localHandlers } from './desktop/local-cluster.ts'
 import { gatewayHandlers } from './desktop/local-gateway.ts'
 import { menuTemplate } from './desktop/menu.ts'
 import { watchNotifications, type NotificationPorts } from './desktop/notifications.ts'
+import { openVault } from './desktop/open-vault.ts'
 import { ProfileStore } from './desktop/profiles.ts'
 import { sessionHandlers } from './desktop/session-windows.ts'
 import { shippedAgent } from './desktop/shipped.ts'
 import { trayNotice, hasTray, trayOf } from './desktop/tray.ts'
 import { uploadHandlers } from './desktop/uploads.ts'
-import { Vault, vaultHandlers } from './desktop/vault.ts'
+import { vaultHandlers } from './desktop/vault.ts'
 import {
   allowsPermission,
   consoleOrigin,
   consoleScheme,
   guardNavigation,
+  isConsole,
   windowOptions,
 } from './desktop/window-policy.ts'
+import { type AppWindow, supervised } from './desktop/window.ts'
 import * as app from './electron/app.ts'
 import { dialogs } from './electron/dialogs.ts'
 import { ipc } from './electron/ipc.ts'
@@ -34,38 +40,82 @@ import { keyring } from './electron/keyring.ts'
 import { notify } from './electron/notify.ts'
 import { isolatePartition, serveScheme, setPermissions } from './electron/session.ts'
 import { openTray } from './electron/tray.ts'
-import { type AppWindow, openWindow } from './electron/window.ts'
+import { createWindow } from './electron/window.ts'
 
 /** The bundle runs as main/out/index.js. */
 const here = import.meta.dirname
 const consoleFolder = path.join(here, '../../renderer/dist')
 /** The directories with agent packages: in an installed app, and in a checkout. */
 const agents = [path.join(here, '../../../agents'), path.join(here, '../../dist')]
+const dataFile = (name: string) => path.join(app.dataFolder(), name)
 
 async function start(): Promise<void> {
   await app.whenReady()
   // The same as appId in electron-builder.yml.
   if (process.platform === 'win32') app.setAppId('io.github.submarine-docker-cluster.console')
-  const parts = await openParts()
-  const { store, vault, cluster, local, journal } = parts
+  const journal = new Journal(dataFile('desktop.log'))
+  journal.write(`started, version ${app.version()}`)
+  const report = createReport(journal.write, dialogs.showError)
+  for (const event of ['uncaughtException', 'unhandledRejection'])
+    process.on(event, (error: unknown) =>
+      report('An unexpected error occurred. If the app misbehaves, restart it.', error),
+    )
+  await access(path.join(consoleFolder, 'index.html'))
+  setPermissions(allowsPermission)
+
+  const links = linkHandlers(dialogs)
+  const openInBrowser = (url: string) =>
+    void links['links.open']({ url }).catch((error: unknown) => report('The link was not opened.', error))
+  const openWindow = (...args: Parameters<typeof createWindow>) =>
+    supervised(createWindow(...args), journal.write)
+  // The window comes first, because the keyring can take any time.
+  const window = openConsole(openWindow, openInBrowser)
+  app.onSecondStart(window.toFront)
+  const parts = await openParts(journal, window, report)
+  const { store, cluster, local, vault } = parts
   const hosts = openHosts(app.dataFolder(), agents, store, cluster)
   const bridge: Handlers = {
-    ...createConnections(store, cluster, dialogs, local),
+    ...createConnections(store, cluster, local),
+    ...links,
     ...vaultHandlers(vault),
     ...uploadHandlers(process.env),
     ...localHandlers(local),
     ...hostHandlers(hosts),
     ...gatewayHandlers(cluster),
-    ...sessionHandlers(cluster, { ...dialogs, openWindow, isolatePartition }),
+    ...sessionHandlers(cluster, { openWindow, openInBrowser, isolatePartition }),
   }
   serveBridge(ipc, bridge)
   const proxy = createApiProxy(cluster, () => learnMembers(store, cluster), journal.write)
   serveScheme('app', createConsoleHandler(consoleFolder, proxy))
-  setPermissions(allowsPermission)
+  joinDesktop(parts, window)
 
-  const openOutside = (url: string) => void bridge['links.open']({ url }).catch(() => undefined)
-  const preload = path.join(here, 'preload.cjs')
-  const window = openWindow(windowOptions({ preload }), guardNavigation, openOutside)
+  const starts = await local
+    .startIfSelected()
+    .catch((error: unknown) => report('The local cluster failed to start.', error))
+  const page = starts || !cluster.profile || vault.protection === 'locked' ? '/connect' : '/'
+  window.load(consoleOrigin + (hosts.isCreating ? '/create' : page))
+}
+
+/** Opens the console's window. A link that asks for a new tab opens in this window, as a download, or in the browser. */
+function openConsole(
+  openWindow: (...args: Parameters<typeof createWindow>) => AppWindow,
+  openInBrowser: (url: string) => void,
+): AppWindow {
+  const window = openWindow(
+    windowOptions({ preload: path.join(here, 'preload.cjs') }),
+    guardNavigation,
+    (url) => {
+      if (!isConsole(url)) openInBrowser(url)
+      else if (url.startsWith(`${consoleOrigin}/api/`)) window.webContents.downloadURL(url)
+      else window.load(url)
+    },
+  )
+  return window
+}
+
+/** Sets up the menu, the tray, notifications and quitting. */
+function joinDesktop(parts: Parts, window: AppWindow): void {
+  const { cluster, vault, local } = parts
   const go = (page: string) => {
     window.load(consoleOrigin + page)
     window.toFront()
@@ -82,19 +132,15 @@ async function start(): Promise<void> {
     { ...window, onQuitting: app.onQuitting, hide },
     hasTray(process.platform, process.env['XDG_CURRENT_DESKTOP']),
   )
-  app.onQuit(() => Promise.allSettled([vault.saved(), local.stop()]))
+  // A keyring that hangs must not keep the app alive without a window.
+  app.onQuit(() => Promise.allSettled([Promise.race([vault.saved(), sleep(5000)]), local.stop()]))
   setUpMenu(parts, window, go)
   watchNotifications(cluster, notificationPorts(parts, window, go))
-  app.onSecondStart(window.toFront)
-
-  const starts = await local.startIfSelected()
-  if (hosts.isCreating) return go('/create')
-  go(starts || !cluster.profile || vault.protection === 'locked' ? '/connect' : '/')
 }
 
 /** A marker file records that the notice has been shown. */
 function showTrayNoticeOnce(window: AppWindow): void {
-  writeFile(path.join(app.dataFolder(), 'tray-notice-shown'), '', { flag: 'wx' }).then(
+  writeFile(dataFile('tray-notice-shown'), '', { flag: 'wx' }).then(
     () => notify(trayNotice, window.toFront),
     () => undefined,
   )
@@ -103,24 +149,21 @@ function showTrayNoticeOnce(window: AppWindow): void {
 type Parts = Awaited<ReturnType<typeof openParts>>
 
 /** Opens the app's saved state, the selected cluster and the bundled agent. */
-async function openParts() {
-  const file = (name: string) => path.join(app.dataFolder(), name)
-  const journal = new Journal(file('desktop.log'))
-  journal.write(`started, version ${app.version()}`)
-  const store = await ProfileStore.open(file('connections.json'))
-  const vault = await Vault.open(file('logins.json'), keyring)
+async function openParts(journal: Journal, window: AppWindow, report: Report) {
+  const store = await ProfileStore.open(dataFile('connections.json'), report)
+  const vault = await openVault(dataFile('logins.json'), keyring, window, report)
   const cluster = new CurrentCluster(vault, journal.write)
   cluster.select(store.current)
   const resources = app.isDevelopment() ? undefined : app.resources()
   const program = shippedAgent(resources, path.join(here, '../..'))
   const local = new LocalCluster({
     program,
-    folder: file('this-computer'),
+    folder: dataFile('this-computer'),
     store,
     cluster,
     note: journal.write,
   })
-  return { journal, store, vault, cluster, local }
+  return { journal, report, store, vault, cluster, local }
 }
 
 function setUpMenu(parts: Parts, window: AppWindow, go: (page: string) => void): void {
@@ -132,7 +175,10 @@ function setUpMenu(parts: Parts, window: AppWindow, go: (page: string) => void):
   }
   const actions = {
     connections: () => go('/connect'),
-    saveDiagnostics: () => void saveDiagnostics().catch(parts.journal.write),
+    saveDiagnostics: () =>
+      void saveDiagnostics().catch((error: unknown) =>
+        parts.report('The diagnostics were not saved.', error),
+      ),
   }
   app.setMenu(menuTemplate(actions, app.isDevelopment()))
 }
@@ -155,5 +201,5 @@ function notificationPorts(parts: Parts, window: AppWindow, go: (page: string) =
   }
 }
 
-if (app.prepareApp(consoleScheme)) start().catch(app.fail)
+if (app.prepareApp(consoleScheme)) start().catch((error: unknown) => app.fail(causeText(error)))
 else app.quit()

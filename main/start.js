@@ -1,30 +1,39 @@
-// `npm run desktop`: builds the app and opens it in Electron. Plain JavaScript that Node 18 can start.
+// `npm run desktop`: installs what is missing, builds the app and opens it. Plain JavaScript that Node 18 can start.
 import { spawn, spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { findElectron, howToGetElectron } from './electron-binary.js'
+import { buildConsole } from '../cli/build-console.js'
+import { ensureInstalled } from '../cli/install.js'
+import { findNode, orFail } from '../cli/node24.js'
+import { crashAdvice, findElectron, howToGetElectron, whyNotRunnable } from './electron-binary.js'
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
-const node24 = path.join(root, 'cli/node24.js')
+const modules = path.join(root, 'node_modules')
+const succeeds = (script) => spawnSync(findNode(), [script], { cwd: root, stdio: 'inherit' }).status === 0
 
-/** Runs a tool on the pinned Node, and exits if it fails. */
-function run(...args) {
-  const { status } = spawnSync(process.execPath, [node24, ...args], { cwd: root, stdio: 'inherit' })
-  if (status !== 0) process.exit(status ?? 1)
-}
+orFail(() => {
+  const refusal = whyNotRunnable(process.env, process.platform, process.getuid?.())
+  if (refusal) throw new Error(refusal)
+  ensureInstalled()
+  if (!findElectron(process.env, modules) && !process.env.ELECTRON_OVERRIDE_DIST_PATH) {
+    console.error('Downloading Electron …')
+    succeeds('node_modules/electron/install.js')
+  }
+  const electron = findElectron(process.env, modules)
+  if (!electron) throw new Error(howToGetElectron)
+  buildConsole()
+  if (!succeeds('main/build.js')) throw new Error('The app could not be built. See the lines above.')
 
-run('main/build.js')
-run('vite', 'build', '--config', 'renderer/vite.config.ts')
-
-const electron = findElectron(process.env, path.join(root, 'node_modules'))
-if (!electron) {
-  console.error(howToGetElectron)
-  process.exit(1)
-}
-const child = spawn(electron, [root, ...process.argv.slice(2)], { stdio: 'inherit' })
-child.on('error', (error) => {
-  console.error(`Failed to start Electron: ${error.message}`)
-  process.exit(1)
+  // Some editors set this variable in their terminals. Electron would then run as plain Node.js.
+  const env = { ...process.env, ELECTRON_RUN_AS_NODE: undefined }
+  const child = spawn(electron, [root, ...process.argv.slice(2)], { stdio: 'inherit', env })
+  child.on('error', (error) => {
+    console.error(`Failed to start Electron: ${error.message}`)
+    process.exit(1)
+  })
+  child.on('exit', (code, signal) => {
+    if (code !== 0 && !child.killed) console.error(crashAdvice(electron, code, signal))
+    process.exit(code ?? 1)
+  })
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal))
 })
-child.on('exit', (code) => process.exit(code ?? 1))
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal))

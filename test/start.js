@@ -70,7 +70,11 @@ orFail(() => {
   const tier = tiers[name](without(args, '--setup'))
   if (tier.alwaysInstall || wantsSetup(args)) installPackages(tier.packages, args.includes('--setup'))
   ensureInstalled()
-  if (name === 'electron' && !findElectron(process.env, path.join(root, 'node_modules'))) {
+  if (
+    name === 'electron' &&
+    !process.env.SUBMARINE_TEST_APP &&
+    !findElectron(process.env, path.join(root, 'node_modules'))
+  ) {
     if (args.includes('--required')) throw new Error(howToGetElectron)
     console.log(
       'Skipped: Electron is not installed. Run "node node_modules/electron/install.js" to download it.',

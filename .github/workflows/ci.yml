@@ -29,11 +29,14 @@ jobs:
           - name: checks
             script: .ci/run
           - name: electron
-            # Electron runs as an unprivileged user, so the display must accept other users (-ac).
+            # Tests the installed package. Electron runs as an unprivileged user, so the display must accept other users (-ac).
             script: |
               bash test/setup/debian.sh xvfb xauth
               npm ci
               node node_modules/electron/install.js
+              npm run package:console -- deb
+              apt-get install --yes ./dist/desktop/submarine-console_*.deb
+              export SUBMARINE_TEST_APP=/usr/bin/submarine-console
               xvfb-run --server-args '-ac -screen 0 1440x900x24' npm run smoke:electron -- --required
     runs-on: ubuntu-24.04
     timeout-minutes: 100

@@ -1,4 +1,3 @@
-import type { DeviceLogin } from '../../contract/cluster/identity.ts'
 import type { LoginReply } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { readBody } from './body.ts'
@@ -93,7 +92,7 @@ async function forward(
   const answer = await transport.send(path, {
     method: request.method,
     headers,
-    body: request.body && (await readBody(request.body)),
+    body: request.body && (await readBody(request.body, headers['content-type'])),
     signal: request.signal,
   })
   if (url.pathname === loginPath && request.method === 'POST' && answer.status < 300)
@@ -138,17 +137,16 @@ async function passwordLogin(
   return Response.json({ ...reply, token: '' }, { status: answer.status, headers })
 }
 
-/** The provider's page may be opened in the browser; the token stays in this process, as with a password. */
+/** The token stays in this process, as with a password. */
 async function deviceLogin(
   answer: Response,
   cluster: CurrentCluster,
   onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
-  const reply = (await answer.json()) as Partial<DeviceLogin> & { login?: LoginReply | null }
+  const reply = (await answer.json()) as { login?: LoginReply | null }
   const headers = headersOf(answer)
   headers.delete('content-length')
-  const { verification_uri, verification_uri_complete, login } = reply
-  if (verification_uri) cluster.loginPages = [verification_uri, verification_uri_complete ?? '']
+  const { login } = reply
   if (!login) return Response.json(reply, { status: answer.status, headers })
   cluster.loggedIn(login.token)
   await onLoggedIn()

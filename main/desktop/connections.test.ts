@@ -19,7 +19,6 @@ let doubles: DoubleCluster
 let store: ProfileStore
 let cluster: CurrentCluster
 let bridge: ReturnType<typeof createConnections>
-let links: string[]
 const file = () => path.join(folder, 'data', 'connections.json')
 const origin = (i = 0) => doubles.agents[i]?.origin ?? ''
 
@@ -30,13 +29,8 @@ beforeEach(async () => {
   await DoubleAgent.start(doubles)
   store = await ProfileStore.open(file())
   cluster = new CurrentCluster()
-  links = []
-  const opener = {
-    confirmLink: (url: string) => Promise.resolve(url.includes('yes')),
-    openLink: (url: string) => Promise.resolve(void links.push(url)),
-  }
   const startIfSelected = async () => store.current?.name === 'this-computer'
-  bridge = createConnections(store, cluster, opener, { startIfSelected })
+  bridge = createConnections(store, cluster, { startIfSelected })
 })
 afterEach(async () => {
   cluster.select(undefined)
@@ -166,19 +160,5 @@ describe('connections', () => {
     await writeFile(file(), '{"version":1')
     expect((await ProfileStore.open(file())).all).toEqual([])
     expect(await readdir(path.dirname(file()))).toEqual(['connections.json.damaged'])
-  })
-})
-
-describe('links', () => {
-  it('the desktop app opens only links to the cluster or its login provider, after confirmation', async () => {
-    await add()
-    const open = (url: string) => bridge['links.open']({ url })
-    expect(await open('https://127.0.0.1:7461/yes')).toEqual({ opened: true })
-    expect(await open('https://127.0.0.1:7461/no')).toEqual({ opened: false })
-    for (const url of ['https://127.0.0.1.evil.example/yes', 'http://127.0.0.1/yes', 'file:///etc/yes'])
-      await expect(open(url)).rejects.toMatchObject({ code: 'forbidden' })
-    expect(links).toEqual(['https://127.0.0.1:7461/yes'])
-    cluster.loginPages = ['https://idp.example/device', '']
-    expect(await open('https://idp.example/device?yes')).toEqual({ opened: true })
   })
 })

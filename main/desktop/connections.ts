@@ -7,22 +7,13 @@ import type { HandlersOf } from '../bridge/serve.ts'
 import { clientOf, withClient } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 import type { Profile, ProfileStore } from './profiles.ts'
-import { allowsLink } from './window-policy.ts'
 
-/** The operating system functions that the bridge needs. */
-export interface LinkOpener {
-  /** Shows the whole address and asks whether to open it. */
-  confirmLink(url: string): Promise<boolean>
-  openLink(url: string): Promise<void>
-}
-
-/** Returns the bridge handlers that inspect, add, switch and remove connections, and that open links. */
+/** Returns the bridge handlers that inspect, add, switch and remove connections. */
 export function createConnections(
   store: ProfileStore,
   cluster: CurrentCluster,
-  links: LinkOpener,
   local: { startIfSelected(): Promise<boolean> },
-): HandlersOf<'connections' | 'links'> {
+): HandlersOf<'connections'> {
   const listed = () => ({ connections: store.all.map((p) => toConnection(p, store.current)) })
   return {
     'connections.list': () => Promise.resolve(listed()),
@@ -58,15 +49,6 @@ export function createConnections(
       cluster.forget(id)
       if (wasCurrent) cluster.select(undefined)
       return listed()
-    },
-    'links.open': async ({ url }) => {
-      if (!allowsLink(url, [...(cluster.transport?.addresses ?? []), ...cluster.loginPages]))
-        throw new ProblemError('forbidden', 'Only links to hosts of this cluster can be opened.', {
-          hint: '',
-        })
-      const opened = await links.confirmLink(url)
-      if (opened) await links.openLink(url)
-      return { opened }
     },
   }
 }

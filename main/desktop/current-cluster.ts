@@ -22,8 +22,6 @@ export class CurrentCluster {
   readonly #tokens: LoginTokens
   readonly #note: (line: string) => void
   readonly #listeners: (() => void)[] = []
-  /** The identity provider's pages for a device login in progress. They may be opened although they are outside the cluster. */
-  loginPages: readonly string[] = []
   #open: { profile: Profile; transport: Transport } | undefined
   #login: Login | undefined
   #ending = new AbortController()
@@ -79,7 +77,6 @@ export class CurrentCluster {
   /** Switches to another cluster, and closes the connections to the previous one. */
   select(profile: Profile | undefined): void {
     const before = this.#open
-    this.loginPages = []
     this.#open = profile && { profile, transport: openTransport({ ...profile, onFailure: this.#note }) }
     this.#changed()
     before?.transport.close()

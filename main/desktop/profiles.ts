@@ -1,5 +1,6 @@
 import { readFile, rename } from 'node:fs/promises'
 import { z } from 'zod'
+import type { Report } from './failures.ts'
 import { writePrivately } from './private-file.ts'
 
 const Profile = z.strictObject({
@@ -33,13 +34,17 @@ export class ProfileStore {
     this.#data = data
   }
 
-  /** Opens the store. A damaged file is renamed, not overwritten, so that it can be recovered. */
-  static async open(file: string): Promise<ProfileStore> {
-    const text = await readFile(file, 'utf8').catch(() => undefined)
+  /** Opens the store. A damaged file is renamed, not overwritten, so that it can be recovered. Throws if the file is unreadable. */
+  static async open(file: string, report?: Report): Promise<ProfileStore> {
+    const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT')
+        throw new Error(`Cannot read ${file} (${error.code}). Fix its permissions, or delete it.`)
+    })
     if (text === undefined) return new ProfileStore(file, { version: 1, profiles: [] })
     const parsed = Profiles.safeParse(parseJson(text))
     if (parsed.success) return new ProfileStore(file, parsed.data)
     await rename(file, `${file}.damaged`)
+    report?.('Your saved connections are damaged. Add them again.', `The old file is now ${file}.damaged.`)
     return new ProfileStore(file, { version: 1, profiles: [] })
   }
 

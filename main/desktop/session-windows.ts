@@ -6,16 +6,17 @@ import { pipeline } from 'node:stream'
 import { portForwardProtocol } from '../../contract/api/port-forward.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
 import type { isolatePartition } from '../electron/session.ts'
-import type { openWindow } from '../electron/window.ts'
+import type { createWindow } from '../electron/window.ts'
 import { clientOf } from './client.ts'
 import { confirmLeaving } from './closing.ts'
-import type { LinkOpener } from './connections.ts'
 import type { CurrentCluster, Login } from './current-cluster.ts'
 import { listenOnLoopback } from './loopback.ts'
 import { allowsSessionRequest, windowOptions } from './window-policy.ts'
+import type { AppWindow } from './window.ts'
 
-interface Desktop extends LinkOpener {
-  readonly openWindow: typeof openWindow
+interface Desktop {
+  readonly openWindow: (...args: Parameters<typeof createWindow>) => AppWindow
+  readonly openInBrowser: (url: string) => void
   readonly isolatePartition: typeof isolatePartition
 }
 
@@ -71,15 +72,8 @@ function openIsolated(desktop: Desktop, link: URL, closed: AbortController): voi
     clear()
   })
 
-  let isAsking = false
-  async function openInBrowser(url: string) {
-    if (isAsking || !url.startsWith('https://')) return
-    isAsking = true
-    if (await desktop.confirmLink(url).finally(() => (isAsking = false))) await desktop.openLink(url)
-  }
-
   function open(url: string): void {
-    if (!isOwn(url)) return void openInBrowser(url).catch(() => undefined)
+    if (!isOwn(url)) return desktop.openInBrowser(url)
     if (windows.size >= maxWindows) return
     const window = desktop.openWindow(
       windowOptions({ partition }),
@@ -90,7 +84,6 @@ function openIsolated(desktop: Desktop, link: URL, closed: AbortController): voi
     confirmLeaving(window, 'Unsaved changes will be lost.')
     window.onClosed(() => windows.delete(window) && !windows.size && closed.abort())
     window.load(url)
-    window.toFront()
   }
   open(link.href)
 }

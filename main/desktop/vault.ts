@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { Protection } from '../bridge/contract.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
+import type { Report } from './failures.ts'
 import { writePrivately } from './private-file.ts'
 import { keyOf, open, seal, Sealed, type SealingKey } from './seal.ts'
 
@@ -33,24 +34,36 @@ const isProtected = async (keyring: Keyring, platform: NodeJS.Platform) =>
 export class Vault {
   readonly #file: string
   readonly #keyring: Keyring | undefined
+  readonly #report: Report
   #secrets = new Map<string, string>()
   #key: SealingKey | undefined
   #locked: Sealed | undefined
   #saving: Promise<void> = Promise.resolve()
 
-  private constructor(file: string, keyring: Keyring | undefined) {
+  private constructor(file: string, keyring: Keyring | undefined, report: Report) {
+    this.#report = report
     this.#file = file
     this.#keyring = keyring
   }
 
-  static async open(file: string, keyring: Keyring, platform = process.platform): Promise<Vault> {
-    const vault = new Vault(file, (await isProtected(keyring, platform)) ? keyring : undefined)
-    const text = await readFile(file, 'utf8').catch(() => '')
+  static async open(
+    file: string,
+    keyring: Keyring,
+    platform = process.platform,
+    report: Report = () => undefined,
+  ): Promise<Vault> {
+    const vault = new Vault(file, (await isProtected(keyring, platform)) ? keyring : undefined, report)
+    const unreadable = (error: unknown) => {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+        report('Your saved logins could not be read. Log in again.', error)
+      return ''
+    }
+    const text = await readFile(file, 'utf8').catch(unreadable)
     const stored = VaultFile.safeParse(parseJson(text)).data
     if (stored?.by === 'passphrase') vault.#locked = stored.sealed
     // A keyring that was reset cannot decrypt the file, so the user logs in again.
     if (stored?.by === 'keyring' && vault.#keyring)
-      vault.#take(await keyring.decrypt(Buffer.from(stored.data, 'base64')).catch(() => '{}'))
+      vault.#take(await keyring.decrypt(Buffer.from(stored.data, 'base64')).catch(unreadable))
     return vault
   }
 
@@ -111,7 +124,11 @@ export class Vault {
 
   #saveSoon(): void {
     if (this.protection === 'none' || this.#locked) return
-    this.#saving = this.#saving.then(() => this.#save()).catch(() => undefined)
+    this.#saving = this.#saving
+      .then(() => this.#save())
+      .catch((error: unknown) =>
+        this.#report('Your login could not be saved. It lasts until you quit the app.', error),
+      )
   }
 
   async #save(): Promise<void> {

@@ -57,10 +57,3 @@ const allowedPermissions = new Set(['clipboard-sanitized-write', 'notifications'
 /** Grants only clipboard writes and notifications, and only to the console. */
 export const allowsPermission = (permission: string, origin: string): boolean =>
   allowedPermissions.has(permission) && isConsole(origin)
-
-/** Returns whether a link may be opened in the browser: only HTTPS links to a host of the cluster. */
-export function allowsLink(address: string, clusterAddresses: readonly string[]): boolean {
-  const url = URL.parse(address)
-  if (url?.protocol !== 'https:' || url.username || url.password) return false
-  return clusterAddresses.some((known) => URL.parse(known)?.hostname === url.hostname)
-}

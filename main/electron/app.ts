@@ -1,4 +1,4 @@
-import { app, Menu, protocol, type CustomScheme, type MenuItemConstructorOptions } from 'electron'
+import { app, dialog, Menu, protocol, type CustomScheme, type MenuItemConstructorOptions } from 'electron'
 
 /** Does the set-up that must precede the ready event. Returns false in a second instance, which must quit. */
 export function prepareApp(scheme: CustomScheme): boolean {
@@ -13,9 +13,10 @@ export function prepareApp(scheme: CustomScheme): boolean {
 }
 
 export const whenReady = (): Promise<void> => app.whenReady()
-/** Logs a start-up error and exits. */
-export function fail(error: unknown): void {
-  console.error(error)
+/** Shows a start-up error and exits. */
+export function fail(detail: string): void {
+  console.error(detail)
+  dialog.showErrorBox('Submarine Console failed to start', detail)
   app.exit(1)
 }
 export const quit = (): void => app.quit()

@@ -1,13 +1,14 @@
 import { dialog, shell } from 'electron'
-import type { LinkOpener } from '../desktop/connections.ts'
+import type { LinkOpener } from '../desktop/links.ts'
 
-interface SaveDialog {
+interface Dialogs {
+  showError(message: string, detail: string): Promise<unknown>
   /** Empty when it was cancelled. */
   askWhereToSave(name: string): Promise<string>
 }
 
 /** Native dialogs and the default browser. */
-export const dialogs: LinkOpener & SaveDialog = {
+export const dialogs: LinkOpener & Dialogs = {
   confirmLink: async (url) => {
     const { response } = await dialog.showMessageBox({
       type: 'question',
@@ -19,6 +20,7 @@ export const dialogs: LinkOpener & SaveDialog = {
     })
     return response === 1
   },
+  showError: (message, detail) => dialog.showMessageBox({ type: 'error', message, detail }),
   openLink: (url) => shell.openExternal(url),
   askWhereToSave: async (name) => (await dialog.showSaveDialog({ defaultPath: name })).filePath,
 }

@@ -3,13 +3,14 @@ import {
   type BrowserWindowConstructorOptions,
   dialog,
   type Event,
+  type MessageBoxOptions,
   type MessageBoxSyncOptions,
 } from 'electron'
 
-export type AppWindow = ReturnType<typeof openWindow>
+export type NativeWindow = ReturnType<typeof createWindow>
 
-/** Opens a window. `guard` filters navigation. Links never open a window by themselves; they are passed to `onLink`. */
-export function openWindow(
+/** Creates a window. `guard` filters navigation. Links never open a window by themselves; they are passed to `onLink`. */
+export function createWindow(
   options: BrowserWindowConstructorOptions,
   guard: (event: Event<{ url: string; isMainFrame: boolean }>) => void,
   onLink: (url: string) => void,
@@ -24,21 +25,24 @@ export function openWindow(
     onLink(url)
     return { action: 'deny' }
   })
-  window.once('ready-to-show', () => window.show())
   return {
-    load: (url: string) => void window.loadURL(url),
+    webContents,
+    /** A failure is reported by `did-fail-load`. The promise also rejects if another load replaces this one. */
+    load: (url: string) => void window.loadURL(url).catch(() => undefined),
+    show: () => window.show(),
     hide: () => window.hide(),
+    focus: () => window.focus(),
+    restore: () => window.restore(),
     destroy: () => window.destroy(),
     onClosed: (listener: () => void) => void window.on('closed', listener),
     onClose: (listener: (event: Event) => void) => void window.on('close', listener),
     onPreventUnload: (listener: (event: Event) => void) =>
       void webContents.on('will-prevent-unload', listener),
     ask: (question: MessageBoxSyncOptions) => dialog.showMessageBoxSync(window, question),
-    toFront: () => {
-      window.show()
-      window.restore()
-      window.focus()
-    },
+    /** Unlike `ask`, this does not block the other windows' requests. */
+    askAsync: async (question: MessageBoxOptions) => (await dialog.showMessageBox(window, question)).response,
     isFocused: () => window.isFocused(),
+    isMinimized: () => window.isMinimized(),
+    isDestroyed: () => window.isDestroyed(),
   }
 }

@@ -5,9 +5,13 @@ import { journeys } from '../e2e/desktop/journeys.ts'
 import { workloadJourneys } from '../e2e/desktop/workloads.ts'
 import { needs } from '../setup/needs.ts'
 
-const electron = findElectron(process.env, 'node_modules')
+/** The program of an installed package. Without it, the test runs this checkout. */
+const packaged = process.env['SUBMARINE_TEST_APP']
+const electron = packaged ?? findElectron(process.env, 'node_modules')
 assert(electron, howToGetElectron)
 
-beforeAll(() => buildDesktop())
-describe('the console in Electron', () => journeys({ electron }))
-describe('workloads in Electron', needs.engine, () => workloadJourneys({ electron }))
+const options = { electron, isPackaged: !!packaged }
+
+if (!packaged) beforeAll(() => buildDesktop())
+describe('the console in Electron', () => journeys(options))
+describe('workloads in Electron', needs.engine, () => workloadJourneys(options))

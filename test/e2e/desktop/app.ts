@@ -15,18 +15,31 @@ export interface AppOptions {
   readonly home: string
   /** Electron's binary; default: the double. */
   readonly electron?: string
+  /** Whether `electron` is a packaged app, which contains its own code. */
+  readonly isPackaged?: boolean
+  /** Whether to return as soon as the window exists, without waiting for the console. */
+  readonly early?: boolean
   readonly args?: readonly string[]
   readonly env?: NodeJS.ProcessEnv
 }
 
 export class DesktopApp {
   readonly page: Page
+  /** The dialogs that the double has shown, including those from before `start` returned. */
+  readonly dialogs: readonly unknown[]
   readonly #process: ChildProcess
   readonly #browser: Browser
   readonly #events = new EventEmitter()
   readonly #stderrLines: string[]
 
-  private constructor(child: ChildProcess, browser: Browser, page: Page, stderrLines: string[]) {
+  private constructor(
+    child: ChildProcess,
+    browser: Browser,
+    page: Page,
+    stderrLines: string[],
+    dialogs: unknown[],
+  ) {
+    this.dialogs = dialogs
     this.#process = child
     this.#browser = browser
     this.page = page
@@ -36,9 +49,16 @@ export class DesktopApp {
     )
   }
 
-  static async start({ home, electron, args = [], env = {} }: AppOptions): Promise<DesktopApp> {
+  static async start({
+    home,
+    electron,
+    isPackaged,
+    early,
+    args = [],
+    env = {},
+  }: AppOptions): Promise<DesktopApp> {
     const program = electron
-      ? [electron, root]
+      ? [electron, ...(isPackaged ? [] : [root])]
       : [process.execPath, '--import', register, path.join(root, 'main/out/index.js')]
     const all = [...program.slice(1), '--remote-debugging-port=0', `--user-data-dir=${home}`, ...args]
     // Chromium's sandbox does not run as root.
@@ -50,6 +70,11 @@ export class DesktopApp {
       env: { ...process.env, ...(nobody && { HOME: home }), ...env },
       stdio: ['ignore', 'inherit', 'pipe', electron ? 'ignore' : 'ipc'],
     })
+    const dialogs: unknown[] = []
+    child.on(
+      'message',
+      ({ what, detail }: { what: string; detail: unknown }) => what === 'asked' && dialogs.push(detail),
+    )
     const stderrLines: string[] = []
     const listening = Promise.withResolvers<string>()
     createInterface({ input: child.stderr as NodeJS.ReadableStream }).on('line', (line) => {
@@ -57,7 +82,7 @@ export class DesktopApp {
       const [, address] = /^DevTools listening on (ws:\S+)/.exec(line) ?? []
       if (address) listening.resolve(address)
     })
-    child.once('exit', (code) =>
+    child.once('close', (code) =>
       listening.reject(new Error(`it ended with ${code}:\n${stderrLines.join('\n')}`)),
     )
     const browser = await engine.connectOverCDP(await listening.promise)
@@ -67,12 +92,14 @@ export class DesktopApp {
     page.setDefaultTimeout(20_000)
     // Without a listener, Playwright would dismiss dialogs before the app handles them.
     page.on('dialog', () => undefined)
+    const app = new DesktopApp(child, browser, page, stderrLines, dialogs)
+    if (early) return app
     // The load event may have fired before Playwright connected.
     await page.waitForURL(/^(app|https):\/\/console\//, { waitUntil: 'commit' })
     await page.evaluate(
       "new Promise((loaded) => document.readyState === 'complete' ? loaded() : addEventListener('load', () => loaded()))",
     )
-    return new DesktopApp(child, browser, page, stderrLines)
+    return app
   }
 
   /** Clicks the button that opens a session, and returns the new window. */
@@ -97,7 +124,17 @@ export class DesktopApp {
 
   /** Simulates a user action outside the page, such as a menu click. Works only with the double. */
   person(
-    what: 'answer' | 'choose' | 'click' | 'close' | 'decide' | 'look away' | 'second-instance',
+    what:
+      | 'answer'
+      | 'choose'
+      | 'click'
+      | 'close'
+      | 'decide'
+      | 'look away'
+      | 'second-instance'
+      | 'minimize'
+      | 'reject'
+      | 'fail loads',
     detail?: unknown,
   ): void {
     this.#process.send([what, detail])

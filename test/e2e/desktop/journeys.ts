@@ -115,7 +115,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     const refused = { ok: false, error: { code: 'invalid_request' } }
     for (const argument of [undefined, { id: '' }, { id: 'a', token: 'b' }, 'a'])
       expect(await ask(page(), 'connections.use', argument)).toMatchObject(refused)
-    expect(await ask(page(), 'links.open', { url: 'https://elsewhere.invalid/' })).toMatchObject({
+    expect(await ask(page(), 'links.open', { url: 'file:///etc/passwd' })).toMatchObject({
       ok: false,
       error: { code: 'forbidden' },
     })

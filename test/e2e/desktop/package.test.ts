@@ -110,7 +110,12 @@ describe('packages of the desktop app', () => {
     expect(await text(`${app}/resources/apparmor-profile`)).toContain('userns,')
     expect(await text(`${app}/resources/agent/bin/submarine`)).toBe('#!/bin/sh\n')
     await access(path.join(root, app, 'resources/agents/submarine-agent-0.1.0-linux-x64.tar.gz'))
-    const entry = await text('usr/share/applications/submarine-console.desktop')
+    // The CI workflow starts this link.
+    expect(await text('DEBIAN/postinst')).toContain("'/usr/bin/submarine-console'")
+    const asar = await readArchive(path.join(root, app, 'resources/app.asar'))
+    const { desktopName } = JSON.parse(String(asar.get('package.json'))) as { desktopName: string }
+    const entry = await text(`usr/share/applications/${desktopName}`)
+    expect(entry).toContain(`StartupWMClass=${path.basename(desktopName, '.desktop')}\n`)
     expect(entry).toMatch(/^Exec="\/opt\/Submarine Console\/submarine-console" %U$/m)
     await exec('md5sum', ['--quiet', '-c', 'DEBIAN/md5sums'], { cwd: root })
   })

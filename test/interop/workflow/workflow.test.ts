@@ -26,3 +26,9 @@ it('fails the CI smoke test if the Electron binary is missing', () => {
   expect(stderr).toContain('Electron binary not found')
   expect(status).toBe(1)
 })
+
+it('installs the desktop package before the CI smoke test, which starts it', () => {
+  expect(workflow).toMatch(
+    /package:console -- deb\n.*apt-get install .*\.deb\n.*export SUBMARINE_TEST_APP=\/usr\/bin\/submarine-console\n.*smoke:electron/,
+  )
+})

@@ -15,6 +15,7 @@ export const trackWindows = (list: typeof openWindows) => void (openWindows = li
 
 export const app = Object.assign(new EventEmitter(), {
   isPackaged: false,
+  isQuitting: false,
   getVersion: () => '0.1.0',
   enableSandbox: () => undefined,
   requestSingleInstanceLock: () => true,
@@ -23,7 +24,8 @@ export const app = Object.assign(new EventEmitter(), {
   /** electron.d.ts, quit: "Try to close all windows. […] If all windows are successfully closed, the `will-quit` event will be emitted". */
   quit: async (): Promise<void> => {
     app.emit('before-quit')
-    for (const window of openWindows()) if (!(await window.closes())) return
+    app.isQuitting = true
+    for (const window of openWindows()) if (!(await window.closes())) return void (app.isQuitting = false)
     let waits = false
     app.emit('will-quit', { preventDefault: () => (waits = true) })
     if (!waits) process.exit()

@@ -11,6 +11,7 @@ export { app, BrowserWindow }
 trackWindows(() => BrowserWindow.getAllWindows())
 process.once('SIGTERM', () => void app.quit())
 person.on('second-instance', () => app.emit('second-instance'))
+person.on('reject', (message: string) => void Promise.reject(new Error(message)))
 
 interface Item {
   readonly label?: string
@@ -44,9 +45,10 @@ export class Notification extends EventEmitter {
   }
 }
 
-/** Reverses text instead of encrypting it. The test sets the backend; `basic_text` means no keyring. */
+/** Reverses text instead of encrypting it. The test sets the backend; `basic_text` means no keyring, and `hanging` one that never answers. */
 export const safeStorage = {
-  isAsyncEncryptionAvailable: async () => true,
+  isAsyncEncryptionAvailable: () =>
+    process.env['DOUBLE_KEYRING'] === 'hanging' ? new Promise(() => undefined) : Promise.resolve(true),
   getSelectedStorageBackend: () => process.env['DOUBLE_KEYRING'] ?? 'basic_text',
   encryptStringAsync: async (text: string) => Buffer.from([...text].toReversed().join('')),
   decryptStringAsync: async (data: Buffer) => ({ result: [...data.toString()].toReversed().join('') }),
@@ -65,11 +67,15 @@ export const dialog = {
   },
   showSaveDialog: () =>
     new Promise((resolve) => person.once('answer', (filePath: string) => resolve({ filePath }))),
-  showMessageBox: (box: { message: string; detail: string; buttons: string[] }) => {
-    tell('asked', box)
-    return new Promise((resolve) =>
-      person.once('answer', (text: string) => resolve({ response: box.buttons.indexOf(text) })),
-    )
+  /** The first of two arguments is the parent window. */
+  showMessageBox: (...args: unknown[]) => {
+    const { buttons = ['OK'], signal, ...box } = args.at(-1) as { buttons?: string[]; signal?: AbortSignal }
+    tell('asked', { ...box, buttons })
+    return new Promise((resolve) => {
+      person.once('answer', (text: string) => resolve({ response: buttons.indexOf(text) }))
+      signal?.addEventListener('abort', () => resolve({ response: 0 }))
+    })
   },
+  showErrorBox: (title: string, content: string) => console.error(`Error box: ${title}: ${content}`),
 }
 export const shell = { openExternal: async (url: string) => tell('opened', url) }

@@ -23,6 +23,8 @@ export const protocol = {
 }
 
 class WebContents extends EventEmitter {
+  reload = () => tell('reloaded')
+  downloadURL = (url: string) => tell('download', url)
   openHandler: (details: { url: string }) => unknown = () => undefined
   setWindowOpenHandler = (handler: typeof this.openHandler) => void (this.openHandler = handler)
 }
@@ -37,24 +39,37 @@ export class BrowserWindow extends EventEmitter {
   /** The URL that the app itself is loading. Electron emits no will-navigate for it (electron.d.ts). */
   #loading = ''
   #focused = false
+  #minimized = false
+  /** The network error that the next loads fail with. */
+  #failure: 'ConnectionReset' | 'Aborted' | undefined
 
   constructor(options: { webPreferences: Preferences }) {
     super()
     BrowserWindow.#all.add(this)
     person.on('close', () => void this.close())
     person.on('look away', () => (this.#focused = false))
+    person.on('minimize', () => (this.#minimized = true))
+    person.on(
+      'fail loads',
+      (reason?: 'ConnectionReset' | 'Aborted' | null) => (this.#failure = reason ?? undefined),
+    )
     this.#devtools = this.#open(options.webPreferences)
   }
 
   async #open({ preload, partition }: Preferences): Promise<CDPSession> {
     const own = partition ? session.fromPartition(partition) : session.defaultSession
     const isFirst = !session.defaultSession.context
-    const main = await (session.defaultSession.context ??= serveScheme(scheme).then(startChromium))
+    const main = await (session.defaultSession.context ??= serveScheme((request) => scheme(request)).then(
+      startChromium,
+    ))
     const context = await (own.context ??= main.browser()!.newContext())
     const page = isFirst ? context.pages()[0]! : await context.newPage()
     page.on('popup', (popup) => void popup.close())
     if (partition) page.on('download', (file) => void file.path().then((path) => tell('downloaded', path)))
     this.#page = page
+    page.on('crash', () =>
+      this.webContents.emit('render-process-gone', {}, { reason: 'crashed', exitCode: 1 }),
+    )
     page.on('dialog', (dialog) => void this.#asksToStay(dialog))
     if (preload)
       await page.exposeBinding('toMain', ({ frame }, channel: string, argument: unknown) => {
@@ -68,9 +83,10 @@ export class BrowserWindow extends EventEmitter {
     devtools.on('Fetch.requestPaused', ({ requestId, request, frameId, resourceType }) => {
       let isStopped = resourceType === 'Document' && this.#stops(request.url, frameId === frameTree.frame.id)
       own.filter(request, ({ cancel }) => (isStopped ||= cancel))
-      const sent = isStopped
-        ? devtools.send('Fetch.failRequest', { requestId, errorReason: 'Aborted' })
-        : devtools.send('Fetch.continueRequest', { requestId })
+      const sent =
+        isStopped || this.#failure
+          ? devtools.send('Fetch.failRequest', { requestId, errorReason: this.#failure ?? 'Aborted' })
+          : devtools.send('Fetch.continueRequest', { requestId })
       // The page may have closed.
       sent.catch(() => undefined)
     })
@@ -93,8 +109,13 @@ export class BrowserWindow extends EventEmitter {
   async loadURL(url: string): Promise<void> {
     const devtools = await this.#devtools
     this.#loading = toChromium(url)
-    await devtools.send('Page.navigate', { url: this.#loading })
-    this.emit('ready-to-show')
+    const { errorText } = await devtools.send('Page.navigate', { url: this.#loading })
+    if (!errorText) return
+    // electron.d.ts, loadURL: "rejects if the page fails to load (see `did-fail-load`)".
+    const name = errorText.replace('net::', '')
+    this.webContents.emit('did-fail-load', {}, name === 'ERR_ABORTED' ? -3 : -101, name, url, true)
+    tell('load failed', name)
+    throw new Error(name)
   }
 
   /**
@@ -138,10 +159,11 @@ export class BrowserWindow extends EventEmitter {
     if (!BrowserWindow.#all.delete(this)) return
     void this.#devtools.then(() => this.#page?.close())
     this.emit('closed')
+    if (!BrowserWindow.#all.size && !app.isQuitting) app.emit('window-all-closed')
   }
 
   async close(): Promise<void> {
-    if ((await this.closes()) && !BrowserWindow.#all.size) app.emit('window-all-closed')
+    await this.closes()
   }
   /** electron.d.ts, show: "Shows and gives focus to the window". */
   show = () => {
@@ -152,8 +174,13 @@ export class BrowserWindow extends EventEmitter {
     this.#focused = false
     tell('hidden')
   }
-  restore = () => undefined
+  restore = () => {
+    this.#minimized = false
+    tell('restored')
+  }
   focus = () => void (this.#focused = true)
+  isMinimized = () => this.#minimized
+  isDestroyed = () => !BrowserWindow.#all.has(this)
   isFocused = () => this.#focused
 }
 
