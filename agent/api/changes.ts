@@ -1,6 +1,7 @@
 import { holdsResources } from '../../contract/index.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import type { Applied } from '../state/commands.ts'
+import { replicasOf } from '../state/endpoints.ts'
 import type { EventRow, NodeRow, ResourceRow, State, TaskRow, WorkloadRow } from '../state/state.ts'
 
 /** A change to one object, with the state to render it from. States share structure, so retaining one is cheap. */
@@ -40,6 +41,7 @@ export function changesOf(
     const [left, taken] = [holderOf(was), holderOf(is)]
     if (left !== taken) for (const node of [left, taken]) if (node !== null) nodes.add(node)
   }
+  for (const task of retimed(changed, before, after)) if (task.gpus.length && task.node) nodes.add(task.node)
   // A move to or from the archive is not a change for watchers.
   for (const id of archived ?? []) experiments.delete(id)
   for (const workload of silenced(changed.get('nodes'), before, after)) experiments.add(workload)
@@ -68,6 +70,23 @@ export function changesOf(
       event,
     })),
   ]
+}
+
+/** Returns the running tasks whose end may have changed, because a node shows until when its GPUs are held. */
+function retimed(changed: Applied['changed'], before: State, after: State): TaskRow[] {
+  const started = [...(changed.get('tasks') ?? [])].filter(
+    (id) => before.tasks.get(id)?.started_at !== after.tasks.get(id)?.started_at,
+  )
+  const edited = [...(changed.get('workloads') ?? [])].flatMap((id) => {
+    const [was, is] = [before.workloads.get(id), after.workloads.get(id)]
+    return was && is && (was.spec !== is.spec || was.session !== is.session) ? is.tasks : []
+  })
+  const scaled = [...(changed.get('resources') ?? [])].flatMap((key) => {
+    const row = after.resources.get(key)
+    if (row?.kind !== 'endpoint' || row.spec === before.resources.get(key)?.spec) return []
+    return replicasOf(after, row.id).map(({ task }) => task.id)
+  })
+  return [...started, ...edited, ...scaled].flatMap((id) => after.tasks.get(id) ?? []).filter(holderOf)
 }
 
 /** Returns the workloads with tasks on a node whose reachability changed, because task views show it. */

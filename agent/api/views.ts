@@ -24,6 +24,7 @@ import { sharingOf } from '../state/visibility.ts'
 import { limitOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
 import { pathFaults } from '../state/host-paths.ts'
+import { gpuHolder } from './cluster/gpu-holders.ts'
 import { networkGaps } from './cluster/network-gaps.ts'
 import { isOnStorage } from '../state/output-storage.ts'
 import { replicaCount } from '../state/replication.ts'
@@ -143,7 +144,9 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
     network_gaps: gaps.map((text) => render(text)),
     network_gap_texts: gaps,
     gpus_pooled: [...row.gpus],
-    gpus_held: holders.flatMap((task) => task.gpus.map((uuid) => ({ uuid, task: task.id }))),
+    gpus_held: holders.flatMap((task) =>
+      task.gpus.map((uuid) => ({ uuid, task: task.id, holder: gpuHolder(state, task) })),
+    ),
     tasks: holders.length,
     state_differs: row.state_differs ? render(row.state_differs) : null,
     resource_version: row.resource_version,

@@ -11,7 +11,7 @@ import { isFinal } from '../../contract/workload/states.ts'
 import { type EarlierAttempt, earlierAttempts, mostEarlier, taskName } from '../../contract/workload/tasks.ts'
 import type { Terminal } from '../terminal.ts'
 import { runtimeOf, stateOf, stateStyle } from './experiment-table.ts'
-import { nodeGpus } from './gpus.ts'
+import { gpuUseTable, nodeGpus } from './gpus.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
 import { formatDatasetMount } from '../../contract/kinds/dataset.ts'
@@ -207,7 +207,7 @@ export function nodeTable(terminal: Terminal, nodes: readonly Node[]): string {
     { title: 'LOAD', cell: (n) => percent(n.usage?.cpu_percent) },
     { title: 'RUNTIMES', cell: (n) => n.inventory?.runtimes.join(',') ?? '-' },
   ]
-  return table(columns, nodes)
+  return table(columns, nodes) + gpuUseTable(nodes)
 }
 
 function cordonText({ by, at, reason, drain }: NonNullable<Node['cordon']>): string {

@@ -5,11 +5,13 @@ import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
 
 export function replicaCount({
+  state,
   ready_replicas: ready,
   min_replicas: min,
   max_replicas: max,
 }: Endpoint): string {
-  return `${ready}/${min === max ? min : `${min}-${max}`}`
+  // The replicas of a stopped endpoint get no requests, even before they have exited.
+  return `${state === 'stopped' ? 0 : ready}/${min === max ? min : `${min}-${max}`}`
 }
 
 const revisionColumns: Column<Endpoint['revisions'][number]>[] = [

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Gpu, GpuProcess, Node } from '../../contract/cluster/nodes.ts'
 import type { Terminal } from '../terminal.ts'
-import { nodeGpus } from './gpus.ts'
+import { gpuUseTable, nodeGpus } from './gpus.ts'
 
 const GiB = 1024 ** 3
 const terminal = { paint: (_: string, text: string) => text } as unknown as Terminal
@@ -71,4 +71,43 @@ test('the CLI marks GPUs that are faulty or not assigned to their node', () => {
 
 test('prints no GPU table for a node without GPUs', () => {
   expect(nodeGpus(terminal, { inventory: null, usage: null, gpus_held: [] } as unknown as Node)).toBe('')
+})
+
+test('lists the free GPUs of all nodes, and who has the others until when', () => {
+  const fault = { code: 'xid', text: { key: 'xid' } }
+  const holder = {
+    owner: 'ana',
+    kind: 'session',
+    limit_seconds: null,
+    ends_at: null,
+    idle_stop_seconds: 3600,
+  }
+  const node = {
+    name: 'gpu-1',
+    inventory: { gpus: [...'abcdefgh'].map((uuid, at) => gpu(uuid, at, uuid === 'h' ? { fault } : {})) },
+    usage: { gpus: [{ uuid: 'g', ...figures, processes: [process({})] }] },
+    gpus_held: [
+      { uuid: 'a', task: 'a job of ana', holder },
+      {
+        uuid: 'd',
+        task: 't',
+        holder: { ...holder, kind: 'experiment', name: 'unet', idle_stop_seconds: null },
+      },
+    ],
+  } as unknown as Node
+  const cordoned = {
+    name: 'gpu-2',
+    inventory: { gpus: [gpu('i', 0)] },
+    gpus_held: [],
+    cordon: {},
+  } as unknown as Node
+  expect(gpuUseTable([node, cordoned]).trim().replaceAll(/  +/g, ' | ').split('\n')).toEqual([
+    'NODE | GPUS | MODEL | USE | UNTIL',
+    'gpu-1 | 1-2,4-5 | A100 | 4 free | -',
+    'gpu-1 | 0 | A100 | ana: notebook | idle for 1h',
+    'gpu-1 | 3 | A100 | ana: job unet | no time limit',
+    'gpu-1 | 6 | A100 | external process of eva | -',
+    'gpu-1 | 7 | A100 | unavailable: xid | -',
+    'gpu-2 | 0 | A100 | unavailable: node is cordoned | -',
+  ])
 })

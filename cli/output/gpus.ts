@@ -1,13 +1,56 @@
-import type { Gpu, GpuProcess, Node } from '../../contract/cluster/nodes.ts'
+import { type GpuGroup, gpuGroups, gpuRanges } from '../../contract/cluster/gpu-use.ts'
+import type { Gpu, GpuHolder, GpuProcess, Node } from '../../contract/cluster/nodes.ts'
+import { formatLimit } from '../../contract/grammar/duration.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import type { Terminal } from '../terminal.ts'
 import { type Column, plain, table } from './table.ts'
+import { localTime } from './time.ts'
 
 interface Device {
   readonly gpu: Gpu
   readonly usage: NonNullable<Node['usage']>['gpus'][number] | undefined
   readonly held: readonly string[]
   readonly pooled: boolean
+}
+
+/** Formats which GPUs are free, and who has the others until when. Empty if the nodes have no GPUs. */
+export function gpuUseTable(nodes: readonly Node[]): string {
+  const rows = nodes.flatMap((node) => gpuGroups(node).map((group) => ({ ...group, node: node.name })))
+  const columns: Column<(typeof rows)[number]>[] = [
+    { title: 'NODE', cell: ({ node }) => node },
+    { title: 'GPUS', cell: ({ gpus }) => gpuRanges(gpus) },
+    { title: 'MODEL', cell: ({ model }) => plain(model) },
+    { title: 'USE', cell: (group) => plain(groupText(group)) },
+    { title: 'UNTIL', cell: ({ holder }) => (holder ? endText(holder) : '-') },
+  ]
+  return rows.length ? `\n${table(columns, rows)}` : ''
+}
+
+const kindNouns = {
+  experiment: 'job',
+  session: 'notebook',
+  replica: 'endpoint',
+  build: 'build',
+  check: 'check',
+}
+
+function groupText({ state, gpus, task, holder, users = [], fault }: GpuGroup): string {
+  if (holder) return `${holder.owner}: ${kindNouns[holder.kind]} ${holder.name ?? ''}`.trim()
+  return {
+    free: `${gpus.length} free`,
+    held: task ?? '',
+    foreign: `external process${users.length ? ` of ${users.join(', ')}` : ''}`,
+    faulty: `unavailable: ${fault?.code ?? 'not assigned to this node'}`,
+    cordoned: 'unavailable: node is cordoned',
+    unknown: 'unknown: node is unreachable',
+  }[state]
+}
+
+function endText({ ends_at, limit_seconds, idle_stop_seconds: idle }: GpuHolder): string {
+  const limit = ends_at
+    ? localTime(ends_at)
+    : limit_seconds && `${formatLimit(limit_seconds)} after its start`
+  return [limit, idle && `idle for ${formatLimit(idle)}`].filter(Boolean).join(', or ') || 'no time limit'
 }
 
 /** Formats a node's GPUs, the processes on them, and any faults. */

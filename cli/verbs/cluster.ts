@@ -91,8 +91,12 @@ export function clusterVerbs(program: Command, tool: Tool): void {
 
 export function nodeVerbs(program: Command, tool: Tool): void {
   const node = program.command('node').description('Manage nodes')
-  listVerb(node, tool, 'List nodes with their allocated resources and load', 'nodes.list', (page) =>
-    nodeTable(tool.terminal, page.items),
+  listVerb(
+    node,
+    tool,
+    'List nodes with their load, their free GPUs and the users of the others',
+    'nodes.list',
+    (page) => nodeTable(tool.terminal, page.items),
   )
   readVerb(node, 'get <name>', 'Show details of a node').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { MessageSchema, StoredReason, Texts } from '../api/reason.ts'
 import { Resources } from '../grammar/resources.ts'
 import { Name, ResourceVersion, Time } from '../grammar/text.ts'
+import { workloadKinds } from '../workload/states.ts'
 
 /**
  * The link between two GPUs, fastest first: NVLink (`NV4` means four links) or AMD's XGMI, one PCIe switch, several
@@ -197,6 +198,19 @@ export const TieBreaker = z
   .optional()
   .describe('Set if the node only votes. It runs no tasks and stores no files or runs.')
 
+/** The workload that holds a GPU. All users can see its owner, its kind and when it ends. */
+export const GpuHolder = z
+  .object({
+    owner: z.string(),
+    kind: z.enum(workloadKinds),
+    name: z.string().optional().describe('Absent if you cannot read the workload.'),
+    limit_seconds: z.int().nullable().describe('Its time limit. Null means no limit.'),
+    ends_at: Time.nullable().describe('When it reaches its time limit, or an announced idle stop.'),
+    idle_stop_seconds: z.int().nullable().describe('It stops after being idle for this long.'),
+  })
+  .meta({ id: 'GpuHolder' })
+export type GpuHolder = z.infer<typeof GpuHolder>
+
 export const Node = z
   .object({
     id: z.string(),
@@ -241,7 +255,7 @@ export const Node = z
       .describe('Cases in which the node does not enforce the network rules.'),
     network_gap_texts: Texts,
     gpus_pooled: z.array(z.string()).optional().describe('UUIDs of the GPUs that can be allocated to tasks.'),
-    gpus_held: z.array(z.object({ uuid: z.string(), task: z.string() })),
+    gpus_held: z.array(z.object({ uuid: z.string(), task: z.string(), holder: GpuHolder.optional() })),
     tasks: z.int().describe('Number of tasks that hold resources on the node.'),
     state_differs: z
       .string()

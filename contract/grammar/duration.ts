@@ -62,6 +62,9 @@ export function formatDuration(seconds: number): string {
   return m ? `${m}m ${s}s` : `${s}s`
 }
 
+/** Formats a limit without a second unit that is zero, such as `1h` or `1h 5m`. */
+export const formatLimit = (seconds: number): string => formatDuration(seconds).replace(/ 0\w$/, '')
+
 /** Formats a time (RFC 3339, or ms since 1970) as `2026-01-31 12:00:00 UTC`. */
 export const formatUtc = (time: string | number): string =>
   `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`

@@ -17,6 +17,10 @@ export const isEditor = (name: string | undefined): name is Editor => Object.has
 export const editorOf = ([program]: readonly string[]): Editor | undefined =>
   editorNames.find((name) => editors[name].program === program)
 
+/** Returns the idle timeout in a session's command, in seconds, or undefined for any other command. */
+export const idleSecondsOf = (command: readonly string[]): number | undefined =>
+  (editorOf(command) && Number(command[3])) || undefined
+
 /** Whether a command starts a session that shows the home volume instead of /code. */
 export const showsHome = (command: readonly string[]): boolean =>
   !!editorOf(command) && command.at(-1) === 'home'

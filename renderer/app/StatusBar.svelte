@@ -1,5 +1,6 @@
 <script lang="ts">
   import Crown from '@lucide/svelte/icons/crown'
+  import { gpuFault } from '../../contract/cluster/gpu-use.ts'
   import { connections, t } from '../messages/app.ts'
   import { getConsole } from './context.ts'
   import { href } from './routes.ts'
@@ -7,6 +8,9 @@
 
   const { batches, cluster, login, uploads } = getConsole()
   const ready = $derived(cluster.nodes.filter((node) => node.liveness === 'ready').length)
+  const withheld = $derived(
+    cluster.nodes.flatMap((node) => node.inventory?.gpus.filter((gpu) => gpuFault(node, gpu)) ?? []).length,
+  )
 </script>
 
 <footer>
@@ -24,7 +28,8 @@
   {/if}
   {#if cluster.info?.leader && cluster.loaded && cluster.connection === 'live'}
     <span class="wide">
-      {#if login.isAdmin && cluster.info.voters > 1}
+      {#if withheld}<a href={href('overview')}>{t.gpusUnavailable(withheld)}</a>
+      {:else if login.isAdmin && cluster.info.voters > 1}
         {cluster.info.may_fail === 0 ? t.noFaultTolerance : t.faultTolerance(cluster.info.may_fail)}
       {:else}{ready === cluster.nodes.length ? t.healthy : t.degraded}{/if}
     </span>

@@ -63,6 +63,10 @@ export const t = texts({
   ],
   healthy: ['Healthy', '健康'],
   degraded: ['Degraded', '部分节点异常'],
+  gpusUnavailable: [
+    (gpus: number) => `${gpus} ${gpus === 1 ? 'GPU' : 'GPUs'} unavailable`,
+    (gpus) => `${gpus} 个 GPU 不可用`,
+  ],
   noFaultTolerance: ['Cannot tolerate a voter failure', '无法容忍投票成员故障'],
   faultTolerance: [
     (failures: number) => `Healthy (tolerates ${failures} node ${failures === 1 ? 'failure' : 'failures'})`,

@@ -123,6 +123,15 @@ export const t = texts({
   uncordon: ['Uncordon', '恢复调度'],
   drain: ['Drain', '排空'],
   promote: ['Promote to voter', '提升为投票成员'],
+  promoteTitle: [
+    (node: string) => `Make ${node} the only voter?`,
+    (node) => `将 ${node} 设为唯一的投票成员？`,
+  ],
+  promoteEffect: [
+    (node: string) =>
+      `The current voter becomes a learner. The cluster is then unavailable whenever ${node} is down.`,
+    (node) => `当前的投票成员将变为学习成员。此后只要 ${node} 停机，集群就不可用。`,
+  ],
   promoted: [(node: string) => `${node} is now the only voter`, (node) => `${node} 现在是唯一的投票成员`],
   notPromoted: [(node: string) => `Failed to promote ${node}`, (node) => `无法提升 ${node}`],
   failureCosts: ['If a node fails', '节点故障的影响'],

@@ -1,6 +1,6 @@
 const prefix = 'submarine.draft.'
 
-/** Stores a user's unsubmitted experiment spec in this tab's sessionStorage. */
+/** Stores a user's unsubmitted experiment spec, or their last doctor results, in this tab's sessionStorage. */
 export class Drafts {
   readonly #key: string
 

@@ -1,5 +1,5 @@
 import { formatBytes } from '../../contract/grammar/bytes.ts'
-import { formatDuration } from '../../contract/grammar/duration.ts'
+import { formatDuration, formatLimit } from '../../contract/grammar/duration.ts'
 import { language, locale, texts } from '../messages/language.ts'
 
 /** The placeholder for an unknown value. Zero would be misleading. */
@@ -46,6 +46,7 @@ const spoken = (span: string) =>
 
 /** Formats seconds with the two largest units: `1h 5m`, `1小时5分钟`. */
 export const timeSpan = (seconds: number): string => spoken(formatDuration(seconds))
+export const timeLimit = (seconds: number): string => spoken(formatLimit(seconds))
 
 const ages = texts({
   now: ['just now', '刚刚'],

@@ -78,7 +78,7 @@ context = ssl.create_default_context(cafile=${ca})
 context.verify_flags |= ssl.VERIFY_X509_STRICT
 context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hostname="localhost")`
     await run('python3', connect)
-    expect((await cli('ps')).stderr).toContain('Your active endpoints: linear.')
+    expect((await cli('ps')).stdout).toMatch(/^endpoint +linear +ready +host-\d/m)
   })
 
   it('repeating `serve` creates a new endpoint revision only if something changed', async () => {

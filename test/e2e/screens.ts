@@ -49,7 +49,10 @@ try {
   const failed = await submitAs(lab, 'ana', wrong)
   for (const { id } of [first, failed]) await lab.ended(id)
   await submitAs(lab, 'bo', longJob('tokenize', 'nlp', 'cpu=1'))
-  await submitAs(lab, 'ana', longJob('resnet-finetune', 'vision', 'cpu=1, gpu=1, gpu.model=A100'))
+  await submitAs(lab, 'ana', {
+    ...longJob('resnet-finetune', 'vision', 'cpu=1, gpu=1, gpu.model=A100'),
+    timeout: '4h',
+  })
   await submitAs(lab, 'chen', longJob('detector', 'vision', 'cpu=1, gpu=2, gpu.model=3090'))
   const waiting = await submitAs(lab, 'bo', longJob('bert-pretrain', 'nlp', 'cpu=1, gpu=2, gpu.model=A100'))
   const running = await lab.submit(spec)

@@ -104,7 +104,12 @@ type Live = Pick<Node, 'usage'>
 /** Returns a node with the tasks that the actor may not see redacted. */
 export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'workloads'>, node: Node): Node {
   const called = tasksFor(actor, state)
-  const gpus_held = node.gpus_held.map(({ uuid, task }) => ({ uuid, task: called(task) }))
+  const gpus_held = node.gpus_held.map((held) => {
+    const { uuid, task, holder } = held
+    return called(task) === task
+      ? held
+      : { uuid, task: called(task), holder: holder && { ...holder, name: undefined } }
+  })
   return { ...liveSeenBy(actor, state, node), gpus_held }
 }
 

@@ -9,6 +9,7 @@
   import { pages } from '../../messages/app.ts'
   import { t } from '../../messages/doctor.ts'
   import { localized } from '../../messages/localized.ts'
+  import { Drafts } from '../../state/drafts.ts'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import PageHead from '../../ui/PageHead.svelte'
@@ -16,11 +17,13 @@
   import TextField from '../../ui/TextField.svelte'
   import ResultLine from './ResultLine.svelte'
 
-  const { api } = getConsole()
+  const { api, login } = getConsole()
+  const saved = new Drafts(login.user ?? '', ':doctor')
+  const last = JSON.parse(saved.read() ?? '{}') as { results?: DoctorCheck[]; error?: string }
   let image = $state('')
-  let results = $state.raw<DoctorCheck[]>([])
+  let results = $state.raw<DoctorCheck[]>(last.results ?? [])
   let step = $state('')
-  let error = $state('')
+  let error = $state(last.error ?? '')
   let isSaving = $state(false)
   let running = $state.raw<AbortController>()
   onDestroy(() => running?.abort())
@@ -56,6 +59,7 @@
     }
     error = outcome
     running = undefined
+    saved.keep(JSON.stringify({ results, error }))
   }
 
   async function saveReport() {

@@ -22,14 +22,12 @@
   interface Props {
     label: string
     rows: readonly ExperimentSummary[]
-    /** Fewer columns, for the overview. */
-    brief?: boolean
     /** The metric whose latest value is shown for each experiment. */
     metric?: string | undefined
     selected?: ReadonlySet<string>
     select?: (selected: ReadonlySet<string>) => void
   }
-  const { label, rows, brief = false, metric, selected, select }: Props = $props()
+  const { label, rows, metric, selected, select }: Props = $props()
   const { cluster } = getConsole()
 
   const nodeNames = (experiment: ExperimentSummary) =>
@@ -52,7 +50,6 @@
     { key: 'created', title: t.submitted, cell: created, by: (row) => row.created_at, end: true },
   ]
   const columns = $derived.by(() => {
-    if (brief) return full.filter(({ key }) => !['tags', 'owner', 'node', 'gpus'].includes(key))
     if (!metric) return full
     const by = (row: ExperimentSummary) => resultOf(row, metric, cluster.results)
     const column = { key: 'result', title: metric, cell: result, by, end: true }

@@ -1,10 +1,11 @@
 <script lang="ts">
+  import type { GpuState } from '../../../contract/cluster/gpu-use.ts'
   import type { Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { cards, gpuStates, gpuWords } from '../../messages/nodes.ts'
   import { bytes, percent } from '../../ui/format.ts'
-  import { type GpuState, type GpuView, gpuViews } from './nodes.ts'
+  import { type GpuView, gpuViews } from './nodes.ts'
 
   const { node }: { node: Node } = $props()
   const { cluster, login } = getConsole()

@@ -21,6 +21,7 @@
   let changing = $state(false)
   let draining = $state(false)
   let confirming = $state(false)
+  let promoting = $state(false)
   let busy = $state(false)
   const params = $derived({ node: node.name })
 
@@ -53,7 +54,7 @@
   <Button icon={LogOut} onclick={() => (draining = true)}>{t.drain}</Button>
 {/if}
 {#if cluster.info?.voters === 1 && node.role === 'learner' && !node.tie_breaker}
-  <Button icon={Crown} {busy} onclick={() => void promote()}>{t.promote}</Button>
+  <Button icon={Crown} {busy} onclick={() => (promoting = true)}>{t.promote}</Button>
 {/if}
 {#if node.liveness === 'unreachable' && node.tasks}
   <Button kind="danger" icon={PowerOff} onclick={() => (confirming = true)}>{t.confirmDown}</Button>
@@ -62,6 +63,16 @@
 
 {#if changing}<EditNode {node} close={() => (changing = false)} />{/if}
 {#if draining}<DrainNode {node} close={() => (draining = false)} />{/if}
+<Confirm
+  open={promoting}
+  title={t.promoteTitle(node.name)}
+  verb={t.promote}
+  kind="primary"
+  close={() => (promoting = false)}
+  confirm={promote}
+>
+  {t.promoteEffect(node.name)}
+</Confirm>
 <Confirm
   open={confirming}
   title={t.markDownTitle(node.name)}

@@ -1,4 +1,5 @@
 import type { AgentLogLine } from '../../../contract/cluster/agent-log.ts'
+import { gpuFault, type GpuState, gpuState } from '../../../contract/cluster/gpu-use.ts'
 import type { Gpu, GpuProcess, Node } from '../../../contract/cluster/nodes.ts'
 import type { Reservation } from '../../../contract/workload/scheduling.ts'
 import { t } from '../../messages/nodes.ts'
@@ -59,12 +60,6 @@ export function diskLevel(node: Node): Level {
   }
 }
 
-/**
- * The state of a GPU. `held`: allocated to a task. `foreign`: used by an external process. `faulty`: excluded
- * from the pool. `cut`: partitioned into MIG instances.
- */
-export type GpuState = 'free' | 'held' | 'foreign' | 'faulty' | 'cut' | 'unknown'
-
 export interface GpuView {
   readonly gpu: Gpu
   readonly state: GpuState
@@ -84,48 +79,19 @@ export function gpuViews(node: Node): GpuView[] {
   return (node.inventory?.gpus ?? []).map((gpu) => {
     const now = usage?.gpus.find(({ uuid }) => uuid === gpu.uuid)
     const tasks = node.gpus_held.filter(({ uuid }) => uuid === gpu.uuid).map(({ task }) => task)
-    const utilization = now?.utilization_percent ?? null
-    const memory = share(now?.memory_used, gpu.memory)
-    const cause = gpu.fault ?? now?.fault
-    const isOurs = gpu.mig_mode === true || tasks.length > 0 || (node.gpus_pooled?.includes(gpu.uuid) ?? true)
-    const fault = cause ? localized(cause) : isOurs ? null : t.notInPool
+    const [state, cause] = [gpuState(node, gpu), gpuFault(node, gpu)]
     return {
       gpu,
-      state: stateOf(node, {
-        held: tasks.length > 0,
-        fault,
-        cut: gpu.mig_mode ?? false,
-        foreign: isForeign(now, utilization, memory),
-      }),
+      state,
       tasks,
-      fault,
-      utilization,
-      memory,
+      fault: cause ? localized(cause) : state === 'faulty' ? t.notInPool : null,
+      utilization: now?.utilization_percent ?? null,
+      memory: share(now?.memory_used, gpu.memory),
       memoryUsed: now?.memory_used ?? null,
       temperature: now?.temperature_c ?? null,
       power: now?.power_w ?? null,
     }
   })
-}
-
-type Now = NonNullable<Node['usage']>['gpus'][number] | undefined
-/** Uses the driver's process list if there is one, and otherwise guesses from utilization. */
-const isForeign = (now: Now, utilization: number | null, memory: number | null) =>
-  now?.processes
-    ? now.processes.some(({ blocking }) => blocking)
-    : (utilization ?? 0) > 10 || (memory ?? 0) > 0.1
-
-interface Seen {
-  readonly held: boolean
-  readonly fault: string | null
-  readonly cut: boolean
-  readonly foreign: boolean
-}
-function stateOf(node: Node, { held, fault, cut, foreign }: Seen): GpuState {
-  if (node.liveness === 'unreachable') return 'unknown'
-  if (fault) return 'faulty'
-  if (cut) return 'cut'
-  return held ? 'held' : foreign ? 'foreign' : 'free'
 }
 
 /** A process on a GPU. `key` is unique even if the process uses several MIG instances. */

@@ -1,91 +1,69 @@
-<script module lang="ts">
-  /** On the first load, the nodes are rendered one frame before the rest of the page. */
-  let isFirstSight = true
-</script>
-
 <script lang="ts">
-  import { onMount } from 'svelte'
-  import FlaskConical from '@lucide/svelte/icons/flask-conical'
   import Plus from '@lucide/svelte/icons/plus'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/overview.ts'
   import Button from '../../ui/Button.svelte'
-  import Card from '../../ui/Card.svelte'
-  import EmptyState from '../../ui/EmptyState.svelte'
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
-  import ExperimentTable from '../experiments/ExperimentTable.svelte'
+  import ProblemView from '../../ui/ProblemView.svelte'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
   import Activity from './Activity.svelte'
-  import DemoButton from './DemoButton.svelte'
   import InstallCli from './InstallCli.svelte'
+  import { myWork } from './my-work.ts'
+  import MyWork from './MyWork.svelte'
   import NodeTile from './NodeTile.svelte'
   import Problems from './Problems.svelte'
   import Totals from './Totals.svelte'
 
-  const { cluster, login } = getConsole()
-  const mayCreate = $derived(login.may('experiments.create'))
-  const mine = $derived(
-    cluster.experiments.filter((experiment) => !experiment.parent && login.owns(experiment)),
+  const { api, cluster, login } = getConsole()
+  // These are not on the console's watch stream. Local reads also work without a leader.
+  const query = { consistency: 'local', page_size: 1000 } as const
+  const servers = new Reading(() =>
+    Promise.all([
+      api.call('sessions.list', { query: { consistency: 'local' } }),
+      api.call('endpoints.list', { query }),
+      api.call('reservations.list', { query }),
+    ]),
   )
-  const shown = $derived(mine.slice(0, 8))
-  let whole = $state(!isFirstSight)
-
-  onMount(() => {
-    isFirstSight = false
-    if (!whole) requestAnimationFrame(() => setTimeout(() => (whole = true)))
-  })
+  $effect(() => poll(servers, 3000))
+  const [sessions, endpoints, reservations] = $derived(servers.value ?? [])
+  const own = <T extends { owner: string }>(all: readonly T[] = []) => all.filter((one) => login.owns(one))
+  const work = $derived(
+    myWork({
+      experiments: own(cluster.experiments),
+      sessions: own(sessions?.items),
+      endpoints: own(endpoints?.items),
+    }),
+  )
+  const reserved = $derived(reservations?.items ?? [])
 </script>
-
-{#snippet newButton()}
-  <Button kind="primary" icon={Plus} href={href('newExperiment')}>{t.newExperiment}</Button>
-{/snippet}
-
-{#snippet firstSteps()}
-  {@render newButton()}
-  <DemoButton />
-{/snippet}
 
 <PageHead title={t.overview}>
   {#snippet actions()}
     <InstallCli />
-    {#if mayCreate}{@render newButton()}{/if}
+    {#if login.may('experiments.create')}
+      <Button kind="primary" icon={Plus} href={href('newExperiment')}>{t.newExperiment}</Button>
+    {/if}
   {/snippet}
 </PageHead>
-{#if !cluster.loaded}
+{#if !cluster.loaded || !(servers.value ?? servers.problem ?? cluster.silentSince)}
   <Loading />
 {:else}
   <div class="page">
-    <Totals />
+    {#if servers.problem && !servers.value}<ProblemView problem={servers.problem} />{/if}
+    <Totals {work} reservations={reserved} />
     <div class="columns">
       <div class="column">
+        {#if work.length}<MyWork {work} />{/if}
         <section aria-label={t.fleet} class="fleet">
-          {#each cluster.nodes as node (node.id)}<NodeTile {node} />{/each}
+          {#each cluster.nodes as node (node.id)}<NodeTile {node} reservations={reserved} />{/each}
         </section>
-        {#if whole}<Card title={t.mine} flush>
-            {#snippet aside()}{#if mine.length > shown.length}<a href={href('experiments')}
-                  >{t.allOf(mine.length)}</a
-                >{/if}{/snippet}
-            {#if shown.length}
-              <ExperimentTable label={t.mine} rows={shown} brief />
-            {:else}
-              <EmptyState
-                title={t.noExperiments}
-                icon={FlaskConical}
-                {...mayCreate
-                  ? { actions: firstSteps, command: 'submarine run --image python:3.12 -- python train.py' }
-                  : {}}
-              >
-                {login.me && !mayCreate ? t.readOnly : t.firstExperiment}
-              </EmptyState>
-            {/if}
-          </Card>{/if}
+        {#if !work.length}<MyWork {work} />{/if}
       </div>
       <div class="column">
-        {#if whole}
-          <Problems />
-          <Activity />
-        {/if}
+        <Problems />
+        <Activity />
       </div>
     </div>
   </div>
@@ -101,12 +79,12 @@
   }
   .columns {
     display: grid;
-    grid-template-columns: minmax(0, 1fr) 19rem;
+    grid-template-columns: minmax(0, 1fr) 18rem;
     gap: var(--gap);
   }
   .fleet {
     display: grid;
-    grid-template-columns: repeat(auto-fill, minmax(13rem, 1fr));
+    grid-template-columns: repeat(auto-fill, minmax(min(19rem, 100%), 1fr));
     gap: 0.75rem;
   }
   @media (width < 1100px) {

@@ -1,31 +1,39 @@
 <script lang="ts">
+  import type { Reservation } from '../../../contract/workload/scheduling.ts'
+  import { holdsResources, isFinal } from '../../../contract/workload/states.ts'
   import { getConsole } from '../../app/context.ts'
-  import { href } from '../../app/routes.ts'
   import { t } from '../../messages/overview.ts'
+  import { clock } from '../../state/clock.svelte.ts'
   import { unknown } from '../../ui/format.ts'
-  import { hasPendingTasks, matches } from '../experiments/experiments.ts'
-  import { totals } from './totals.ts'
+  import { countByKind, type Work } from './my-work.ts'
+  import { freeGpus, reservedForOthers, totals } from './totals.ts'
 
+  const { work, reservations }: { work: readonly Work[]; reservations: readonly Reservation[] } = $props()
   const { cluster, login } = getConsole()
-  // Only admins see all experiments, but the allocated resources include every user's work.
-  const seesAll = $derived(login.may('experiments.get'))
-  const running = $derived(
-    cluster.experiments.filter(({ state, progress }) => !progress && matches('Running', state)).length,
-  )
-  const queued = $derived(cluster.experiments.filter(hasPendingTasks).length)
-  const all = $derived(totals(cluster.nodes))
+  const running = $derived(work.filter(({ state }) => holdsResources(state)))
+  const pending = $derived(work.filter(({ state }) => !holdsResources(state) && !isFinal(state)))
+  const gpus = $derived(freeGpus(cluster.nodes, reservedForOthers(reservations, login.actor, clock.now)))
 </script>
 
+{#snippet mine(title: string, some: readonly Work[])}
+  <div>
+    <dt>{title}</dt>
+    <dd>{some.length}</dd>
+    <dd class="note">{countByKind(some)}</dd>
+  </div>
+{/snippet}
+
 <dl>
-  <div>
-    <dt>{seesAll ? t.running : t.runningForYou}</dt>
-    <dd><a href={href('experiments', undefined, { state: 'Running' })}>{running}</a></dd>
+  {@render mine(t.running, running)}
+  {@render mine(t.pending, pending)}
+  <div class="gpus">
+    <dt>{t.freeGpus}</dt>
+    <dd>{gpus.free}<small>{t.of(String(gpus.all))}</small></dd>
+    {#each gpus.models as { model, free, nodes } (model)}
+      <dd class="note">{t.freeOn(free, model, nodes.slice(0, 3).join(t.comma), nodes.length - 3)}</dd>
+    {/each}
   </div>
-  <div>
-    <dt>{seesAll ? t.queued : t.queuedForYou}</dt>
-    <dd><a href={href('queue')}>{queued}</a></dd>
-  </div>
-  {#each all as { name, reserved, of, value } (name)}
+  {#each totals(cluster.nodes) as { name, reserved, of, value } (name)}
     <div>
       <dt>{t.allocated(name)}</dt>
       <dd>
@@ -39,7 +47,7 @@
 <style>
   dl {
     display: grid;
-    grid-template-columns: repeat(2, minmax(max-content, 0.6fr)) 1fr 1.15fr 1fr;
+    grid-template-columns: 1.45fr 0.95fr 1.9fr repeat(2, minmax(max-content, 0.8fr));
     /* The lines between the cells, however they wrap. */
     gap: 1px;
     overflow: hidden;
@@ -65,8 +73,13 @@
     font-variant-numeric: tabular-nums;
     white-space: nowrap;
   }
-  a {
-    color: inherit;
+  .note {
+    font-size: var(--size-s);
+    font-weight: inherit;
+    font-variant-numeric: normal;
+    letter-spacing: 0;
+    white-space: normal;
+    color: var(--text-2);
   }
   small {
     margin-inline-start: 0.35rem;
@@ -90,15 +103,12 @@
     background: var(--accent);
     transition: translate 0.4s;
   }
-  @media (width < 760px) {
+  @media (width < 1100px) {
     dl {
-      grid-template-columns: repeat(6, 1fr);
+      grid-template-columns: 1fr 1fr;
     }
-    div {
+    .gpus {
       grid-column: span 2;
-    }
-    div:nth-child(-n + 2) {
-      grid-column: span 3;
     }
   }
 </style>

@@ -11,7 +11,7 @@ import {
   reservationNotices,
 } from '../nodes/nodes.ts'
 import { clusterProblems } from './problems.ts'
-import { totals } from './totals.ts'
+import { freeGpus, reservedForOthers, totals } from './totals.ts'
 
 test('lists cluster problems by severity, each with a link', () => {
   const found = clusterProblems(
@@ -211,4 +211,18 @@ test('the cluster overview warns about stored data that is unavailable or has to
   const [first, second] = clusterProblems([], undefined, {}, data)
   expect([first?.tone, second?.tone]).toEqual(['bad', 'warn'])
   expect(second?.text).toContain('187 items (1 KiB)')
+})
+
+test('the GPUs of a reserved node count as free only for the holders of the reservation', () => {
+  const gpus = [{ uuid: 'G0', index: 0, vendor: 'nvidia', model: 'NVIDIA A100', memory: null }]
+  const nodes = [node({ inventory: { gpus } as never })]
+  const times = { starts_at: '2026-01-01T00:00:00Z', ends_at: '2026-01-02T00:00:00Z' }
+  const reserved = [{ ...times, nodes: ['node-1'], gpus: null, holders: ['team:nlp'] }] as never
+  const free = (teams: Record<string, 'member'>, at: string) =>
+    freeGpus(nodes, reservedForOthers(reserved, { name: 'ana', teams }, Date.parse(at))).free
+  expect([
+    free({}, times.starts_at),
+    free({ nlp: 'member' }, times.starts_at),
+    free({}, times.ends_at),
+  ]).toEqual([0, 1, 1])
 })

@@ -64,6 +64,7 @@ describe("attack: indirect reads of another user's data", () => {
     expect(await held(ana)).toEqual([task])
     expect(await held(otto)).toEqual(['a job of ana'])
     const list = await nodes.list(otto, { page_size: 10, consistency: 'strong' })
+    expect(list.items[0]?.gpus_held[0]?.holder).toMatchObject({ owner: 'ana', kind: 'experiment' })
     expect(JSON.stringify(list)).not.toContain('secret-plan')
   })
 
