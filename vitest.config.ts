@@ -8,7 +8,7 @@ const extended = [
   'test/cluster/{remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
   'test/docker/{abandoned,base-image,engine,exec,failures,image-setup,images,logs,models,no-leader,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
-  'test/e2e/{accessibility,computes,data,files,flows,images,members,mirror,model-calls,overview,retention,serving,terminal,users}.test.ts',
+  'test/e2e/{accessibility,computes,data,files,flows,images,members,mirror,model-calls,retention,serving,terminal,users}.test.ts',
   'test/e2e/desktop/{accessibility,around,double,failures,first-minutes,package}.test.ts',
   'test/isolation/abuse.test.ts',
   'test/packaging/{agent-bundle,mini,upgrade}.test.ts',

@@ -1,71 +1,58 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import os from 'node:os'
-import path from 'node:path'
-import type { Browser } from 'playwright'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { Lab } from '../cluster/lab.ts'
+// The agent's HTTP server with an in-memory cluster, because the tests' hosts have no GPUs.
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { submission } from '../../agent/cluster/testing/replica.ts'
+import { serve } from '../../agent/http/testing/served.ts'
 import { needs } from '../setup/needs.ts'
 import { axe } from './accessible.ts'
 import { launch, Visit } from './browser.ts'
-import { doubleGpus, logInAs, settle } from './screens-lab.ts'
-import { serverCommand, serverScript } from './serving-lab.ts'
-
-const resources = (gpu: number) => ({ cpu: 0.1, memory: '256Mi', gpu })
 
 describe('the overview', needs.chromium, () => {
-  let directory: string
-  let lab: Lab
-  let browser: Browser
-  beforeAll(async () => {
-    directory = await mkdtemp(path.join(os.tmpdir(), 'submarine-gpus-'))
-    lab = await Lab.start({
-      agents: 2,
-      env: { PATH: `${await doubleGpus(directory)}:${process.env['PATH']}` },
-    })
-    browser = await launch()
-    await settle(lab)
-  })
-  afterAll(async () => {
-    await browser?.close()
-    await lab?.stop()
-    await rm(directory, { recursive: true, force: true })
-  })
-
   it('shows a member their own work, the free GPUs, and who has the others until when', async () => {
-    const [ana, bo] = [await logInAs(lab, 'ana'), await logInAs(lab, 'bo')]
-    const visit = await Visit.open(browser, lab.agents[0]!, { token: ana.token })
+    const served = await serve({ http: { consoleFolder: `${import.meta.dirname}/../../renderer/dist` } })
+    onTestFinished(() => served.close())
+    const browser = await launch()
+    onTestFinished(() => browser.close())
+    const { world } = served
+    for (const user of ['ana', 'bo']) world.addUser(user)
+    const gpuIds = ['G0', 'G1', 'G2', 'G3']
+    const card = { vendor: 'nvidia', model: 'NVIDIA A100', memory: null } as const
+    world.report('node-1', { gpuIds, gpus: gpuIds.map((uuid, index) => ({ uuid, index, ...card })) })
+    const token = world.logIn('ana')
+    const visit = await Visit.open(browser, served.origin, { token, timezoneId: 'UTC', locale: 'en-GB' })
     const { page } = visit
     await visit.goto('/')
-    const text = (name: string) => page.getByRole('article', { name }).innerText()
     const totals = () => page.locator('main dl').innerText()
+    await expect.poll(totals).toMatch(/Free GPUs\s+4\s*of 4\s+4 × A100 on host-1/)
+
+    const secret = submission('exp-1', { name: 'secret-plan', owner: 'bo', gpu: 2, timeout_seconds: 3600 })
+    world.log.propose(secret, { kind: 'system' })
+    world.run('exp-1')
+    world.submit('exp-2', { name: 'unet', owner: 'ana', gpu: 1 })
+    world.run('exp-2')
+    world.submit('exp-3', { name: 'bert', owner: 'ana', gpu: 4 })
+    world.addSession('ana', 'lab')
+    world.run('ses-lab')
+    await served.fetch('/api/v2/endpoints/iris', {
+      method: 'PUT',
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+      body: JSON.stringify({
+        command: 'serve {port}',
+        environment: { image: 'python:3.12' },
+        min_replicas: 1,
+      }),
+    })
+
     await expect
       .poll(totals)
-      .toMatch(/Free GPUs\s+6\s*of 6\s+2 × A100-SXM4-80GB on host-1\s+4 × RTX 3090 on host-2/)
-
-    const job = { name: 'secret-plan', command: 'sleep 900', resources: resources(2), timeout: '1h' }
-    await bo.client.call('experiments.create', { body: { ...job, constraints: ['node=host-1'] } })
-    await expect.poll(() => text('host-1')).toMatch(/0-1\s+bo · job\s+until (\w+ \d+ )?\d\d:\d\d/)
-    const server = {
-      command: `printenv SCRIPT > server.cjs; exec ${serverCommand}`,
-      env: { SCRIPT: serverScript },
-    }
-    await ana.client.call('endpoints.put', {
-      params: { endpoint: 'chat' },
-      body: { ...server, runtime: 'container', resources: resources(1), min_replicas: 1 },
-    })
-    await ana.client.call('experiments.create', {
-      body: { ...job, name: 'unet', constraints: ['node=host-1'] },
-    })
-    await ana.client.call('sessions.create', { body: { name: 'lab', resources: resources(4) } })
-
-    await expect
-      .poll(totals)
-      .toMatch(/running work\s+1\s+1 endpoint\s+My pending work\s+2\s+1 job, 1 notebook\s+Free GPUs\s+3/)
-    expect(await text('host-2')).toMatch(/3 free\s+GPU \d\s+ana · endpoint chat\s+no time limit/)
-    expect(await page.getByRole('region', { name: 'My work' }).first().innerText()).toMatch(
-      /lab.*chat.*unet/s,
+      .toMatch(
+        /running work\s+3\s+1 job, 1 notebook, 1 endpoint\s+My pending work\s+1\s+1 job\s+Free GPUs\s+1/,
+      )
+    expect(await page.getByRole('article', { name: 'host-1' }).innerText()).toMatch(
+      /GPU 3\s+1 free\s+GPU 0-1\s+bo · job\s+until .*09:30\s+GPU 2\s+ana · job unet\s+no time limit/,
     )
-    expect(await page.locator('main').innerText()).not.toMatch(/secret-plan|\b(exp|ses|rep)-\w{8}/)
+    const main = await page.locator('main').innerText()
+    expect(main).toContain('lab (notebook) is running')
+    expect(main).not.toMatch(/secret-plan|exp-\d|ses-lab/)
     expect(await axe(page, 'overview')).toEqual([])
     expect(visit.faults).toEqual([])
   })

@@ -57,17 +57,12 @@ export async function settle(lab: Lab): Promise<void> {
   }
 }
 
-/** Returns a login token of one of these users, and a client that sends it. */
-export async function logInAs(lab: Lab, user: string) {
+/** Submits an experiment as the given user. */
+export async function submitAs(lab: Lab, user: string, body: ExperimentInput): Promise<Experiment> {
   const { token } = await lab.client().call('login.create', { body: { user, password } })
   const client = createClient((path, init) => {
     const headers = { ...init.headers, authorization: `Bearer ${token}` }
     return fetch(`${lab.agents[0]?.url}${path}`, { ...init, headers })
   })
-  return { token, client }
-}
-
-/** Submits an experiment as the given user. */
-export async function submitAs(lab: Lab, user: string, body: ExperimentInput): Promise<Experiment> {
-  return (await logInAs(lab, user)).client.call('experiments.create', { body })
+  return client.call('experiments.create', { body })
 }
