@@ -2,7 +2,7 @@ import { dialog, shell } from 'electron'
 import type { LinkOpener } from '../desktop/links.ts'
 
 interface Dialogs {
-  showError(message: string, detail: string): Promise<unknown>
+  readonly showError: (message: string, detail: string) => Promise<unknown>
   /** Empty when it was cancelled. */
   askWhereToSave(name: string): Promise<string>
 }

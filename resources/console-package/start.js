@@ -2,12 +2,12 @@
 import { spawn, spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildConsole } from '../cli/build-console.js'
-import { ensureInstalled } from '../cli/install.js'
-import { findNode, orFail } from '../cli/node24.js'
-import { crashAdvice, findElectron, howToGetElectron, whyNotRunnable } from './electron-binary.js'
+import { buildConsole } from '../../cli/build-console.js'
+import { ensureInstalled } from '../../cli/install.js'
+import { findNode, orFail } from '../../cli/node24.js'
+import { crashAdvice, findElectron, howToGetElectron, whyNotRunnable } from '../../main/electron-binary.js'
 
-const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
+const root = fileURLToPath(new URL('../..', import.meta.url))
 const modules = path.join(root, 'node_modules')
 const succeeds = (script) => spawnSync(findNode(), [script], { cwd: root, stdio: 'inherit' }).status === 0
 
