@@ -8,6 +8,7 @@ import { withData } from '../kinds/dataset/spec.ts'
 import { withDefaultImage } from '../kinds/environment/default-image.ts'
 import { checkCallEndpoints } from '../kinds/endpoint/call-endpoints.ts'
 import { withKernels } from '../kinds/environment/kernels.ts'
+import { checkRemoteProject } from '../kinds/environment/project.ts'
 import { withEnvironments } from '../kinds/environment/service.ts'
 import { submitDocument } from '../kinds/flow/submit.ts'
 import { tableOf } from '../kinds/index.ts'
@@ -23,6 +24,7 @@ export const features: Features = {
     authorizeVolumes,
     withCluster,
     withEnvironments,
+    checkRemoteProject,
     withDefaultImage,
     withImportedImages,
     withInputs,
@@ -33,6 +35,7 @@ export const features: Features = {
     checkCallEndpoints,
     withDefaultResources,
   ],
-  provisionSteps: [withDownloads, withRegistryImages, withKernels],
+  // The files of code at a URL are known only after the download.
+  provisionSteps: [withDownloads, checkRemoteProject, withRegistryImages, withKernels],
   submitDocument,
 }

@@ -209,11 +209,44 @@ test.each([
   ['/command', { command: undefined }],
   ['/environment', { environment: undefined }],
   ['/kernel', { cluster: 'hadoop', kernel: { pip: ['six'] } }],
+  ['/kernel', { cluster: 'hadoop', kernel: { with: ['six'] } }],
+  ['/kernel/apt', { kernel: { apt: ['libgl1'] } }],
 ])('rejects an unsupported %s on a remote cluster, and suggests --cluster local', async (pointer, fields) => {
   await expect(submit(fields)).rejects.toMatchObject({
     errors: [{ pointer }],
     hint: expect.stringContaining('--cluster local'),
   })
+})
+
+test("rejects an environment's system packages on a remote cluster", async () => {
+  await services
+    .resources('environment')
+    .put(ana, 'video', { 'docker-image': 'python:3.12', apt: ['ffmpeg'] })
+  await expect(submit({ environment: 'video' })).rejects.toMatchObject({
+    errors: [{ pointer: '/kernel/apt', message: expect.stringContaining('ffmpeg') }],
+  })
+})
+
+test.each(['requirements.txt', 'uv.lock', 'poetry.lock', 'setup.py'])(
+  'rejects a project with a %s on YARN, unless its packages are skipped',
+  async (file) => {
+    const fields = { cluster: 'hadoop', code: { upload: world.uploadTree({ [file]: 'six' }, 'user:ana') } }
+    await expect(submit(fields, true)).rejects.toMatchObject({
+      errors: [{ pointer: '/kernel', message: expect.stringContaining(file) }],
+    })
+    await submit({ ...fields, kernel: { file: false } })
+  },
+)
+
+test('records only the first container of a remote attempt, and forgets it for the next attempt', async () => {
+  const { id } = await submit()
+  reconcile()
+  for (const instance of ['first', 'second']) report(id, { state: 'Starting', instance })
+  expect(tasks(id)).toMatchObject([{ instance: 'first' }])
+  const text = message('remote.not_submitted', { cluster: 'big', detail: '' })
+  report(id, { state: 'Failed', reason: { code: 'remote_not_submitted', text } })
+  due(world.now + 60_000).forEach(propose)
+  expect(tasks(id)).toMatchObject([{ attempt: 2, instance: null }])
 })
 
 test('runs pipeline steps on the cluster that the pipeline was submitted to', async () => {

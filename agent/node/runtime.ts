@@ -224,6 +224,8 @@ export interface Launch {
   readonly caFile: string | null
   /** Called with the reason why a remote task has not started yet. */
   readonly onPending?: (reason: StoredReason) => void
+  /** Records which container of an external engine runs the attempt. Returns false if another one was recorded. */
+  readonly claimInstance?: (instance: string) => Promise<boolean>
   /** Completes the launch of a remote task, once the addresses of its gang are known, by task ID. */
   readonly withPeers?: (launch: Launch, addresses: ReadonlyMap<string, string>) => Promise<Launch>
   /** Called when a pull of the image begins, and as it progresses. */

@@ -177,6 +177,8 @@ export interface TaskReport {
   readonly oom_killed?: true
   /** The isolation that an external engine gave the attempt. */
   readonly isolation?: 'container' | 'none'
+  /** The external engine's ID of the container that is about to run the command. Only the first one counts. */
+  readonly instance?: string
   /** Digest of the image it runs, as the engine names it. */
   readonly image_id?: string
   readonly started_at?: string

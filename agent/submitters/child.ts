@@ -24,12 +24,13 @@ const ReplicaStatus = z.looseObject({
     .transform((text) => text.slice(0, 2000))
     .optional(),
   address: z.string().max(253).optional(),
+  instance: z.string().max(64).optional(),
 })
 
 const results = {
   open: z.unknown(),
   check: z.array(ComputeFinding).max(100),
-  submit: z.unknown(),
+  submit: z.object({ notes: z.array(z.string().max(2000)).max(10) }).catch({ notes: [] }),
   observe: z.array(z.looseObject({ name: z.string(), replicas: z.array(ReplicaStatus) })),
   logs: z.string(),
   usage: z.object({ cpuSeconds: z.number().min(0), memory: z.number().min(0) }).nullable(),

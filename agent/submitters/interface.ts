@@ -29,6 +29,8 @@ export interface Job {
   /** A DNS label of at most 36 characters. Every agent derives the same name. */
   readonly name: string
   readonly workload: string
+  /** The type of the experiment, such as `distributed-pytorch`. Absent until all nodes have version 0.3. */
+  readonly type?: string
   readonly user: { readonly name: string; readonly uid: number }
   readonly roles: readonly JobRole[]
 }
@@ -61,6 +63,8 @@ export interface ReplicaStatus extends Replica {
   readonly detail?: string
   /** The IP address or host name at which its peers reach it. */
   readonly address?: string
+  /** The ID of its container, as passed to the helper's `--instance`. An engine that replaces containers needs both. */
+  readonly instance?: string
 }
 
 export interface Finding {
@@ -74,8 +78,8 @@ export interface Finding {
 export interface Submitter {
   /** Tests the connection, the permissions, the GPUs, and whether a job there can reach an agent. */
   check(progress?: (step: string) => void): Promise<Finding[]>
-  /** Creates what is missing of a job. A repeated call never starts anything twice. */
-  submit(job: Job): Promise<void>
+  /** Creates what is missing of a job. A repeated call never starts anything twice. `notes` go into its log. */
+  submit(job: Job): Promise<{ notes: string[] } | void>
   /** Returns every job of `owner` of which anything exists. Throws if the engine cannot tell. */
   observe(): Promise<{ name: string; replicas: ReplicaStatus[] }[]>
   /** Returns the end of what the engine has logged for a replica, which explains why a helper failed. */

@@ -19,8 +19,13 @@ const tls = {
 }
 
 /** Resolves to `{ socket }` if the agent supervises the task, and otherwise to `{ status }`. */
-export function dial(url, token) {
-  const headers = { connection: 'upgrade', upgrade: 'submarine-helper', authorization: `Bearer ${token}` }
+export function dial(url, token, instance = '') {
+  const headers = {
+    connection: 'upgrade',
+    upgrade: 'submarine-helper',
+    authorization: `Bearer ${token}`,
+    instance,
+  }
   const request = get(new URL('/remote/v1', url), { ...tls, headers, agent: false, timeout: connectMs })
   return new Promise((resolve, reject) => {
     request.on('error', reject).on('timeout', () => request.destroy(new Error('connection timed out')))

@@ -16,7 +16,15 @@ import { isInContainer } from './processes.mjs'
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }]
 const { values: options } = parseArgs({
-  options: { 'token-file': text, state: text, secrets: text, spawn: flag, 'expect-image': flag, probe: flag },
+  options: {
+    'token-file': text,
+    state: text,
+    secrets: text,
+    instance: text,
+    spawn: flag,
+    'expect-image': flag,
+    probe: flag,
+  },
 })
 if (options.probe) process.exit((await probe()) ? 0 : 1)
 
@@ -107,7 +115,7 @@ const problems = new Map()
 for (; ; await delay(500))
   for (const url of [...agents])
     try {
-      const { socket, status } = await dial(url, token)
+      const { socket, status } = await dial(url, token, options.instance)
       if (status === 410) process.exit(0)
       if (socket) await serve(socket)
     } catch ({ message }) {

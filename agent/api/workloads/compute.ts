@@ -84,14 +84,17 @@ export function checkRunnable(
     ...specRules(spec),
     ...Object.values(spec.roles).flatMap((role) => roleRules(state, spec, role, submitter)),
   ]
-  const [pointer, , what, alternative] = rules.find(([, applies]) => applies) ?? []
-  if (pointer)
-    throw new ProblemError('invalid_spec', undefined, {
-      errors: [{ pointer, message: `compute cluster ${spec.cluster} does not support ${what}` }],
-      hint: `${alternative ? `${alternative}, or run` : 'Run'} on your own nodes with --cluster local.`,
-    })
+  const [pointer, , what = '', alternative] = rules.find(([, applies]) => applies) ?? []
+  if (pointer) throw unsupported(spec, pointer, what, alternative)
   checkWithinQuota(state, { owner, team: spec.team ?? null }, gang)
 }
+
+/** Returns the ProblemError for something that a spec's compute cluster cannot do. */
+export const unsupported = ({ cluster }: WorkloadSpec, pointer: string, what: string, alternative?: string) =>
+  new ProblemError('invalid_spec', undefined, {
+    errors: [{ pointer, message: `compute cluster ${cluster} does not support ${what}` }],
+    hint: `${alternative ? `${alternative}, or run` : 'Run'} on your own nodes with --cluster local.`,
+  })
 
 const specRules = (spec: WorkloadSpec): Rule[] => [
   ['/type', ['mpi', 'spark', 'sql'].includes(spec.type), `experiments of type ${spec.type}`],
@@ -131,7 +134,7 @@ const roleRules = (
   [
     '/environment',
     role.image && imageToRun(state, role.image),
-    `imported images such as ${role.image}`,
+    `imported or built images such as ${role.image}`,
     'Push the image to a registry that the cluster can reach and name it with --image',
   ],
   [
@@ -153,6 +156,12 @@ const roleRules = (
     'Request only a number of GPUs',
   ],
   [
+    '/kernel/apt',
+    aptOf(state, spec, role).length,
+    `adding system packages (${aptOf(state, spec, role).join(', ')})`,
+    'Push an image that has them to a registry and name it with --image',
+  ],
+  [
     '/kernel',
     submitter === 'yarn' && needsKernel(state, spec, role),
     'kernels and notebooks',
@@ -160,14 +169,18 @@ const roleRules = (
   ],
 ]
 
-function needsKernel(
-  state: State,
-  { kernel }: WorkloadSpec,
-  { environment = '', command }: RoleSpec,
-): boolean {
+function environmentOf(state: State, { environment = '' }: RoleSpec) {
   const [id = '', version] = environment.split('@')
   const row = resourceOf(state, 'environment', id)
-  const used = row && [row, ...row.past].find((one) => one.version === Number(version))
-  if (kernel?.apt?.length || used?.spec.apt?.length) return true
-  return !!editorKernelOf(command) || countPackages(kernel) + countPackages(used?.spec.kernel) > 0
+  return row && [row, ...row.past].find((one) => one.version === Number(version))?.spec
 }
+
+/** System packages make a new image, which only our own nodes have. */
+const aptOf = (state: State, { kernel }: WorkloadSpec, role: RoleSpec): string[] => [
+  ...new Set([...(kernel?.apt ?? []), ...(environmentOf(state, role)?.apt ?? [])]),
+]
+
+const needsKernel = (state: State, { kernel }: WorkloadSpec, role: RoleSpec): boolean =>
+  !!editorKernelOf(role.command) ||
+  !!kernel?.with?.length ||
+  countPackages(kernel) + countPackages(environmentOf(state, role)?.kernel) > 0

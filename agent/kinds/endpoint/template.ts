@@ -110,7 +110,8 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     (source.code ?? requested.kernel) ? await withDefaultImage(deps, actor, named, owner) : named,
   )
   const resolved = await withSecrets(deps, actor, withImage, owner)
-  const spec = await withDefaultResources(deps, actor, resolved, owner)
+  const sized = await withDefaultResources(deps, actor, resolved, owner)
+  const spec = withModelPackages(state, request, runtime, sized)
   checkSecrets(state, spec.secrets, owner)
   await checkCallEndpoints(deps, actor, spec)
   checkQueue(state, spec)
@@ -135,7 +136,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     ...present({ port: source.port, task, context, base: model?.base }),
     ...(model && usesRuntime(source) && present({ fingerprint: fingerprintOf(model) })),
     health_path: source.health_path ?? runtime.health_path,
-    spec: await withKernels(deps, actor, withModelPackages(state, request, runtime, fetched), owner, preset),
+    spec: await withKernels(deps, actor, fetched, owner, preset),
   }
 }
 
@@ -202,7 +203,7 @@ function withModelPackages(
   const origin = model && readableVersion(state, owner, `${model.id}@${model.version}`)?.source
   const used = origin && 'system_packages' in origin && origin.system_packages
   const image = spec.roles['server']?.image
-  if (!used || !image || spec.cluster || spec.kernel?.apt) return spec
+  if (!used || !image || spec.kernel?.apt) return spec
   const hasOwnImage = !!source.environment || selfContained.includes(runtime.name)
   if (hasOwnImage && normalImage(image) !== normalImage(used.image)) return spec
   return { ...spec, kernel: { ...spec.kernel, apt: used.apt } }

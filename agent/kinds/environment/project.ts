@@ -10,14 +10,16 @@ import {
 import { countPackages, type Kernel, packagesOf } from '../../../contract/kernels/kernel.ts'
 import { readCommand } from '../../../contract/kernels/project-command.ts'
 import { type Project, selectProject } from '../../../contract/kernels/project.ts'
+import { userOf } from '../../api/access/actors.ts'
 import { hasUploaded } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
+import { unsupported } from '../../api/workloads/compute.ts'
 import { runtimeFor } from '../../scheduler/fit.ts'
 import { computeOf } from '../../state/computes.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 import type { Layer } from './build-spec.ts'
-import { type CodeFiles, openCode } from './code-files.ts'
+import { type CodeFiles, codeSearches, openCode } from './code-files.ts'
 import { inputsOf } from './project-inputs.ts'
 
 type Deps = Pick<ServiceDeps, 'cluster' | 'blobs'>
@@ -88,6 +90,19 @@ export async function runLayer(
   return { layer: { ...common, author, kernel, project }, notes }
 }
 
-const canHaveKernel = (state: State, { cluster = '' }: WorkloadSpec, role: RoleSpec): boolean =>
-  computeOf(state, cluster)?.spec.submitter !== 'yarn' &&
-  state.nodes.some((node) => runtimeFor(node, role) === 'docker')
+/** A task on a compute cluster has none of a host's packages, so it is refused later if no node can build its kernel. */
+const canHaveKernel = (state: State, { cluster }: WorkloadSpec, role: RoleSpec): boolean =>
+  !!cluster || state.nodes.some((node) => runtimeFor(node, role) === 'docker')
+
+/** Throws ProblemError `invalid_spec` if a spec's code is a project, and its compute cluster cannot install it. */
+export async function checkRemoteProject(deps: Deps, actor: Actor, spec: WorkloadSpec): Promise<void> {
+  if (!spec.code?.upload || computeOf(deps.cluster.state(), spec.cluster ?? '')?.spec.submitter !== 'yarn')
+    return
+  for (const role of Object.values(spec.roles))
+    await codeSearches.run(userOf(actor), async () => {
+      const { tool, files = [] } = (await projectOf(deps, spec, role)) ?? {}
+      if (!tool) return
+      const what = `installing a project's packages (${files[0] ?? 'uv run'})`
+      throw unsupported(spec, '/kernel', what, 'Use --no-kernel with packages that are already installed')
+    })
+}

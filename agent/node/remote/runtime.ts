@@ -5,6 +5,7 @@ import { z } from 'zod'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import { computeOf } from '../../state/computes.ts'
 import { storageOf } from '../../state/rules/storage.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Space } from '../../store/store.ts'
 import { within } from '../deadline.ts'
 import type { LogBatch } from '../log/spool.ts'
@@ -69,6 +70,9 @@ export class RemoteRuntime implements Runtime {
         ))
       return refuse(isOver ? '410 Gone' : '503 Service Unavailable')
     }
+    // A replacement has the same token. It must neither run the command again nor displace the original.
+    const instance = /^[\w-]{1,64}$/.exec(String(headers['instance'] ?? ''))?.[0] ?? ''
+    if ((task.instance ??= instance) !== instance) return refuse('410 Gone')
     const urls = computeOf(cluster.state(), task.cluster)?.spec.agent_urls
     const agents = urls?.length
       ? urls
@@ -91,6 +95,10 @@ export class RemoteRuntime implements Runtime {
           // A task that ended before its start holds up the others, until the cluster stops them.
           .filter((one) => runsRemotely(one) || !one.started_at)
           .map(({ id, attempt }) => this.#engines.find(id, attempt)),
+      // A node of version 0.2 could not adopt the job of an operator.
+      type: supportsLevel(cluster.state(), 2)
+        ? cluster.state().workloads.get(launch.workload)?.spec.type
+        : undefined,
       deadlineSeconds: spec?.start_deadline ?? 0,
       allowsNoIsolation: spec?.settings['allow_no_isolation'] === 'true',
       signal,

@@ -28,6 +28,7 @@ export interface StartOptions {
   readonly submitter: Submitter
   /** The unfinished tasks of the job. One is undefined while its runner prepares it. */
   readonly gang: () => (RemoteTask | undefined)[]
+  readonly type: string | undefined
   readonly deadlineSeconds: number
   readonly allowsNoIsolation: boolean
   readonly signal: AbortSignal
@@ -43,6 +44,7 @@ export class Start {
   #deadline = Infinity
   /** False if only an earlier supervisor knew the tokens. */
   #isSubmitted = true
+  #notes: readonly string[] = []
   #reported = { text: '', at: performance.now() }
 
   constructor(task: RemoteTask, launch: Launch, options: StartOptions) {
@@ -64,6 +66,8 @@ export class Start {
     this.#deadline = performance.now() + deadlineSeconds * 1000
     this.#isSubmitted = await this.#submit()
     await this.#awaitHelper()
+    if (task.instance && (await launch.claimInstance?.(task.instance)) === false)
+      throw failure(task.reason('evicted'))
     const site = await this.#inTime('copying', (due) =>
       this.#ask((link) => this.#fill(link, [...directories, secretsPath], due)),
     )
@@ -90,7 +94,11 @@ export class Start {
 
   /** Returns false if only an earlier supervisor knew the tokens. */
   async #submit(): Promise<boolean> {
-    const [task, { workload, person }, { submitter, signal }] = [this.#task, this.#launch, this.#options]
+    const [task, { workload, person }, { submitter, signal, type }] = [
+      this.#task,
+      this.#launch,
+      this.#options,
+    ]
     const gang = this.#options.gang()
     const roles = new Map<string, JobRole>()
     for (const one of gang) {
@@ -101,10 +109,11 @@ export class Start {
       })
     }
     const user = { name: person.name, uid: person.uid }
-    const job = { name: task.replica.job, workload, user, roles: [...roles.values()] }
+    const job = { name: task.replica.job, workload, type, user, roles: [...roles.values()] }
     for (const first = gang[0] ?? task; !task.hasStarted; await delay(2000, undefined, { signal }))
       try {
-        await unlessAborted((first.submission ??= submitter.submit(job)), signal)
+        const result = await unlessAborted((first.submission ??= submitter.submit(job)), signal)
+        if (task === first) this.#notes = result?.notes ?? []
         break
       } catch (error) {
         first.submission = undefined
@@ -170,6 +179,7 @@ export class Start {
       if (one) addresses.set(one.row.id, one.address ?? one.observed?.address ?? '')
     const launch = (await this.#launch.withPeers?.(this.#launch, addresses)) ?? this.#launch
     await launch.onNotes?.([
+      ...this.#notes,
       ...(this.#task.status?.isolated
         ? []
         : ['This task runs with no isolation: it has no container of its own.']),

@@ -6,7 +6,7 @@ import type { RemoteReason } from '../../../contract/messages/remote.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { Lane } from '../../store/disk.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
-import type { JobRole, Replica, ReplicaStatus } from '../../submitters/interface.ts'
+import type { JobRole, Replica, ReplicaStatus, Submitter } from '../../submitters/interface.ts'
 import { type Link, printable } from './link.ts'
 
 const Status = z.object({
@@ -15,6 +15,8 @@ const Status = z.object({
   isolated: z.boolean(),
   evicted: z.boolean(),
 })
+
+const replaced = { state: 'ended', cause: 'evicted', detail: 'Its container was deleted.' } as const
 
 /** The in-memory status of a remote attempt, as reported by its helper and the engine. */
 export class RemoteTask {
@@ -28,7 +30,9 @@ export class RemoteTask {
   token: string | undefined
   /** The image, resources and directories to request. Set once the files are prepared. */
   role: Omit<JobRole, 'tokens'> | undefined
-  submission: Promise<void> | undefined
+  submission: ReturnType<Submitter['submit']> | undefined
+  /** The engine's ID of the container whose helper connected first. It is empty unless the engine replaces containers. */
+  instance: string | undefined
   /** Where its peers reach it. It is set once the helper has all files. */
   address: string | undefined
   status: z.infer<typeof Status> | undefined
@@ -51,6 +55,7 @@ export class RemoteTask {
     this.row = row
     this.cluster = cluster
     this.replica = replica
+    this.instance = row.instance ?? undefined
   }
 
   get link(): Link | undefined {
@@ -91,7 +96,10 @@ export class RemoteTask {
     return { code: `remote_${kind}`, text }
   }
 
-  observe(observed: ReplicaStatus | null): void {
+  observe(reported: ReplicaStatus | null): void {
+    // The status of a replacement says nothing about this attempt. While the helper is connected, it may be outdated.
+    const isReplaced = reported && this.instance && reported.instance !== this.instance && !this.link
+    const observed = isReplaced ? { ...this.replica, ...replaced } : reported
     this.observed =
       observed ?? (this.observed?.cause && this.observed.state === 'ended' ? this.observed : null)
     this.outage = undefined

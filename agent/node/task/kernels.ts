@@ -15,8 +15,10 @@ export async function withKernels(launch: Launch, { workload, task }: Attempt): 
   const { kernel = [], other = [] } = Object.groupBy(launch.binds ?? [], ({ target }) =>
     uses.some(({ name, build }) => build && target === kernelPath(name)) ? 'kernel' : 'other',
   )
-  // A remote task gets a copy of each mount, and uv is large.
-  const getsUv = task.runtime !== 'remote' || (kernel.length > 0 && /\buv\b/.test(launch.command.join(' ')))
+  // A remote task gets a copy of each mount, and uv is large. A project's scripts may call it.
+  const hasProject = uses.some(({ files, build }) => files && build)
+  const mayUseUv = hasProject || (kernel.length > 0 && /\buv\b/.test(launch.command.join(' ')))
+  const getsUv = task.runtime !== 'remote' || mayUseUv
   const kernels = {
     names: uses.filter(({ inactive }) => !inactive).map(({ name }) => name),
     binds: [

@@ -15,6 +15,7 @@ import type { State } from '../../state/state.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { cacheName } from '../cache/caches.ts'
@@ -139,6 +140,18 @@ async function announce(attempt: Attempt, { reports }: RunnerContext, signal: Ab
   if (reported === 'refused' || after?.token_sha256 !== token_sha256) throw new Unwanted()
 }
 
+/** The record outlives this supervisor, so that an adopter cannot start the command again in a replaced container. */
+async function claim(
+  instance: string,
+  attempt: Attempt,
+  { cluster, reports }: RunnerContext,
+  signal: AbortSignal,
+) {
+  if (!supportsLevel(cluster.state(), 2)) return true
+  await reports.send({ ...attempt.report('Starting'), instance }, signal)
+  return reports.current(attempt.task.id, attempt.task.attempt)?.instance === instance
+}
+
 async function start(
   attempt: Attempt,
   context: RunnerContext,
@@ -160,9 +173,12 @@ async function start(
   const cache = attempt.record.cache && (await context.caches.open(attempt.record.cache, either, note))
   const withPeers = (launch: Launch, addresses?: ReadonlyMap<string, string>) =>
     withGang(launch, attempt, context, either, addresses)
+  const claimInstance = (instance: string) => claim(instance, attempt, context, either)
   const alone = await withCheck(launchOf(attempt, context), attempt.workload)
   const member =
-    runtime.name === 'remote' ? { ...alone, withPeers, onPending: reportReason } : await withPeers(alone)
+    runtime.name === 'remote'
+      ? { ...alone, withPeers, claimInstance, onPending: reportReason }
+      : await withPeers(alone)
   const planned = await withPythonServer(
     await withKernels(await withQuery(member, attempt, context), attempt),
     attempt,

@@ -173,6 +173,8 @@ export interface TaskRow extends Versioned {
   readonly oom_killed?: boolean
   /** The isolation that an external engine gave the attempt. */
   readonly isolation?: 'container' | 'none'
+  /** The only container that may run the attempt, if its external engine replaces containers. */
+  readonly instance?: string | null
   /** The number of retries so far. */
   readonly retried?: number
   /** The end of the retry delay. The task is not placed before this time. */

@@ -167,6 +167,7 @@ function start(
     ...whole,
     ...((overdue ?? task.overdue) && { overdue: !!overdue }),
     ...((lease_waived || task.lease_waived) && { lease_waived }),
+    ...(task.instance && { instance: null }),
     state: 'Starting',
     reason: null,
     attempt,

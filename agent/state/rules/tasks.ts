@@ -126,6 +126,7 @@ function merge(task: TaskRow, command: TaskReport): TaskRow {
     exit_code: command.exit_code ?? task.exit_code,
     ...(command.image_id === undefined ? {} : { image_id: command.image_id }),
     ...(command.isolation && { isolation: command.isolation }),
+    ...(command.instance && { instance: task.instance ?? command.instance }),
     ...(command.oom_killed ? { oom_killed: true } : {}),
     started_at: command.started_at ?? task.started_at,
     log: command.log ?? task.log,

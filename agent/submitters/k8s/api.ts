@@ -32,7 +32,14 @@ export interface Pod extends Stored {
   }
 }
 
+export interface TrainingJob extends Stored {
+  status?: { conditions?: (Explained & { type: string; status: string })[] }
+}
+
 export interface Resources {
+  networkpolicies: Stored
+  pytorchjobs: TrainingJob
+  tfjobs: TrainingJob
   services: Stored
   secrets: Stored
   pods: Pod
@@ -44,7 +51,16 @@ export interface Resources {
 }
 type Resource = keyof Resources
 
-class ApiError extends Error {
+const groups: Partial<Record<string, string>> = {
+  jobs: 'batch',
+  networkpolicies: 'networking.k8s.io',
+  pytorchjobs: 'kubeflow.org',
+  tfjobs: 'kubeflow.org',
+}
+/** Returns the API group of a resource. That of the core resources is ''. */
+export const groupOf = (resource: string): string => groups[resource] ?? ''
+
+export class ApiError extends Error {
   readonly status: number
   /** Not set for 401 and 403, which a full quota or a starting API server also causes. */
   readonly permanent: boolean
@@ -56,10 +72,10 @@ class ApiError extends Error {
   }
 }
 
-/** Returns a rejection handler that ignores one HTTP status. */
-export function ignore(status: number): (error: unknown) => undefined {
+/** Returns a rejection handler that ignores these HTTP statuses. */
+export function ignore(...statuses: number[]): (error: unknown) => undefined {
   return (error) => {
-    if (!(error instanceof ApiError && error.status === status)) throw error
+    if (!(error instanceof ApiError && statuses.includes(error.status))) throw error
   }
 }
 
@@ -77,8 +93,9 @@ export class Api {
     return (await this.call<{ items: Resources[R][] }>('GET', path)).items
   }
 
-  create(resource: Resource, object: object): Promise<Stored> {
-    return this.call('POST', `${this.#path(resource)}?fieldValidation=Strict`, object)
+  create(resource: Resource, object: object, options: { dryRun?: 'All' } = {}): Promise<Stored> {
+    const query = new URLSearchParams({ fieldValidation: 'Strict', ...options })
+    return this.call('POST', `${this.#path(resource)}?${query.toString()}`, object)
   }
 
   /** Without the propagation policy, the pods of a Job would keep running. */
@@ -116,6 +133,7 @@ export class Api {
   }
 
   #path(resource: Resource): string {
-    return `${resource === 'jobs' ? '/apis/batch' : '/api'}/v1/namespaces/${this.namespace}/${resource}`
+    const group = groupOf(resource)
+    return `${group ? `/apis/${group}` : '/api'}/v1/namespaces/${this.namespace}/${resource}`
   }
 }

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { Finding, Helper } from '../interface.ts'
-import { type Api, ignore } from './api.ts'
+import { type Api, ApiError, groupOf, ignore } from './api.ts'
+import { installedResources, trainingJob, trainingKinds, type TrainingResource } from './kubeflow.ts'
 import { helperPod, keys, ownedBy, type Settings } from './objects.ts'
 import { readReplicas } from './status.ts'
 
@@ -16,6 +17,8 @@ const needed = {
   events: ['list'],
 }
 const probeSeconds = 90
+const operatorSeconds = 20
+const probeName = () => `submarine-check-${randomBytes(6).toString('hex')}`
 
 /** Runs the checks in order, up to the first that fails. */
 export async function check(
@@ -28,6 +31,8 @@ export async function check(
     Connection: () => version(api),
     Permissions: () => permissions(api),
     GPUs: () => gpus(api, settings.gpu_resource),
+    Isolation: () => isolation(api),
+    Kubeflow: () => kubeflow(api, settings),
     Agents: () => {
       progress?.('Starting a test pod')
       return probe(api, settings, helper)
@@ -50,19 +55,14 @@ async function version(api: Api): Promise<Result> {
   return ['ok', `Connected to Kubernetes ${gitVersion}.`]
 }
 
-async function permissions(api: Api): Promise<Result> {
+/** Returns a sentence that names the permissions that the account lacks, if any. */
+async function missingOf(api: Api, wanted: Record<string, string[]>): Promise<string | undefined> {
   const { namespace } = api
   const missing: string[] = []
-  for (const [name, verbs] of Object.entries(needed)) {
+  for (const [name, verbs] of Object.entries(wanted)) {
     const [resource, subresource] = name.split('/')
     for (const verb of verbs) {
-      const resourceAttributes = {
-        namespace,
-        group: name === 'jobs' ? 'batch' : '',
-        resource,
-        subresource,
-        verb,
-      }
+      const resourceAttributes = { namespace, group: groupOf(name), resource, subresource, verb }
       const { status } = await api.call<{ status: { allowed: boolean } }>(
         'POST',
         '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
@@ -71,11 +71,61 @@ async function permissions(api: Api): Promise<Result> {
       if (!status.allowed) missing.push(`${verb} ${name}`)
     }
   }
-  if (missing.length === 0) return ['ok', `The account can run jobs in namespace ${namespace}.`]
+  if (missing.length === 0) return undefined
+  return `Missing in namespace ${namespace}: ${missing.join(', ')}. Check the namespace, or apply the Role from /docs/admin/kubernetes in the console.`
+}
+
+async function permissions(api: Api): Promise<Result> {
+  const missing = await missingOf(api, needed)
+  return missing ? ['failed', missing] : ['ok', `The account can run jobs in namespace ${api.namespace}.`]
+}
+
+async function isolation(api: Api): Promise<Result> {
+  const missing = await missingOf(api, { networkpolicies: ['create'] })
+  if (missing)
+    return ['warning', `Jobs get no NetworkPolicy, so other pods can reach their ports. ${missing}`]
+  return ['ok', 'Each job gets a NetworkPolicy. Whether your network plug-in enforces it was not checked.']
+}
+
+async function kubeflow(api: Api, settings: Settings): Promise<Result> {
+  const fallback = 'Distributed experiments run as Kubernetes Jobs.'
+  const installed = await installedResources(api)
+  if (installed.length === 0) return ['ok', `The training operator is not installed. ${fallback}`]
+  const missing = await missingOf(api, Object.fromEntries(installed.map((one) => [one, needed.jobs])))
+  if (missing) return ['warning', `The training operator is installed, but not used. ${missing}`]
+  for (const resource of installed) {
+    const { kind } = trainingKinds[resource]
+    try {
+      if (await operatorHandles(api, settings, resource)) continue
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error
+      return ['warning', `A test ${kind} was refused. ${fallback} ${error.message}`]
+    }
+    return [
+      'failed',
+      `No training operator handled a test ${kind} in ${operatorSeconds} seconds, so such jobs cannot start. Start the operator, or remove ${resource} from the Role.`,
+    ]
+  }
   return [
-    'failed',
-    `Missing in namespace ${namespace}: ${missing.join(', ')}. Check the namespace, or apply the Role from /docs/admin/kubernetes in the console.`,
+    'ok',
+    `The training operator handles ${installed.map((one) => trainingKinds[one].kind).join(' and ')}.`,
   ]
+}
+
+/** The test job is suspended, so it gets a status but no pods. */
+async function operatorHandles(api: Api, settings: Settings, resource: TrainingResource): Promise<boolean> {
+  const name = probeName()
+  const size = { cpu: 0.1, memory: 2 ** 27, gpus: 0 }
+  const role = { ...size, name: 'worker', image: settings.helper_image, directories: [], tokens: [''] }
+  const job = { name, workload: 'check', user: { name: 'nobody', uid: 65534 }, roles: [role] }
+  await api.create(resource, trainingJob(resource, settings, job, undefined, { suspend: true }))
+  try {
+    for (const deadline = Date.now() + operatorSeconds * 1000; Date.now() < deadline; await setTimeout(500))
+      if ((await api.list(resource, { fieldSelector: `metadata.name=${name}` }))[0]?.status) return true
+    return false
+  } finally {
+    await api.delete(resource, name)
+  }
 }
 
 async function gpus(api: Api, resource: string): Promise<Result> {
@@ -89,7 +139,7 @@ async function gpus(api: Api, resource: string): Promise<Result> {
 }
 
 async function probe(api: Api, settings: Settings, helper: Helper): Promise<Result> {
-  const name = `submarine-check-${randomBytes(6).toString('hex')}`
+  const name = probeName()
   const job = await api.create('jobs', {
     metadata: { name },
     spec: {

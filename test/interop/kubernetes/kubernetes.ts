@@ -11,11 +11,12 @@ import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { buildBaseImage } from '../../../agent/api/images/base-image.ts'
 import { condaEnvironment } from '../../setup/conda.ts'
+import { goBuild } from '../../setup/go.ts'
 import { allOf, commands, needs, outside } from '../../setup/needs.ts'
 
 export const needsKubernetes = allOf(
   needs.engine,
-  commands('micromamba', 'ctr'),
+  commands('micromamba', 'ctr', 'go', 'ipset'),
   outside(existsSync('/sys/fs/cgroup/cpuset'), 'a machine with cgroup v1'),
 )
 
@@ -23,7 +24,8 @@ const exec = promisify(execFile)
 const guide = readFileSync(path.join(import.meta.dirname, '../../../docs/admin/kubernetes.md'), 'utf8')
 const firstBlock = (language: string) => guide.split('```' + language)[1]?.split('```')[0] ?? ''
 
-function install(...packages: string[]): string {
+/** Returns the prefix of a conda environment. Every container sees it, which avoids an image of 2 GB. */
+export function install(...packages: string[]): string {
   const prefix = condaEnvironment(...packages)
   if (!prefix) throw new Error(`Installing ${packages.join(', ')} failed.`)
   return realpathSync(prefix)
@@ -31,17 +33,18 @@ function install(...packages: string[]): string {
 
 export class Kubernetes {
   readonly directory: string
-  /** A conda environment that is mounted in every container, which avoids a 2 GB image. */
-  readonly pytorch = install('pytorch-cpu=2.14.1', 'tqdm=4')
+  readonly #programs = install(
+    ...['server', 'node', 'client'].map((part) => `kubernetes-${part}=1.34.3`),
+    ...['etcd=3.4.16', 'coredns=1.8.4'],
+  )
   readonly #env: Record<string, string>
   /** Resolves when the namespaces are gone. Undefined if another process started them. */
   #exited: Promise<unknown> | undefined
 
   private constructor(directory: string) {
     this.directory = directory
-    const parts = ['server', 'node', 'client'].map((part) => `kubernetes-${part}=1.34.3`)
     this.#env = {
-      PATH: `${install(...parts, 'etcd=3.4.16', 'coredns=1.8.4')}/bin:${process.env['PATH']}`,
+      PATH: `${this.#programs}/bin:${process.env['PATH']}`,
       HOME: directory,
       KUBECONFIG: this.#path('admin.kubeconfig'),
     }
@@ -78,8 +81,25 @@ export class Kubernetes {
   /** Lists the objects that the submitter has created. */
   objects(): Promise<string> {
     return this.sh(
-      'kubectl -n ml get jobs,pods,services,secrets --field-selector metadata.name!=submarine-token -o name',
+      'kubectl -n ml get jobs,pods,services,secrets,networkpolicies --field-selector metadata.name!=submarine-token -o name',
     )
+  }
+
+  /** Starts kube-router's controller, unless it runs already. The bridge plug-in alone ignores NetworkPolicies. */
+  async enforceNetworkPolicies(): Promise<void> {
+    const program = goBuild(path.join(import.meta.dirname, 'enforcer'))
+    await this.sh(`pgrep --exact enforcer || setsid --fork ${program} >enforcer.log 2>&1
+      until iptables --list-rules KUBE-ROUTER-FORWARD; do sleep 1; pgrep --exact enforcer || { cat enforcer.log >&2; exit 1; }; done`)
+  }
+
+  /** Takes the permissions for these resources from the service account, for the duration of the action. */
+  async withoutPermissions(resources: string[], action: () => Promise<void>): Promise<void> {
+    const awaitAnswer = (answer: string) =>
+      `until [ $(kubectl -n ml --kubeconfig submarine.kubeconfig auth can-i create ${resources[0]}) = ${answer} ]; do sleep 0.2; done`
+    await this.sh(
+      `grep -vE '${resources.join('|')}' submarine.yaml | kubectl apply -f -; ${awaitAnswer('no')}`,
+    )
+    await action().finally(() => this.sh(`kubectl apply -f submarine.yaml; ${awaitAnswer('yes')}`))
   }
 
   async importImage(archive: NodeJS.ReadableStream): Promise<void> {
@@ -124,7 +144,11 @@ export class Kubernetes {
     await buildBaseImage({ out: this.#path('node.tar'), language: 'node' })
     const log = openSync(this.#path('node.log'), 'a')
     const isolated = '--pdeathsig KILL unshare --net --uts --pid --mount-proc --kill-child bash'.split(' ')
-    const script = [path.join(import.meta.dirname, 'node.sh'), path.basename(this.directory), this.pytorch]
+    const script = [
+      path.join(import.meta.dirname, 'node.sh'),
+      path.basename(this.directory),
+      path.dirname(this.#programs),
+    ]
     const child = spawn('setpriv', [...isolated, ...script], {
       cwd: this.directory,
       env: this.#env,
@@ -133,7 +157,7 @@ export class Kubernetes {
     closeSync(log)
     this.#exited = once(child, 'exit')
     await writeFile(this.#path('unshare.pid'), `${child.pid}`)
-    for (const deadline = Date.now() + 300_000; !existsSync(this.#path('ready')); await setTimeout(250))
+    for (const deadline = Date.now() + 900_000; !existsSync(this.#path('ready')); await setTimeout(250))
       if (child.exitCode !== null || Date.now() > deadline)
         throw new Error(`Kubernetes did not start:\n${await readFile(this.#path('node.log'), 'utf8')}`)
     await writeFile(this.#path('submarine.yaml'), firstBlock('yaml'))

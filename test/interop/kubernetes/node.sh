@@ -46,7 +46,8 @@ while true; do
   kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address $address --authorization-mode RBAC \
     --tls-cert-file cert.pem --tls-private-key-file key.pem --token-auth-file tokens.csv \
     --service-account-issuer https://kubernetes --service-account-key-file key.pem --service-account-signing-key-file key.pem \
-    --service-cluster-ip-range 10.96.0.0/24 --kubelet-preferred-address-types InternalIP >>kube-apiserver.log 2>&1 &
+    --service-cluster-ip-range 10.96.0.0/24 --enable-aggregator-routing \
+    --kubelet-preferred-address-types InternalIP >>kube-apiserver.log 2>&1 &
   echo $! >kube-apiserver.pid
   wait $! || true
 done &
@@ -95,6 +96,8 @@ evictionHard: { memory.available: 100Mi }
 failSwapOn: false
 imageGCHighThresholdPercent: 100
 oomScoreAdj: 0
+# A changed Secret reaches its pods at this interval.
+syncFrequency: 10s
 resolvConf: ""
 volumePluginDir: $PWD/plugins
 END

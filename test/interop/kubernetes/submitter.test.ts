@@ -37,13 +37,13 @@ describe('the Kubernetes submitter', { ...needsKubernetes, timeout: 240_000 }, (
   let bridge: Bridge
   let kubeconfig: string
   let submitter: Submitter
-  const connect = (settings = {}, owner = 'ours') =>
+  const connect = (settings = {}, owner = 'ours', helperFiles = files) =>
     createSubmitter({
       owner,
       settings: { namespace: 'ml', ...settings },
       credentials: { kubeconfig },
       trustsCredentials: false,
-      helper: { files },
+      helper: { files: helperFiles },
     })
   const replicas = async () => (await submitter.observe())[0]?.replicas
 
@@ -52,9 +52,9 @@ describe('the Kubernetes submitter', { ...needsKubernetes, timeout: 240_000 }, (
     bridge = await claimBridge()
     kubeconfig = await kubernetes.connect(`${bridge.prefix}.1`)
     submitter = connect()
-  }, 1_200_000)
+  }, 3_600_000)
   afterEach(async () => {
-    await submitter.stop('train')
+    for (const name of ['train', 'open']) await submitter.stop(name)
     await expect.poll(() => kubernetes.objects(), slow).toBe('')
     expect(await submitter.observe()).toEqual([])
   }, 120_000)
@@ -94,6 +94,35 @@ describe('the Kubernetes submitter', { ...needsKubernetes, timeout: 240_000 }, (
       .poll(replicas, slow)
       .toMatchObject([{ state: 'ended' }, { state: 'ended', cause: 'evicted' }])
     expect(await kubernetes.objects()).not.toContain('pod/')
+  })
+
+  it("lets a job's own pods reach its ports, and no others", async () => {
+    await kubernetes.enforceNetworkPolicies()
+    const server = "require('http').createServer((_, response) => response.end()).listen(8000)"
+    const listening = connect({}, 'ours', {
+      'helper.mjs': "if (process.argv[2] !== '--probe') setInterval(() => {}, 1000)",
+      'run.sh': `exec node -e "${server}"`,
+    })
+    const pod = (name: string, index: number) =>
+      `$(kubectl -n ml get pods -l submarine/job=${name},batch.kubernetes.io/job-completion-index=${index} -o name)`
+    const request = (from: string, to: string) =>
+      kubernetes.sh(`kubectl -n ml exec ${from} -- node -e "fetch('http://$(kubectl -n ml get ${to} -o 'jsonpath={.status.podIP}'):8000',
+        { signal: AbortSignal.timeout(5000) }).then(() => 'reached', () => 'blocked').then(console.log)"`)
+    expect(await listening.submit(job({}))).toEqual({ notes: [] })
+    await kubernetes.withoutPermissions(['networkpolicies'], async () => {
+      expect(await listening.submit({ ...job({ tokens: ['only'] }), name: 'open' })).toEqual({
+        notes: [expect.stringMatching(/has no NetworkPolicy.*cannot create resource "networkpolicies"/)],
+      })
+      expect(await listening.check()).toContainEqual({
+        name: 'Isolation',
+        status: 'warning',
+        detail: expect.stringContaining('create networkpolicies'),
+      })
+    })
+    await expect.poll(() => request(pod('train', 1), pod('train', 0)), slow).toBe('reached')
+    await expect.poll(() => request(pod('train', 1), pod('open', 0)), slow).toBe('reached')
+    expect(await request(pod('open', 0), pod('train', 0))).toBe('blocked')
+    await kubernetes.sh('kubectl -n ml delete pods --all --now')
   })
 
   it('keeps a Kubernetes job pending until quota and GPUs are available', async () => {

@@ -1,68 +1,31 @@
 // Three agents submit to a real Kubernetes, with the limited service account of the guide.
-import { cp, readFile, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { Experiment } from '../../../contract/index.ts'
 import { password } from '../../cluster/lab.ts'
 import { launch } from '../../e2e/browser.ts'
 import { allOf, needs } from '../../setup/needs.ts'
 import { presetPack } from '../environments/packs.ts'
 import { LabPage } from '../notebooks/lab-page.ts'
 import { exec, nodes, ServingCluster, small } from '../serving/cluster.ts'
-import { buildPythonImage, pythonImage } from '../serving/programs.ts'
+import { pythonImage } from '../serving/programs.ts'
+import { commandsOf, slow } from './commands.ts'
 import { Kubernetes, needsKubernetes } from './kubernetes.ts'
 
-const slow = { timeout: 120_000, interval: 1000 }
 const secret = 'confidential'
 
 describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium), timeout: 400_000 }, () => {
   let kubernetes: Kubernetes
   let cluster: ServingCluster
-
-  const run = (name: string, script: string, ...options: string[]) => [
-    ...['run', '--cluster', 'big', '--name', name, ...small, ...options],
-    ...['--', 'sh', '-c', script],
-  ]
-  const experiment = (name: string) => cluster.hosts.json<Experiment>('experiment', 'get', name)
-  const log = (name: string) => cluster.cli('experiment', 'logs', name)
-  const kubectl = (args: string) => kubernetes.sh(`kubectl -n ml ${args}`)
-  const register = (name: string, ...options: string[]) =>
-    cluster.cli(
-      'cluster',
-      'compute',
-      'add',
-      name,
-      '--kubeconfig',
-      `${cluster.shared}/kubeconfig`,
-      '--namespace',
-      'ml',
-      ...options,
-    )
-  async function failure(args: string[]): Promise<string> {
-    const { code, stdout, stderr } = await cluster.attempt(args)
-    expect(code, stdout + stderr).not.toBe(0)
-    return stdout + stderr
-  }
-  async function download(name: string): Promise<string> {
-    const directory = path.join(cluster.shared, name)
-    await cluster.cli('experiment', 'download', name, '--to', directory)
-    return directory
-  }
+  const { run, experiment, log, kubectl, register, failure, download, addToCluster, trainWithTorchrun } =
+    commandsOf(() => ({ kubernetes, cluster }))
 
   beforeAll(async () => {
     kubernetes = await Kubernetes.start()
     cluster = await ServingCluster.start()
-    for (const node of nodes) await buildPythonImage(cluster.hosts.machine(node).engine.docker, '/usr/bin')
-    const { host, engine } = cluster.hosts.machine('gpu-1')
-    await kubernetes.importImage(await engine.docker.getImage(pythonImage).get())
-    await writeFile(path.join(cluster.shared, 'kubeconfig'), await kubernetes.connect(host.address))
-    for (const project of ['project', '../distributed/project'])
-      await cp(path.join(import.meta.dirname, project), cluster.project, { recursive: true })
-    await cluster.cli('environment', 'set', 'base', '--image', pythonImage)
-    await cluster.cli('environment', 'default', '--all-users', 'base')
+    await addToCluster()
     await cluster.hosts.cli(['secret', 'set', 'key', '--value-stdin'], secret)
-    await register('big')
-  }, 1_200_000)
+  }, 3_600_000)
   afterEach(() => expect.poll(() => kubernetes.objects(), slow).toBe(''), 150_000)
   afterAll(async () => {
     await kubernetes?.stop()
@@ -97,15 +60,8 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     expect(remote).toEqual({ ...local, cluster: 'big' })
   })
 
-  it('trains with torchrun in two pods', async () => {
-    const options = ['--nodes', '2', '--memory', '1Gi', '--env', `PATH=${kubernetes.pytorch}/bin:/usr/bin`]
-    const output = await cluster.cli(...run('ddp', 'echo pod $(hostname); torchrun ddp.py', ...options))
-    expect(new Set(output.match(/pod submarine-\S+/g)).size).toBe(2)
-    const losses = [...output.matchAll(/epoch \d loss ([\d.]+)/g)].map(([, loss]) => Number(loss))
-    expect(losses[5]).toBeLessThan((losses[0] ?? 0) / 100)
-    const weights = output.match(/weights \S+/g)
-    expect(weights).toEqual([weights?.[0], weights?.[0]])
-  })
+  it('trains with torchrun in two pods without an operator', () =>
+    trainWithTorchrun('ddp', /pod submarine-\S+-worker-0-\d/g))
 
   it('a Kubernetes job stores no secrets in Kubernetes objects, and saves its outputs when stopped', async () => {
     const script = 'trap "echo saved >/output/last; exit" TERM; echo has ${#KEY}; sleep 600 & wait'
@@ -178,7 +134,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
       pythonImage,
       ...small,
     )
-    expect(await kubernetes.objects()).toContain('pod/')
+    expect(await kubernetes.objects()).toMatch(/pod\/.*networkpolicy/s)
     for (const node of nodes) {
       const response = await cluster.request(node, '/endpoints/admin/app/invocations', {
         json: { inputs: [1] },
