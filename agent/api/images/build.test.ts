@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type Actor, ContainerPolicy } from '../../../contract/index.ts'
+import { kinds } from '../../../contract/kinds/index.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { templateOf } from '../../kinds/endpoint/template.ts'
 import { addVersion, contentOf } from '../../kinds/model/register.ts'
@@ -123,15 +124,20 @@ test("serves a model with its run's apt packages, unless the endpoint has anothe
   const source = { kind: 'run', run: null, name: 'x', logged_model: null, path: null, experiment } as const
   await addVersion(world.deps(), admin, 'm', { tree, source })
   const request = { name: 'm', owner: 'admin', team: null, model: resolveModel(world.log.state, 'admin/m') }
-  const recipeFor = async (image: string) => {
+  const recipeFor = async (image: string, cluster = 'local') => {
     const { spec } = await templateOf(world.deps(), admin, {
       ...request,
-      source: { environment: { image }, resources: 'cpu=1,memory=1Gi' },
+      source: { environment: { image }, cluster, resources: 'cpu=1,memory=1Gi' },
     })
     return row(spec.roles['server']?.image_build)?.spec.image_recipe
   }
   expect(await recipeFor('python:3.12')).toEqual({ apt: ['git'] })
   expect(await recipeFor('ubuntu')).toBeUndefined()
+  await services.computes.put(admin, 'big', kinds.compute.input.parse({ submitter: 'k8s' }))
+  await expect(recipeFor('python:3.12', 'big')).rejects.toMatchObject({
+    errors: [{ pointer: '/kernel/apt' }],
+  })
+  expect(await recipeFor('ubuntu', 'big')).toBeUndefined()
 })
 
 test("limits a member's Dockerfile to her own names and to approved images", async () => {

@@ -18,7 +18,7 @@ export class TrainingOperator {
   async installDefinitions(): Promise<void> {
     await this.#kubernetes.sh(`
       for kind in pytorchjobs tfjobs; do kubectl apply --server-side -f ${this.#manifests}/base/crds/kubeflow.org_$kind.yaml; done
-      kubectl wait crd --all --for condition=Established`)
+      until kubectl get pytorchjobs,tfjobs; do sleep 1; done`)
   }
 
   /** No registry is reachable, so the image is put together here. Without kube-proxy, the API server needs its real address. */
