@@ -1,5 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { shippedFiles } from '../daemon/shipped-files.ts'
+import { levelOf } from '../state/rules/upgrade.ts'
+import { raiseFormat } from '../store/data-directory/data-folder.ts'
 import { NodeUpgrade } from '../upgrade/node.ts'
 import { agentVersion } from '../daemon/version.ts'
 import type { AgentContext } from './context.ts'
@@ -11,7 +13,7 @@ export const releaseKey = readFile(shippedFiles.releaseKey, 'utf8').catch(() => 
 
 /** Starts upgrade handling. `replaced` resolves when the agent must restart as another version. */
 export async function openUpgrade(
-  { log, started, versions }: AgentContext,
+  { folder, log, started, versions }: AgentContext,
   { cluster }: Core,
   { blobs }: BlobStores,
 ): Promise<{ replaced: Promise<void> }> {
@@ -23,5 +25,17 @@ export async function openUpgrade(
       (it) => it.stop(),
     )
     .start()
+  // The package of the old version stays installed, and its commands for recovery open the data directory.
+  let raising: Promise<void> | undefined
+  const refuseOldVersions = () => {
+    if (levelOf(cluster.state()) < 2) return
+    raising ??= raiseFormat(folder).catch((err: unknown) =>
+      log.warn({ err }, 'cannot mark the data directory'),
+    )
+  }
+  started.add(cluster.onApplied(refuseOldVersions), (stop) => {
+    stop()
+    return raising
+  })
   return { replaced: promise }
 }

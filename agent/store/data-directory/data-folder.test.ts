@@ -136,8 +136,8 @@ test.each([
   ],
   [
     'a newer format',
-    /format 2, but this agent supports formats up to 1/,
-    inDirectory(() => writeFile(join(data, 'identity.json'), '{"version":2,"all":"new"}')),
+    /format 3, but this agent supports formats up to 2/,
+    inDirectory(() => writeFile(join(data, 'identity.json'), '{"version":3,"all":"new"}')),
   ],
   [
     "another cluster's identity",

@@ -7,8 +7,8 @@ import { hasCode, syncFolder, whenAbsent } from '../disk.ts'
 import { makeFolder, writeFileDurably } from './files.ts'
 import { lockFolder } from './lock.ts'
 
-/** Raised when an older agent could not understand the folder any more. */
-const formatVersion = 1
+/** The newest format. A directory has format 1 for as long as version 0.2 may have to open it again. */
+const formatVersion = 2
 
 const Identity = z.object({
   version: z.int(),
@@ -123,9 +123,14 @@ export async function initFolder(data: string, contents: NewFolder): Promise<voi
   }
 }
 
-export async function writeIdentity(data: string, identity: Identity): Promise<void> {
-  const text = JSON.stringify({ version: formatVersion, ...identity }, null, 2) + '\n'
-  await writeFileDurably(join(data, identityFile), text)
+export async function writeIdentity(data: string, identity: Identity, version = 1): Promise<void> {
+  await writeFileDurably(join(data, identityFile), JSON.stringify({ version, ...identity }, null, 2) + '\n')
+}
+
+/** Makes older versions refuse an open directory, whose state they would misread. */
+export async function raiseFormat({ path, identity }: Pick<DataFolder, 'path' | 'identity'>): Promise<void> {
+  const { version } = Identity.parse(JSON.parse(await readFile(join(path, identityFile), 'utf8')))
+  if (version < formatVersion) await writeIdentity(path, identity, formatVersion)
 }
 
 /** The identity in a data directory, read without its lock, which cannot be written on a full disk. */
