@@ -1,0 +1,281 @@
+// The previous release, built from its own commit, is installed on three hosts with systemd, and is upgraded to this
+// checkout as docs/admin/upgrade.md says. The tests are steps of one story.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { agentVersion, stateLevel } from '../../../agent/daemon/version.ts'
+import { labels } from '../../../agent/node/docker/spec.ts'
+import type { CreateResult } from '../../../cli/hosts/host-batch.ts'
+import type { CliInstallCommands } from '../../../contract/api/routes/cli.ts'
+import type { Experiment, Node, Upgrade } from '../../../contract/index.ts'
+import type { Run } from '../../../contract/tracking/run.ts'
+import { password } from '../../cluster/lab.ts'
+import { Visit } from '../../e2e/browser.ts'
+import type { BareHost } from '../../onboarding/host.ts'
+import { allOf, commands, needs, outside } from '../../setup/needs.ts'
+import { type Shell, type Site, startSite } from '../journey/site.ts'
+import { LabPage } from '../notebooks/lab-page.ts'
+import { pythonImage } from '../serving/programs.ts'
+import { hasPreviousCommit, prepareMedia, previous, project } from './media.ts'
+import { streamRequests } from './request-stream.ts'
+
+const requirements = allOf(
+  needs.bareHosts,
+  needs.engine,
+  needs.chromium,
+  commands('git', 'micromamba', 'tcpdump'),
+  outside(hasPreviousCommit(), `the git history with release ${previous.version} (${previous.commit})`),
+)
+const slow = { timeout: 300_000, interval: 2000 }
+const request = '{"inputs": [[1, 1, 1], [0, 0, 2]]}'
+const reply = { predictions: [6, 6] }
+
+const json = async <T>(shell: Shell, line: string) => JSON.parse(await shell(`${line} -o json`)) as T
+const list = async <T>(shell: Shell, line: string) => (await json<{ items: T[] }>(shell, line)).items
+
+describe(`an upgrade from release ${previous.version}`, { ...requirements, timeout: 1_200_000 }, () => {
+  const cleanUp: (() => unknown)[] = []
+  let site: Site
+  let media: string
+  let admin: Shell
+  let ana: Shell
+  let cluster: CreateResult
+  let lab: LabPage
+  let consoleVisit: Visit
+  let token: string
+  let containersBefore: string[]
+  let endStream: ReturnType<typeof streamRequests> | undefined
+  let isUpgraded = false
+
+  const nodes = () => list<Node>(admin, 'submarine node list')
+  const predict = async () =>
+    JSON.parse(await ana(`submarine endpoint call linear --data '${request}'`)) as unknown
+  const stepsInLog = async () => (await ana('submarine logs count')).match(/^step \d+$/gm) ?? []
+
+  async function installCli(shell: Shell): Promise<void> {
+    const { unix } = JSON.parse(await shell(`curl -k ${cluster.origin}/api/v2/cli`)) as CliInstallCommands
+    await shell(unix)
+  }
+
+  async function visit(link: string): Promise<Visit> {
+    const opened = await Visit.open(site.browser, new URL(link).origin, { ignoreHTTPSErrors: true })
+    opened.page.setDefaultTimeout(slow.timeout)
+    await opened.page.goto(link)
+    return opened
+  }
+
+  /** Returns the ID and the start time of each running container of a task. */
+  async function containers(): Promise<string[]> {
+    const line = `docker ps --quiet --filter label=${labels.task} | xargs -r docker inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}}'`
+    const lists = await Promise.all(site.hosts.map(({ run }) => run(line)))
+    return (lists.join('').match(/.+/g) ?? []).sort()
+  }
+
+  /** Starts a session in the home volume, and expects it to have the files and packages of the first one. */
+  async function expectNewSession(): Promise<void> {
+    const opened = await visit(await ana('submarine notebook start'))
+    const fresh = new LabPage(opened.page)
+    await fresh.opened()
+    await fresh.menu('File', 'New Launcher')
+    await fresh.newNotebook()
+    await fresh.run('import mine, mlflow; print(open("notes.txt").read(), mine.origin, sep=" and ")')
+    await fresh.output('my notes and my package')
+    await opened.close()
+    await ana('submarine notebook stop')
+  }
+
+  beforeAll(async () => {
+    const directory = await mkdtemp(path.join(tmpdir(), 'submarine-upgrade-'))
+    cleanUp.push(() => rm(directory, { recursive: true, force: true }))
+    media = path.join(directory, 'media')
+    await prepareMedia(media)
+    site = await startSite(directory, (step) => cleanUp.push(step))
+    admin = await site.shellOf('admin', media)
+    ana = await site.shellOf('ana', project)
+  }, 3_600_000)
+  afterAll(async () => {
+    await endStream?.()
+    for (const step of cleanUp.reverse()) await step()
+  })
+
+  it('installs the previous release on three hosts, with an image, two packs and a user', async () => {
+    await admin(`ln -s ${media}/previous/bin/submarine ~/.local/bin/`)
+    await admin(`echo ${site.hosts[0]?.password} > ~/password`)
+    const hosts = site.hosts.map(({ target, hostKey }) => `${target} --host-key ${hostKey}`).join(' ')
+    const options = `--bundle submarine-agent-${previous.version}-*.tar.gz --password-file ~/password`
+    cluster = await json(admin, `submarine cluster create ${hosts} ${options}`)
+    const ready = { liveness: 'ready', inventory: { agent_version: previous.version } }
+    await expect.poll(nodes, slow).toMatchObject(Array(3).fill(ready))
+    await admin(`
+      submarine image import python.tar --name ${pythonImage}
+      submarine environment import jupyterlab.pack.tar
+      submarine environment settings --jupyterlab admin/jupyterlab
+      submarine environment import ml.pack.tar
+      submarine environment default --all-users ml
+      echo '${password}' | submarine user create ana --password-stdin`)
+    await installCli(ana)
+    await ana(`echo '${password}' | submarine login --user ana --password-stdin`)
+  })
+
+  it('starts an endpoint, a notebook and a job, and imports the new release', async () => {
+    const [link] = await Promise.all([
+      ana('submarine notebook start'),
+      ana('submarine run --detach --name count --project steps --retries 2 -- python count.py'),
+      ana(`
+        submarine run --name first --cpu 0.4 -- python train.py
+        submarine model register linear --from first/linear.json --alias champion
+        submarine serve linear@champion --script serve.py`),
+      admin(`submarine upgrade import next/submarine-release-${agentVersion}.tar`),
+    ])
+    token = await ana('submarine token create script')
+
+    lab = new LabPage((await visit(link)).page)
+    await lab.newNotebook()
+    await lab.run(
+      [
+        'import pathlib, site',
+        'pathlib.Path("notes.txt").write_text("my notes")',
+        // Version 0.2 let `%pip install` write to this directory.
+        'pathlib.Path(site.getusersitepackages(), "mine.py").write_text("origin = \'my package\'")',
+        'answer = 6 * 7; print("before", answer)',
+      ].join('; '),
+    )
+    await lab.output('before 42')
+    await lab.saveAs('explore.ipynb')
+    await expect.poll(() => ana('submarine notebook list'), slow).toContain('explore')
+
+    consoleVisit = await visit(cluster.origin)
+    await consoleVisit.page.getByLabel('User name').fill('ana')
+    await consoleVisit.page.getByLabel('Password', { exact: true }).fill(password)
+    await consoleVisit.page.getByRole('button', { name: 'Log in' }).click()
+    await consoleVisit.page.getByRole('navigation', { name: 'Main' }).waitFor()
+
+    await expect.poll(stepsInLog, slow).toContain('step 3')
+    containersBefore = await containers()
+    expect(containersBefore).toHaveLength(3)
+  })
+
+  it('answers every request to the endpoint while the previous CLI upgrades the nodes', async () => {
+    const urls = site.hosts.map(({ address }) => `https://${address}:7461/endpoints/ana/linear/invocations`)
+    endStream = streamRequests(urls, await ana('submarine api-key create client'), request)
+    await admin(`submarine upgrade start ${agentVersion} --wait`)
+    const ready = { liveness: 'ready', inventory: { agent_version: agentVersion } }
+    await expect.poll(nodes, slow).toMatchObject(Array(3).fill(ready))
+    const status = () => json<Upgrade>(admin, 'submarine upgrade status')
+    await expect.poll(status, slow).toMatchObject({ state: 'done', state_level: stateLevel })
+    isUpgraded = true
+    const { replies, retries, slowestMs } = await endStream()
+    console.log(replies, `${retries} connections failed, and the slowest request took ${slowestMs} ms.`)
+    expect(Object.keys(replies)).toEqual([`200 ${JSON.stringify(reply)}`])
+  })
+
+  describe('afterwards', () => {
+    beforeEach(({ skip }) => skip(!isUpgraded, 'the upgrade failed'))
+
+    it('accepts the logins and the token of the previous release, and its CLI', async () => {
+      expect(await ana('submarine --version')).toBe(previous.version)
+      expect(await ana(`SUBMARINE_TOKEN=${token} submarine ps`)).toMatch(/count .*Running/)
+      expect(await predict()).toEqual(reply)
+      await consoleVisit.goto('/experiments')
+      await consoleVisit.page.getByRole('link', { name: 'count' }).first().waitFor()
+      await consoleVisit.close()
+    })
+
+    it("continues in the open notebook with the kernel's variable, and stores the notebook", async () => {
+      await lab.run('print("after", answer)')
+      await lab.output('after 42')
+      await lab.save()
+      const stored = () => ana('cd $(mktemp -dp ~); submarine notebook export explore >&2; cat *')
+      await expect.poll(stored, slow).toMatch(/before 42.*after 42/s)
+    })
+
+    it('runs the job, the notebook and the endpoint in the same containers', async () => {
+      expect(await containers()).toEqual(containersBefore)
+    })
+
+    it("ends the job in its first attempt, with each step in its log, its output and both trackers' runs", async () => {
+      await ana('submarine exec count -- touch /tmp/end')
+      const job = () => json<Experiment>(ana, 'submarine experiment get count')
+      await expect.poll(job, slow).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
+      const logged = await stepsInLog()
+      const steps = [...logged.keys()]
+      expect(logged).toEqual(steps.map((step) => `step ${step}`))
+      const download = (line: string) => ana(`cd $(mktemp -dp ~); ${line} >&2; cat steps.txt`)
+      expect(await download('submarine cp count:steps.txt .')).toBe(logged.join('\n'))
+
+      const runs = await list<Run>(ana, 'submarine runs list --project steps')
+      expect(runs.map(({ name, status }) => `${name} ${status}`).sort()).toEqual([
+        'by-mlflow FINISHED',
+        'by-sdk FINISHED',
+      ])
+      for (const { id, name } of runs) {
+        const csv = await ana(`submarine runs export ${id} ${name.replace('-', '_')}`)
+        const [head = [], ...rows] = csv.split('\n').map((line) => line.split(','))
+        expect(rows.map((row) => Number(row[head.indexOf('step')]))).toEqual(steps)
+        if (name === 'by-mlflow')
+          expect(await download(`submarine runs download ${id} --to .`)).toBe(logged.join('\n'))
+      }
+    })
+
+    it('runs a job that the previous CLI submits', async () => {
+      expect(await ana('submarine run -- python train.py')).toContain('trained')
+    })
+
+    it('installs the new CLI over the previous one, which stays logged in', async () => {
+      await admin('rm ~/.local/bin/submarine')
+      for (const shell of [admin, ana]) await installCli(shell)
+      expect(await ana('submarine --version')).toBe(agentVersion)
+      expect(await ana('submarine account whoami')).toContain('ana')
+    })
+
+    it('reruns an experiment of the previous release', async () => {
+      expect(await ana('submarine experiment rerun first --wait')).toContain('trained')
+    })
+
+    it('starts a notebook with the JupyterLab, the files and the packages of the previous release', async () => {
+      await lab.page.close()
+      await ana('submarine notebook stop')
+      await expectNewSession()
+    })
+
+    it('builds the kernel of the new JupyterLab pack, and starts a notebook with it', async () => {
+      await admin('submarine environment import next/jupyterlab.pack.tar')
+      await expectNewSession()
+    })
+
+    it('builds the kernel of a pyproject.toml from the wheels of the previous pack', async () => {
+      const printed = await ana(`
+        cd $(mktemp -dp ~)
+        printf '[project]\\nname = "small"\\nversion = "1"\\ndependencies = ["click"]\\n' > pyproject.toml
+        submarine run -- python -c 'import click; print("installed")'`)
+      expect(printed).toContain('installed')
+    })
+
+    it('deploys the endpoint again', async () => {
+      await ana('submarine serve linear@champion --script serve.py --cpu 0.5')
+      expect(await predict()).toEqual(reply)
+    })
+
+    it('passes the checks of the doctor', async () => {
+      await admin('submarine doctor')
+      expect(await admin('submarine cluster event list')).not.toContain('state_differs')
+      expect(site.outbound()).toEqual([])
+    })
+
+    it("keeps the previous package's commands out of the data directory, until the new package replaces them", async () => {
+      const host = site.hosts[0] as BareHost
+      await host.run('systemctl stop submarine')
+      const recover =
+        'PATH=/usr/local/bin:$PATH submarine cluster recover --from-data /var/lib/submarine </dev/null'
+      await expect(host.run(recover)).rejects.toThrow('The data directory has format 2')
+      const bundle = `next/submarine-agent-${agentVersion}-linux-${process.arch}.tar.gz`
+      await host.put(path.join(media, bundle), '/root/agent.tar.gz')
+      await host.run('cd /root && tar -xzf agent.tar.gz && sh submarine-agent-*/install.sh')
+      await host.run('systemctl start submarine')
+      expect(await host.run('PATH=/usr/local/bin:$PATH submarine --version')).toContain(agentVersion)
+      await expect.poll(nodes, slow).toMatchObject(Array(3).fill({ liveness: 'ready' }))
+      await expect.poll(predict, slow).toEqual(reply)
+    })
+  })
+})
