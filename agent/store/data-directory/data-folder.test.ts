@@ -5,7 +5,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createCa, createKeyAndRequest, type Pair, signNode } from '../../pki/crypto/ca.ts'
-import { checkUnused, initFolder, type NewFolder, openFolder, writeClusterKeys } from './data-folder.ts'
+import {
+  checkUnused,
+  initFolder,
+  type NewFolder,
+  openFolder,
+  raiseFormat,
+  writeClusterKeys,
+} from './data-folder.ts'
 
 let root: string
 let data: string
@@ -70,6 +77,15 @@ test("an agent can open its data directory before it has the cluster's encryptio
   const again = await openFolder(data)
   expect(again.clusterKeys).toEqual([clusterKey, Buffer.alloc(32, 8)])
   await again.close()
+})
+
+test('writes the format that version 0.2 opens, until the format is raised', async () => {
+  const stored = async () => JSON.parse(await readFile(join(data, 'identity.json'), 'utf8')) as unknown
+  await initFolder(data, await contents())
+  expect(await stored()).toEqual({ version: 1, ...identity })
+  await raiseFormat({ path: data, identity })
+  expect(await stored()).toEqual({ version: 2, ...identity })
+  await (await openFolder(data)).close()
 })
 
 test('throws not_found for a missing or empty data directory', async () => {
