@@ -56,6 +56,11 @@ export class FairShareQueue {
     return turn === this.#overdue.first
   }
 
+  /** Returns an overdue turn to its place in the usual order. */
+  postpone(turn: Turn): void {
+    this.#overdue.waive(turn)
+  }
+
   /** Returns the same turn until it is skipped or ended. */
   next(): Turn | undefined {
     if (this.#overdue.first) return this.#overdue.first

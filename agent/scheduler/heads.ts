@@ -53,6 +53,8 @@ export class Heads {
   /** The pools that already have a hold. */
   readonly #pools = new Set<string>()
   #tried = 0
+  /** These have their own limit, so that they cannot use up the tries of higher priorities. */
+  #triedOverdue = 0
 
   constructor(parts: HeadParts) {
     this.#parts = parts
@@ -68,7 +70,8 @@ export class Heads {
     const { workload } = gang
     if (held.holds.some(({ kind, owner }) => kind === 'nominated' && owner.id === workload.id))
       return { leave: verdicts.nominated() }
-    this.#tried++
+    if (!overdue) this.#tried++
+    else if (this.#triedOverdue++ >= mostTried) return {}
     yield* calendar.prepare(workload)
     const reserved = held.reserved(workload)
     const { beyond, bounds, boundNow } = lastingBounds(held.holds, workload, leaving, reserved)

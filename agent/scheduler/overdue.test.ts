@@ -151,3 +151,35 @@ it('still preempts a low-priority job that is old only because it has run for lo
     replica.end(`high-${round}`, hour)
   }
 })
+
+it('does not block high-priority jobs for an overdue job that waits for a distant time limit', () => {
+  const replica = current(2)
+  replica.submit('blocker', { gpu: 1, owner: 'eve', timeout_seconds: 300 * 86_400 })
+  replica.run('blocker', 'node-1', ['GPU-1-0'])
+  replica.submit('large', { ...low, gpu: 2, owner: 'eve' })
+  replica.now += 4 * day
+  replica.submit('urgent', high)
+  expect(pass(replica).placed).toEqual(['urgent'])
+})
+
+it('still holds capacity within its priority for an overdue job that waits for a task that may never end', () => {
+  const replica = current(2)
+  replica.submit('long', { gpu: 1, owner: 'eve' })
+  replica.run('long', 'node-1', ['GPU-1-0'])
+  replica.submit('large', { gpu: 2 })
+  replica.now += 4 * day
+  replica.submit('small', { gpu: 1, owner: 'eve' })
+  expect(pass(replica).placed).toEqual([])
+})
+
+it('still preempts for a high-priority job while many overdue jobs cannot start', () => {
+  const replica = current(2)
+  replica.submit('server', { gpu: 1, owner: 'eve' })
+  replica.run('server', 'node-1', ['GPU-1-0'])
+  replica.submit('filler', low)
+  replica.run('filler', 'node-1', ['GPU-1-1'])
+  for (let n = 1; n <= 8; n++) replica.submit(`large-${n}`, { ...low, gpu: 2, cpu: n, owner: 'eve' })
+  replica.now += 4 * day
+  replica.submit('urgent', high)
+  expect(pass(replica).left).toEqual(['filler'])
+})

@@ -17,9 +17,12 @@ export const overdueAt = (createdAt: number, { past = [] }: TaskRow): number =>
 export const mayStartOverdue = (last: ShareRow['overdue'], createdAt: number, now: number): boolean =>
   !last || now - Date.parse(last.started_at) >= overdueAfterMs || createdAt < Date.parse(last.created_at)
 
-/** Whether a task has run for days without a time limit. A hold that waits for it could block all priorities forever. */
-export const mayNeverEnd = ({ task, certain }: { task: TaskRow; certain: boolean }, now: number): boolean =>
-  !certain && now - Date.parse(task.started_at ?? '') >= overdueAfterMs
+/** Whether a task has run for days, and may run for days more. A hold that waits for it could block all priorities forever. */
+export const mayNeverEnd = (
+  { task, at, certain }: { task: TaskRow; at: number; certain: boolean },
+  now: number,
+): boolean =>
+  (!certain || at - now >= overdueAfterMs) && now - Date.parse(task.started_at ?? '') >= overdueAfterMs
 
 /** The overdue workloads of one pass, which go before all priorities: the oldest first, and one for each user. */
 export class Overdue {

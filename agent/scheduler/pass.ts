@@ -160,7 +160,9 @@ export class Pass {
       const before = this.#workDone
       const blocked = this.#serve(turns, turn)
       if (blocked) {
-        this.#refuse(turns, turn, blocked.gang, yield* this.#head(turns, turn, blocked))
+        const verdict = yield* this.#head(turns, turn, blocked)
+        if (verdict) this.#refuse(turns, turn, blocked.gang, verdict)
+        else turns.postpone(turn)
         if (!this.#heads.mayBe(blocked.gang)) this.#endHopeless(turns)
       }
       if (++served < firstTurns || served % turnsAtOnce === 0 || this.#workDone > before) yield
@@ -330,10 +332,15 @@ export class Pass {
     return null
   }
 
-  /** Preempts or holds capacity for a gang, and returns its verdict. After a long wait, a hold makes it next in line. */
-  *#head(turns: FairShareQueue, turn: Turn, blocked: Blocked): Generator<void, Verdict, void> {
-    const { leave, hold } = yield* this.#heads.makeWay(blocked.gang, turns.isOverdue(turn))
+  /**
+   * Preempts or holds capacity for a gang, and returns its verdict. After a long wait, a hold makes it next in line.
+   * Returns null for an overdue gang that gets no hold, because it can still get one within its own priority.
+   */
+  *#head(turns: FairShareQueue, turn: Turn, blocked: Blocked): Generator<void, Verdict | null, void> {
+    const overdue = turns.isOverdue(turn)
+    const { leave, hold } = yield* this.#heads.makeWay(blocked.gang, overdue)
     if (leave) return leave
+    if (!hold && overdue && !this.#place.has(blocked.entry.workload.id)) return null
     if (!hold) turns.waive(turn)
     else if (this.#starves(blocked.entry)) {
       this.#heldQuota.holdFrom(blocked, hold.at)
