@@ -81,3 +81,13 @@ it('charges an image that has lost its name until it is deleted by its digest', 
   await services.images.remove(ana, items[0]?.id ?? '')
   expect(await charged(ana)).toBe(1)
 })
+
+it('charges an image that has lost its last name to the user who had that name', async () => {
+  await add(ana, 'ana/same:1', base, one)
+  const { items } = await add(bob, 'bob/same:1', base, one)
+  await services.images.remove(ana, 'ana/same:1')
+  await add(bob, 'bob/same:1', two)
+  expect([await charged(ana), await charged(bob)]).toEqual([0, 3])
+  await services.images.remove(bob, items[0]?.id ?? '')
+  expect(await charged(bob)).toBe(1)
+})

@@ -5,6 +5,7 @@ import { idsOf, isWanted } from '../images.ts'
 import type { ImageRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
+import { supportsLevel } from './upgrade.ts'
 
 const shown = (row: Pick<ImageRow, 'digest' | 'names'>) => row.names[0] ?? row.digest.slice(0, 19)
 
@@ -54,7 +55,10 @@ function takeName(tx: Transaction, name: string, digest: string, replaces: reado
   for (const row of tx.state.images.values()) {
     if (row.digest === digest || !row.names.includes(name)) continue
     if (!replaces.includes(row.digest)) throw overtaken(name)
-    tx.put('images', row.digest, { ...row, names: row.names.filter((one) => one !== name) })
+    const names = row.names.filter((one) => one !== name)
+    // An image without names counts toward its importer's quota, who may have deleted their own name long ago.
+    const heir = !names.length && supportsLevel(tx.state, 2) && row.named_by?.[name]
+    tx.put('images', row.digest, { ...row, names, ...(heir && { imported_by: heir }) })
     tx.event(
       'image.renamed',
       { kind: 'image', id: row.digest },
