@@ -48,7 +48,6 @@ import { moved, setOutputStorage } from './output-storage.ts'
 import { updatePublicAccess } from './rules/public-access.ts'
 import { adopt } from './rules/remote.ts'
 import { stopTokenWork } from './rules/token-work.ts'
-import { tokensOf } from './token-trail.ts'
 import { recordBuiltImage } from './image-builds.ts'
 
 /** These rules check every invariant of the cluster. */
@@ -186,7 +185,8 @@ export function apply(state: State, index: number, entry: Entry): Audited {
     throw new UnknownCommand(
       `Entry ${index} contains the unknown command ${String(entry.command.type)} (version ${String(entry.v)}).`,
     )
-  const tx = new Transaction(state, index, entry.at, actorName(entry.actor), tokensOf(entry.actor))
+  const { at, actor } = entry
+  const tx = new Transaction(state, index, at, actorName(actor), actor.kind === 'user' ? actor : {})
   try {
     const value = rule(tx, entry.command) ?? null
     const result = audited(state, index, entry, { ...tx.end(), outcome: { value } })

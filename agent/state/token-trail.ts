@@ -1,21 +1,26 @@
 // Records which tokens started work, so that revoking a leaked token can stop it.
-import type { Actor } from '../../contract/index.ts'
+import { ProblemError } from '../../contract/index.ts'
 import { supportsLevel } from './rules/upgrade.ts'
+import type { TokenRow } from './state.ts'
 import type { Transaction } from './transaction.ts'
 
-/** The oldest ones are retained, so that a thief cannot hide the stolen token behind a long chain of new ones. */
-const mostCreators = 7
+/** The oldest ones are retained, so that a thief cannot hide the stolen token behind many new ones. */
+const mostInChain = 8
 const mostRecorded = 32
 
-/** Returns the IDs of the actor's token and of the tokens behind it, oldest first. */
-export function tokensOf(actor: Actor): readonly string[] {
-  if (actor.kind !== 'user') return []
-  const { via = [], token } = actor
-  return token === undefined ? via : [...via.slice(0, mostCreators), token]
-}
+/** Returns the ID under which a token is shown. */
+export const tokenId = (sha256: string, { id }: Pick<TokenRow, 'id'>): string => id ?? sha256.slice(0, 12)
 
-/** Returns the field `via` for a row that the command starts. `earlier` has the tokens that remain responsible for it. */
+/**
+ * Returns the field `via` for a row that the command starts. `earlier` has the tokens that remain responsible for it.
+ * Throws ProblemError `unauthenticated` if the actor's token is gone, because the work would outlive its revocation.
+ */
 export function trailOf(tx: Transaction, earlier: readonly string[] = []): { via?: readonly string[] } {
-  if (!tx.tokens.length || !supportsLevel(tx.state, 2)) return {}
-  return { via: [...earlier.filter((id) => !tx.tokens.includes(id)), ...tx.tokens].slice(-mostRecorded) }
+  const { token, via = [] } = tx.credentials
+  const chain = token === undefined ? via : [...via.slice(0, mostInChain - 1), token]
+  if (!chain.length || !supportsLevel(tx.state, 2)) return {}
+  if (token !== undefined && !tx.state.tokens.some((row, sha256) => tokenId(sha256, row) === token))
+    throw new ProblemError('unauthenticated', 'Your token was revoked while the request was in progress.')
+  const all = [...earlier.filter((id) => !chain.includes(id)), ...chain]
+  return { via: all.toSpliced(mostInChain, Math.max(0, all.length - mostRecorded)) }
 }

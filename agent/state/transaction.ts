@@ -1,5 +1,11 @@
 import { Map as ImmutableMap } from 'immutable'
-import { type Event, type EventCode, ProblemError, type StoredReason } from '../../contract/index.ts'
+import {
+  type Event,
+  type EventCode,
+  ProblemError,
+  type StoredReason,
+  type UserActor,
+} from '../../contract/index.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { message } from '../../contract/messages/cluster.ts'
 import { resourceRefs, workloadRefs } from './references.ts'
@@ -59,6 +65,7 @@ export const emptyState: State = Object.fromEntries(
 /** A row as a rule writes it: its version is set by the transaction. */
 type Row<T extends TableName> = Omit<Rows[T], 'resource_version'>
 
+type Credentials = Pick<UserActor, 'token' | 'via'>
 type MessageKey = Parameters<typeof message>[0]
 type MessageArgs<K extends MessageKey> = Parameters<typeof message<K>>[1]
 
@@ -87,19 +94,19 @@ export class Transaction {
   /** The proposer's time (RFC 3339). Rules use it instead of a clock, so that all members get the same result. */
   readonly at: string
   readonly actor: string
-  /** The IDs of the actor's token and of the tokens behind it, oldest first. */
-  readonly tokens: readonly string[]
+  /** The ID of the actor's token, and those of the tokens behind it. A schedule or pipeline has only the latter. */
+  readonly credentials: Credentials
   #state: State
   readonly #changed = new Map<TableName, Set<string>>()
   readonly #events: EventRow[] = []
   readonly #archived = new Map<string, ArchiveChange>()
 
-  constructor(state: State, index: number, at: string, actor: string, tokens: readonly string[] = []) {
+  constructor(state: State, index: number, at: string, actor: string, credentials: Credentials = {}) {
     this.#state = state
     this.index = index
     this.at = at
     this.actor = actor
-    this.tokens = tokens
+    this.credentials = credentials
   }
 
   /** The name of the user, task or node that proposed the command, or `system`. */

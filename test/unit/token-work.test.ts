@@ -1,7 +1,8 @@
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { World } from '../../agent/api/testing/world.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
 import { scheduleController } from '../../agent/kinds/schedule/controller.ts'
+import type { Command } from '../../agent/state/commands.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { createClient } from '../../contract/index.ts'
 
@@ -31,6 +32,11 @@ const createToken = (creator: string, name: string, scopes = ['*']) =>
   clientOf(creator).call('tokens.create', { body: { name, scopes } })
 const submit = (token: string, name: string, more: object = { command: 'true' }) =>
   clientOf(token).call('experiments.create', { body: { name, ...more } })
+const deploy = (token: string, command: string, endpoint = 'chat') =>
+  clientOf(token).call('endpoints.put', {
+    params: { endpoint },
+    body: { command, environment: { image: 'llm' } },
+  })
 const active = () =>
   [...world.log.state.workloads.values()].flatMap((row) => (row.stop_requested ? [] : [row.name])).sort()
 const workOf = async (token: string, id: string) =>
@@ -145,4 +151,68 @@ it('records no token while a node runs version 0.2, and still revokes it', async
     stdout: expect.stringContaining('no active work') as string,
   })
   await expect(submit(token, 'again')).rejects.toMatchObject({ status: 401 })
+})
+
+/** Runs `meanwhile` just before the next command of this type is committed. */
+function before(type: Command['type'], meanwhile: () => Promise<unknown>): void {
+  const propose = world.cluster.propose.bind(world.cluster)
+  const spy = vi.spyOn(world.cluster, 'propose').mockImplementation(async (command, actor) => {
+    if (command.type === type) {
+      spy.mockRestore()
+      await meanwhile()
+    }
+    return propose(command, actor)
+  })
+}
+
+it.each([
+  ['token.create', (token: string) => createToken(token, 'backdoor')],
+  ['workload.create', (token: string) => submit(token, 'miner')],
+  ['resource.put', (token: string) => deploy(token, 'serve {port}')],
+] as const)('refuses a %s that was in progress when its token was revoked', async (type, request) => {
+  const ana = world.logIn('ana')
+  const { id, token } = await createToken(ana, 'ci')
+  before(type, () => revoke(ana, ['--stop', id]))
+  await expect(request(token)).rejects.toMatchObject({ status: 401 })
+})
+
+it('stops the run that a schedule was submitting when its token was revoked', async () => {
+  const ana = world.logIn('ana')
+  const { id, token } = await createToken(ana, 'ci')
+  const body = { cron: '@daily', experiment: { name: 'tick', command: 'true' } }
+  await clientOf(token).call('schedules.put', { params: { schedule: 'nightly' }, body })
+  before('workload.create', () => revoke(ana, ['--stop', id]))
+  await scheduleController(world.cluster, served.services.experiments)
+    .reconcile(world.log.state, 'ana/nightly', world.now + 2 * 86_400_000)
+    .effect?.()
+  expect([world.log.state.workloads.size, active()]).toEqual([1, []])
+})
+
+it('attributes an endpoint to a token that rolls it back or adds replicas, but not to one that removes them', async () => {
+  const ana = world.logIn('ana')
+  const params = { endpoint: 'chat' }
+  for (const command of ['mine {port}', 'serve {port}']) await deploy(ana, command)
+  const workAfter = async (change: (client: ReturnType<typeof clientOf>) => Promise<unknown>) => {
+    const { id, token } = await createToken(ana, 'ci')
+    await change(clientOf(token))
+    return (await workOf(ana, id)).length
+  }
+  expect([
+    await workAfter((client) => client.call('endpoints.rollback', { params, body: { revision: 1 } })),
+    await workAfter((client) => client.call('endpoints.edit', { params, body: { min_replicas: 2 } })),
+    await workAfter((client) => client.call('endpoints.edit', { params, body: { min_replicas: 1 } })),
+  ]).toEqual([1, 1, 0])
+})
+
+it('still lists an endpoint after the thief has saved it with many tokens of another account', async () => {
+  const [ana, ben] = [world.logIn('ana'), world.logIn('ben')]
+  const { id, token } = await createToken(ana, 'ci')
+  await deploy(token, 'mine {port}')
+  await clientOf(token).call('endpoints.share', {
+    params: { endpoint: 'chat' },
+    body: { visibility: 'private', shares: [{ with: 'user:ben', level: 'write' }] },
+  })
+  for (let n = 0; n < 32; n++)
+    await deploy((await createToken(ben, `t${n}`)).token, 'mine {port}', 'ana/chat')
+  expect(await workOf(ana, id)).toEqual(['endpoint chat'])
 })

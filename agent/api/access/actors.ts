@@ -1,7 +1,7 @@
 import { type Actor, holdsResources, type TeamRole, type UserActor } from '../../../contract/index.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import { memoize } from '../../state/memoize.ts'
-import { tokenId } from '../../state/rules/tokens.ts'
+import { tokenId } from '../../state/token-trail.ts'
 import type { State, TaskRow, TokenRow, UserRow } from '../../state/state.ts'
 
 type Teams = Readonly<Record<string, TeamRole>>

@@ -10,7 +10,7 @@ import {
 } from '../../../contract/index.ts'
 import type { TokenWork } from '../../../contract/cluster/users.ts'
 import { newToken } from '../../pki/crypto/seal.ts'
-import { tokenId } from '../../state/rules/tokens.ts'
+import { tokenId } from '../../state/token-trail.ts'
 import { workOfToken } from '../../state/rules/token-work.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State, TokenRow, WorkloadRow } from '../../state/state.ts'

@@ -32,6 +32,9 @@ export function scheduleController(cluster: Cluster, experiments: ExperimentServ
       if (spec.overlap === 'replace') await experiments.stop(actor, last.id)
     }
     const { id } = await experiments.create(actor, spec.experiment, { dryRun: false, idempotencyKey })
+    // A submission can take long, and revoking a token may have paused the schedule in the meantime.
+    if (resourceOf(cluster.state(), 'schedule', row.id)?.spec.paused)
+      await cluster.propose({ type: 'workload.stop', id }, { kind: 'system' })
     return { outcome: 'submitted', experiment: id }
   }
 

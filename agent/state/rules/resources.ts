@@ -22,9 +22,8 @@ export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
   putSpec(tx, command)
   const row = tx.getOrThrow('resources', resourceKey(command), kind)
   // The owner's PUT replaces all that the resource runs. Another user's may leave it as it was.
-  const { via } = trailOf(tx, tx.who === row.owner ? [] : row.via)
-  if (via && workOf(row) && via.join() !== row.via?.join())
-    tx.restore('resources', resourceKey(row), { ...row, via })
+  const via = workOf(row) && trailOf(tx, tx.who === row.owner ? [] : row.via).via
+  if (via && via.join() !== row.via?.join()) tx.restore('resources', resourceKey(row), { ...row, via })
   if (data) tableOf(kind).afterPut?.(tx, tx.getOrThrow('resources', resourceKey(command), kind), data)
 }
 

@@ -2,7 +2,7 @@ import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { TokenRow } from '../state.ts'
-import { trailOf } from '../token-trail.ts'
+import { tokenId, trailOf } from '../token-trail.ts'
 import type { Transaction } from '../transaction.ts'
 
 type Entry = readonly [sha256: string, token: TokenRow]
@@ -10,9 +10,6 @@ type Entry = readonly [sha256: string, token: TokenRow]
 /** Keeps a script that logs in repeatedly from filling the in-memory state. */
 const maxLogins = 200
 const mostApiTokens = 200
-
-/** Returns the ID under which a token is shown. */
-export const tokenId = (sha256: string, { id }: Pick<TokenRow, 'id'>): string => id ?? sha256.slice(0, 12)
 
 export function create(tx: Transaction, command: CommandOf<'token.create'>): void {
   const { type: _, sha256, ...token } = command

@@ -107,7 +107,8 @@ export function follow(tx: Transaction, { id, inspected }: CommandOf<'endpoint.f
 function edited(tx: Transaction, row: EndpointRow, spec: EndpointRow['spec']): EndpointRow {
   recheckAccess(tx, 'endpoint:edit', resourceTarget(row))
   const max_replicas = Math.max(spec.max_replicas, spec.min_replicas)
-  const trail = row.spec.stopped && !spec.stopped ? trailOf(tx, row.via) : {}
+  const grows = spec.min_replicas > row.spec.min_replicas || max_replicas > row.spec.max_replicas
+  const trail = !spec.stopped && (row.spec.stopped || grows) ? trailOf(tx, row.via) : {}
   const next = { ...row, ...trail, spec: { ...spec, max_replicas }, version: row.version + 1 }
   tx.put('resources', resourceKey(row), { ...next, updated_at: tx.at, updated_by: tx.actor })
   const text = message('resource.updated', { who: tx.who, kind: 'endpoint', id: row.id })
@@ -182,5 +183,5 @@ export function rollback(tx: Transaction, { id, revision }: CommandOf<'endpoint.
     ...(found.model && { model: `${found.model.id}@${found.model.version}` }),
     canary_percent: 100,
   }
-  rollOut(tx, edited(tx, row, spec), found)
+  rollOut(tx, edited(tx, { ...row, ...trailOf(tx, row.via) }, spec), found)
 }
