@@ -6,7 +6,13 @@ import { pollExperiment } from '../connection/watch.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** Follows each image and kernel build of a workload, until all have succeeded or one has not. */
+/** How many of a collapsed log's last lines are shown while the build runs, and after it has failed. */
+const [liveLines, failureLines] = [6, 40]
+
+/**
+ * Follows each image and kernel build of a workload, until all have succeeded or one has not. On a terminal, the logs are
+ * collapsed: their last lines are redrawn in place, and stay only if the build fails.
+ */
 export async function followBuilds(
   terminal: Terminal,
   connection: Connection,
@@ -16,21 +22,29 @@ export async function followBuilds(
   const ids = Object.values(spec.roles).flatMap(({ image_build, kernels = [] }) =>
     [image_build, ...kernels.map(({ build }) => build)].filter((id) => id !== undefined),
   )
-  for (const id of new Set(ids))
-    if ((await followBuild(terminal, connection, id, signal)).state !== 'Succeeded') return
+  for (const id of new Set(ids)) {
+    const tail: string[] = []
+    const collapse = (line: string) => {
+      if (tail.push(line) > failureLines) tail.shift()
+      terminal.live?.(tail.slice(-liveLines))
+    }
+    const built = followBuild(terminal, connection, id, signal, terminal.live && collapse)
+    if ((await built.finally(() => tail.length && terminal.live?.([]))).state === 'Succeeded') continue
+    return tail.forEach((line) => terminal.err(`${line}\n`))
+  }
 }
 
-/** Prints the log of an unfinished build to stderr. Returns the build when it has ended. */
+/** Prints the log of an unfinished build to stderr, or passes its lines to `write`. Returns the build when it has ended. */
 export async function followBuild(
   terminal: Terminal,
   { client }: Connection,
   id: string,
   signal: AbortSignal,
+  write = (line: string) => terminal.err(`${line}\n`),
 ): Promise<Experiment> {
   const build = await client.call('experiments.get', { params: { experiment: id }, signal })
   if (isFinal(build.state)) return build
-  const printLine = (text: string) =>
-    terminal.err(`${terminal.paint('dim', `${build.name} | ${plain(text)}`)}\n`)
+  const printLine = (text: string) => write(terminal.paint('dim', `${build.name} | ${plain(text)}`))
   terminal.err(`${headingOf(build)}\n`)
   let shown: string | undefined
   const show = ({ state, tasks: [task] }: Experiment) => {

@@ -101,7 +101,7 @@ export async function followToEnd(
   const status = new RunStatus(terminal, client)
   const over = new AbortController()
   // The experiment reports a failed build itself.
-  if (showLog) followBuilds(status.terminal, connection, experiment, over.signal).catch(() => undefined)
+  const builds = showLog && followBuilds(status.terminal, connection, experiment, over.signal).catch(() => {})
   const following = Promise.all([
     pollExperiment(client, id, status.show, over.signal),
     experiment.progress
@@ -115,6 +115,8 @@ export async function followToEnd(
   // Following continues while the user is asked, so that no log line is lost.
   const untilEnd = async (signal: AbortSignal) => {
     const [final] = await Promise.race([following, rejectOnAbort(signal)])
+    // The end of the build's log shows the cause.
+    if (final.reason?.code === 'kernel_failed') await Promise.race([builds, rejectOnAbort(signal)])
     status.terminal.err(savedOutputsText(final))
     return final
   }

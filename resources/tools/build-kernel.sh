@@ -140,6 +140,9 @@ find_python() {
   python=$prefix/python/bin/python3
 }
 
+# The agent stores the files after this script ends, which can take minutes.
+finish() { echo "Saving the kernel in the cluster" && exit 0; }
+
 quoted() { sed "s/'/''/g; s/.*/  - '&'/"; }
 
 case $KERNEL_PYTHON in
@@ -159,7 +162,7 @@ else
     echo dependencies: && ls "$prefix/conda-meta" | sed -n 's/^\(.*\)-\([^-]*\)-\([^-]*\)\.json$/  - \1=\2=\3/p'
   } >"$lock"
   python=$prefix/bin/python3
-  if [ -z "$has_pip" ] && [ ! -x "$python" ]; then exit 0; fi
+  if [ -z "$has_pip" ] && [ ! -x "$python" ]; then finish; fi
   [ -x "$python" ] || fail "Pip packages need Python 3."
 fi
 
@@ -172,4 +175,5 @@ if [ $status = 75 ] && [ -z "$KERNEL_IS_REPEATED" ]; then
   rm -rf "$work"
   KERNEL_IS_REPEATED=1 exec /bin/sh "$0" "$@"
 fi
-exit $status
+[ $status = 0 ] || exit $status
+finish
