@@ -1,9 +1,14 @@
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
+import type { Resources } from '../../contract/grammar/resources.ts'
 import type { RoleSpec } from '../../contract/workload/spec.ts'
 import { plain } from './table.ts'
 
 type Role = Partial<Pick<RoleSpec, 'resources' | 'defaulted'> & { image: string | null }>
+
+/** Formats a task's size, such as `1 GPU, 7 CPUs, 57 GiB of memory`. */
+export const sizeText = ({ gpu, cpu, memory }: Resources): string =>
+  `${gpu ? `${counted(gpu, 'GPU')}, ` : ''}${counted(cpu, 'CPU')}, ${formatBytes(memory)} of memory`
 
 /** Returns a line for each image and each size of a GPU task that the cluster chose. */
 export function defaultsNote(roles: Readonly<Record<string, Role>>): string {
@@ -11,11 +16,9 @@ export function defaultsNote(roles: Readonly<Record<string, Role>>): string {
   for (const [name, { image, resources, defaulted = [] }] of Object.entries(roles)) {
     const of = Object.keys(roles).length > 1 ? ` of ${name}` : ''
     const options = defaulted.flatMap((one) => (one === 'image' ? [] : `--${one}`)).join(' and ')
-    const { gpu, cpu = 0, memory = 0 } = resources ?? {}
     if (defaulted.includes('image'))
       text += `Image${of}: ${plain(image ?? '')} (default for Python; change with --image)\n`
-    if (gpu && options)
-      text += `Resources${of}: ${counted(gpu, 'GPU')}, ${counted(cpu, 'CPU')}, ${formatBytes(memory)} of memory (change with ${options})\n`
+    if (resources?.gpu && options) text += `Resources${of}: ${sizeText(resources)} (change with ${options})\n`
   }
   return text
 }

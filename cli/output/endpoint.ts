@@ -1,6 +1,7 @@
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import { curlExample, type ExampleAccess, pythonExample } from '../../contract/serving/examples.ts'
 import type { EndpointStats } from '../../contract/serving/stats.ts'
+import { sizeText } from './defaults.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
 
@@ -38,7 +39,7 @@ export function urlLines({ id, path, protocols }: Endpoint, gateway: string): [s
   return [['URL', gateway + path], ...(protocols.includes('openai') ? [shared] : [])]
 }
 
-/** Formats what the cluster has read from the model's files. */
+/** Formats what the cluster has read from the model's files, and the size of a replica. */
 export function modelLines({
   model_task,
   context_tokens,
@@ -46,13 +47,14 @@ export function modelLines({
   stable_revision,
   revision,
 }: Endpoint): [string, string][] {
-  const { runtime, base, file } =
+  const { runtime, base, file, resources } =
     revisions.find((one) => one.revision === (stable_revision ?? revision)) ?? {}
   const lines = {
     Task: model_task && `${model_task} (runtime ${runtime})`,
     Directory: runtime !== 'llama.cpp' && model_task && file,
     'Base model': base,
     Context: context_tokens && `${runtime === 'vllm' ? 'up to ' : ''}${context_tokens} tokens`,
+    Resources: resources && `${sizeText(resources)} per replica`,
   }
   return Object.entries(lines).flatMap(([label, text]) => (text ? [[label, plain(text)]] : []))
 }
