@@ -165,14 +165,14 @@ it('the API client stops retrying requests after close()', async () => {
   await expect(transport.send('/', {})).rejects.toMatchObject({ code: 'no_leader' })
 })
 
-it('the API client prints no waiting notice while an agent unpacks an image', async () => {
+it('the API client prints one notice for concurrent slow requests, and none while an agent unpacks an image', async () => {
   const notices = async (path: string) => {
     const onWait = vi.fn()
     const transport = new Transport({ addresses: cluster.agents.map(({ origin }) => origin), onWait })
     open.push(transport)
     vi.spyOn(transport.pool, 'request').mockReturnValue(new Promise(() => undefined))
     vi.useFakeTimers()
-    void transport.send(`/api/v2/${path}`, { method: 'POST' })
+    for (const method of ['POST', 'POST']) void transport.send(`/api/v2/${path}`, { method })
     await vi.advanceTimersByTimeAsync(10_000)
     vi.useRealTimers()
     return onWait.mock.calls.length

@@ -41,6 +41,8 @@ const retryReasons: Record<string, string> = {
 /** Long enough for an election, and short enough to fail quickly without a quorum. */
 const defaultPatienceMs = 15_000
 const reportWaitAfterMs = 3000
+/** Concurrent requests wait for the same reason, so a notice is not repeated within this time. */
+const repeatNoticeAfterMs = 30_000
 /** An agent that has had no leader for this many seconds is in an outage, so waiting for an election is useless. */
 const outageSeconds = 30
 /** How long to wait for an agent that has a leader, and how often to look for one. */
@@ -65,6 +67,7 @@ export class Transport {
   #at = 0
   #answered = false
   #searchedAt = -Infinity
+  #notice = { text: '', at: -Infinity }
   #copyAge: number | 'unknown' | undefined
   #replacedBy: string | undefined
   #learnedCa: string | undefined
@@ -142,11 +145,17 @@ export class Transport {
     const request = prepared(init, this.token, this.#options.onStale !== undefined)
     if (init.body instanceof ReadableStream) return this.#sendOnce(path, request)
     const failures: Failures = { reasons: new Map(), untrusted: new Set() }
-    const tell = once(() => this.#options.onWait?.(waitingFor(failures)))
+    const tell = once(() => this.#reportWait(waitingFor(failures)))
     // Uploads and the unpacking of an image are expected to be slow, so only a failure gets a waiting message.
     const isSlow = init.body instanceof Blob || /\/image-uploads\/[^/]+\/import$/.test(path)
     const timer = isSlow ? undefined : setTimeout(tell, reportWaitAfterMs)
     return this.#persist(path, request, failures, tell).finally(() => clearTimeout(timer))
+  }
+
+  #reportWait(text: string): void {
+    if (text === this.#notice.text && Date.now() - this.#notice.at < repeatNoticeAfterMs) return
+    this.#notice = { text, at: Date.now() }
+    this.#options.onWait?.(text)
   }
 
   async #sendOnce(path: string, init: HttpRequest): Promise<Response> {
