@@ -88,6 +88,7 @@ async function bundle(
       target: standalone ? 'node22' : 'node24',
       minify: false,
       rolldownOptions: {
+        checks: { pluginTimings: false },
         input: { [name]: path.join(root, entry) },
         external: (id) => (standalone ? id === 'node:module' : isBuiltin(id)),
         output: {

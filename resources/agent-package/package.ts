@@ -276,6 +276,7 @@ const digest = (algorithm: string, content: Buffer): string =>
 
 if (import.meta.main) {
   const { values } = parseArgs({ options: { key: { type: 'string' } } })
-  const { files } = await packageAgent(path.join(root, 'dist'), values.key)
+  // `cluster create` shows only stderr, and its user must see what the package lacks.
+  const { files } = await packageAgent(path.join(root, 'dist'), values.key, console.error)
   for (const file of files) console.log(path.relative(process.cwd(), file))
 }
