@@ -9,13 +9,16 @@ import { pythonImage } from '../serving/programs.ts'
 
 const cache = path.join(import.meta.dirname, '../../../node_modules/.cache/packs')
 
-/** Runs `submarine environment pack` on this machine, which can reach the package registries. */
-export async function pack(args: string[], more: Record<string, string> = {}): Promise<void> {
+/** Runs a CLI command on this machine, which can reach the package registries. */
+export async function runConnected(args: string[], more: Record<string, string> = {}): Promise<void> {
   const PATH = `${process.env['PATH']}:${path.dirname(shippedFiles.uv)}`
   const env = { ...(process.env as Record<string, string>), PATH, ...more }
-  const { code, stderr } = await runCli(['environment', 'pack', ...args], { env })
+  const { code, stderr } = await runCli(args, { env })
   if (code !== 0) throw new Error(stderr)
 }
+
+export const pack = (args: string[], more: Record<string, string> = {}): Promise<void> =>
+  runConnected(['environment', 'pack', ...args], more)
 
 /** Returns the path of a pack for `pythonImage`, which is cached until `key` changes. */
 export async function cachedPack(key: unknown, args: string[]): Promise<string> {

@@ -93,13 +93,15 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     await expect.poll(nodes, slow).toMatchObject(Array(3).fill({ liveness: 'ready' }))
   })
 
-  it('imports a container image and environment packs offline', async () => {
+  it('imports a container image, environment packs and content for the mirror', async () => {
     await admin(`
+      submarine environment settings --offline on
       submarine image import python.tar --name ${pythonImage}
       submarine environment import jupyterlab.pack.tar
       submarine environment settings --jupyterlab admin/jupyterlab
       submarine environment import ml.pack.tar
-      submarine environment default --all-users ml`)
+      submarine environment default --all-users ml
+      submarine mirror import content.tar`)
   })
 
   it('adds a user, who installs the CLI from the cluster and logs in', async () => {
@@ -136,6 +138,14 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     )
     run = (await list<{ id: string }>(ana, 'submarine runs list --project iris'))[0]?.id ?? ''
     expect((await ana(`submarine runs export ${run}`)).match(/loss/g)).toHaveLength(20)
+  })
+
+  it('installs a package from the mirror, and records one that the mirror lacks', async () => {
+    const importing = (name: string) =>
+      ana(`submarine run --with ${name} -- python -c 'import ${name}; print("imported")'`)
+    expect(await importing('einops')).toContain('imported')
+    await expect(importing('tabulate')).rejects.toThrow('submarine mirror')
+    expect(await admin('submarine mirror')).toContain('tabulate')
   })
 
   it('sweeps with Optuna, and registers the best model', async () => {

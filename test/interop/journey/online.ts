@@ -5,7 +5,7 @@ import path from 'node:path'
 import { packageAgent } from '../../../resources/agent-package/package.ts'
 import { packageRelease } from '../../../resources/agent-package/release.ts'
 import { startEngine } from '../../docker/engine.ts'
-import { cachedPack, presetPack } from '../environments/packs.ts'
+import { cachedPack, presetPack, runConnected } from '../environments/packs.ts'
 import { buildPythonImage, pythonImage } from '../serving/programs.ts'
 
 export const project = path.join(import.meta.dirname, 'project')
@@ -20,6 +20,7 @@ export async function prepareMedia(media: string): Promise<void> {
   const args = ['ml', '--file', requirements, '--python', python]
   await symlink(await cachedPack([python, await readFile(requirements, 'utf8')], args), at('ml.pack.tar'))
   await symlink(await presetPack('jupyterlab'), at('jupyterlab.pack.tar'))
+  await runConnected(['mirror', 'add', 'einops', '--python', python, '--to', at('content.tar')])
 
   const engine = await startEngine({ root: at('engine') })
   try {
