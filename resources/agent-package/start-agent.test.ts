@@ -67,6 +67,32 @@ describe('start-agent', () => {
     expect((await start()).out).toMatch(/^1\.11\.0 /)
   })
 
+  it("gives the agent the host's proxy, unless its own settings have one", async () => {
+    await putVersion(
+      path.join(dir, 'lib/submarine'),
+      '1.9.0',
+      'env | grep -i -e _proxy -e other | LC_ALL=C sort',
+    )
+    const file = path.join(dir, 'environment')
+    const lines = [
+      'OTHER=1',
+      '#all_proxy=http://old:1',
+      'http_proxy=http://old:1',
+      'http_proxy=http://proxy:3128 # since May',
+      'export HTTPS_PROXY="http://proxy:3128/"',
+      "no_proxy='localhost, .lab'",
+    ]
+    await writeFile(file, lines.join('\n'))
+    const proxies = async (env = {}) =>
+      (await start({ SUBMARINE_HOST_ENVIRONMENT: file, ...env })).out.split('\n').slice(1)
+    expect(await proxies()).toEqual([
+      'HTTPS_PROXY=http://proxy:3128/',
+      'http_proxy=http://proxy:3128',
+      'no_proxy=localhost, .lab',
+    ])
+    expect(await proxies({ HTTPS_PROXY: '' })).toEqual(['HTTPS_PROXY='])
+  })
+
   it('rolls back an upgrade when the new agent exits three times during startup', async () => {
     await putVersion(inVersions('1.10.0'), '1.10.0', 'exit 0')
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exit 1')
