@@ -32,6 +32,7 @@ import { availableImage } from './runtime-image.ts'
 import { withPreset } from './preset.ts'
 import { protocolsOf, withModelOptions } from './model-options.ts'
 import { fingerprintOf, type ServedModel, taskFor, usesRuntime } from './served-model.ts'
+import { trainingPackages } from './training-packages.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 import { withDefaultResources } from '../../api/workloads/default-resources.ts'
@@ -109,7 +110,12 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     actor,
     (source.code ?? requested.kernel) ? await withDefaultImage(deps, actor, named, owner) : named,
   )
-  const resolved = await withSecrets(deps, actor, withImage, owner)
+  const trained =
+    withImage.roles['server']?.image || withImage.cluster
+      ? undefined
+      : trainingPackages(state, request, runtime)
+  // The kernels are added last, because the checks below know no builds.
+  const resolved = await withSecrets(deps, actor, withServer(withImage, trained?.base), owner)
   const sized = await withDefaultResources(deps, actor, resolved, owner)
   const spec = withModelPackages(state, request, runtime, sized)
   checkSecrets(state, spec.secrets, owner)
@@ -121,7 +127,8 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   } catch (error) {
     if (!(error instanceof ProblemError) || error.errors?.[0]?.pointer !== '/roles/server/environment')
       throw error
-    const hint = "Use --image or --environment with an image that has the server's packages."
+    const hint =
+      "Add the server's packages with --with PACKAGE or --code DIRECTORY, or use --image or --environment."
     throw refusal(
       '/environment',
       `runtime ${runtime.name} has no image, and you have no default environment`,
@@ -136,9 +143,15 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     ...present({ port: source.port, task, context, base: model?.base }),
     ...(model && usesRuntime(source) && present({ fingerprint: fingerprintOf(model) })),
     health_path: source.health_path ?? runtime.health_path,
-    spec: await withKernels(deps, actor, fetched, owner, preset),
+    spec: withServer(
+      await withKernels(deps, actor, fetched, owner, preset),
+      trained && { kernels: trained.kernels },
+    ),
   }
 }
+
+const withServer = (spec: WorkloadSpec, fields: Partial<RoleSpec> | undefined): WorkloadSpec =>
+  fields ? { ...spec, roles: { server: { ...(spec.roles['server'] as RoleSpec), ...fields } } } : spec
 
 /** An update does not follow a change of the user's default. Both the actor and the owner need access. */
 function clusterOf(state: State, actor: Actor, { owner, name, source }: DeployRequest): string | undefined {
