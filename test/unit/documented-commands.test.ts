@@ -72,7 +72,8 @@ test('messages, scripts and documentation mention only CLI commands that exist',
     .map(read)
     .join('\n')
   const mentions = source.match(/(?<=(?:`|: |：|\\n +)submarine )[a-z][a-z -]*/g) ?? []
-  // "submarine on HOST" is the name of a login, and "submarine backup" is a label in a key derivation.
-  const errors = await refusals(mentions.filter((line) => !['on ', 'backup '].includes(line)))
+  // These are the name of a login, a label in a key derivation, and a command of Apache Submarine's CLI.
+  const others = ['on ', 'backup ', 'config set connection']
+  const errors = await refusals(mentions.filter((line) => !others.includes(line)))
   expect(errors.filter((error) => error.includes('unknown command'))).toEqual([])
 })

@@ -10,7 +10,7 @@ const run = (check: (sources: Sources) => Finding[], files: Record<string, strin
 
 it('the documentation linter finds broken links and pages that no index lists', () => {
   const files = {
-    'docs/guide/README.md': '# Guide\n\n| Page |\n| - |\n| [A](a.md) |',
+    'docs/guide/README.md': '# Guide\n\n| Page | Content |\n| - | - |\n| [A](a.md) | Text |',
     'docs/guide/a.md':
       '# A\n## Use `x.y`\n[ok](#use-xy) `[code](no.md)` [web](https://a.example)\n![](no.png)',
     'docs/guide/b.md': '# B\n[bad](a.md#use)',
