@@ -110,12 +110,16 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     actor,
     (source.code ?? requested.kernel) ? await withDefaultImage(deps, actor, named, owner) : named,
   )
-  const trained =
-    withImage.roles['server']?.image || withImage.cluster
-      ? undefined
-      : trainingPackages(state, request, runtime)
+  const trained = withImage.cluster
+    ? undefined
+    : await trainingPackages(deps, request, runtime, withImage.roles['server']?.image)
   // The kernels are added last, because the checks below know no builds.
-  const resolved = await withSecrets(deps, actor, withServer(withImage, trained?.base), owner)
+  const resolved = await withSecrets(
+    deps,
+    actor,
+    trained ? withServer(named, trained.base) : withImage,
+    owner,
+  )
   const sized = await withDefaultResources(deps, actor, resolved, owner)
   const spec = withModelPackages(state, request, runtime, sized)
   checkSecrets(state, spec.secrets, owner)

@@ -6,8 +6,7 @@ import { createServices, type Services } from '../../compose/services.ts'
 import { resolveModel } from '../../state/models.ts'
 import { buildsOf } from '../../state/references.ts'
 import { buildController } from '../environment/controller.ts'
-import { addVersion } from '../model/register.ts'
-import { contentOf } from '../model/register.ts'
+import { addVersion, contentOf } from '../model/register.ts'
 import { templateOf } from './template.ts'
 
 let world: World
@@ -24,7 +23,10 @@ afterEach(async () => {
 })
 
 /** Registers a model of the admin that comes from an experiment of `trainer`. Returns the ID of its kernel's build. */
-async function train(trainer: Actor, { isBuilt = true } = {}): Promise<string> {
+async function train(
+  trainer: Actor,
+  { isBuilt = true, lock = '', file = 'model.onnx' } = {},
+): Promise<string> {
   const input = {
     name: 'fit',
     command: 'true',
@@ -35,11 +37,11 @@ async function train(trainer: Actor, { isBuilt = true } = {}): Promise<string> {
   const [build = ''] = buildsOf(spec)
   if (isBuilt) {
     world.run(build)
-    world.finish(`${build}-build-0`, { artifacts: world.keep({ 'kernel.lock.yml': '' }) })
+    world.finish(`${build}-build-0`, { artifacts: world.keep({ 'kernel.lock.yml': lock }) })
     for (const command of buildController.reconcile(world.log.state, build, world.now).commands ?? [])
       world.log.propose(command, { kind: 'system' })
   }
-  const { tree } = await contentOf(world.deps(), admin, { upload: world.uploadTree({ 'model.onnx': 'x' }) })
+  const { tree } = await contentOf(world.deps(), admin, { upload: world.uploadTree({ [file]: 'x' }) })
   const source = { kind: 'run', run: null, name: 'fit', logged_model: null, path: null, experiment } as const
   await addVersion(world.deps(), admin, 'm', { tree, source })
   return build
@@ -65,6 +67,19 @@ test('serves a model with the image and the kernel that trained it, unless the d
   expect(await serve({ environment: { image: 'own:1' } })).toEqual({ image: 'own:1', builds: [] })
   expect((await serve({ kernel: { with: ['onnxruntime'] } })).builds).not.toContain(build)
 })
+
+test.each([
+  ['pip:\n    - "mlflow==3.1.0"', 'python:3.11'],
+  ['dependencies:\n  - mlflow=3.1.0=ha770c72_0', 'python:3.11'],
+  ['pip:\n    - "mlflow-skinny==3.1.0"\n    - "pytest-mlflow==1.0"', expect.stringContaining('mlflow')],
+])(
+  'serves an MLflow model with the kernel that trained it only if that has the server: %j',
+  async (lock, image) => {
+    await train(admin, { lock, file: 'MLmodel' })
+    expect((await serve()).image).toEqual(image)
+    expect(await serve({ environment: { image: 'own:1' } })).toEqual({ image: 'own:1', builds: [] })
+  },
+)
 
 test("does not serve a model with the packages of another user's experiment", async () => {
   await train({ kind: 'user', name: 'ana', role: 'member' })

@@ -1,29 +1,57 @@
-// A pickled model loads reliably only with the packages that wrote it, so the Python server reuses those of its experiment.
+// A pickled model loads reliably only with the packages that wrote it, so its server reuses those of its experiment.
+import { text } from 'node:stream/consumers'
 import type { RoleSpec } from '../../../contract/index.ts'
-import type { KernelUse } from '../../../contract/kernels/kernel.ts'
+import { type KernelUse, lockFile } from '../../../contract/kernels/kernel.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
-import { isBuilt } from '../../state/kernels.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { isBuilt, kernelTreeOf } from '../../state/kernels.ts'
 import { readableVersion } from '../../state/models.ts'
 import type { State } from '../../state/state.ts'
+import { TreeView } from '../../store/trees/view.ts'
 import type { ServedModel } from './served-model.ts'
+
+type Deps = Pick<ServiceDeps, 'cluster' | 'blobs'>
 
 interface Packages {
   readonly base: Pick<RoleSpec, 'image' | 'image_digest' | 'image_arch'>
   readonly kernels: KernelUse[]
 }
 
+interface Request {
+  readonly owner: string
+  readonly source: Deployment
+  readonly model: ServedModel | undefined
+}
+
+/** A build's code can write its lock, so only this much of it is read. */
+const lockBytes = 256 * 1024
+
 /**
- * Returns the image and the kernels of the experiment that trained the model. Returns undefined if the deployment has
- * its own packages, if a kernel was deleted, or if the experiment is another user's, whose packages could read secrets.
+ * Returns the image and the kernels of the experiment that trained the model, if the server should use them. The Python
+ * server does if it has no `image`. MLflow's does instead of MLflow's own image, if a kernel has the package `mlflow`.
  */
-export function trainingPackages(
-  state: State,
-  { owner, source, model }: { owner: string; source: Deployment; model: ServedModel | undefined },
+export async function trainingPackages(
+  deps: Deps,
+  request: Request,
   runtime: ServingRuntime,
-): Packages | undefined {
-  if (!model || runtime.name !== 'python' || (source.kernel ?? source.code ?? model.packages))
-    return undefined
+  image: string | undefined,
+): Promise<Packages | undefined> {
+  const packages = packagesOfExperiment(deps.cluster.state(), request)
+  if (runtime.name === 'python') return image ? undefined : packages
+  const usesOwnImage = runtime.origin === 'built-in' && runtime.image !== null && !request.source.environment
+  if (runtime.name !== 'mlflow' || !usesOwnImage) return undefined
+  for (const { build } of packages?.kernels ?? [])
+    if (build && /(^|[\s":])mlflow ?[=@]/m.test(await lockOf(deps, build))) return packages
+  return undefined
+}
+
+/**
+ * Returns undefined if the deployment has its own packages, if a kernel was deleted, or if the experiment is another
+ * user's, whose packages could read secrets.
+ */
+function packagesOfExperiment(state: State, { owner, source, model }: Request): Packages | undefined {
+  if (!model || (source.kernel ?? source.code ?? model.packages)) return undefined
   const origin = readableVersion(state, owner, `${model.id}@${model.version}`)?.source
   const experiment =
     origin && 'experiment' in origin ? state.workloads.get(origin.experiment ?? '') : undefined
@@ -36,4 +64,12 @@ export function trainingPackages(
     base: { image, ...(image_digest && { image_digest }), ...(image_arch && { image_arch }) },
     kernels: kernels.map(({ name, build }) => ({ name, ...(build && { build }) })),
   }
+}
+
+async function lockOf({ cluster, blobs }: Deps, build: string): Promise<string> {
+  const tree = kernelTreeOf(cluster.state(), build)
+  const view = tree && (await TreeView.ofOutputs(blobs, tree))
+  const entry = await view?.find(lockFile)
+  if (!view || entry?.type !== 'file' || entry.bytes === 0) return ''
+  return text(view.content.read(entry, { start: 0, end: Math.min(entry.bytes, lockBytes) - 1 }))
 }

@@ -85,6 +85,22 @@ describe('the documentation', { ...requirements, timeout: 900_000 }, () => {
     expect(await follow('tutorial', page, 'examples/digits')).toMatch(readsZero)
   })
 
+  it('serves an MLflow model with the packages of its run, as the serving guide says', async () => {
+    const train = `import mlflow
+from sklearn.datasets import load_digits
+from sklearn.tree import DecisionTreeClassifier
+model = DecisionTreeClassifier().fit(*load_digits(return_X_y=True))
+mlflow.sklearn.log_model(model, name="model", registered_model_name="tree", serialization_format="cloudpickle")`
+    const files = { 'tree/train.py': train, 'tree/requirements.txt': 'mlflow==3.18.2\n' }
+    const commands = `\`\`\`sh
+submarine run -- python train.py
+submarine serve tree
+submarine endpoint call tree --data @../examples/digits/zero.json
+submarine endpoint stop tree
+\`\`\``
+    expect(await follow('flow', commands, 'tree', files)).toMatch(readsZero)
+  })
+
   it('runs the commands of the guide "Your first training run"', async () => {
     // Logging in needs a terminal, and the run has finished before it could be stopped.
     const page = read('docs/guide/first-training-run.md').replace(/^submarine (login|stop).*/gm, '')
