@@ -183,6 +183,9 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
     })
 
     it("continues in the open notebook with the kernel's variable, and stores the notebook", async () => {
+      // JupyterLab shows this dialog if a request fails while the previous agent stops, and leaves it open.
+      const dialog = lab.page.getByRole('dialog', { name: 'Server Connection Error' })
+      await lab.page.addLocatorHandler(dialog, () => dialog.getByRole('button').last().click())
       await lab.run('print("after", answer)')
       await lab.output('after 42')
       await lab.save()
