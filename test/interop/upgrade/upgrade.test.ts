@@ -270,7 +270,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
       const host = site.hosts[0] as BareHost
       await host.run('systemctl stop submarine')
       const recover =
-        'PATH=/usr/local/bin:$PATH submarine cluster recover --from-data /var/lib/submarine </dev/null'
+        'PATH=/usr/local/bin:$PATH submarine cluster recover --from-data /var/lib/submarine --yes'
       await expect(host.run(recover)).rejects.toThrow('The data directory has format 2')
       const bundle = `next/submarine-agent-${agentVersion}-linux-${process.arch}.tar.gz`
       await host.put(path.join(media, bundle), '/root/agent.tar.gz')
