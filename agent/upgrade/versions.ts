@@ -34,7 +34,12 @@ export class Versions {
     const { SUBMARINE_VERSIONS: directory, SUBMARINE_INSTALLED: installed } = env
     if (!directory || !installed) return undefined
     await mkdir(directory, { recursive: true, mode: 0o700 })
-    return new Versions(directory, installed)
+    const versions = new Versions(directory, installed)
+    // Tasks and sandboxes run these files as other users, but the previous version unpacked them with the service's umask.
+    const current = await versions.#current()
+    if (current && (await versions.has(current)) && current !== installed)
+      await promisify(execFile)('chmod', ['-R', 'go+rX', path.join(directory, current)])
+    return versions
   }
 
   has(version: string): Promise<boolean> {
@@ -55,11 +60,9 @@ export class Versions {
   async install(version: string, content: Readable): Promise<void> {
     const staging = path.join(this.#directory, `${version}.new`)
     await rm(staging, { recursive: true, force: true })
-    await mkdir(staging, { mode: 0o755 })
+    await mkdir(staging)
     try {
-      // Sandboxes run these files as other users, so the service's umask must not apply.
-      const modes = { chmod: true, processUmask: 0o022, preserveOwner: false }
-      await pipeline(content, new Unpack({ cwd: staging, strip: 1, strict: true, ...modes }))
+      await pipeline(content, new Unpack({ cwd: staging, strip: 1, strict: true, preserveOwner: false }))
       await this.#prove(version, staging)
       // After a power failure, the files would otherwise be empty.
       await promisify(execFile)('sync', ['--file-system', staging])
