@@ -48,7 +48,12 @@ export class LabPage {
 
   /** Clicks an entry of the menu bar, and then one entry of each menu that opens. */
   async menu(top: string, ...entries: string[]): Promise<void> {
-    await this.page.locator('.lm-MenuBar').getByText(top, { exact: true }).click()
+    try {
+      await this.page.locator('.lm-MenuBar').getByText(top, { exact: true }).click()
+    } catch (cause) {
+      const dialogs = await this.page.locator('.jp-Dialog').allInnerTexts()
+      throw new Error(`Could not open the menu ${top}. Open dialogs: ${JSON.stringify(dialogs)}`, { cause })
+    }
     for (const entry of entries) await this.page.locator('.lm-Menu').getByText(entry, { exact: true }).click()
   }
 

@@ -73,7 +73,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
   }
 
   /** Starts a session in the home volume, and expects it to have the files and packages of the first one. */
-  async function expectNewSession(): Promise<void> {
+  async function expectNewSession(notebook: string): Promise<void> {
     const opened = await visit(await ana('submarine notebook start'))
     const fresh = new LabPage(opened.page)
     await fresh.opened()
@@ -81,6 +81,11 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
     await fresh.newNotebook()
     await fresh.run('import mine, mlflow; print(open("notes.txt").read(), mine.origin, sep=" and ")')
     await fresh.output('my notes and my package')
+    // The next session reopens this notebook, and JupyterLab would ask for the kernel of one that was never saved.
+    await fresh.saveAs(notebook)
+    await expect
+      .poll(() => fresh.api('GET', `contents/${notebook}`).then(JSON.stringify), slow)
+      .toContain('kernelspec')
     await opened.close()
     await ana('submarine notebook stop')
   }
@@ -239,12 +244,12 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
     it('starts a notebook with the JupyterLab, the files and the packages of the previous release', async () => {
       await lab.page.close()
       await ana('submarine notebook stop')
-      await expectNewSession()
+      await expectNewSession('previous.ipynb')
     })
 
     it('builds the kernel of the new JupyterLab pack, and starts a notebook with it', async () => {
       await admin('submarine environment import next/jupyterlab.pack.tar')
-      await expectNewSession()
+      await expectNewSession('next.ipynb')
     })
 
     it('builds the kernel of a pyproject.toml from the wheels of the previous pack', async () => {
