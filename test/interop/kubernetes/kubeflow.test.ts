@@ -151,14 +151,14 @@ describe("Kubeflow's training operator", { ...needsKubernetes, timeout: 600_000 
 
     it('fails a task whose pod was replaced while it had no supervisor, even if the new pod cannot start', async () => {
       await startWaiting('replaced')
-      const supervisor = (await experiment('replaced')).tasks[0]?.node_name ?? ''
-      await cluster.hosts.killAgent(supervisor)
+      // Any agent that is left would take over, and could delete the new pod before this test sees it.
+      await Promise.all(nodes.map((node) => cluster.hosts.killAgent(node)))
       await kubectl('cordon kube-1')
       onTestFinished(async () => void (await kubectl('uncordon kube-1')))
       // Without --force, the operator may see the pod fail first, and then replaces nothing.
       await kubectl(`delete ${await lastPod()} --force`)
       await expect.poll(() => kubectl('get pods'), slow).toContain('Pending')
-      cluster.hosts.restartAgent(supervisor)
+      for (const node of nodes) cluster.hosts.restartAgent(node)
       await expect
         .poll(() => experiment('replaced'), slow)
         .toMatchObject({ state: 'Failed', tasks: [{ attempt: 1 }, { reason: { code: 'remote_evicted' } }] })
