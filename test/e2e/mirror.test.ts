@@ -79,7 +79,8 @@ describe('the mirror in the console', needs.chromium, () => {
     ] as const
     await asAna.call('mirror.report', { body: { misses: [...misses] } })
     await ana.goto('/mirror?tab=misses')
-    await shows(ana, 'Python 3.10, x64')
+    // A window of this width hides the column with the platform.
+    await ana.page.locator('tr', { hasText: /nunpy.*Python 3\.10, x64/s }).waitFor()
     await shows(ana, 'submarine mirror add')
     await expectAccessible(ana)
     await button(ana, 'Dismiss nunpy').click()

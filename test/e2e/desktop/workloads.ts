@@ -144,9 +144,12 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     it('downloads files, and asks before it opens a link in the browser', async () => {
       const [file] = await Promise.all([app.told('downloaded'), window.getByText('Download').click()])
       expect(await readFile(String(file), 'utf8')).toBe('weights')
-      const prompt = app.told('asked')
-      await window.evaluate(`open('http://elsewhere.invalid/'); void open('https://elsewhere.invalid/')`)
-      expect(await prompt).toMatchObject({ detail: 'https://elsewhere.invalid/' })
+      const dialogFor = async (url: string) =>
+        (await Promise.all([app.told('asked'), window.evaluate(`void open('${url}')`)]))[0]
+      expect(await dialogFor('http://elsewhere.invalid/')).toMatchObject({ type: 'error' })
+      app.person('answer', 'OK')
+      const url = 'https://elsewhere.invalid/'
+      expect(await dialogFor(url)).toMatchObject({ detail: url })
       app.person('answer', 'Cancel')
     })
 

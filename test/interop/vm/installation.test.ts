@@ -118,7 +118,8 @@ describe('a fresh Debian 13 server with ufw', needsVm, () => {
     expect(code, stderr).toBe(0)
     expect(stderr).toContain('Cluster lab is ready with 1 node.')
     await site.vm.run(`docker import --change 'ENV PATH=/bin' /root/probe.tar ${image}`)
-  })
+    // Two boots and three installations on an emulated CPU take longer than the other tests.
+  }, 1_800_000)
 
   it("keeps tasks from reading another user's files on the kernel's NFS server", async () => {
     await site.vm.run('systemctl start nfs-server; ufw allow 2049/tcp')
