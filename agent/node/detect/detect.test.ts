@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import pino from 'pino'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Inventory, Usage } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { needs } from '../../../test/setup/needs.ts'
@@ -220,6 +220,35 @@ describe('the node inventory report', () => {
       )
     ).stop()
     expect(cluster.proposed).toHaveLength(4)
+  })
+
+  test('a node reports a stopped Docker Engine but not a restart, and soon reports its return', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const docker = { version: '28.5', api: '1.47', storage_driver: 'overlay2', cgroup: '2', runtimes: [] }
+    const [up, down] = [
+      inventory({ docker, runtimes: ['docker'] }),
+      inventory({ docker: null, runtimes: [] }),
+    ]
+    const cluster = new DoubleCluster()
+    let now = up
+    const reporter = await start(cluster, () => Promise.resolve(now))
+    const detectFor = async (found: Inventory, ms: number) => {
+      now = found
+      await reporter.check()
+      await vi.advanceTimersByTimeAsync(ms)
+    }
+    for (const restart of [1, 2]) {
+      await detectFor(down, 50_000)
+      await detectFor(up, 50_000)
+      expect(cluster.proposed, `restart ${restart}`).toHaveLength(1)
+    }
+    await detectFor(down, 70_000)
+    expect(cluster.proposed.slice(1)).toMatchObject([{ inventory: { docker: null, runtimes: [] } }])
+    now = up
+    await vi.advanceTimersByTimeAsync(10_000)
+    expect(cluster.proposed.slice(2)).toMatchObject([{ inventory: { docker, runtimes: ['docker'] } }])
+    await reporter.stop()
   })
 
   test('a node retries reporting its hardware when there is no leader or detection fails', async () => {

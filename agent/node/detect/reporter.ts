@@ -22,6 +22,9 @@ export interface ReporterOptions {
 }
 
 const retryMs = 2_000
+/** How long a Docker Engine may be silent before the node reports that it has none, and how often it is asked then. */
+const dockerRestartMs = 60_000
+const dockerPollMs = 5_000
 
 /** Reports the node's inventory whenever it differs from the one in the replicated state. */
 export class NodeReporter {
@@ -29,6 +32,9 @@ export class NodeReporter {
   #timer: NodeJS.Timeout | undefined
   #retry: NodeJS.Timeout | undefined
   #checking: Promise<void> = Promise.resolve()
+  #stopped = false
+  /** The last inventory that had a Docker Engine, and the first detection since then that found none. */
+  #withDocker: { readonly inventory: Inventory; missingSince?: number } | undefined
 
   constructor(options: ReporterOptions) {
     this.#options = options
@@ -41,9 +47,10 @@ export class NodeReporter {
   }
 
   async stop(): Promise<void> {
+    this.#stopped = true
     clearInterval(this.#timer)
-    await this.#checking
     clearTimeout(this.#retry)
+    await this.#checking
   }
 
   /** Detects the inventory and reports any change. Checks never run concurrently. */
@@ -55,7 +62,7 @@ export class NodeReporter {
   async #check(): Promise<void> {
     const { cluster, detect, address, share, answered = () => false, log } = this.#options
     try {
-      const inventory = await detect()
+      const inventory = this.#ignoreDockerRestart(await detect())
       const { resources, gpus } = allocatable(inventory, share)
       const now = {
         address: address(),
@@ -82,9 +89,26 @@ export class NodeReporter {
     } catch (error) {
       log.warn({ err: error }, 'failed to report node inventory; retrying')
       // There is probably no leader yet. No task can be placed here until the report succeeds.
-      clearTimeout(this.#retry)
-      this.#retry = setTimeout(() => void this.check(), retryMs)
+      this.#checkAgainIn(retryMs)
     }
+  }
+
+  /** Keeps a Docker Engine in the inventory while it restarts. Without one, the cluster would refuse new jobs. */
+  #ignoreDockerRestart(inventory: Inventory): Inventory {
+    if (inventory.docker) this.#withDocker = { inventory }
+    const last = this.#withDocker
+    if (inventory.docker || !last) return inventory
+    this.#checkAgainIn(dockerPollMs)
+    last.missingSince ??= performance.now()
+    const { docker, runtimes } = last.inventory
+    return performance.now() - last.missingSince < dockerRestartMs
+      ? { ...inventory, docker, runtimes }
+      : inventory
+  }
+
+  #checkAgainIn(ms: number): void {
+    clearTimeout(this.#retry)
+    if (!this.#stopped) this.#retry = setTimeout(() => void this.check(), ms)
   }
 
   async #propose(command: Command): Promise<void> {
