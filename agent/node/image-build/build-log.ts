@@ -45,12 +45,14 @@ export class BuildLog {
     if (!code) return message
     if (code === '137')
       return 'A step was killed, probably because it ran out of memory (OOM). Request more with --memory.'
+    // Docker merges stdout and stderr, so an error can arrive before the end of a progress line.
+    const output = this.#tail.replaceAll(/\.\.\.(?=[WE]: )/g, '...\n')
     // Without its package lists, apt reports only that it cannot locate a package.
-    const unfetched = /^[WE]: (Failed to fetch .*)/m.exec(this.#tail)?.[1]
-    const cause = /^E: .*/m.exec(this.#tail)?.[0]
+    const unfetched = /^[WE]: (Failed to fetch .*)/m.exec(output)?.[1]
+    const cause = /^E: .*/m.exec(output)?.[0]
     if (cause && unfetched && unreachable.test(unfetched))
       return `apt cannot reach its mirror. Ask an admin to check the network, or to run \`submarine environment settings --proxy URL\`. ${unfetched}`
     const details = cause && unfetched && !cause.includes(unfetched) ? `${cause}. ${unfetched}` : cause
-    return `A step failed (exit ${code}). ${details ?? this.#tail.trim().split('\n').at(-1)}`
+    return `A step failed (exit ${code}). ${details ?? output.trim().split('\n').at(-1)}`
   }
 }
