@@ -191,9 +191,13 @@ export const invalidField = (pointer: string, message: string): ProblemError =>
 export const invalidSpecField = (pointer: string, message: string, hint?: string): ProblemError =>
   new ProblemError('invalid_spec', undefined, { errors: [{ pointer, message }], hint })
 
-/** RFC 6901 pointer of a path; `['roles', 'worker', 'cpu']` → `/roles/worker/cpu`. */
+/**
+ * RFC 6901 pointer of a path; `['roles', 'worker', 'cpu']` → `/roles/worker/cpu`. Keys are cut at 1,000 characters,
+ * because escaping a hostile one of a megabyte would stall the agent.
+ */
 export function pointer(path: readonly PropertyKey[]): string {
-  return path.map((part) => '/' + String(part).replaceAll('~', '~0').replaceAll('/', '~1')).join('')
+  const escaped = (key: string) => key.slice(0, 1000).replaceAll('~', '~0').replaceAll('/', '~1')
+  return path.map((part) => `/${escaped(String(part))}`).join('')
 }
 
 /** Whether a response body is a Problem, and not, for example, a proxy's error page. */

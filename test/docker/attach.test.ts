@@ -164,12 +164,12 @@ describe('attaching to interactive runs', needs.engine, () => {
   })
 
   it('makes a full-screen program redraw on attach, even at the same size', needs.fullRun, async () => {
-    const script = `trap 'printf "[%s]" "$(stty size)"' WINCH; printf ready; until read -t 0.02; do :; done`
-    const first = await cli([...runArgs('redraw'), 'bash', '-c', script])
+    const script = `trap 'stty size' WINCH; printf ready; ${waitFor('go')}`
+    const first = await cli([...runArgs('redraw'), 'sh', '-c', script])
     await first.sees('ready')
     const second = await cli(['attach', 'redraw'])
-    await second.sees('[30 100]')
-    second.type('\r')
+    await second.sees('30 100')
+    await inContainer('redraw', 'touch /tmp/go')
     expect(await second.ended).toBe(0)
   })
 

@@ -138,7 +138,7 @@ async function attackAll(targets: Target[]): Promise<void> {
       }
     })
   // Requests that all fail early would prove nothing.
-  expect(statuses.get(200)).toBeGreaterThan(20)
+  expect(statuses.get(200), `statuses: ${JSON.stringify([...statuses])}`).toBeGreaterThan(20)
   expect(await send({ ...submit, body: spec })).toBe(201)
   await withoutStall(slowest.label, () => burst(slowest.request, 16))
 }
