@@ -230,12 +230,20 @@ const mutation = (name: string, input: object) =>
 const lines = (name: string, content: string[]) =>
   toWandb('files/ana/study/first/file_stream', { files: { [name]: { offset: 0, content } } })
 
+/** Starts the run that the attacks use. The attacks on the MLflow API may have archived its project. */
+async function startWandbRun() {
+  const restore = { method: 'PUT', path: '/api/v2/projects/ana~study', body: { archived: false } }
+  expect(await send({ ...submit, ...restore })).toBe(200)
+  const client = wandbClient(leader.url, token)
+  expect(await client.init()).toMatchObject({ status: 200 })
+  return client
+}
+
 it(
   'an agent stays responsive under hostile input to the wandb API',
   { ...needs.fullRun, timeout: rounds * 120_000 },
   async () => {
-    const client = wandbClient(leader.url, token)
-    await client.init()
+    const client = await startWandbRun()
     const [{ names }, artifactID] = [client, await logArtifact(client, 'weights')]
     const texts = (keys: string) => Object.fromEntries(keys.split(' ').map((key) => [key, 'a']))
     await attackAll([
@@ -267,7 +275,7 @@ it(
   'an agent stays responsive while reading large or deep wandb rows, configs and queries',
   { ...needs.fullRun, timeout: 300_000 },
   async () => {
-    await wandbClient(leader.url, token).init()
+    await startWandbRun()
     const list = (length: number, item: (at: number) => string) => Array.from({ length }, (_, at) => item(at))
     const wide = (length: number, value: string) => `{${list(length, (at) => `"k${at}":${value}`).join()}}`
     const deep = `${'{"a":'.repeat(50_000)}1${'}'.repeat(50_000)}`
