@@ -232,7 +232,7 @@ const lines = (name: string, content: string[]) =>
 
 /** Starts the run that the attacks use. The attacks on the MLflow API may have archived its project. */
 async function startWandbRun() {
-  const restore = { method: 'PUT', path: '/api/v2/projects/ana~study', body: { archived: false } }
+  const restore = { method: 'PUT', path: '/api/v2/projects/ana%2Fstudy', body: { archived: false } }
   expect(await send({ ...submit, ...restore })).toBe(200)
   const client = wandbClient(leader.url, token)
   expect(await client.init()).toMatchObject({ status: 200 })
