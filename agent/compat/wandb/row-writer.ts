@@ -2,7 +2,17 @@ import { awaitTurn } from '../../daemon/event-loop.ts'
 import type { Field } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import { type Context, fieldOf, now } from './context.ts'
-import { flatten, isBookkeeping, isKey, isObject, type Json, numberOf, parseRow, textOf } from './values.ts'
+import {
+  flatten,
+  isBookkeeping,
+  isKey,
+  isObject,
+  type Json,
+  numberOf,
+  parseRow,
+  textOf,
+  widestRow,
+} from './values.ts'
 import { Warnings } from './warnings.ts'
 import { WriteQueue } from './write-queue.ts'
 
@@ -23,7 +33,6 @@ export const progressOf = (run: StoredRun) =>
 
 const clockSkewMs = 5000
 const mostKeys = 10_000
-const widestRow = 25_000
 const longestSummary = 256 * 1024
 
 /** Turns the lines of one request into points, media and fields. */

@@ -10,6 +10,7 @@ export type Json = Record<string, unknown>
 /** One row of `wandb.watch` on a model with 1,000 tensors has about 260,000 values. */
 const mostValues = 300_000
 const longestRow = 10 * 1024 ** 2
+export const widestRow = 25_000
 const nonFinite = new Set(['NaN', 'Infinity', '-Infinity'])
 
 export const isObject = (value: unknown): value is Json =>
@@ -30,14 +31,17 @@ export function parseRow(text: string, reviver?: Parameters<typeof JSON.parse>[1
 
 /**
  * Returns the values of nested objects by dotted keys, as wandb shows them. An object with `_type` is one value.
- * A key that has a dot itself takes precedence.
+ * A key that has a dot itself takes precedence. It stops once it has more than `widestRow` keys.
  */
 export function flatten(object: Json, prefix = '', into = new Map<string, unknown>()): Map<string, unknown> {
-  for (const [name, value] of Object.entries(object))
+  for (const name of Object.keys(object)) {
+    if (into.size > widestRow) break
+    const value = object[name]
     // A key that is already too long would be repeated for each value below it.
     if (isObject(value) && !('_type' in value) && prefix.length + name.length <= 250)
       flatten(value, `${prefix}${name}.`, into)
     else if (!prefix || !into.has(prefix + name)) into.set(prefix + name, value)
+  }
   return into
 }
 
