@@ -50,8 +50,15 @@ describe('CA rotation', () => {
   it('rotates the CA without downtime and retires the old CA after the last member switches', async () => {
     const { log, ca, all } = await certified(3)
     const keys = all.map((one) => one.disk().key)
+    // Retiring the old CA closes the connections that rely on it, so the last report waits until after the check.
+    const { cluster } = all[2] as Certified
+    const propose = cluster.propose.bind(cluster)
+    const checked = Promise.withResolvers<void>()
+    vi.spyOn(cluster, 'propose').mockImplementation((...args) => checked.promise.then(() => propose(...args)))
     await all[0]?.rotation.rotate(admin)
     await expectAllConnected(all)
+    expect(row(log).former_ca).toBeDefined()
+    checked.resolve()
     await retired(log)
     await soon(() => all.forEach((one) => expectOnNewCa(log, one)))
     await expectAllConnected(all)
