@@ -36,7 +36,7 @@
     async function check(pauseMs: number) {
       hasRich = !!rich && (await isAvailable(fileUrl(run, rich)))
       if (rich && !hasRich && isOpen && pauseMs < 60_000)
-        timer = window.setTimeout(check, pauseMs, 2 * pauseMs)
+        timer = window.setTimeout(() => void check(2 * pauseMs), pauseMs)
     }
     void check(2000)
     return () => ((isOpen = false), clearTimeout(timer))

@@ -33,7 +33,7 @@
       const exists = await isAvailable(url)
       if (!isCurrent) return
       status = exists ? 'second' : 'missing'
-      if (!exists) timer = window.setTimeout(check, pauseMs, Math.min(1.5 * pauseMs, 60_000))
+      if (!exists) timer = window.setTimeout(() => void check(Math.min(1.5 * pauseMs, 60_000)), pauseMs)
     }
     void check(1000)
     return () => ((isCurrent = false), clearTimeout(timer))
