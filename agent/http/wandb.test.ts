@@ -61,6 +61,11 @@ describe('logging', () => {
     ['a row that is not JSON', '{"loss":', 'Skipped a row'],
     ['a deeply nested row', '{"a":'.repeat(5000), 'levels of nesting'],
     ['a long key', row(1, `"${'k'.repeat(251)}":1`), 'at most 250 characters'],
+    [
+      'too many keys',
+      row(1, Array.from({ length: 26_000 }, (_, at) => `"k${at}":1`).join()),
+      'at most 25000 keys',
+    ],
     ['a long text', row(1, `"text":"${'x'.repeat(70_000)}"`), 'Skipped a value of text'],
     [
       'a path outside the run',
