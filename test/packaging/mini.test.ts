@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { type Engine, startEngine } from '../docker/engine.ts'
+import { defaultDocker, type Engine, startEngine } from '../docker/engine.ts'
 import { type Lan, startLan } from '../docker/lan.ts'
 import { needs } from '../setup/needs.ts'
 
@@ -16,6 +16,7 @@ const pollOptions = { timeout: 90_000, interval: 500 }
 
 /** Docker 20.10 cannot start a privileged container on a machine without CAP_SYS_RESOURCE. There, this grants the rest. */
 async function forThisMachine(command: string): Promise<string> {
+  if (defaultDocker === 'current') return command
   const bounding = /CapBnd:\s+(\w+)/.exec(await readFile('/proc/self/status', 'utf8'))?.[1]
   if (BigInt(`0x${bounding}`) & (1n << 24n) || !command.includes('--privileged')) return command
   const options = [
