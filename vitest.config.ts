@@ -4,13 +4,15 @@ import { SkipReport } from './test/setup/skips.ts'
 /** Slow or peripheral system tests, which `npm run test:system` runs only with `--full` or a filter. */
 const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
-  'test/cluster/{addresses,attempts,certificates,durability,gateway,loss,members,recovery,refusal}.test.ts',
-  'test/cluster/{remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
-  'test/docker/{abandoned,base-image,engine,exec,failures,image-setup,images,logs,models,no-leader,ports,usual-images,volumes}.test.ts',
+  'test/cluster/{addresses,attempts,certificates,durability,gateway,host-crash,loss,members,outputs}.test.ts',
+  'test/cluster/{recovery,refusal,remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
+  'test/docker/{abandoned,attach,base-image,engine,exec,failures,image-archives,image-setup,images}.test.ts',
+  'test/docker/{logs,models,no-leader,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
-  'test/e2e/{accessibility,computes,data,files,flows,images,members,mirror,model-calls,retention,serving,terminal,users}.test.ts',
+  'test/e2e/{accessibility,computes,data,files,flows,images,members,mirror,model-calls}.test.ts',
+  'test/e2e/{retention,run-media,serving,tenants,terminal,users}.test.ts',
   'test/e2e/desktop/{accessibility,around,double,failures,first-minutes,package}.test.ts',
-  'test/isolation/abuse.test.ts',
+  'test/isolation/{abuse,stalls}.test.ts',
   'test/packaging/{agent-bundle,mini,upgrade}.test.ts',
 ]
 

@@ -147,13 +147,13 @@ describe('attaching to interactive runs', needs.engine, () => {
     expect(await (await cli(['attach', 'alone'])).ended).toBe(9)
   })
 
-  it('delivers all output of a command that exits at once', needs.fullRun, async () => {
+  it('delivers all output of a command that exits at once', async () => {
     const screen = await cli([...runArgs('burst'), 'seq', '300000'])
     expect(await screen.ended).toBe(0)
     expect(screen.shown().match(/^\d+(?=\r)/gm)).toHaveLength(300_000)
   })
 
-  it('lets a shell suspend and resume its jobs', needs.fullRun, async () => {
+  it('lets a shell suspend and resume its jobs', async () => {
     const screen = await startShell('jobs')
     screen.type(`sh -c 'echo "job $0"; read line; exit $line' $kept\r`)
     await screen.sees('job 42')
@@ -163,7 +163,7 @@ describe('attaching to interactive runs', needs.engine, () => {
     expect(await screen.ended).toBe(6)
   })
 
-  it('makes a full-screen program redraw on attach, even at the same size', needs.fullRun, async () => {
+  it('makes a full-screen program redraw on attach, even at the same size', async () => {
     const script = `trap 'stty size' WINCH; printf ready; ${waitFor('go')}`
     const first = await cli([...runArgs('redraw'), 'sh', '-c', script])
     await first.sees('ready')
@@ -201,42 +201,34 @@ describe('attaching to interactive runs', needs.engine, () => {
     expect(second.shown()).toMatch(/saved 42.*Stopped/s)
   })
 
-  it(
-    'does not block the program while the client sleeps, and reconnects when it wakes',
-    needs.fullRun,
-    async () => {
-      const screen = await startShell('asleep')
-      screen.type(`echo "waits $kept"; ${waitFor('go')}; ${flood}; echo "alone $kept"; touch /tmp/done\r`)
-      await screen.sees('waits 42')
-      await screen.signal('SIGSTOP')
-      await inContainer('asleep', `touch /tmp/go; ${waitFor('done')}`)
-      await screen.signal('SIGCONT')
-      await screen.sees(/alone 42.*prompt> /s)
-      screen.type('exit 3\r')
-      expect(await screen.ended).toBe(3)
-    },
-  )
+  it('does not block the program while the client sleeps, and reconnects when it wakes', async () => {
+    const screen = await startShell('asleep')
+    screen.type(`echo "waits $kept"; ${waitFor('go')}; ${flood}; echo "alone $kept"; touch /tmp/done\r`)
+    await screen.sees('waits 42')
+    await screen.signal('SIGSTOP')
+    await inContainer('asleep', `touch /tmp/go; ${waitFor('done')}`)
+    await screen.signal('SIGCONT')
+    await screen.sees(/alone 42.*prompt> /s)
+    screen.type('exit 3\r')
+    expect(await screen.ended).toBe(3)
+  })
 
-  it(
-    'does not give the terminal back to a replaced client after an agent restart',
-    needs.fullRun,
-    async () => {
-      const laptop = await startShell('replaced')
-      await laptop.signal('SIGSTOP')
-      const desktop = await cli(['attach', 'replaced'])
-      await desktop.sees(/set 42.*prompt> /s)
-      await desktop.signal('SIGSTOP')
-      await lab.agents[0]?.kill()
-      await lab.agents[0]?.start()
-      for (const screen of [laptop, desktop]) await screen.signal('SIGCONT')
-      expect(await laptop.ended).toBe(5)
-      await desktop.sees(/Reconnected.*prompt> /s)
-      desktop.type('exit $kept\r')
-      expect(await desktop.ended).toBe(42)
-    },
-  )
+  it('does not give the terminal back to a replaced client after an agent restart', async () => {
+    const laptop = await startShell('replaced')
+    await laptop.signal('SIGSTOP')
+    const desktop = await cli(['attach', 'replaced'])
+    await desktop.sees(/set 42.*prompt> /s)
+    await desktop.signal('SIGSTOP')
+    await lab.agents[0]?.kill()
+    await lab.agents[0]?.start()
+    for (const screen of [laptop, desktop]) await screen.signal('SIGCONT')
+    expect(await laptop.ended).toBe(5)
+    await desktop.sees(/Reconnected.*prompt> /s)
+    desktop.type('exit $kept\r')
+    expect(await desktop.ended).toBe(42)
+  })
 
-  it('detaches on Ctrl-C when the agent does not respond', needs.fullRun, async () => {
+  it('detaches on Ctrl-C when the agent does not respond', async () => {
     const screen = await startShell('hung')
     lab.agents[0]?.process?.kill('SIGSTOP')
     try {
@@ -253,7 +245,7 @@ describe('attaching to interactive runs', needs.engine, () => {
     expect(await again.ended).toBe(42)
   })
 
-  it('refuses to attach to a command with piped streams, and leaves it running', needs.fullRun, async () => {
+  it('refuses to attach to a command with piped streams, and leaves it running', async () => {
     const child = spawn(
       findNode(),
       [cliEntry, ...runArgs('piped'), 'echo ready; cat; echo oops >&2; exit 3'],

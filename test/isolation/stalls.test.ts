@@ -10,7 +10,6 @@ import { SweepFields } from '../../contract/flows/sweep.ts'
 import { type Action, limits, permits, type Route, routes } from '../../contract/index.ts'
 import { kinds } from '../../contract/kinds/index.ts'
 import { type Agent, Lab, password } from '../cluster/lab.ts'
-import { needs } from '../setup/needs.ts'
 import { calls, type RouteName, usual } from '../unit/permissions/calls.ts'
 import { addMlflowObjects, compatClient, locate } from '../unit/permissions/compat-calls.ts'
 import { mlflowRows, type Row, submarineRows } from '../unit/permissions/compat-expected.ts'
@@ -204,7 +203,7 @@ it('an agent stays responsive while expanding job templates with many choices or
 
 it(
   'an agent stays responsive under hostile input to the MLflow API',
-  { ...needs.fullRun, timeout: rounds * 120_000 },
+  { timeout: rounds * 120_000 },
   async () => {
     await attackAll(compatTargets(mlflowRoutes, mlflowRows, mlflowFields))
   },
@@ -212,7 +211,7 @@ it(
 
 it(
   'an agent stays responsive under hostile input to the Apache Submarine API',
-  { ...needs.fullRun, timeout: rounds * 120_000 },
+  { timeout: rounds * 120_000 },
   async () => {
     await attackAll(compatTargets(submarineRoutes, submarineRows, {}))
   },
@@ -241,7 +240,7 @@ async function startWandbRun() {
 
 it(
   'an agent stays responsive under hostile input to the wandb API',
-  { ...needs.fullRun, timeout: rounds * 120_000 },
+  { timeout: rounds * 120_000 },
   async () => {
     const client = await startWandbRun()
     const [{ names }, artifactID] = [client, await logArtifact(client, 'weights')]
@@ -273,7 +272,7 @@ it(
 
 it(
   'an agent stays responsive while reading large or deep wandb rows, configs and queries',
-  { ...needs.fullRun, timeout: 300_000 },
+  { timeout: 300_000 },
   async () => {
     await startWandbRun()
     const list = (length: number, item: (at: number) => string) => Array.from({ length }, (_, at) => item(at))
@@ -307,7 +306,7 @@ it(
 
 it(
   'an agent stays responsive under hostile input to the REST API',
-  { ...needs.fullRun, timeout: rounds * 300_000 },
+  { timeout: rounds * 300_000 },
   async () => {
     const targets = Object.entries<Route>(routes).map(([name, route]): Target => {
       const call = calls[name as RouteName]?.('own') ?? {}

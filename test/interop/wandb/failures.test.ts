@@ -5,8 +5,7 @@ import { allOf, needs, outside } from '../../setup/needs.ts'
 import { versions, wandbBin } from './programs.ts'
 import { expectValues, Site } from './site.ts'
 
-const required = allOf(needs.fullRun, needs.engine)
-const bins = versions.map((version) => (required.skip ? '' : (wandbBin(version) ?? '')))
+const bins = versions.map((version) => (needs.engine.skip ? '' : (wandbBin(version) ?? '')))
 let site: Site
 
 async function letContinue(host: string): Promise<void> {
@@ -19,7 +18,7 @@ async function letContinue(host: string): Promise<void> {
 
 describe(
   'wandb during failures',
-  { ...allOf(required, outside(bins.every(Boolean), 'PyPI')), timeout: 600_000 },
+  { ...allOf(needs.engine, outside(bins.every(Boolean), 'PyPI')), timeout: 600_000 },
   () => {
     beforeAll(async () => void (site = await Site.start(3, bins)), 400_000)
     afterAll(() => site?.hosts.stop())

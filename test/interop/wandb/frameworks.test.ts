@@ -7,7 +7,7 @@ import { mlflowBin, trainersPrefix } from '../tracking/programs.ts'
 import { newest, versions, wandbFor } from './programs.ts'
 import { Site } from './site.ts'
 
-const required = allOf(needs.fullRun, needs.engine, commands('curl'))
+const required = allOf(needs.engine, commands('curl'))
 const [bin = '', prefix = ''] = required.skip ? [] : [mlflowBin(), trainersPrefix()]
 const clients = versions.map((version) => prefix && wandbFor(prefix, version))
 const installed = outside(!!bin && clients.every(Boolean), 'micromamba, conda-forge and PyPI')

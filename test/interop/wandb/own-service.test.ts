@@ -13,7 +13,7 @@ import { pythonImage } from '../serving/programs.ts'
 import { versions, wandbBin } from './programs.ts'
 import { Site } from './site.ts'
 
-const required = allOf(needs.fullRun, needs.engine, commands('openssl'))
+const required = allOf(needs.engine, commands('openssl'))
 const bins = versions.map((version) => (required.skip ? '' : (wandbBin(version) ?? '')))
 /** The newest client has another name for the hosted service. */
 const renamed = 'api.forge.coreweave.com'

@@ -7,11 +7,10 @@ import { password } from '../../cluster/lab.ts'
 import { launch } from '../../e2e/browser.ts'
 import { LoginPage } from '../../e2e/pages/login.ts'
 import { allOf, needs, outside } from '../../setup/needs.ts'
-import { newest, versions, wandbBin } from './programs.ts'
+import { versions, wandbBin } from './programs.ts'
 import { expectValues, Site } from './site.ts'
 
-const tested = needs.fullRun.skip ? [newest] : versions
-const bins = tested.map((version) => (needs.engine.skip ? '' : (wandbBin(version) ?? '')))
+const bins = versions.map((version) => (needs.engine.skip ? '' : (wandbBin(version) ?? '')))
 const patience = { timeout: 30_000 }
 let site: Site
 
@@ -19,8 +18,8 @@ describe('wandb', { ...allOf(needs.engine, outside(bins.every(Boolean), 'PyPI'))
   beforeAll(async () => void (site = await Site.start(1, bins)), 300_000)
   afterAll(() => site?.hosts.stop())
 
-  describe.for(tested)('%s', (version) => {
-    const python = `${bins[tested.indexOf(version)]}/python`
+  describe.for(versions)('%s', (version) => {
+    const python = `${bins[versions.indexOf(version)]}/python`
     const name = (job: string) => `${job}-${version.replaceAll('.', '-')}`
     let link = ''
 
@@ -45,7 +44,7 @@ describe('wandb', { ...allOf(needs.engine, outside(bins.every(Boolean), 'PyPI'))
       expect(link).toContain(`https://${site.hosts.machine('gpu-1').host.address}:7460/wandb/`)
     })
 
-    it('prints a link that shows the media in a browser', allOf(needs.fullRun, needs.chromium), async () => {
+    it('prints a link that shows the media in a browser', needs.chromium, async () => {
       await using browser = await launch()
       const page = await browser.newPage({ ignoreHTTPSErrors: true })
       await page.goto(link)
@@ -62,12 +61,12 @@ describe('wandb', { ...allOf(needs.engine, outside(bins.every(Boolean), 'PyPI'))
       await page.getByRole('cell', { name: 'a fine film' }).waitFor()
     })
 
-    it('logs from a job that replaces PYTHONPATH', needs.fullRun, async () => {
+    it('logs from a job that replaces PYTHONPATH', async () => {
       await site.job(name('path'), `PYTHONPATH=. ${python} plain.py`)
       await expectValues(site, await site.runOf(name('path')), 50)
     })
 
-    it('imports an offline run with the variables of `submarine env`', needs.fullRun, async () => {
+    it('imports an offline run with the variables of `submarine env`', async () => {
       const cwd = `${site.hosts.directory}/code`
       const script = [
         // To log a table, the older client needs a server even in offline mode.
