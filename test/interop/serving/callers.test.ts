@@ -109,6 +109,8 @@ describe('calls from tasks', allOf(needs.engine, outside(!!bin, 'PyPI')), () => 
     await serve('relay', '--call-endpoints')
     const response = await cluster.request('gpu-3', '/v1/chat/completions', { json: { model: 'relay' } })
     expect(await response.text()).toContain(`relayed: ${answer}`)
+    // On a machine with two CPUs, the two endpoints leave no room for a job on their node.
+    await cluster.cli('endpoint', 'stop', 'relay')
   })
 
   it('passes the option on to the trials of a sweep in a pipeline', async () => {
