@@ -1,5 +1,6 @@
 // Each behaviour waits for what it expects, so that two broken sides cannot be equal. Its code splits those words, so
 // that they appear only in the output.
+import { vi } from 'vitest'
 import type { LabPage } from '../notebooks/lab-page.ts'
 
 export interface Behaviour {
@@ -224,8 +225,12 @@ const kernel: Record<string, Behaviour> = {
       await lab.notebook.getByText('[1]:').waitFor()
       await lab.notebook.locator('.cm-content').last().click()
       await lab.page.keyboard.type('learning_rate.is_int')
-      await lab.page.keyboard.press('Tab')
-      await lab.notebook.getByText('is_integer').or(lab.page.locator('.jp-Completer-item')).first().click()
+      const offer = lab.notebook.getByText('is_integer').or(lab.page.locator('.jp-Completer-item')).first()
+      // JupyterLab drops a reply that takes over a second, as a kernel's first completion can.
+      await vi.waitFor(async () => {
+        await lab.page.keyboard.press('Tab')
+        await offer.click({ timeout: 10_000 })
+      }, 60_000)
       await lab.notebook.getByText('is_integer').waitFor()
     },
   },
