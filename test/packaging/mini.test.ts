@@ -83,7 +83,7 @@ describe('mini-submarine', needs.engine, () => {
     await sh(
       `echo '${first}' | ${inside} login localhost --trust-fingerprint ${fingerprint} --password-stdin`,
     )
-    await sh(`printf '%s\\n' '${first}' '${password}' | ${inside} passwd --password-stdin`)
+    await sh(`printf '%s\\n' '${first}' '${password}' | ${inside} account passwd --password-stdin`)
 
     await sh('docker cp mini:/data/agent/tls/ca.pem .')
     const get = (page: string) => sh(`curl -fsS --cacert ca.pem https://localhost:7460${page}`)
