@@ -52,7 +52,9 @@ describe('the console of a member', needs.chromium, () => {
     expect(await summary.innerText()).toMatch(/pyhton train\.py.*vision.*64(\.0)? MiB/s)
 
     await shell.go('Experiments')
-    await expect.poll(() => shell.main.locator('tbody').innerText(), soon).toMatch(/pyhton train\.py.*127/s)
+    await expect
+      .poll(() => shell.main.locator('tbody').innerText(), soon)
+      .toMatch(/pyhton train\.py.*pyhton: not found/s)
     await shell.go('Overview')
     expect(await page.getByRole('region', { name: 'Cluster health' }).innerText()).not.toContain('typo')
     await shell.foot.getByText('Healthy', { exact: true }).waitFor()
