@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
-import { failedWith } from '../../contract/api/problem.ts'
+import { failedWith, ProblemError } from '../../contract/api/problem.ts'
 import type { MadeToken, Token, TokenWork } from '../../contract/cluster/users.ts'
 import { actions } from '../../contract/api/actions.ts'
 import { print } from '../output/print.ts'
@@ -41,8 +41,8 @@ export function tokenVerbs(parent: Command, tool: Tool): void {
     )
   deleteVerb<RevokeOptions>(token, tool, {
     action: 'revoke',
-    names: 'IDs of API tokens or logins, from `submarine account token list`',
-    remove: (client, id, options) => revoke(terminal, client, id, options),
+    names: 'Names of your API tokens, or IDs of tokens and logins from `submarine account token list`',
+    remove: async (client, name, options) => revoke(terminal, client, await idOf(client, name), options),
   }).option('--stop', 'Also stop the work that the tokens started, and revoke the tokens that they created')
   describeArguments(token, { name: 'Name that identifies the token' })
 }
@@ -56,6 +56,16 @@ const workColumns: Column<TokenWork>[] = (['kind', 'name', 'owner', 'id'] as con
   title: field.toUpperCase(),
   cell: (row) => plain(row[field]),
 }))
+
+/** Returns the ID of the caller's token with this name. Anything else is taken as an ID. */
+async function idOf(client: Client, name: string): Promise<string> {
+  if (name.startsWith('tok-')) return name
+  const { items } = await listAll(client, 'tokens.list', {}, {})
+  const ids = items.filter((token) => token.name === name).map(({ id }) => id)
+  if (ids.length > 1)
+    throw new ProblemError('conflict', `Several tokens are named "${name}". Use an ID: ${ids.join(', ')}.`)
+  return ids[0] ?? name
+}
 
 /** Lists what the token started, and asks whether to stop it. Returns the message to print. */
 async function revoke(
@@ -72,8 +82,9 @@ async function revoke(
   const work = listed?.items ?? []
   if (work.length) terminal.err(`Token ${plain(id)} started this work:\n${table(workColumns, work)}`)
   const asks = work.length > 0 && terminal.interactive && !options.yes
-  const stop =
-    options.stop ?? (asks && (await confirm(terminal, 'Stop this work, and revoke the listed tokens?')))
+  const others = work.some(({ kind }) => kind === 'token') ? ', and revoke the listed tokens' : ''
+  const question = `The token will be revoked. Also stop this work${others}?`
+  const stop = options.stop ?? (asks && (await confirm(terminal, question)))
   await client.call('tokens.delete', { params, query: stop ? { stop: '1' } : {} })
   if (stop && listed && !work.length) return `Revoked token ${id}. It has no active work on record.`
   if (stop) return `Revoked token ${id}, and stopped the work that it started.`

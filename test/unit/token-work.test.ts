@@ -96,6 +96,14 @@ it('stops all that a leaked token started, also through a token that is gone, an
     await expect(submit(token, 'again')).rejects.toMatchObject({ status: 401 })
 })
 
+it('revokes a token by its name, unless several have that name', async () => {
+  const ana = world.logIn('ana')
+  const create = (name: string) => createToken(ana, name)
+  const [only, twin] = [await create('only'), await create('twin'), await create('twin')]
+  expect((await revoke(ana, ['only'])).stdout).toContain(`Revoked token ${only.id}`)
+  expect((await revoke(ana, ['twin'])).stderr).toMatch(new RegExp(`Several tokens.*${twin.id}`))
+})
+
 it('names the work that keeps running without a terminal, and can stop it after the token is revoked', async () => {
   const ana = world.logIn('ana')
   const { id, token } = await createToken(ana, 'ci')
