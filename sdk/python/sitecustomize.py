@@ -54,7 +54,7 @@ def _run_hidden_module():
 
 
 _directory = os.path.dirname(os.path.abspath(__file__))
-_hooks = {"wandb": "submarine_wandb"}
+_hooks = {"wandb": "submarine_wandb", "mlflow": "submarine_mlflow"}
 if "SUBMARINE_GATEWAY" in os.environ:
     _hooks.update(openai="submarine_openai", dotenv="submarine_openai")
 if "SUBMARINE_MIRROR" in os.environ:

@@ -78,6 +78,19 @@ describe(
       expect((await runsOf('folds')).map(({ project }) => project)).toEqual(Array(3).fill('admin/best'))
     })
 
+    it('tracks a script that names a local server, unless that server is running', async () => {
+      await cli('run', '--name', 'local', ...options, '--', 'python', 'local_server.py')
+      expect(await runsOf('local')).toMatchObject([
+        { project: 'admin/tutorial', metrics: { loss: { last: 0.5 } } },
+      ])
+      const { stdout, stderr } = await runCli(['logs', 'local'], { env: hosts.env })
+      const log = stdout + stderr
+      expect(log).toContain('no server is running at 127.0.0.1:5000')
+      expect(log).toContain("read {'loss': 0.5}")
+      expect(log).toMatch(/uses http:\/\/127.0.0.1:5000.*uses sqlite:/s)
+      expect(log).toContain('will not appear in the console')
+    })
+
     it("the MLflow client in a job logs to that job's project, and the logged model can be served", async () => {
       await cli('run', '--name', 'train', '--project', 'flowers', ...options, '--', 'python', 'iris.py')
       expect(await runsOf('train')).toMatchObject([
