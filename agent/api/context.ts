@@ -30,6 +30,7 @@ import type { ProbedHost } from './doctor/probes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
 import type { ReplicationStatus } from '../store/upkeep/replication-status.ts'
 import type { Upstream } from '../node/images/upstream.ts'
+import type { UnsavedAccess } from '../node/unsaved/access.ts'
 
 /** One step of a submission. It returns the changed spec, or nothing if it only checks. Throws ProblemError. */
 export type SpecStep = (
@@ -114,6 +115,7 @@ export interface ServiceDeps {
   readonly hasTerminal: (where: Pick<TaskRow, 'attempt'> & { task: string }) => Promise<boolean>
   /** Asks a running task's node to sync its outputs, and waits briefly for the result. Never rejects. */
   readonly syncNow?: (task: TaskRow) => Promise<void>
+  readonly unsavedAccess?: Pick<UnsavedAccess, 'list' | 'open'>
   readonly liveEventFiles?: Pick<LiveEventFiles, 'list' | 'read'>
   /** Resolves an image name to its current digest, if the registry responds quickly. */
   readonly digestNow?: (image: string) => Promise<string | undefined>

@@ -46,6 +46,7 @@ import { createUsers } from './users/users.ts'
 import { Watch } from './watch.ts'
 import { createDoctor } from './doctor/doctor.ts'
 import { DownloadService } from './data/downloads.ts'
+import { UnsavedOutputs } from './workloads/unsaved.ts'
 
 export type { Consistency, ServiceDeps } from './context.ts'
 
@@ -94,6 +95,7 @@ export function createCoreServices(deps: ServiceDeps) {
     runFiles,
     runMedia: new RunMediaService(deps.tracking, runs, runQueries, runFiles),
     artifacts: createArtifacts(deps),
+    unsaved: new UnsavedOutputs(deps),
     monitoring: createMonitoring(deps),
     blobs,
     images,

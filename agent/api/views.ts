@@ -28,6 +28,8 @@ import { gpuHolder } from './cluster/gpu-holders.ts'
 import { networkGaps } from './cluster/network-gaps.ts'
 import { isOnStorage } from '../state/output-storage.ts'
 import { replicaCount } from '../state/replication.ts'
+import { isSavable } from '../state/rules/unsaved.ts'
+import { unsavedOf } from '../state/unsaved.ts'
 
 /** Returns the API view of a task, without secret and internal fields. */
 export function taskView(state: State, row: TaskRow): Task {
@@ -35,6 +37,15 @@ export function taskView(state: State, row: TaskRow): Task {
   const node = row.node === null || cluster ? undefined : state.nodes.get(row.node)
   const nameOf = (id: string | null) => id && (state.nodes.get(id)?.name ?? id)
   const { artifacts = null } = withFiles(row)
+  const unsaved = unsavedOf(row).map((entry) => ({
+    attempt: entry.attempt,
+    node_name: nameOf(entry.node) ?? entry.node,
+    files: entry.files,
+    bytes: entry.bytes,
+    savable: isSavable(row, entry),
+    in_progress: entry.request?.action ?? null,
+    cause: entry.cause ?? null,
+  }))
   return {
     id: row.id,
     workload: row.workload,
@@ -61,6 +72,7 @@ export function taskView(state: State, row: TaskRow): Task {
       ...storedOutputView(state, artifacts),
       ...(artifacts.as_of && { saved_at: artifacts.as_of }),
     },
+    ...(unsaved.length > 0 && { unsaved }),
     log: row.log && storedOutputView(state, row.log),
     ...(row.results && isFinal(row.state) ? { results: { ...row.results } } : {}),
     ...(row.rank === undefined ? {} : { rank: row.rank }),

@@ -8,11 +8,14 @@ const mostTries = 5
 /**
  * Restores an archived experiment to the live tables, so that it can be changed. Does nothing if it is already there.
  */
-export async function recall(cluster: Cluster, id: string): Promise<void> {
+export async function recall(
+  cluster: Pick<Cluster, 'state' | 'propose'> & Partial<Pick<Cluster, 'archive'>>,
+  id: string,
+): Promise<void> {
   for (let tries = 1; !cluster.state().workloads.has(id); tries++) {
-    const archive = cluster.archive()
-    const [record] = await archive.find('id', id)
-    if (!record) return
+    const archive = cluster.archive?.()
+    const [record] = (await archive?.find('id', id)) ?? []
+    if (!archive || !record) return
     try {
       await cluster.propose({ type: 'workload.recall', record, read_at: archive.applied }, system)
     } catch (error) {

@@ -44,6 +44,9 @@ import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 import { DockerSandbox } from '../node/docker/sandbox.ts'
+import { UnsavedAccess } from '../node/unsaved/access.ts'
+import { UnsavedDirectories } from '../node/unsaved/directories.ts'
+import { serversOf } from '../state/servers.ts'
 
 /** After this long without a heartbeat response, a follower checks its state's age with a read barrier. */
 const heartbeatSilenceMs = 3_000
@@ -207,6 +210,7 @@ export async function openHost(
   else if (processRuntime)
     runtimes.push(new ProcessRuntime({ folder: join(dataDir, 'processes'), gpu: (uuid) => gpus.gpu(uuid) }))
   const folders = new AttemptFolders(dataDir)
+  const unsaved = new UnsavedDirectories(dataDir)
   const remote = new RemoteRuntime({ cluster, submitters, folders, space, log })
   runtimes.push(started.add(remote, (it) => it.close()))
   const connector = started.add(new Connector({ cluster, self, addresses, ports }), (it) => it.close())
@@ -230,6 +234,10 @@ export async function openHost(
     syncRequests,
     liveEventFiles: new LiveEventFiles(cluster),
     syncNow: serveSyncRequests(cluster, syncRequests),
+    unsaved,
+    unsavedAccess: new UnsavedAccess(cluster, unsaved, blobs),
+    isClusterFull: () =>
+      serversOf(cluster.state()).every(({ id }) => !!cluster.peers.liveness().get(id)?.usage?.disk_low),
     gpuUse,
     usage: () => measured,
     load,

@@ -110,7 +110,11 @@ const touched = ({ resource_version, recalled = 0 }: WorkloadRow) => Math.max(re
 function mayGo(state: State, workload: WorkloadRow): boolean {
   const tasks = workload.tasks.flatMap((id) => state.tasks.get(id) ?? [])
   // An endpoint deletes its own old replicas.
-  if (workload.replica || tasks.length > mostTasks || !tasks.every((task) => isFinal(task.state)))
+  if (
+    workload.replica ||
+    tasks.length > mostTasks ||
+    !tasks.every((task) => isFinal(task.state) && !task.unsaved)
+  )
     return false
   return !holdersIn({ workload, tasks }).some((key) => isLonely(serversOf(state), key.split(',')))
 }

@@ -17,7 +17,7 @@ import { attachment, type FileReply, type Handlers, inert } from '../api/handler
 /** Returns the handlers of the routes that belong to no kind. Each one calls a service. */
 export function coreHandlers(services: CoreServices) {
   const { account, cluster, nodes, experiments, events, logs, metrics, watch, monitoring } = services
-  const { images, registries, artifacts, blobs, backups, shells, upgrade } = services
+  const { images, registries, artifacts, unsaved, blobs, backups, shells, upgrade } = services
   const { runs, runQueries, runFiles, runMedia, queues, usage, storage } = services
   // Password checks share a few slots, and no single address may take them all.
   const passwordChecks = new UserSlots(4, 'logins in progress from one address', 64)
@@ -115,15 +115,25 @@ export function coreHandlers(services: CoreServices) {
     'experiments.metrics': ({ actor, params, query }) => metrics.read(actor, params.experiment, query),
     'experiments.log_metrics': ({ actor, params, body }) => metrics.log(actor, params.experiment, body),
 
-    'experiments.artifacts': ({ actor, params, query }) => artifacts.list(actor, params.experiment, query),
+    'experiments.artifacts': ({ actor, params, query }) =>
+      (query.unsaved ? unsaved : artifacts).list(actor, params.experiment, query),
     'experiments.artifact': async ({ actor, params, query }) =>
-      attachment(await artifacts.file(actor, params.experiment, params.task, params.path, query.sha256)),
+      attachment(
+        query.unsaved
+          ? await unsaved.file(actor, params.experiment, { ...params, ...query })
+          : await artifacts.file(actor, params.experiment, params.task, params.path, query.sha256),
+      ),
     'experiments.artifact_batch': async ({ actor, params, body }) => {
       const files = await artifacts.batch(actor, params.experiment, body.task, body.files)
       return { ...inert, name: 'batch', open: async () => files }
     },
-    'experiments.archive': async ({ actor, params, query }) =>
-      attachment(await artifacts.archive(actor, params.experiment, query)),
+    'experiments.archive': async ({ actor, params, query }) => ({
+      ...(await (query.unsaved ? unsaved : artifacts).archive(actor, params.experiment, query)),
+      ...inert,
+    }),
+    'experiments.save': ({ actor, params }) => unsaved.save(actor, params.experiment),
+    'experiments.delete_unsaved': ({ actor, params, query }) =>
+      unsaved.delete(actor, params.experiment, { ...query, unsaved: query.attempt }),
     'experiments.code_diff': async ({ actor, params }) =>
       attachment(await artifacts.codeDiff(actor, params.experiment)),
     'blobs.create': ({ actor, query, request }) =>

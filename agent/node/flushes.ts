@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { isHostStopping } from '../daemon/host-shutdown.ts'
-import { walk, type WalkOptions } from '../store/trees/walk.ts'
+import { type Roots, walk, type WalkOptions } from '../store/trees/walk.ts'
 import { absent, readJson, writeJson } from './files.ts'
 import { bootId } from './process/proc.ts'
 
@@ -41,7 +41,7 @@ export class Flushes {
   }
 
   /** Whether a directory that was written during a boot may have lost writes when that boot ended. */
-  async mayBeTorn(directory: string, boot: string, options: WalkOptions): Promise<boolean> {
+  async mayBeTorn(directory: string | Roots, boot: string, options: WalkOptions): Promise<boolean> {
     const until = boot === bootId() ? 'shutdown' : ((await this.#read()).get(boot) ?? 0)
     if (until === 'shutdown') return false
     try {

@@ -709,8 +709,8 @@ test('task outputs that cannot be saved to storage stay on the node until the ta
   runtime.get().end()
   await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 0, reason: { code: 'output_not_kept' } })
-  const directory =
-    /The files are in (\S+) on/.exec(reasonView(cluster.task()?.reason)?.message ?? '')?.[1] ?? ''
+  const directory = path.join(dataDir, 'tasks', '.unsaved', `${task}.1`)
+  await until(async () => (await taskDirectories()).join() === '.unsaved')
   expect(await readFile(path.join(directory, 'output', 'model.bin'), 'utf8')).toBe('weights')
   cluster.change({ deletedTask: task })
   await until(async () => (await readdir(path.dirname(directory))).length === 0)

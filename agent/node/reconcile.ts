@@ -7,7 +7,6 @@ import type { Applied } from '../state/commands.ts'
 import { tasksOn } from '../state/rules/allocations.ts'
 import type { WorkloadRow, TaskRow } from '../state/state.ts'
 import { limitOf } from '../state/workloads.ts'
-import { archivedTask } from '../store/metadata/archive.ts'
 import { Caches } from './cache/caches.ts'
 import { within } from './deadline.ts'
 import { DiskGuard } from './disk/guard.ts'
@@ -36,6 +35,8 @@ import { AttemptRecords, bootOf, newRecord } from './task/records.ts'
 import { TreeCache } from './task/tree-cache.ts'
 import { Reports } from './task/reports.ts'
 import { Volumes } from './volumes/volumes.ts'
+import { UnsavedDirectories } from './unsaved/directories.ts'
+import { type UnsavedOptions, UnsavedReconciler } from './unsaved/reconcile.ts'
 
 export interface ReconcilerOptions extends NodeServices {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'> &
@@ -44,6 +45,8 @@ export interface ReconcilerOptions extends NodeServices {
   readonly diskFloor?: number | undefined
   /** Reads the free disk space; a test may pretend. */
   readonly diskLevels?: () => Levels
+  readonly unsaved?: UnsavedDirectories
+  readonly isClusterFull?: UnsavedOptions['isClusterFull']
   readonly runtimes: readonly Runtime[]
   readonly dataDir: string
   /** How the tasks of a runtime reach this agent (docs/decisions/0003), and the CA to trust when that is HTTPS. */
@@ -76,6 +79,8 @@ export class NodeReconciler {
   readonly #directories: AttemptFolders
   readonly #reports: Reports
   readonly #sweeper: Sweeper
+  readonly #unsaved: UnsavedDirectories
+  readonly #unsavedReconciler: UnsavedReconciler
   readonly #trees: TreeCache
   readonly #diskGuard: DiskGuard
   readonly #caches: Caches
@@ -130,7 +135,10 @@ export class NodeReconciler {
       diskGuard: this.#diskGuard,
     })
     const onEnded = () => void this.#wake()
-    this.#sweeper = new Sweeper({ runtimes: options.runtimes, records, folders, onEnded, log })
+    this.#unsaved = options.unsaved ?? new UnsavedDirectories(dataDir)
+    const files = { ...options, ...host, records, folders, unsaved: this.#unsaved }
+    this.#sweeper = new Sweeper({ ...files, onEnded })
+    this.#unsavedReconciler = new UnsavedReconciler({ ...files, diskGuard: this.#diskGuard })
   }
 
   /** Resolves after the first pass, which reattaches to running tasks. */
@@ -141,6 +149,8 @@ export class NodeReconciler {
     await removeTree(this.#scratch)
     await mkdir(this.#scratch, { recursive: true, mode: 0o700 })
     await this.#caches.load()
+    await this.#unsaved.load()
+    if (this.#unsaved.records.size) this.#options.space.noteFailedSave?.()
     this.#pathReporter.start()
     this.#reconcileAll()
     this.#unsubscribe = cluster.onApplied((applied) => this.#onApplied(applied))
@@ -168,8 +178,9 @@ export class NodeReconciler {
     await this.#diskGuard.idle()
     await this.#caches.stop()
     await this.#volumes.stop()
-    await this.#sweeper.settled()
+    await this.#sweeper.stop()
     await this.#freeing
+    await this.#unsavedReconciler.stop()
   }
 
   /** Stops the tasks on this host, which is shutting down, and starts no more. Jobs on compute clusters keep running. */
@@ -230,6 +241,8 @@ export class NodeReconciler {
       ours ||= this.#mine.has(id)
       this.#reconcileTask(id, tasks.get(id))
       ours ||= this.#mine.has(id)
+      if (tasks.get(id)?.unsaved?.some(({ node, request }) => request && node === this.#options.nodeId))
+        ours = this.#sweepDue = true
     }
     for (const id of applied.changed.get('workloads') ?? [])
       ours ||= workloads.get(id)?.tasks.some((task) => this.#mine.has(task)) ?? false
@@ -384,6 +397,7 @@ export class NodeReconciler {
         api: { url: api.url(runtime.name), caFile: api.caFile },
         records: this.#records,
         folders: this.#directories,
+        unsaved: this.#unsaved,
         reports: this.#reports,
         trees: this.#trees,
         diskGuard: this.#diskGuard,
@@ -427,14 +441,10 @@ export class NodeReconciler {
   async #freeDisk(): Promise<void> {
     const { cluster } = this.#options
     await this.#trees.evict()
+    await this.#unsavedReconciler.reconcile()
     const [node, datasets] = [cluster.self.node, (await this.#trees.datasets()).slice(0, 1000)]
     if (datasets.join() !== (cluster.state().nodes.get(node)?.datasets ?? []).join())
       await cluster.propose({ type: 'node.datasets', node, datasets }, { kind: 'node', node })
-    await this.#directories.freeRescued(
-      async (task) =>
-        cluster.state().tasks.has(task) ||
-        (!!cluster.archive && !!(await archivedTask(cluster.archive(), task))),
-    )
   }
 
   /** Returns why the task must stop, if it must. A requested stop is final, so it takes precedence over an eviction. */

@@ -35,8 +35,8 @@ export interface Runtime {
   footprint?(found: Found, signal: AbortSignal): Promise<Footprint>
   /** Whether the agent can give files to a task's user: it is root, and tasks have the host's UIDs. */
   hasHostUsers?(): Promise<boolean>
-  /** The host directory with the files that an attempt has written to its container, if it is known. */
-  layerOf?(found: Found): Promise<string | undefined>
+  /** Returns an attempt's writable layer, if the agent has access to it. Throws if the engine does not respond. */
+  layerOf?(found: Found): Promise<Layer | undefined>
   /** The host directory that holds the containers' writable layers, if it is known. */
   layers?(): Promise<string | undefined>
   /** Whether an attempt with these requests gets a network of its own. Default: it shares the host's. */
@@ -248,6 +248,18 @@ export interface Found {
   /** Set if it was paused when it was listed. */
   readonly isPaused?: true
   readonly exit: Exit | null
+}
+
+/** The files that an attempt has written to its container. Paths in the container have encoded names and no leading "/". */
+export interface Layer {
+  /** The host directory. */
+  readonly directory: string
+  /** The task's home, if that is a directory of the image and not a mount. */
+  readonly home?: string | undefined
+  /** The paths that hold no results: mounts, installed software and caches. */
+  readonly excluded: readonly string[]
+  /** The host directories of the image's volumes, by their paths in the container. */
+  readonly volumes?: Readonly<Record<string, string>>
 }
 
 export interface Exit {

@@ -1,29 +1,21 @@
 import type { Logger } from 'pino'
 import { attemptKey } from './key.ts'
-import type { Found, Observed, Runtime } from './runtime.ts'
-import type { AttemptFolders } from './task/folders.ts'
-import type { AttemptRecords } from './task/records.ts'
+import type { Observed, Runtime } from './runtime.ts'
+import { cleanUp, type CleanUpContext, type EndedAttempt } from './unsaved/clean-up.ts'
 
-export interface SweeperOptions {
+export interface SweeperOptions extends CleanUpContext {
   readonly runtimes: readonly Runtime[]
-  readonly records: AttemptRecords
-  readonly folders: AttemptFolders
   readonly log: Logger
   readonly graceSeconds?: number
   /** Called after a leftover attempt that was still running has ended. */
   readonly onEnded?: () => void
 }
 
-interface Leftover {
-  readonly task: string
-  readonly attempt: number
-  readonly found?: { readonly runtime: Runtime; readonly found: Found }
-}
-
 /** Stops and cleans up attempts that no longer belong on this node: superseded, deleted or already reported ones. */
 export class Sweeper {
   readonly #options: SweeperOptions
   readonly #under = new Map<string, Promise<void>>()
+  readonly #stop = new AbortController()
 
   constructor(options: SweeperOptions) {
     this.#options = options
@@ -45,17 +37,22 @@ export class Sweeper {
     }
   }
 
-  /** Resolves when the cleanups in progress have finished. */
-  async settled(): Promise<void> {
+  /** Interrupts the clean-ups in progress, and waits for them. */
+  async stop(): Promise<void> {
+    this.#stop.abort()
     await Promise.all(this.#under.values())
   }
 
-  async #leftovers(observed: Observed): Promise<Map<string, Leftover>> {
+  async #leftovers(observed: Observed): Promise<Map<string, EndedAttempt>> {
     const { runtimes, records, folders } = this.#options
-    const all = new Map<string, Leftover>()
-    const add = (one: Leftover) => all.set(attemptKey(one.task, one.attempt), one)
+    const all = new Map<string, EndedAttempt>()
+    const add = (one: EndedAttempt) => all.set(attemptKey(one.task, one.attempt), one)
     for (const { task, attempt } of await folders.all()) add({ task, attempt })
-    for (const { task, attempt } of await records.all()) add({ task, attempt })
+    for (const { task, attempt, runtime } of await records.all())
+      // While its runtime does not respond, an attempt may still be writing.
+      if (!observed.has(runtime) && runtimes.some(({ name }) => name === runtime))
+        all.delete(attemptKey(task, attempt))
+      else add({ task, attempt })
     // The runtimes' entries have the most information, so they overwrite the others.
     for (const runtime of runtimes)
       for (const found of observed.get(runtime.name) ?? [])
@@ -63,8 +60,8 @@ export class Sweeper {
     return all
   }
 
-  async #end({ task, attempt, found }: Leftover): Promise<void> {
-    const { records, folders, log, onEnded, graceSeconds = 10 } = this.#options
+  async #end({ task, attempt, found }: EndedAttempt): Promise<void> {
+    const { log, onEnded, graceSeconds = 10 } = this.#options
     if (found) {
       log.info(
         { task, attempt, runtime: found.runtime.name },
@@ -74,9 +71,7 @@ export class Sweeper {
         await found.runtime.stop(found.found, graceSeconds)
         onEnded?.()
       }
-      await found.runtime.remove(found.found)
     }
-    await folders.remove(task, attempt)
-    await records.delete(task, attempt)
+    await cleanUp({ task, attempt, found }, this.#options, this.#stop.signal)
   }
 }

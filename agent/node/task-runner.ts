@@ -25,7 +25,9 @@ import { LeasePause } from './task/pause.ts'
 import { bootOf } from './task/records.ts'
 import { beganAt, graceOf, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepSynced } from './task/sync.ts'
-import { unsavedNotes } from './task/unsaved.ts'
+import { droppedNotes } from './task/dropped-files.ts'
+import { locateLayer } from './task/outputs.ts'
+import { cleanUp } from './unsaved/clean-up.ts'
 import { keepUse } from './task/use.ts'
 import { EventCollector } from './tfevents/collector.ts'
 
@@ -229,7 +231,8 @@ export class TaskRunner {
     const { task, record } = attempt
     if (record.startedAt && (await new Flushes(this.#context.folders.root).hasCrashed(bootOf(task, record))))
       notes.push(crashNote)
-    if (attempt.savesOutputs) notes.push(...(await unsavedNotes(attempt, this.#context, signal)))
+    await locateLayer(attempt, this.#context)
+    notes.push(...(await droppedNotes(attempt, this.#context, signal)))
     const cause = await causeOf(attempt, this.#context, signal).catch((error: unknown) => {
       this.#log.warn({ err: error }, 'failed to find the cause of a failure')
       return {}
@@ -238,7 +241,8 @@ export class TaskRunner {
       ? this.#eventFiles?.finish(AbortSignal.any([signal, this.#killed.signal]))
       : undefined
     const finished = await finish(attempt, this.#context, { isUrgent, notes, pending }, signal)
-    await attempt.save({ phase: 'collected', report: attempt.finalReport(finished, cause) })
+    const hasUnsavedFiles = !!finished.unsaved || record.exit?.failure?.code === 'outputs_lost'
+    await attempt.save({ phase: 'collected', hasUnsavedFiles, report: attempt.finalReport(finished, cause) })
   }
 
   /** Resolves when the whole log is stored, or when no more of it could be read for a while after the task ended. */
@@ -273,12 +277,11 @@ export class TaskRunner {
 
   /** The reconciler's sweep repeats any step that fails here. */
   async #cleanUp(): Promise<void> {
-    const { runtime, folders, records, leases } = this.#context
+    const { runtime, leases } = this.#context
     const { found, task } = this.#attempt
     try {
-      if (found) await runtime.remove(found)
-      await folders.remove(task.id, task.attempt)
-      await records.delete(task.id, task.attempt)
+      const ended = { task: task.id, attempt: task.attempt, found: found && { runtime, found } }
+      await cleanUp(ended, this.#context, this.#left.signal)
       leases?.release(task)
     } catch (error) {
       this.#log.warn({ err: error }, 'failed to clean up a finished attempt')

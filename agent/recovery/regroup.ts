@@ -18,6 +18,7 @@ import { Transaction } from '../state/transaction.ts'
 import type { StoredEvent } from '../store/metadata/state-db.ts'
 import { isOnStorage, isStorageHolder } from '../state/output-storage.ts'
 import { isSupervised } from '../state/rules/remote.ts'
+import { moveUnsaved } from '../state/rules/unsaved.ts'
 
 /** Describes a single-member cluster that continues from a known state. */
 export interface NewGroup {
@@ -78,6 +79,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   const lostNodes = replaceNodes(tx, group, member, node)
   const here = copiesHere(group, node)
   for (const content of Object.values(replicatedContent)) content.recover(tx, here, lostNodes)
+  moveUnsaved(tx, (was) => here.holders([was])[0])
   keepEngine(tx, here)
   keepReservations(tx, here)
   keepArchive(tx, here, group.restored?.archived ? [[node, group.restored.archived]] : [])

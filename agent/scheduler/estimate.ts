@@ -22,7 +22,7 @@ interface EstimateInput {
 }
 
 /** The simulation covers only capacity, so these reasons get no estimate. */
-const ofQuotas = new Set(['over_quota', 'quota_kept', 'budget_used'])
+const ofQuotas = new Set(['over_quota', 'quota_kept', 'budget_used', 'storage_quota_exceeded'])
 /** A workload with more than this many ahead of it gets no estimate. */
 const mostBefore = 500
 const mostTries = 3_000

@@ -6,6 +6,7 @@ import { subjectsOf } from '../state/rules/billing.ts'
 import type { State } from '../state/state.ts'
 import { ByOwner } from './by-owner.ts'
 import type { Gang } from './gang.ts'
+import { overStorage, storageOf } from '../state/rules/storage.ts'
 
 /** Checks quotas as `apply` does, including the placements of the current pass. */
 export class QuotaCheck {
@@ -16,6 +17,7 @@ export class QuotaCheck {
   readonly #remainingQuota = new ByOwner((workload) => remainingQuota(this.#state, workload, this.useOf))
   /** Cached, because a monthly budget check reads all running tasks. */
   readonly #budget = new ByOwner((workload) => overBudget(this.#state, workload, this.#now))
+  readonly #storage = new ByOwner(({ owner }) => storageOf(this.#state, owner))
   readonly #hasBudgets: boolean
   readonly #subjects = new ByOwner(subjectsOf)
   /** Cached results for workloads without running tasks, by subject and gang family. */
@@ -35,7 +37,7 @@ export class QuotaCheck {
 
   /** Returns why the gang would exceed a quota or budget. `first` means that its workload has no running tasks. */
   over(gang: Gang, first: boolean): StoredReason | null {
-    if (!this.#state.quotas.size) return null
+    if (!this.#state.quotas.size) return this.spent(gang)
     const { workload, parts } = gang
     if (!isWithin(this.#remainingQuota.of(workload), parts, first))
       for (const subject of this.#subjects.of(workload)) {
@@ -45,9 +47,10 @@ export class QuotaCheck {
     return this.spent(gang)
   }
 
-  /** Returns a reason if a monthly budget is exhausted. */
-  spent(gang: Gang): StoredReason | null {
-    return this.#hasBudgets ? this.#budget.of(gang.workload) : null
+  /** Returns a reason if a monthly budget or the storage quota is exhausted. */
+  spent({ workload }: Gang): StoredReason | null {
+    const budget = this.#hasBudgets ? this.#budget.of(workload) : null
+    return budget ?? overStorage(this.#state, workload.id, () => this.#storage.of(workload))
   }
 
   #overOf(subject: string, { family, tasks }: Gang, first: boolean): StoredReason | null {

@@ -237,7 +237,8 @@ export class Pass {
 
   #refuse(turns: FairShareQueue, turn: Turn, gang: Gang, verdict: Verdict): void {
     this.#block(turn.head, gang, verdict)
-    if (verdict.forAll && !lacksRoom(verdict)) turns.waive(turn)
+    if ((verdict.forAll && !lacksRoom(verdict)) || verdict.code === 'storage_quota_exceeded')
+      turns.waive(turn)
     if (verdict.code === 'over_quota' && this.#starves(turn.head))
       this.#heldQuota.holdFor({ entry: turn.head, gang, verdict })
     if (verdict.forAll) this.#blockLane(turns, turn, verdict)

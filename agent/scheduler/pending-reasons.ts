@@ -75,7 +75,8 @@ export const verdicts = {
     byReader(nextInLine, (reader) => message('pending.next_in_line', { cause: cause.reason(reader).text })),
   quota: (reason: StoredReason): Verdict => ({
     code: reason.code,
-    forAll: true,
+    // The same user's endpoints still start, and so do shells that can delete files.
+    forAll: reason.code !== 'storage_quota_exceeded',
     first: false,
     reason: () => reason,
   }),

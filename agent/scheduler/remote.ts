@@ -15,6 +15,7 @@ import { priorityOf } from './lanes.ts'
 import { verdicts } from './pending-reasons.ts'
 import type { Surroundings } from './surroundings.ts'
 import { serversOf } from '../state/servers.ts'
+import { overStorage } from '../state/rules/storage.ts'
 
 /** The pending reason of a workload, or a command that places or adopts its tasks. */
 export type RemoteStep = CommandOf<'workload.wait' | 'workload.place' | 'task.adopt'>
@@ -123,5 +124,7 @@ function obstacleOf(
   if (notBefore(gang) > now) return verdicts.notBefore(notBefore(gang)).reason(workload)
   const running = tasksOf(state, workload).filter((task) => holdsResources(task.state)).length
   if (running >= (workload.array_limit ?? Infinity)) return verdicts.arrayLimit(workload).reason(workload)
-  return withoutAccess(state, workload) ?? overQuota(state, workload, gang, now)
+  return (
+    withoutAccess(state, workload) ?? overQuota(state, workload, gang, now) ?? overStorage(state, workload.id)
+  )
 }

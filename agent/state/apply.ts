@@ -49,6 +49,7 @@ import { updatePublicAccess } from './rules/public-access.ts'
 import { adopt } from './rules/remote.ts'
 import { stopTokenWork } from './rules/token-work.ts'
 import { recordBuiltImage } from './image-builds.ts'
+import { unsavedRules } from './rules/unsaved.ts'
 
 /** These rules check every invariant of the cluster. */
 const rules: Rules<Command> = {
@@ -110,6 +111,7 @@ const rules: Rules<Command> = {
   'task.reports': tasks.reports,
   'task.server': serverReport,
   'task.synced': synced,
+  ...unsavedRules,
   'holders.update': holders.update,
   'holders.update_archived': holders.updateArchived,
   'node.damaged': holders.setDamaged,

@@ -33,6 +33,8 @@ import type { Archived, BlobRow, ChildOf, EventRow, FlowOf, StoredOutput, TableN
 import type { OutputStorageCommand } from './commands/output-storage.ts'
 import type { PublicAccessFields } from './rows/public-access.ts'
 import type { HoldersCommand } from './commands/holders.ts'
+import type { UnsavedCommand } from './commands/unsaved.ts'
+import type { UnsavedFiles } from './rows/workloads.ts'
 
 /**
  * Every change to the replicated state. Times, IDs and digests are part of the command, so all members reach the same
@@ -102,6 +104,7 @@ export type Command =
   /** One node's reports on several attempts, from about the same time. */
   | { type: 'task.reports'; reports: readonly TaskReport[] }
   | AttemptCommand
+  | UnsavedCommand
   | AuditCommand
   | AuthorityCommand
   | MonitoringCommand
@@ -187,6 +190,8 @@ export interface TaskReport {
   readonly log?: StoredOutput | null
   readonly metrics?: StoredOutput | null
   readonly results?: Readonly<Record<string, number>>
+  /** The files that `artifacts` lacks, and that stay on the node. */
+  readonly unsaved?: Pick<UnsavedFiles, 'files' | 'bytes' | 'torn' | 'outcome'>
 }
 
 /** A log entry: the command, its actor, and the time on the proposer's clock. */

@@ -13,6 +13,9 @@ const gibi = 1024 ** 3
 const reserveBytes = 64 * mebi
 const reserveFile = (directory: string) => path.join(directory, 'reserve')
 
+/** A copy of a task's file stops this many floors above a full disk, so that it never makes the disk guard stop a task. */
+export const spareFloors = 1.25
+
 export interface DiskSpaceOptions {
   /** New work is rejected below this many free bytes. The default is 5% of the disk, between 1 GiB and 10 GiB. */
   readonly floor?: number
@@ -30,6 +33,7 @@ export class DiskSpace implements Space {
   readonly #reserveBytes: number
   readonly #stopTimer: () => void
   #hasReserve = false
+  #hasFailedSave = false
   #free: number
   #total: number
   #measuredAt: number
@@ -68,7 +72,12 @@ export class DiskSpace implements Space {
   }
 
   low(): boolean {
-    return this.#free < this.floor
+    return this.#hasFailedSave || this.#free < this.floor
+  }
+
+  noteFailedSave(): void {
+    this.#hasFailedSave = true
+    this.#sample()
   }
 
   /** Free bytes as last measured. */
@@ -94,6 +103,7 @@ export class DiskSpace implements Space {
     } catch {
       this.#free = 0
     }
+    this.#hasFailedSave &&= this.#free < spareFloors * this.floor
     this.#measuredAt = performance.now()
   }
 

@@ -126,4 +126,6 @@ export interface Space {
    */
   check(share?: number, bytes?: number): void
   low(): boolean
+  /** Makes the disk count as low until it has space to save results again, which takes more than the floor. */
+  noteFailedSave?(): void
 }

@@ -7,6 +7,7 @@ import { taskName } from '../../contract/workload/tasks.ts'
 import type { Connection } from '../connection/open.ts'
 import type { Terminal } from '../terminal.ts'
 import { downloadOutputs } from '../transfer/download.ts'
+import { unsavedAttempts } from '../transfer/list-outputs.ts'
 
 const mostLinks = 8
 
@@ -31,13 +32,14 @@ export async function copySavedOutputs(
       'not_found',
       `${source.path} not found in the saved outputs of ${experiment.id}.`,
       {
-        hint: `Only files that a task writes to /output or /code are saved. See \`submarine experiment files ${experiment.id}\`. For an earlier run with the same name, use its ID from \`submarine ps -a\`.`,
+        hint: `Files in system directories, such as /tmp, are not saved. See \`submarine experiment files ${experiment.id}\`. For an earlier run with the same name, use its ID from \`submarine ps -a\`.`,
       },
     )
   await downloadOutputs(terminal, connection, {
     experiment: experiment.id,
     task,
     taskNames: new Map(experiment.tasks.map((one) => [one.id, taskName(one)])),
+    unsaved: unsavedAttempts(experiment, task),
     path: found.path,
     destination: found.isFile ? path.dirname(destination) : destination,
     saveAs: found.isFile ? encodeName(path.basename(destination)) : '',
@@ -54,8 +56,13 @@ function outputPath(at: string): string | undefined {
 async function resolve(client: Client, { experiment, task, path: given }: SavedSource) {
   const firstAt = async (at: string) => {
     const query = { list: 'all', page_size: 1, task, path: at || undefined } as const
-    return (await client.call('experiments.artifacts', { params: { experiment: experiment.id }, query }))
-      .items[0]
+    const params = { experiment: experiment.id }
+    for (const source of [{}, ...unsavedAttempts(experiment, task)]) {
+      const [first] = (await client.call('experiments.artifacts', { params, query: { ...query, ...source } }))
+        .items
+      if (first) return first
+    }
+    return undefined
   }
   let wanted = outputPath(encodeName(given))
   for (let links = 0; wanted !== undefined && links <= mostLinks; links++) {

@@ -18,6 +18,7 @@ import { formatDatasetMount } from '../../contract/kinds/dataset.ts'
 import type { Replication } from '../../contract/cluster/data.ts'
 import { replicationText } from './replication.ts'
 import { formatAmount } from '../../contract/cluster/data.ts'
+import { unsavedIn, unsavedSummary } from './unsaved.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
 export function oomWarning({ tasks }: Experiment): string | undefined {
@@ -112,6 +113,9 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ],
     ['reason', reasonOf(e)],
     ...(oom ? [['warning', terminal.paint('yellow', oom)] as [string, string]] : []),
+    ...(unsavedIn(e).length
+      ? [['unsaved', terminal.paint('yellow', unsavedSummary(unsavedIn(e)))] as const]
+      : []),
     ['created', e.created_at],
     ['started', e.started_at ?? '-'],
     ['finished', e.finished_at ?? '-'],

@@ -9,6 +9,7 @@ import { oomWarning } from './describe.ts'
 import { runtimeOf } from './experiment-table.ts'
 import { ProgressLine } from './progress.ts'
 import { plain } from './table.ts'
+import { unsavedText } from './unsaved.ts'
 
 /** Each request for the queue position costs the agent a scheduling pass. */
 const positionEveryMs = 5000
@@ -116,11 +117,14 @@ export class RunStatus {
 }
 
 /** Says how many files a finished experiment saved and how to download them. Empty if it never started. */
-export function savedOutputsText({ id, tasks, started_at }: Experiment): string {
+export function savedOutputsText(experiment: Experiment): string {
+  const { id, tasks, started_at } = experiment
+  const unsaved = unsavedText(experiment)
   const total = (key: 'files' | 'bytes') => tasks.reduce((sum, task) => sum + (task.artifacts?.[key] ?? 0), 0)
-  if (total('files') === 0) return started_at && tasks.length ? 'No output files were saved.\n' : ''
+  if (total('files') === 0)
+    return started_at && tasks.length ? unsaved || 'No output files were saved.\n' : ''
   const saved = `${counted(total('files'), 'output file')} (${formatBytes(total('bytes'))})`
-  return `Saved ${saved}. To download: submarine cp ${id}:. ${id}\n`
+  return `Saved ${saved}. To download: submarine cp ${id}:. ${id}\n${unsaved}`
 }
 
 /** Returns one line with an experiment's state, its nodes and the reason. */

@@ -70,6 +70,31 @@ export async function downloadArchive(
   await orInterrupt(download, 'Download interrupted. Run the same command to resume.')
 }
 
+/** Downloads the unsaved files of one attempt as a tar file. The node packs them as it sends, so this cannot resume. */
+export async function downloadUnsavedArchive(
+  terminal: Terminal,
+  { client }: Connection,
+  { experiment, file, ...query }: ArchiveSelection & { readonly unsaved: number },
+): Promise<void> {
+  const target = path.resolve(terminal.cwd, file)
+  await makeDirectory(path.dirname(target))
+  const response = await client.raw('experiments.archive', { params: { experiment }, query })
+  const progress = new ProgressLine(terminal, 'Downloading')
+  const part = new PartFile(`${target}.part`, 0o666)
+  try {
+    part.restart()
+    await readBody(response, (chunk) => {
+      part.append(chunk)
+      progress.update(part.size)
+    })
+  } finally {
+    part.close()
+    progress.clear()
+  }
+  await rename(`${target}.part`, target)
+  terminal.err(`Downloaded ${formatBytes(part.size)} to ${file}.\n`)
+}
+
 const replaced = () =>
   new ProblemError('conflict', 'The task saved newer files during the download.', {
     hint: 'Run the command again, or download to a directory with --to instead of --archive.',

@@ -72,7 +72,11 @@ export class Destination {
     const file = this.#locate(entry.path)
     const found = this.#replaceable(entry, file)
     if (!found?.isFile() || found.size !== entry.bytes || !(found.mode & 0o400)) return false
-    if ((await digestOf(file, advance)) !== entry.sha256) return false
+    // An unsaved file has no digest, so its size and time decide, as in rsync.
+    const isSame = entry.sha256
+      ? (await digestOf(file, advance)) === entry.sha256
+      : Math.abs(found.mtimeMs * 1000 - entry.mtime_us) < 2
+    if (!isSame) return false
     this.#finish(entry, file)
     return true
   }
@@ -82,7 +86,7 @@ export class Destination {
     const directory = parentOf(entry.path)
     const sibling = (name: string) => this.#locate(directory ? `${directory}/${name}` : name)
     const prefix = `.submarine-${hash('sha256', entry.path).slice(0, 16)}-`
-    const name = `${prefix}${entry.sha256?.slice(0, 12) ?? 'link'}.part`
+    const name = `${prefix}${entry.sha256?.slice(0, 12) ?? (entry.type === 'file' ? hash('sha256', `${entry.bytes} ${entry.mtime_us}`).slice(0, 12) : 'link')}.part`
     const part = sibling(name)
     for (const old of this.#partsIn(directory, sibling('x').subarray(0, -1)))
       if (old.startsWith(prefix) && old !== name && statOf(sibling(old))) unlinkSync(sibling(old))

@@ -16,18 +16,13 @@ import type { Terminal } from '../terminal.ts'
 import { orInterrupt } from '../verbs/follow.ts'
 import { Destination, NotSaved } from './destination.ts'
 import { fetchFiles, type Output } from './fetch-files.ts'
+import { listOutputs, type OutputQuery } from './list-outputs.ts'
 
 /** How often a download starts over because a running task has synced newer files. */
 const mostRounds = 5
 const mostNamed = 20
 
-export interface OutputSelection {
-  /** The experiment's ID. */
-  readonly experiment: string
-  /** A task's ID. Default: all tasks. */
-  readonly task?: string | undefined
-  /** A file or directory of the outputs. Default: all outputs. */
-  readonly path?: string | undefined
+export interface OutputSelection extends OutputQuery {
   /** The local directory to save to. It is created if necessary. */
   readonly destination: string
   /**
@@ -79,11 +74,13 @@ class Download {
   async run(): Promise<Output[]> {
     for (let round = 1; ; round++) {
       try {
-        const outputs = await this.#list()
-        if (outputs.length === 0) return outputs
-        await this.#save(outputs)
-        this.#progress.clear()
-        this.#report(outputs)
+        const { outputs, error } = await this.#list()
+        if (outputs.length) {
+          await this.#save(outputs)
+          this.#progress.clear()
+          this.#report(outputs)
+        }
+        if (error) throw error
         return outputs
       } catch (error) {
         this.#progress.clear()
@@ -101,37 +98,39 @@ class Download {
     }
   }
 
-  async #list(): Promise<Output[]> {
-    const { experiment, task, path: selected = '', saveAs = selected, taskNames } = this.#selection
-    const outputs: Output[] = []
-    for (let page_token: string | undefined, more = true; more; more = page_token !== undefined) {
-      const page = await this.#client.call('experiments.artifacts', {
-        params: { experiment },
-        query: { list: 'all', page_size: 1000, page_token, task, path: selected || undefined },
-        signal: this.#signal,
-      })
-      for (const item of page.items)
-        if (item.path === selected || isBelow(item.path, selected) || !selected)
-          outputs.push({ ...item, source: item.path })
-      page_token = page.next_page_token ?? undefined
-      this.#progress.status(`${counted(outputs.length, 'file')} listed`)
-    }
+  async #list(): Promise<{ outputs: Output[]; error: Error | undefined }> {
+    const { path: selected = '', saveAs = selected, taskNames, onlyUnsaved } = this.#selection
+    const { items, error } = await listOutputs(this.#client, this.#selection, {
+      list: 'all',
+      signal: this.#signal,
+      onCount: (count) => this.#progress.status(`${counted(count, 'file')} listed`),
+    })
+    const outputs = items
+      .filter((item) => item.path === selected || isBelow(item.path, selected) || !selected)
+      .map((item): Output => Object.assign(item, { source: item.path }))
+    const hasAttempts = onlyUnsaved && outputs.some((output) => output.attempt !== outputs[0]?.attempt)
     const isShared = outputs.some((output) => output.task !== outputs[0]?.task)
     for (const output of outputs) {
       const directory = isShared ? (taskNames?.get(output.task) ?? output.task) : ''
       const rest = selected ? output.source.slice(selected.length + 1) : output.source
-      output.path = [directory, saveAs, rest].filter(Boolean).join('/')
+      output.path = [directory, hasAttempts && `attempt-${output.attempt}`, saveAs, rest]
+        .filter(Boolean)
+        .join('/')
     }
-    return outputs
+    return { outputs, error }
   }
 
   async #save(outputs: readonly Output[]): Promise<void> {
     const root = path.resolve(this.#terminal.cwd, this.#selection.destination)
     await makeDirectory(root)
     const destination = new Destination(await realpath(root))
-    const ofType = (type: Output['type']) => outputs.filter((output) => output.type === type)
+    const ofType = (type: Output['type']) =>
+      outputs.filter((output) => output.type === type && !output.archive_only)
     const directories = ofType('directory').filter((directory) => directory.path !== '')
     this.#failures.clear()
+    for (const { path: at, archive_only } of outputs)
+      if (archive_only)
+        this.#failures.set(at, 'too sparse or too deeply nested; use --unsaved --archive FILE')
     this.#each(directories, (directory) => destination.createDirectory(directory.path))
     const files = await this.#outdated(ofType('file'), destination)
     await fetchFiles(files, {

@@ -45,7 +45,7 @@ function* groupsOf(files: readonly Output[]): Generator<Output[]> {
   let batch: Output[] = []
   let [bytes, characters] = [0, 0]
   for (const file of files) {
-    if (file.bytes > largestPackedFile || file.bytes === 0) {
+    if (file.bytes > largestPackedFile || file.bytes === 0 || file.unsaved) {
       yield [file]
       continue
     }
@@ -136,7 +136,7 @@ async function fetchRest(file: Output, part: PartFile, context: FetchContext): P
   const { client, experiment, signal, advance } = context
   const response = await client.raw('experiments.artifact', {
     params: { experiment, task: file.task, path: file.source },
-    query: { sha256: file.sha256 },
+    query: file.unsaved ? { unsaved: file.attempt } : { sha256: file.sha256 },
     ...(part.size > 0 ? { headers: { range: `bytes=${part.size}-` } } : {}),
     signal,
   })
@@ -153,7 +153,7 @@ async function fetchRest(file: Output, part: PartFile, context: FetchContext): P
 }
 
 function commitIfIntact(file: Output, path: Buffer, part: PartFile, context: FetchContext): boolean {
-  if (part.digest() !== file.sha256) {
+  if (file.unsaved ? part.size !== file.bytes : part.digest() !== file.sha256) {
     rmSync(path, { force: true })
     return false
   }

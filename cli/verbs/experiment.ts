@@ -56,7 +56,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   stopVerb(experiment, tool)
   deleteVerb(experiment, tool, {
     names: 'IDs or names of finished experiments',
-    note: 'Logs, metrics and outputs are deleted too.',
+    note: 'Logs, metrics, outputs and unsaved files are deleted too.',
     remove: (client, name) => client.call('experiments.delete', { params: { experiment: name } }),
   })
   inspectionVerbs(experiment, tool)
@@ -140,6 +140,7 @@ function listVerbs(experiment: Command, tool: Tool): void {
     owner?: string
     name?: string
     search?: string
+    unsaved?: boolean
     limit: number
   }
   readVerb(experiment, 'list', 'List experiments, newest first')
@@ -149,17 +150,19 @@ function listVerbs(experiment: Command, tool: Tool): void {
     .option('--owner <user>', 'Filter by owner')
     .option('--name <name>', 'Filter by name')
     .option('--search <words>', 'Filter by words in the name, ID, owner or tags')
+    .option('--unsaved', 'List only experiments with unsaved files')
     .option('--limit <n>', 'Maximum number of experiments', integerOption(1, 100_000), 100)
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
         const { state, owner, name, search } = options
-        const top_level = name || search ? undefined : '1'
+        const top_level = name || search || options.unsaved ? undefined : '1'
         const page = await listAll(client, 'experiments.list', options, {
           state,
           owner,
           name,
           search,
           top_level,
+          unsaved: options.unsaved ? '1' : undefined,
         })
         print(terminal, options.output, page, () => experimentTable(terminal, page.items))
         if (page.next_page_token !== null)

@@ -165,6 +165,7 @@ export const eventCodes = {
   'session.idle': { subject: 'session', meaning: 'An idle session is about to be stopped.' },
   'task.troubled': { subject: 'task', meaning: 'The task is running with a warning, such as a Kerberos ticket that cannot be renewed. See the reason.' },
   'task.adopted': { subject: 'task', meaning: 'Another node took over the supervision of a task on a compute cluster.' },
+  'task.unsaved': { subject: 'task', meaning: 'Unsaved files of an attempt were found on its node, saved or deleted.' },
   'task.lost': { subject: 'task', meaning: 'The attempt was lost with its node.' },
 } as const satisfies Record<string, EventType> // prettier-ignore
 

@@ -164,6 +164,26 @@ export type BackupRequest = z.infer<typeof BackupRequest>
 
 const OnStorage = z.boolean().optional().describe('The files were moved from the nodes to a storage.')
 
+export const UnsavedFiles = z
+  .object({
+    attempt: z.int(),
+    node_name: z.string(),
+    files: z.int(),
+    bytes: z.int().describe('Counts against the storage quota of the owner.'),
+    savable: z
+      .boolean()
+      .describe(
+        'False for the files of a replaced attempt or a crashed host, which can only be downloaded or deleted.',
+      ),
+    in_progress: z
+      .enum(['save', 'delete'])
+      .nullable()
+      .describe('The request that the node has not finished yet.'),
+    cause: z.string().nullable().describe('Why the last request did not save all files.'),
+  })
+  .meta({ id: 'UnsavedFiles' })
+export type UnsavedFiles = z.infer<typeof UnsavedFiles>
+
 export const Task = z
   .object({
     id: z.string(),
@@ -203,6 +223,10 @@ export const Task = z
       })
       .nullable()
       .describe('The saved outputs. For a running task, this is its last sync.'),
+    unsaved: z
+      .array(UnsavedFiles)
+      .optional()
+      .describe('Outputs that are not stored, and exist only on the node that wrote them.'),
     log: z
       .object({ bytes: z.int(), copies: z.int(), on_storage: OnStorage })
       .nullable()
@@ -461,6 +485,14 @@ export const Artifact = z
     attempt: z.int(),
     ...entryFields,
     copies: z.int(),
+    unsaved: z
+      .boolean()
+      .optional()
+      .describe('The entry is only on the node that wrote it, and has no digest.'),
+    archive_only: z
+      .boolean()
+      .optional()
+      .describe('An unsaved entry that is too sparse or too deeply nested for anything but the tar file.'),
   })
   .meta({ id: 'Artifact' })
 export type Artifact = z.infer<typeof Artifact>

@@ -104,7 +104,7 @@ export const routes = {
   },
   'experiments.list': {
     method: 'GET', path: '/experiments', summary: 'List experiment summaries, newest first. A page may be short; continue with its token', access: 'experiment:read',
-    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), active: flag.describe('Return only pending and running experiments.'), top_level: flag.describe('Leave out the steps of pipelines and the trials of sweeps.'), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Return only experiments whose name, ID, owner or tags contain every word.') }),
+    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), active: flag.describe('Return only pending and running experiments.'), top_level: flag.describe('Leave out the steps of pipelines and the trials of sweeps.'), unsaved: flag.describe('Return only experiments with unsaved files.'), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Return only experiments whose name, ID, owner or tags contain every word.') }),
     status: 200, reply: pageOf(ExperimentSummary), problems: [],
   },
   'experiments.get': { method: 'GET', path: '/experiments/{experiment}', summary: 'Get an experiment with its tasks', access: 'experiment:read', query: z.object(consistency), status: 200, reply: Experiment, problems: ['not_found'] },

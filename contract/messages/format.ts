@@ -75,3 +75,6 @@ export function gpuAmountZh(count: number, { mig, share, memory, model }: GpuKin
   if (share) return `${count} 份 ${formatBytes(share)} 的共享 GPU`
   return `${count} 个 ${model ? `${model} ` : ''}GPU${memory ? `（显存至少 ${formatBytes(memory)}）` : ''}`
 }
+
+/** Like `ended`, for Chinese. */
+export const endedZh = (text: string) => ended(text, '。')

@@ -2,11 +2,10 @@ import { formatBytes } from '../grammar/bytes.ts'
 import { counted } from '../grammar/counted.ts'
 import { formatDuration } from '../grammar/duration.ts'
 import { templates } from './catalog.ts'
-import { type Args, detail, detailZh, durationZh, ended } from './format.ts'
+import { type Args, detail, detailZh, durationZh, ended, endedZh } from './format.ts'
 
 type Cause = Args<'cause'>
 type Principal = Args<'principal'>
-const endedZh = (text: string) => ended(text, '。')
 
 /** Returns a time limit exactly, as in `1 hour 30 minutes`. */
 export function exactDuration(seconds: number): string {
@@ -116,11 +115,11 @@ export const reasons = templates({
     ({ who, node, note }: Args<'who' | 'node' | 'note'>) => `${who} drained ${node}${note && ` (${note})`}.`,
     ({ who, node, note }) => `${who} 排空了 ${node}${note && `（${note}）`}。`,
   ],
+  // Only rows of version 0.3 have this key.
   'end.output_not_saved': [
-    ({ outcome, cause, path }: Args<'outcome' | 'cause' | 'path'>) =>
-      `${outcome} The output could not be saved: ${ended(cause)} The files are in ${path} on the node for 7 days.`,
-    ({ outcome, cause, path }) =>
-      `${outcome}无法保存输出：${endedZh(cause)}文件位于节点上的 ${path}，保留 7 天。`,
+    ({ outcome, cause }: Args<'outcome' | 'cause'>) =>
+      `${outcome} The output could not be saved: ${ended(cause)}`,
+    ({ outcome, cause }) => `${outcome}无法保存输出：${endedZh(cause)}`,
   ],
 
   'disk.over_request': [
@@ -142,14 +141,13 @@ export const reasons = templates({
       `节点磁盘即将写满，而您的缓存（~/.cache）增长了 ${formatBytes(bytes)}，任务已被停止，缓存已清空。请减少下载量，或用 --mount 挂载数据。`,
   ],
   'disk.deleted_all': [
-    'The files that it wrote to /output while the disk filled up were deleted.',
-    '磁盘写满期间写入 /output 的文件已被删除。',
+    'The files that it wrote while the disk filled up were deleted.',
+    '磁盘写满期间写入的文件已被删除。',
   ],
   'disk.deleted': [
     ({ names, more }: { names: readonly string[]; more: number }) =>
-      `Deleted from /output to free space: ${names.join(', ')}${more ? ` and ${more} more` : ''}.`,
-    ({ names, more }) =>
-      `为释放空间，已从 /output 删除：${names.join('、')}${more ? ` 及另外 ${more} 个文件` : ''}。`,
+      `Deleted to free space: ${names.join(', ')}${more ? ` and ${more} more` : ''}.`,
+    ({ names, more }) => `为释放空间，已删除：${names.join('、')}${more ? ` 及另外 ${more} 个文件` : ''}。`,
   ],
 
   'lost.host_restarted': [

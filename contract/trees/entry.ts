@@ -46,6 +46,8 @@ export interface TreeEntry extends Omit<z.infer<typeof UploadedEntry>, 'type' | 
   parts?: Part[] | undefined
   /** Set in a sync that retains a deleted file for a while: when it was first missed, in ms since 1970. */
   missing_since?: number | undefined
+  /** Set if this is an earlier version, because the current one could not be saved. */
+  outdated?: true
 }
 
 /** Returns the blob ranges that make up a file. */

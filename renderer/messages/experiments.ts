@@ -91,8 +91,8 @@ export const t = texts({
       `${running ? `将停止 ${running} 个运行中的任务${waiting ? `，并取消 ${waiting} 个排队中的任务` : ''}` : '实验将被移出队列'}。已有日志会保留。`,
   ],
   deleteEffect: [
-    'The experiment’s logs, metrics and artifacts are also deleted. This cannot be undone.',
-    '实验的日志、指标和产物会一并删除，且无法恢复。',
+    'The experiment’s logs, metrics, artifacts and unsaved files are also deleted. This cannot be undone.',
+    '实验的日志、指标、产物和未保存的文件会一并删除，且无法恢复。',
   ],
   stopping: [(name: string) => `Stopping ${name}`, (name) => `正在停止 ${name}`],
   stoppingAll: [
@@ -206,8 +206,8 @@ export const t = texts({
   noFiles: ['No files', '没有文件'],
   noFilesYet: ['No files yet', '暂无产物'],
   output: [
-    'Every file that a task writes to `/output` or `/code` is saved. You can browse and download the files while the task runs.',
-    '任务写入 `/output` 或 `/code` 的所有文件都会被保存。任务运行期间即可浏览和下载。',
+    'Every file that a task writes to `/output`, to `/code`, beside it or to its home is saved. You can browse and download the files while the task runs.',
+    '任务写入 `/output`、`/code`、其同级目录或主目录的所有文件都会被保存。任务运行期间即可浏览和下载。',
   ],
 })
 

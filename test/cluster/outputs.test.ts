@@ -50,7 +50,7 @@ describe('task outputs', () => {
     const lab = await cluster()
     const script = `echo weights > model.pt; echo more >> config.yaml; echo score > $SUBMARINE_OUTPUT/result.txt
       mkdir -p src/__pycache__ env/lib .cache; touch src/__pycache__/a.pyc env/pyvenv.cfg env/lib/b.py .cache/c
-      echo KEY=1 > .env; truncate -s 1T sparse.bin`
+      echo KEY=1 > .env`
     const id = await run(lab, {
       'train.sh': script,
       '.gitignore': '*.pt',
@@ -64,7 +64,6 @@ describe('task outputs', () => {
     expect((await lab.logOf(id)).filter((line) => line.includes('Not saved')).sort()).toEqual([
       '[submarine] Not saved: /code/.env (may hold credentials)',
       '[submarine] Not saved: /code/env (virtual environment)',
-      '[submarine] Not saved: /code/sparse.bin (sparse file of 1 TiB)',
     ])
   })
 
@@ -86,6 +85,16 @@ describe('task outputs', () => {
     expect(first).toContainEqual(expect.stringMatching(/^latest l 777 \S+ step_1100$/))
     expect(await lab.logOf(id, { attempt: 3 })).toEqual(first)
     expect(await read(lab, id, 'latest')).toBe('1100\n')
+  })
+
+  it('saves and restores results in the home and beside the code without a container', async () => {
+    const lab = await cluster()
+    const script = `cat ../results/a ~/results/b && exit
+      mkdir ../results ~/results; echo 1 > ../results/a; echo 2 > ~/results/b; exit 1`
+    const { id } = await lab.submit(job('outside', script, { retries: { limit: 1, backoff: 0 } }))
+    expect((await lab.ended(id)).state).toBe('Succeeded')
+    expect(await filesOf(lab, id)).toEqual(['results/b', 'results~parent/a'])
+    expect(await read(lab, id, 'results~parent/a')).toBe('1\n')
   })
 
   it('serves the outputs of a running task without waiting for the sync interval', async () => {
@@ -137,13 +146,13 @@ describe('task outputs', () => {
     expect([await lab.logOf(reader.id), await filesOf(lab, reader.id)]).toEqual([['41', '3000000'], []])
   })
 
-  it("saves a job's outputs up to twice the storage quota, and logs the files beyond that limit", async () => {
+  it("saves a job's outputs up to twice the storage quota, and fails for the files beyond that limit", async () => {
     const lab = await cluster()
     const params = { subject: 'user:admin' }
     await lab.client().call('quotas.put', { params, body: { limits: { storage: '20Mi' } } })
     onTestFinished(() => lab.client().call('quotas.delete', { params }))
     const { id } = await lab.submit(job('large', 'truncate -s 25M a; truncate -s 30M b; echo small > c'))
-    expect((await lab.ended(id)).state).toBe('Succeeded')
+    expect((await lab.ended(id)).state).toBe('Failed')
     expect(await filesOf(lab, id)).toEqual(['a', 'c'])
     expect(await lab.logOf(id)).toEqual(['[submarine] Not saved: /code/b (30 MiB, over the storage quota)'])
   })

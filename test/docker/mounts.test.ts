@@ -72,11 +72,11 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     await exec('find', [blobs, '-size', '+1000M', '-delete'])
   })
 
-  it('lets a script write to ../data, and warns that those files are not saved', async () => {
+  it('lets a script write to ../data, and warns only about the hidden file in its home', async () => {
     const script =
       'mkdir ../data; fallocate -l 2M ../data/model.pt; fallocate -l 1M ~/best.pt; fallocate -l 3M ~/.hidden'
     expect(await output(script)).toEqual([
-      '[submarine] Not saved: /data/model.pt (2 MiB) and 1 more. Only files below /code and /output are saved.',
+      '[submarine] Not saved: ~/.hidden (3 MiB). To save such files, write them below /code or /output.',
     ])
   })
 

@@ -20,7 +20,8 @@ export class HostileLab {
   #root = ''
   #shell: Buffer = Buffer.alloc(0)
 
-  async start(agents = 3): Promise<void> {
+  /** With `split`, that agent (from 1) has its tasks and its engine on two other file systems than its state. */
+  async start(agents = 3, { split = 0 } = {}): Promise<void> {
     // An engine's sockets need a short path.
     const root = (this.#root = await mkdtemp('/tmp/iso-'))
     await mkdir(path.join(root, 'lab'))
@@ -33,7 +34,16 @@ export class HostileLab {
       this.disks.push(disk)
       await mkdir(path.join(disk, 'data'), { mode: 0o700 })
       await symlink(path.join(disk, 'data'), path.join(root, 'lab', `host-${at}`))
-      this.engines.push(await startEngine({ root: path.join(disk, `e${at}`) }))
+      if (at === split) {
+        await exec('sh', [
+          '-c',
+          script.replaceAll('$0.img', '$1'),
+          path.join(disk, 'data/tasks'),
+          `${disk}-tasks.img`,
+        ])
+        await rm(path.join(disk, 'data/tasks/lost+found'), { recursive: true })
+      }
+      this.engines.push(await startEngine({ root: path.join(at === split ? root : disk, `e${at}`) }))
     }
     const docker = this.engines.map(({ socket }) => ({ socket, image: 'shell:1' }))
     this.lab = await Lab.start({ agents, folder: path.join(root, 'lab'), docker })
@@ -104,7 +114,7 @@ export class HostileLab {
 
 /** A few of this machine's programs with their libraries, and a /tmp: 4 MB that any engine can run. */
 async function shellLayer(): Promise<Buffer> {
-  const script = `programs=$(for name in sh cat mkdir rm sleep fallocate; do echo /bin/$name; done)
+  const script = `programs=$(for name in sh cat mkdir rm sleep fallocate head ln mkfifo sha256sum truncate; do echo /bin/$name; done)
     libraries=$(ldd $programs | grep -o '/[^ :]* (' | cut -d' ' -f1 | sort -u)
     tar -ch --no-recursion $programs $libraries /tmp`
   return (await exec('sh', ['-c', script], { encoding: 'buffer', maxBuffer: 64 << 20 })).stdout

@@ -7,6 +7,8 @@ import { deviceFaults } from '../../state/rules/devices.ts'
 import { pathFaults } from '../../state/host-paths.ts'
 import { livenessOf } from '../views.ts'
 import { publicAccessOf } from '../../state/public-access.ts'
+import { isFinal } from '../../../contract/index.ts'
+import { unsavedOf } from '../../state/unsaved.ts'
 
 /** Warnings about the cluster's health, the most serious first. Only admins get the errors of others' tasks. */
 export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
@@ -16,6 +18,7 @@ export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
     ...aboutLeader(cluster, nodes),
     ...aboutSize(cluster, nodes),
     ...aboutNodes(cluster, nodes, isAdmin),
+    ...(isAdmin ? aboutUnsaved(cluster.state()) : []),
     ...caWarnings(cluster),
     ...(isAdmin && error ? [message('warning.backup', { error })] : []),
     ...aboutCertificate(cluster),
@@ -27,6 +30,24 @@ export function aboutCertificate(cluster: Cluster): Message[] {
   const end = publicAccessOf(cluster.state()).certificate?.expires_at
   const isDue = end && Date.parse(end) < Date.now() + 14 * 86_400_000
   return isDue ? [message('warning.certificate', { date: end.slice(0, 10) })] : []
+}
+
+/** The files of a replaced attempt get no warning, because its job went on without them. */
+function aboutUnsaved({ tasks, nodes }: State): Message[] {
+  const all = [...tasks.values()]
+    .filter((task) => task.unsaved && isFinal(task.state))
+    .flatMap((task) =>
+      unsavedOf(task).flatMap((one) => (one.attempt === task.attempt ? { ...one, id: task.workload } : [])),
+    )
+    .sort((a, b) => b.bytes - a.bytes)
+  return [...Map.groupBy(all, ({ node }) => node)].map(([node, some]) => {
+    const ids = [...new Set(some.map(({ id }) => id))]
+    return message('warning.unsaved', {
+      node: nodes.get(node)?.name ?? node,
+      bytes: some.reduce((sum, { bytes }) => sum + bytes, 0),
+      ids: ids.length > 3 ? [...ids.slice(0, 3), '…'] : ids,
+    })
+  })
 }
 
 function caWarnings(cluster: Cluster): Message[] {

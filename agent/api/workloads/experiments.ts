@@ -25,11 +25,13 @@ import { UserSlots } from '../access/user-slots.ts'
 import { experimentView } from '../views.ts'
 import { formOf } from '../../../contract/flows/document.ts'
 import { create, readSpec, viewOf } from './submit.ts'
+import { hasUnsaved } from '../../state/unsaved.ts'
 
 export interface ExperimentFilter {
   readonly state?: RunState | undefined
   readonly active?: boolean | undefined
   readonly top_level?: boolean | undefined
+  readonly unsaved?: boolean | undefined
   readonly owner?: string | undefined
   readonly name?: string | undefined
   readonly search?: string | undefined
@@ -70,7 +72,11 @@ export function createExperiments(deps: ServiceDeps) {
       return listExperiments(
         cluster,
         query,
-        (row) => mayRead(actor, row) && matches(row, query) && found(row),
+        (row) =>
+          mayRead(actor, row) &&
+          matches(row, query) &&
+          found(row) &&
+          (!query.unsaved || hasUnsaved(cluster.state(), row)),
       )
     },
     async get(actor: Actor, ref: string, { consistency }: ReadQuery): Promise<Experiment> {

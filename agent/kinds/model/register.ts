@@ -131,7 +131,7 @@ async function fromExperiment(deps: ServiceDeps, actor: Actor, from: Extract<Fro
 export async function* subtree(view: TreeView, path: string): AsyncGenerator<TreeEntry> {
   for await (const { entry } of view.list(path)) {
     const target = entry.type === 'symlink' ? await view.find(entry.path) : entry
-    const { missing_since: _, ...found } = target?.type === 'file' ? target : entry
+    const { missing_since: _, outdated: __, ...found } = target?.type === 'file' ? target : entry
     yield { ...found, path: entry.path.slice(path ? path.length + 1 : 0) || nameOf(path) }
   }
 }

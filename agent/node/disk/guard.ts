@@ -9,6 +9,8 @@ export interface Writer {
   /** Its usage, and the free space, when the disk last had enough. */
   baseline(): Baseline | undefined
   measure(signal: AbortSignal): Promise<DiskUsage>
+  /** Bytes that its owner's other attempts have left unsaved on this node since the baseline. */
+  unsavedBytes?(): number
   /** Kills it. `grown`: bytes written since the baseline. `discard`: also delete what it wrote since then. */
   evict(verdict: { readonly grown: number; readonly discard: boolean }): Promise<void>
 }
@@ -136,7 +138,7 @@ export class DiskGuard {
 
   /** Whether the measured growth is why the disk is full, and not hidden files or something outside the cluster. */
   #explains(all: readonly Measured[], { writer }: Measured, full: readonly Pool[]): boolean {
-    const [levels, grown] = [this.levels(), totalOf(all)]
+    const [levels, grown] = [this.levels(), totalOf(all) + (writer.unsavedBytes?.() ?? 0)]
     return full.every((pool) => {
       const { free, floor } = levels[pool]
       const lost = (writer.baseline()?.free[pool] ?? 0) - free

@@ -10,6 +10,7 @@ import { type AttemptRecord, AttemptRecords } from '../task/records.ts'
 import { DiskGuard } from './guard.ts'
 import { readLevels } from './usage.ts'
 import { AttemptWriter } from './writer.ts'
+import { UnsavedDirectories } from '../unsaved/directories.ts'
 
 export interface RecoveryOptions {
   readonly dataDir: string
@@ -47,6 +48,8 @@ async function freeSpace(
   const unknown = { hasTasks: () => false, isDeleted: () => false }
   const caches = new Caches({ tasks: directories.root, diskGuard, measureMs: Infinity, ...unknown })
   await caches.load()
+  const unsaved = new UnsavedDirectories(dataDir)
+  await unsaved.load()
   const done = new AbortController()
   const changed = new Set<{ record: AttemptRecord }>()
   for (const runtime of runtimes)
@@ -60,9 +63,14 @@ async function freeSpace(
           changed.add(attempt)
         },
       }
-      new AttemptWriter(attempt, found, { runtime, folders: directories, diskGuard, caches, log }).watch(
-        done.signal,
-      )
+      new AttemptWriter(attempt, found, {
+        runtime,
+        folders: directories,
+        diskGuard,
+        caches,
+        unsaved,
+        log,
+      }).watch(done.signal)
     }
   try {
     await diskGuard.check()

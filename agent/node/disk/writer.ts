@@ -6,15 +6,19 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Caches } from '../cache/caches.ts'
 import { cacheTarget } from '../cache/task-view.ts'
 import type { CacheTask } from '../cache/user-cache.ts'
-import { ask } from '../detect/tool.ts'
+import { ask, failureOf } from '../detect/tool.ts'
 import { removeTree } from '../files.ts'
-import type { Found, Runtime } from '../runtime.ts'
+import type { Found, Layer, Runtime } from '../runtime.ts'
 import type { TaskImageBuilder } from '../task/context.ts'
 import type { AttemptFolder, AttemptFolders } from '../task/folders.ts'
 import type { AttemptRecord } from '../task/records.ts'
 import type { DiskGuard, Writer } from './guard.ts'
 import { writesBelow } from './open-files.ts'
-import { type Baseline, type DiskUsage, du, measureUsage } from './usage.ts'
+import { type Baseline, type DiskUsage, measureUsage } from './usage.ts'
+import { spareFloors } from '../../store/space.ts'
+import { personFiles } from '../docker/task-user.ts'
+import { isSavedPath } from '../task/output-rules.ts'
+import type { UnsavedDirectories } from '../unsaved/directories.ts'
 
 /** An attempt's record. `remember` must not fail on a full disk. */
 export interface Recorded {
@@ -28,6 +32,7 @@ export interface WriterContext {
   readonly folders: AttemptFolders
   readonly diskGuard: Pick<DiskGuard, 'levels' | 'watch'>
   readonly caches: Pick<Caches, 'watch' | 'has'>
+  readonly unsaved: Pick<UnsavedDirectories, 'bytesOf' | 'discard'>
   readonly log: Pick<Logger, 'warn'>
 }
 
@@ -72,6 +77,11 @@ export class AttemptWriter implements Writer, CacheTask {
     return this.#attempt.record.diskBaseline
   }
 
+  unsavedBytes(): number {
+    const since = Math.max(this.baseline()?.at ?? 0, Date.parse(this.#found.startedAt ?? '') || 0)
+    return this.#context.unsaved.bytesOf(this.owner, since)
+  }
+
   async measure(signal: AbortSignal): Promise<DiskUsage> {
     const none = { folders: [], bytes: 0, mounts: [], pids: [] }
     const { imageBuilder, runtime } = this.#context
@@ -99,39 +109,49 @@ export class AttemptWriter implements Writer, CacheTask {
     await this.#attempt.remember({ violation: { code: 'disk_exceeded', text } })
   }
 
-  /** Frees space, the least valuable files first. Returns a sentence about the outputs that were deleted. */
+  /** Frees space, the least valuable files first. Returns sentences about the outputs that were deleted. */
   async #discard(): Promise<Message[]> {
+    const { runtime, unsaved } = this.#context
     const { code, own, output } = this.#directory
+    const layer = await runtime.layerOf?.(this.#found).catch(() => undefined)
+    await this.#deleteTemporary(layer)
+    const sentences: Message[] = []
+    const places = [code, output, personFiles(own).home, ...(layer ? [layer.directory] : [])]
+    const since = this.baseline()?.at
+    // Below this level, the node could not save the next result.
+    if (!this.hasFreeSpace(spareFloors)) {
+      const large = await deleteChanged(places, since, ['-type', 'f', '-size', '+1024k', '-printf', '%P\\0'])
+      const names = large.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
+      if (names.length) sentences.push(message('disk.deleted', { names, more: large.length - names.length }))
+    }
+    if (!this.hasFreeSpace(1)) {
+      await deleteChanged(places, since, [])
+      sentences.push(message('disk.deleted_all'))
+    }
     // The log may say what the task was writing, so it is deleted only if nothing else helps.
-    const names = (await readdir(own).catch(() => [])).filter((name) => !name.startsWith('log-'))
-    for (const directory of names.map((name) => path.join(own, name)))
-      await removeTree(directory).catch(() => undefined)
-    const usage = await this.measure(AbortSignal.timeout(10_000)).catch(() => undefined)
-    // Removing the container frees its layer and volumes.
-    const remove = () => this.#context.runtime.remove(this.#found).catch(() => undefined)
-    if (usage && usage.layers > usage.files) await remove()
-    const deleted = await this.trimOutput()
-    if (!this.hasFreeSpace(1)) await remove()
-    if (!this.hasFreeSpace(1)) await removeTree(own).catch(() => undefined)
-    if (this.hasFreeSpace(1)) return deleted
-    await deleteChanged([code, output], this.#attempt.record.diskBaseline?.at, [])
-    return [message('disk.deleted_all')]
+    if (!this.hasFreeSpace(1)) await removeAll(own, (name) => name.startsWith('log-'))
+    const tasks = await unsaved.discard(this.owner, () => this.hasFreeSpace(1))
+    return tasks.length
+      ? [...sentences, message('unsaved.also_discarded', { tasks: tasks.slice(0, 10) })]
+      : sentences
   }
 
-  /**
-   * If the disk has no space to save the output, deletes the large files that changed since the baseline. Returns a
-   * sentence that names them, if there are any.
-   */
-  async trimOutput(): Promise<Message[]> {
-    const { code, output } = this.#directory
-    const { free, floor } = this.#context.diskGuard.levels().files
-    // Saved outputs stay on this disk and go to a second node, and must leave space for other work.
-    if (free - (await du('-k', [code, output])) * 1024 >= 2 * floor) return []
-    const tests = ['-type', 'f', '-size', '+1024k', '-printf', '%P\\0']
-    const large = await deleteChanged([code, output], this.#attempt.record.diskBaseline?.at, tests)
-    const names = large.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
-    return names.length ? [message('disk.deleted', { names, more: large.length - names.length })] : []
+  /** Deletes the files that would not be saved anyway. */
+  async #deleteTemporary(layer: Layer | undefined): Promise<void> {
+    await removeAll(personFiles(this.#directory.own).home, (name) => name.startsWith('.'))
+    for (const volume of Object.values(layer?.volumes ?? {})) await removeAll(volume, () => true)
+    const [home] = layer?.home?.split('/') ?? []
+    if (layer) await removeAll(layer.directory, (name) => name !== home && !isSavedPath(`/${name}`))
+    // Without access to the layer, only the engine can free it.
+    else if (this.#context.runtime.layerOf)
+      await this.#context.runtime.remove(this.#found).catch(() => undefined)
   }
+}
+
+/** Deletes the entries of a directory that pass a test, as far as that is possible. */
+async function removeAll(directory: string, test: (name: string) => boolean): Promise<void> {
+  const names = (await readdir(directory).catch(() => [])).filter(test)
+  for (const name of names.slice(0, 100)) await removeTree(path.join(directory, name)).catch(() => undefined)
 }
 
 /** Deletes what changed after `since` (ms since the epoch) and matches the tests of find(1). Returns what they print. */
@@ -150,6 +170,7 @@ async function deleteChanged(
     ...tests,
     '-delete',
   ]
-  const printed = await ask('find', words, 600_000).catch(() => '')
+  // It fails if one of the directories is missing, and still deletes from the others.
+  const printed = await ask('find', words, 600_000).catch((error: unknown) => failureOf(error).stdout)
   return printed?.split('\0').slice(0, -1) ?? []
 }

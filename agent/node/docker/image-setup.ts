@@ -14,6 +14,7 @@ import { mayLeadToHost } from './enter-workdir.ts'
 import { type ImageCommand, imageCommand } from './image-command.ts'
 import { type ImageFile, type ImageFiles, type ImageTree, isOpen } from './image-files.ts'
 import { homeOf, type ImageNames, usualPath } from './task-user.ts'
+import { isSavedPath } from '../task/output-rules.ts'
 
 /** How an attempt runs in its image. */
 export interface ImageSetup extends Pick<ImageCommand, 'command' | 'toAll' | 'workdir' | 'notes'> {
@@ -35,7 +36,8 @@ export interface ImageSetup extends Pick<ImageCommand, 'command' | 'toAll' | 'wo
 }
 
 const asRoot = 'Use --user root if the container policy allows it'
-const writableVariable = /^(XDG_\w+_HOME|HF_HOME|TORCH_HOME|TMPDIR|MPLCONFIGDIR|\w*CACHE(_?DIR)?)$/
+/** The variables that name a directory for caches, settings or temporary files. */
+export const writableVariable = /^(XDG_\w+_HOME|HF_HOME|TORCH_HOME|TMPDIR|MPLCONFIGDIR|\w*CACHE(_?DIR)?)$/
 const system = ['/proc', '/sys', '/dev']
 
 /** Whether HOME stays the user's own directory, also if the image has settings in another. */
@@ -55,20 +57,21 @@ export async function imageSetup(
   const command = await imageCommand(launch, files, searchPath)
   const ownCode = !!launch.withoutCode && !!(await treeAt(files, '/code'))?.hasFiles
   const mounted = targets.filter((target) => !ownCode || target !== '/code')
-  const isSaved = mounted.some(
-    (target) => isWithin(command.workdir, target) && (target !== homeOf(launch.person) || keepsHome(launch)),
-  )
   const names = { passwd: await files.text('/etc/passwd'), group: await files.text('/etc/group') }
-  const notes = [...command.notes, ...(isSaved ? [] : [unsavedWorkdirNote(command.workdir)])]
+  const notesWith = ({ HOME }: ImageSetup['env']) =>
+    isSavedPath(command.workdir) ||
+    [...mounted, HOME].some((at) => at && at !== '/' && isWithin(command.workdir, at))
+      ? command.notes
+      : [...command.notes, unsavedWorkdirNote(command.workdir)]
   const common = { ...command, names, imageEnv, ownCode }
   const user = userOf(config.User ?? '', names)
   if (launch.asks.user !== 'root') {
     const adapted = await forTaskUser(launch, files, { ...common, user, mounted })
     const entersWorkdir = await mayLeadToHost(launch, files, command.workdir)
-    return { ...common, ...adapted, entersWorkdir, notes: [...notes, ...adapted.notes] }
+    return { ...common, ...adapted, entersWorkdir, notes: [...notesWith(adapted.env), ...adapted.notes] }
   }
   const [env, ownCache] = [{ HOME: imageEnv['HOME'] ?? user.home }, await hasOwnCache(files, imageEnv)]
-  return { ...common, notes, env, ownCache, groups: [], directories: [] }
+  return { ...common, notes: notesWith(env), env, ownCache, groups: [], directories: [] }
 }
 
 interface Facts extends ImageCommand, Pick<ImageSetup, 'imageEnv'> {

@@ -3,6 +3,7 @@ import type Docker from 'dockerode'
 import { tarArchive } from '../../../contract/trees/tar-writer.ts'
 import { snapshotsDirectory, upperDirectory, usesContainerd } from './containerd.ts'
 import { type EngineFacts, messageOf, statusOf } from './engine.ts'
+import { hasCode } from '../../store/disk.ts'
 
 /**
  * Returns the host directory of a container's writable layer. Returns undefined if the storage driver has none, or if
@@ -12,15 +13,25 @@ export async function layerOf(
   info: Docker.ContainerInspectInfo,
   facts: EngineFacts,
 ): Promise<string | undefined> {
+  return upperOf(info, facts).catch(() => undefined)
+}
+
+/** Like `layerOf`, but throws if containerd fails to answer. */
+export async function upperOf(
+  info: Docker.ContainerInspectInfo,
+  facts: EngineFacts,
+): Promise<string | undefined> {
   try {
+    if (usesContainerd(facts)) await access(facts.Containerd?.Address ?? '', constants.W_OK)
     // Some engines report no driver data, which dockerode's types do not allow for.
     const upper = usesContainerd(facts)
       ? await upperDirectory(facts, info.Id)
       : (info as { GraphDriver?: { Data?: { UpperDir?: string } | null } }).GraphDriver?.Data?.UpperDir
     if (upper !== undefined) await access(upper, constants.R_OK)
     return upper
-  } catch {
-    return undefined
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'EACCES', 'EPERM')) return undefined
+    throw error
   }
 }
 

@@ -7,7 +7,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { within } from '../deadline.ts'
 import { canRaiseLimits } from '../gang/rdma.ts'
-import { absent } from '../files.ts'
+import { absent, removeTree } from '../files.ts'
 import { TaskFirewall } from '../firewall/firewall.ts'
 import type { FirewallSettings } from '../firewall/rules.ts'
 import type { LogBatch } from '../log/spool.ts'
@@ -20,6 +20,7 @@ import {
   type Footprint,
   type Found,
   type Launch,
+  type Layer,
   type Runtime,
   StartFailure,
   type TaskCounters,
@@ -42,7 +43,7 @@ import { claimOf, withDeferredCommand } from './interactive.ts'
 import { ContainerLogs } from './log.ts'
 import { ImageReaders } from './image-files.ts'
 import { giveDirectories, type ImageSetup, imageSetup } from './image-setup.ts'
-import { layerOf, layersDirectory, openRoot } from './layer.ts'
+import { layersDirectory, openRoot } from './layer.ts'
 import { checkUnfilteredPort, servesLowPort } from './low-ports.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
 import { OomKills } from './oom.ts'
@@ -54,6 +55,8 @@ import { caBundleMount, containerName, containerSpec, type Host, labelFilter, mo
 import type { Owner } from './owner.ts'
 import { giveDirectoriesTo, giveTo, openUp } from './workspace.ts'
 import { sandboxImageId } from './sandbox.ts'
+import { describeLayer, restoreToLayer } from './layer-outputs.ts'
+import { restoredRoots } from '../task/folders.ts'
 
 export interface DockerOptions {
   readonly engine: DockerEngine
@@ -149,12 +152,21 @@ export class DockerRuntime implements Runtime {
     const { id, isNew, image, setup } = await this.#create(docker, launch, signal)
     const known = isNew ? undefined : await docker.getContainer(id).inspect()
     const begins = !known || known.State.Status === 'created'
+    if (known && begins && Object.keys(await restoredRoots(launch)).length) {
+      // An interrupted start may have put symlinks into this container, which would redirect the next steps.
+      await docker.getContainer(id).remove({ force: true, v: true })
+      this.#ready?.left(id)
+      return this.#start(launch, signal, repeats)
+    }
     if (begins) {
       // The name may mean another image by now, and the directories were checked only in that one.
       const directories = known && known.Image !== image ? [] : setup.directories
       const refusals = await giveDirectories(docker.getContainer(id), directories, launch.person.uid)
       if (launch.asks.user !== 'root')
         refusals.push(...(await openRoot(docker.getContainer(id), await this.#options.engine.facts())))
+      refusals.push(
+        ...(await restoreToLayer(docker.getContainer(id), await this.#options.engine.facts(), launch)),
+      )
       await launch.onNotes?.([...setup.notes, ...refusals])
       // The output of a terminal is not saved.
       if (!launch.interactive) await this.#logs.capture(id, launch.ownFolder)
@@ -163,6 +175,7 @@ export class DockerRuntime implements Runtime {
       return this.#start(launch, signal, repeats + 1)
     const found = foundOf(await docker.getContainer(id).inspect())
     if (!found) throw new Error(`container ${id} not found after it was created`)
+    for (const copied of Object.values(await restoredRoots(launch))) await removeTree(copied)
     void this.#ready?.fill(docker, networkName(this.#options.owner, undefined))
     return found
   }
@@ -253,9 +266,9 @@ export class DockerRuntime implements Runtime {
     return process.getuid?.() === 0 && !hasOwnUsers(await this.#options.engine.facts())
   }
 
-  async layerOf(found: Found): Promise<string | undefined> {
+  async layerOf(found: Found): Promise<Layer | undefined> {
     const { engine } = this.#options
-    return layerOf(await (await engine.client()).getContainer(found.handle).inspect(), await engine.facts())
+    return describeLayer((await engine.client()).getContainer(found.handle), await engine.facts())
   }
 
   async layers(): Promise<string | undefined> {
@@ -475,7 +488,9 @@ const userOf = ({ gang, person }: Launch) => (gang ? person.name : undefined)
 /** Makes the task's user the owner of its directories, or relaxes their modes if the agent cannot do that. */
 async function handOver(launch: Launch, host: Host): Promise<void> {
   const { codeFolder, outputFolder, ownFolder, asks, person, secrets } = launch
+  const restored = Object.values(await restoredRoots(launch))
   if (process.getuid?.() !== 0 || host.ownUsers) {
+    for (const directory of restored) await openUp(directory, 'a+rwX')
     await openUp(codeFolder, 'a+rX').catch(absent)
     if (launch.sharesOutputFiles) return giveDirectoriesTo(outputFolder, 'everyone')
     return openUp(outputFolder, 'a+rwX').catch(absent)
@@ -483,7 +498,12 @@ async function handOver(launch: Launch, host: Host): Promise<void> {
   const uid = asks.user === 'root' ? 0 : person.uid
   // The engine reports a missing directory later.
   await (launch.sharesOutputFiles ? giveDirectoriesTo : giveTo)(outputFolder, uid).catch(absent)
-  for (const directory of [codeFolder, personFiles(ownFolder).home, ...(secrets ? [secrets.folder] : [])])
+  for (const directory of [
+    codeFolder,
+    personFiles(ownFolder).home,
+    ...restored,
+    ...(secrets ? [secrets.folder] : []),
+  ])
     await giveTo(directory, uid).catch(absent)
   if (secrets?.ticket) await chmod(path.join(secrets.folder, ticketFiles.cache), 0o600)
 }

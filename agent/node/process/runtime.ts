@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
-import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises'
+import { chmod, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { getCACertificates } from 'node:tls'
@@ -34,6 +34,8 @@ import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../task/workdir.ts
 import { groupCounters, groupPids } from './counters.ts'
 import { bootId, isAlive, isStopped, signalGroup } from './proc.ts'
 import { proxyVariables } from '../task/proxy.ts'
+import { Directory } from '../../store/trees/directory.ts'
+import { reservedNames, restoredRoots } from '../task/folders.ts'
 
 export interface ProcessOptions {
   /** Holds a folder for each attempt. */
@@ -76,6 +78,7 @@ export class ProcessRuntime implements Runtime {
     if (launch.secrets?.ticket) await chmod(path.join(launch.secrets.folder, ticketFiles.cache), 0o600)
     const handle = path.join(this.#directory, attemptKey(launch.task, launch.attempt))
     await mkdir(handle, { recursive: true, mode: 0o700 })
+    await placeRestored(launch)
     await mkdir(homeOf(launch), { recursive: true })
     if (launch.cache) await linkCache(homeOf(launch), launch.cache)
     const files = filesIn(handle)
@@ -185,6 +188,17 @@ export class ProcessRuntime implements Runtime {
 }
 
 const homeOf = ({ ownFolder }: Launch) => path.join(ownFolder, 'home')
+
+/** Moves the restored outputs of the home and of `..` to where the task looks for them. */
+async function placeRestored(launch: Launch): Promise<void> {
+  const { home, parent } = await restoredRoots(launch)
+  if (home) await rename(home, homeOf(launch))
+  if (!parent) return
+  await using from = await Directory.open(parent)
+  await using to = await Directory.open(path.dirname(launch.codeFolder))
+  for (const name of (await from.names(Infinity)) ?? [])
+    if (!reservedNames.includes(name)) await rename(from.at(name), to.at(name))
+}
 
 const searchPath = () => process.env['PATH'] ?? '/usr/local/bin:/usr/bin:/bin'
 

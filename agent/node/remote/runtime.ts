@@ -21,6 +21,7 @@ import { Start } from './start.ts'
 import type { RemoteTask } from './task.ts'
 import { isDiskLow } from '../task/restore.ts'
 import { serversOf } from '../../state/servers.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 
 interface RemoteOptions extends EnginesOptions {
   readonly folders: Pick<AttemptFolders, 'of'>
@@ -130,9 +131,14 @@ export class RemoteRuntime implements Runtime {
     let failure = exitCode === null ? (task.cause ?? task.reason('lost')) : null
     let notes: string[] | undefined
     if (!failure) {
+      // A retry would train again, and lose its results in the same way. Version 0.3 does not know this code.
+      const code = supportsLevel(this.#options.cluster.state(), 3) ? 'outputs_lost' : 'output_not_kept'
+      const lost = (cause: string) => ({ code, text: message('unsaved.remote', { cause }) })
       notes = await this.#pullFinal(task, signal).catch(
-        (error: Error) => void (failure = task.reason('failed', error.message)),
+        (error: Error) =>
+          void (failure = isDiskLow(error) ? lost(error.message) : task.reason('failed', error.message)),
       )
+      if (notes?.[0]) failure = lost(notes[0])
       if (!notes) failure ??= task.cause ?? task.reason('lost')
       await task.until(() => task.isLogSaved, killMs, signal)
     }
@@ -212,7 +218,8 @@ export class RemoteRuntime implements Runtime {
     const workload = cluster.state().workloads.get(task.row.workload)
     if (!workload || workload.kind === 'replica') return []
     const { root } = folders.of(task.row.id, task.row.attempt)
-    const maxBytes = quotaOverdraft * storageOf(cluster.state(), workload.owner).limit
+    // Final outputs beyond the quota stay on this node as unsaved files.
+    const maxBytes = options ? quotaOverdraft * storageOf(cluster.state(), workload.owner).limit : Infinity
     return task.pulls.run(async () => {
       if (task.hasFinalOutputs) return []
       const notes = await pull(link, { ...options, root, space, maxBytes, needsSpace: !options })

@@ -32,7 +32,6 @@ test('reports the true duration of a task attempt after the system clock changes
       artifacts: null,
       log: null,
       metrics: null,
-      rescued: null,
     })
     return [started_at, (Date.parse(finished_at) - Date.parse(started_at)) / minute] as const
   }

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Server } from '../../../contract/workload/server.ts'
 import type { TaskReport } from '../../state/commands.ts'
-import type { StoredOutput, WorkloadRow, TaskRow } from '../../state/state.ts'
+import type { FileTotals, StoredOutput, WorkloadRow, TaskRow } from '../../state/state.ts'
 import { sinceBoot } from '../lease/deadlines.ts'
 import { milliseconds } from '../log/time.ts'
 import { bootId } from '../process/proc.ts'
@@ -27,8 +27,9 @@ export interface Finished {
   readonly log: StoredOutput | null
   readonly metrics: StoredOutput | null
   readonly results?: Record<string, number> | undefined
-  /** Set when the outputs could not be saved: where they are on this host, and why. */
-  readonly rescued: { readonly folder: string; readonly why: string } | null
+  /** Set if some outputs could not be saved. `listed` describes the files that stay on this node. */
+  readonly unsaved?:
+    { readonly cause: string; readonly listed?: FileTotals & { readonly torn: boolean } } | undefined
 }
 
 /** A larger difference means that the wall clock was changed. */
@@ -154,7 +155,7 @@ export class Attempt {
   earlyReport(): TaskReport | undefined {
     if (this.task.rank === undefined || this.workload.tasks.length < 2 || !this.#record.startedAt)
       return undefined
-    return { ...this.finalReport({ artifacts: null, log: null, metrics: null, rescued: null }), early: true }
+    return { ...this.finalReport({ artifacts: null, log: null, metrics: null }), early: true }
   }
 
   finalReport(finished: Finished, cause: Cause = {}): TaskReport {
@@ -162,7 +163,7 @@ export class Attempt {
     if (!this.#record.exit) throw new Error('an attempt without an end cannot be reported')
     // The violation may have been amended after the exit, with the files that were deleted.
     const exit = violation ? { ...this.#record.exit, failure: violation } : this.#record.exit
-    const { rescued, artifacts, log, metrics, results } = finished
+    const { unsaved, artifacts, log, metrics, results } = finished
     const plain = outcomeOf({ ...exit, oomKilled: exit.oomKilled || !!this.#record.oomKilled }, stopped, {
       resources: this.task.resources,
       timeoutSeconds: this.limitSeconds(),
@@ -170,18 +171,18 @@ export class Attempt {
     const outcome = withCause(plain, cause, !!this.server)
     // A retry would fill the disk again, so this code stays even if the outputs could not be saved.
     const isOverfull = outcome.reason?.code === 'disk_exceeded'
-    const reason = rescued
+    const reason = unsaved
       ? {
           code: isOverfull ? 'disk_exceeded' : 'output_not_kept',
-          text: message('end.output_not_saved', {
+          text: message('unsaved.failed', {
             outcome: outcome.reason?.text ?? message('exit.code', { code: 0 }),
-            cause: rescued.why,
-            path: rescued.folder,
+            cause: unsaved.cause,
+            id: unsaved.listed ? this.workload.id : null,
           }),
         }
       : outcome.reason
     return {
-      ...this.report(rescued ? 'Failed' : outcome.state, startedAt),
+      ...this.report(unsaved ? 'Failed' : outcome.state, startedAt),
       ...(reason ? { reason } : {}),
       ...(this.found?.imageId ? { image_id: this.found.imageId } : {}),
       exit_code: exit.exitCode,
@@ -190,6 +191,7 @@ export class Attempt {
       log,
       metrics,
       ...(results && { results }),
+      ...(unsaved?.listed && { unsaved: { ...unsaved.listed, outcome: { reason: null, ...outcome } } }),
     }
   }
 }

@@ -6,11 +6,12 @@ import { parseManifest } from '../../store/trees/manifest.ts'
 import { listTree } from '../../store/trees/walk.ts'
 import type { AttemptFolder } from './folders.ts'
 
-const baselineOf = ({ root }: AttemptFolder) => path.join(root, 'baseline.jsonl')
+/** Returns the file that holds the baseline. */
+export const baselineOf = ({ root }: Pick<AttemptFolder, 'root'>): string => path.join(root, 'baseline.jsonl')
 
 /** Lists the uploaded code and the outputs of other ranks as they are now. Only the differences from this list are saved later. */
 export async function writeBaseline(directory: AttemptFolder, signal: AbortSignal): Promise<void> {
-  const skip = ({ entry }: { entry: TreeEntry }) => !/^(code|output)(\/|$)/.test(entry.path)
+  const skip = ({ entry }: { entry: TreeEntry }) => !/^(code|output|home|parent)(\/|$)/.test(entry.path)
   const lines = async function* () {
     let text = ''
     for await (const entry of listTree(directory.root, { skip, signal })) {
@@ -25,7 +26,7 @@ export async function writeBaseline(directory: AttemptFolder, signal: AbortSigna
 }
 
 /** A power cut can truncate the list. More files then count as new, which loses nothing. */
-export async function* readBaseline(directory: AttemptFolder): AsyncGenerator<TreeEntry> {
+export async function* readBaseline(directory: Pick<AttemptFolder, 'root'>): AsyncGenerator<TreeEntry> {
   try {
     yield* parseManifest(createReadStream(baselineOf(directory)))
   } catch {

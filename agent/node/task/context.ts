@@ -19,6 +19,8 @@ import type { AttemptRecord, AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
 import type { TreeCache } from './tree-cache.ts'
 import type { Sandbox } from '../../sandbox/sandbox.ts'
+import { period } from '../../time/time-scale.ts'
+import type { UnsavedDirectories } from '../unsaved/directories.ts'
 
 /** The current resource usage of a task. */
 export interface TaskUse {
@@ -110,6 +112,7 @@ export interface RunnerContext extends NodeServices {
   readonly api: { readonly url: string; readonly caFile: string | undefined }
   readonly records: AttemptRecords
   readonly folders: AttemptFolders
+  readonly unsaved: UnsavedDirectories
   readonly reports: Reports
   readonly trees: TreeCache
   readonly node: string
@@ -163,7 +166,7 @@ export interface RunnerTiming {
   readonly startPatience: number
   /** How long to wait for a second replica before reporting with only one. */
   readonly copyPatience: number
-  /** How long to retry saving the outputs. */
+  /** How long to retry saving the outputs, before they are left on the node. */
   readonly keepPatience: number
   /** How long reading the log of an ended attempt may make no progress. */
   readonly drain: number
@@ -187,7 +190,7 @@ export const defaultTiming: RunnerTiming = {
   retry: 2000,
   startPatience: 120_000,
   copyPatience: 30_000,
-  keepPatience: 300_000,
+  keepPatience: period(30_000),
   drain: 60_000,
   devices: 60_000,
   disk: 30_000,

@@ -42,11 +42,6 @@ export async function watchDisk(
       log.warn({ task: id, bytes }, 'stopping a task that exceeds its disk request')
       await attempt.remember({ violation: { code: 'disk_exceeded', text } })
       await runtime.stop(found, Math.min(graceOf(attempt.workload, timing), longestGrace))
-      const deleted = await writer.trimOutput()
-      if (deleted.length)
-        await attempt.remember({
-          violation: { code: 'disk_exceeded', text: message('sentences', { all: [text, ...deleted] }) },
-        })
       return
     }
     if (usage && writer.hasFreeSpace(baselineFloors))

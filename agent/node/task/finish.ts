@@ -6,7 +6,13 @@ import { breaksKernel } from '../kernels/save.ts'
 import type { Attempt, Finished } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { appendNotes } from './notes.ts'
-import { collectOutputs, hasOutputs } from './outputs.ts'
+import { collectOutputs, lastSync, type SavedOutputs } from './outputs.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { Flushes } from '../flushes.ts'
+import { countUnsaved } from '../unsaved/survey.ts'
+import { taskPath } from './output-rules.ts'
+import { hasUserFiles, outputSource } from './output-source.ts'
+import { bootOf } from './records.ts'
 
 export interface FinishOptions {
   /** Shortens the retries to a thirtieth when it returns true. */
@@ -42,29 +48,60 @@ async function saveOutputs(
   context: RunnerContext,
   isUrgent: () => boolean,
   signal: AbortSignal,
-): Promise<Pick<Finished, 'artifacts' | 'rescued'>> {
-  const { folders, log, timing } = context
-  const { id, attempt: number } = attempt.task
-  const nothing = { artifacts: null, rescued: null }
-  if (attempt.record.startedAt === null || !attempt.savesOutputs || attempt.workload.spec.image_recipe)
-    return nothing
-  for (const began = Date.now(); ; await delay(timing.retry, undefined, { signal }))
-    try {
-      const { tree, notes, isRolledBack } = await collectOutputs(attempt, context, signal)
-      if (isRolledBack) await attempt.revokeSuccess()
-      await appendNotes(context, id, number, notes)
-      return attempt.workload.build && notes.some(breaksKernel) ? nothing : { artifacts: tree, rescued: null }
-    } catch (error) {
-      signal.throwIfAborted()
+): Promise<Pick<Finished, 'artifacts' | 'unsaved'>> {
+  const { log, timing, space } = context
+  const { task, workload } = attempt
+  if (attempt.record.startedAt === null || !attempt.savesOutputs || workload.spec.image_recipe)
+    return { artifacts: null }
+  const began = performance.now()
+  // Another user's task may have filled the disk for a moment.
+  const mayWait = () => performance.now() - began <= timing.keepPatience / (isUrgent() ? 30 : 1)
+  for (; ; await delay(timing.retry, undefined, { signal })) {
+    const isLastTry = !mayWait()
+    const saved = await collectOutputs(attempt, context, signal, () => !isLastTry).catch(
+      (error: Error) => error,
+    )
+    signal.throwIfAborted()
+    if (saved instanceof Error) {
+      const unsaved = await findUnsaved(attempt, context, saved.message, undefined, signal)
       // With nothing to save, a full disk must not keep the task from ending.
-      if (!(await hasOutputs(attempt, context, signal))) return nothing
-      log.warn({ err: error, task: id }, 'failed to save the outputs; retrying')
-      if (Date.now() - began <= timing.keepPatience / (isUrgent() ? 30 : 1)) continue
-      return {
-        artifacts: null,
-        rescued: { folder: await folders.rescue(id, number), why: (error as Error).message },
-      }
+      if (!unsaved || isLastTry) return { artifacts: null, unsaved }
+      log.warn({ err: saved, task: task.id }, 'failed to save the outputs; retrying')
+      // The scheduler must know of a low disk before this attempt's resources are free.
+      space.noteFailedSave?.()
+      continue
     }
+    const { tree, notes, firstMissing, isRolledBack } = saved
+    if (isRolledBack) await attempt.revokeSuccess()
+    await appendNotes(context, task.id, task.attempt, notes)
+    if (workload.build) return { artifacts: notes.some(breaksKernel) ? null : tree }
+    if (!firstMissing) return { artifacts: tree }
+    return {
+      artifacts: tree,
+      unsaved: await findUnsaved(attempt, context, taskPath(firstMissing), saved, signal),
+    }
+  }
+}
+
+/** Returns undefined if the store has all files after all: in `saved`, or else in the last sync. */
+async function findUnsaved(
+  attempt: Attempt,
+  context: RunnerContext,
+  cause: string,
+  saved: SavedOutputs | undefined,
+  signal: AbortSignal,
+): Promise<Finished['unsaved']> {
+  const { task, workload, record } = attempt
+  const { blobs, folders, cluster } = context
+  const source = outputSource(workload, record, folders.of(task.id, task.attempt))
+  const torn = await new Flushes(folders.root).hasCrashed(bootOf(task, record))
+  const proof = { blobs, tree: saved?.tree ?? lastSync(attempt, context), isFinal: !!saved && !torn }
+  const totals = await countUnsaved(source, proof, signal)
+  // An agent of version 0.3 would ignore the list. The node reports it when the upgrade has finished.
+  const isListed = hasUserFiles(workload) && supportsLevel(cluster.state(), 3)
+  return totals.files
+    ? { cause: cause.slice(0, 400), ...(isListed && { listed: { ...totals, torn } }) }
+    : undefined
 }
 
 async function seal(

@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto'
-import { chmod, copyFile, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
+import { chmod, copyFile, lstat, mkdir, readdir, rm, rmdir } from 'node:fs/promises'
 
 import path from 'node:path'
 import { absent, removeTree } from '../files.ts'
 import { attemptKey, parseKey, taskKey } from '../key.ts'
 import { pinsRoot, unpin } from '../mounts/pins.ts'
+import { outputRoots } from '../../store/trees/output-names.ts'
 
 export interface AttemptFolder {
   readonly root: string
@@ -24,7 +25,18 @@ export interface AttemptFolder {
   readonly ca: string
 }
 
-const rescuedMs = 7 * 24 * 3600_000
+/** The names that the agent uses in an attempt's directory. Without a container, that is also the task's `..`. */
+export const reservedNames: readonly string[] = [...outputRoots, 'own', 'ca.pem', 'baseline.jsonl', 'staging']
+
+/** Returns the host directories of the restored outputs that the runtime has yet to put in place. */
+export async function restoredRoots({ codeFolder }: { readonly codeFolder: string }) {
+  const found: { home?: string; parent?: string } = {}
+  for (const name of ['home', 'parent'] as const) {
+    const at = path.join(codeFolder, '..', name)
+    if ((await lstat(at).catch(absent))?.isDirectory()) found[name] = at
+  }
+  return found
+}
 
 /** A tmpfs that every Linux host has. */
 const memory = '/dev/shm'
@@ -33,13 +45,11 @@ const memory = '/dev/shm'
 export class AttemptFolders {
   /** The directory that holds all attempts. It may be a file system of its own. */
   readonly root: string
-  readonly #rescued: string
   readonly #memory: string
 
   constructor(dataDir: string) {
     this.root = path.join(dataDir, 'tasks')
     this.#memory = path.join(memory, `submarine-${hash('sha256', path.resolve(dataDir)).slice(0, 20)}`)
-    this.#rescued = path.join(dataDir, 'rescued')
   }
 
   async open(): Promise<void> {
@@ -90,37 +100,14 @@ export class AttemptFolders {
     await rmdir(path.dirname(root)).catch(() => undefined)
   }
 
-  /** Moves the `output` and `code` of an attempt that could not be saved out of the way. Returns their new directory. */
-  async rescue(task: string, attempt: number): Promise<string> {
-    const to = path.join(await this.#rescuedRoot(), attemptKey(task, attempt))
-    await mkdir(to, { recursive: true, mode: 0o700 })
-    for (const name of ['output', 'code'] as const)
-      await rename(this.of(task, attempt)[name], path.join(to, name)).catch(absent)
-    return to
-  }
-
-  /** Deletes rescued directories after a week, or when their task no longer exists. */
-  async freeRescued(exists: (task: string) => Promise<boolean>): Promise<void> {
-    const root = await this.#rescuedRoot()
-    for (const name of (await readdir(root).catch(absent)) ?? []) {
-      const [at, task] = [path.join(root, name), parseKey(name)?.task]
-      if (task && (Date.now() - (await stat(at)).mtimeMs > rescuedMs || !(await exists(task))))
-        await removeTree(at)
-    }
-  }
-
-  /** A rename cannot leave its file system. */
-  async #rescuedRoot(): Promise<string> {
-    const [own, state] = await Promise.all([stat(this.root), stat(path.dirname(this.root))])
-    return own.dev === state.dev ? this.#rescued : path.join(this.root, '.rescued')
+  async exists(task: string, attempt: number): Promise<boolean> {
+    return (await lstat(this.of(task, attempt).root).catch(absent)) !== undefined
   }
 
   /** Attempts that have a folder. */
   async all(): Promise<{ task: string; attempt: number }[]> {
     const found: { task: string; attempt: number }[] = []
-    for (const name of ((await readdir(this.root).catch(absent)) ?? []).filter(
-      (one) => !['.rescued', '.kernels'].includes(one),
-    ))
+    for (const name of ((await readdir(this.root).catch(absent)) ?? []).filter((one) => !one.startsWith('.')))
       for (const attempt of (await readdir(path.join(this.root, name)).catch(absent)) ?? []) {
         const parsed = parseKey(`${name}.${attempt}`)
         if (parsed) found.push(parsed)

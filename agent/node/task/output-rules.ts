@@ -1,13 +1,12 @@
 import type { WorkloadSpec } from '../../../contract/index.ts'
-import { encodeName } from '../../../contract/trees/path.ts'
+import { encodeName, isBelow, parentOf } from '../../../contract/trees/path.ts'
 import { holdsKey, largestKeyFile, UploadRules } from '../../../contract/workload/upload-rules.ts'
 import type { Found } from '../../store/trees/walk.ts'
-
-/** A task's tree starts at the attempt's directory, so its paths are those that the task sees, without the first "/". */
-const [code, output] = ['code', 'output']
+import { outputRoots } from '../../store/trees/output-names.ts'
+import type { Layer } from '../runtime.ts'
 
 /** With an attempt's number, this is the directory for the files that it had not synced when its host crashed. */
-export const unsyncedPrefix = `${output}/.unsynced-attempt-`
+export const unsyncedPrefix = 'output/.unsynced-attempt-'
 
 /** A directory with one of these names in it is a virtual environment or a cache (https://bford.info/cachedir/). */
 const markers = ['pyvenv.cfg', 'conda-meta', 'CACHEDIR.TAG']
@@ -15,15 +14,26 @@ const uploadRules = new UploadRules('', '')
 /** Only these names can match a rule, and matching patterns against every path is slow. */
 const mayBeExcluded = /^\.|^node_modules$|^__pycache__$|\.env$|^config\.json$/
 
-/** Selects what is saved of an attempt's directory: all of /output, and /code without caches and credentials. */
+/** The top-level directories of the operating system (Filesystem Hierarchy Standard 3.0), and hidden ones. */
+const systemName =
+  /^(\..*|bin|boot|dev|etc|home|lib(32|64|x32)?|nix|opt|proc|root|run|sbin|sys|tmp|usr|var)$/s
+
+/** Whether results at this absolute path of a container are saved, although it is neither a mount nor the home. */
+export const isSavedPath = (path: string): boolean => !systemName.test(path.split('/')[1] ?? '')
+
+/**
+ * Selects what is saved of an attempt's files: all of /output, and the other roots without caches and credentials. Paths
+ * start with one of the `outputRoots`.
+ */
 export class OutputRules {
   /** The first files and directories that were left out although the user may miss them. */
   readonly skipped = new Set<string>()
   readonly #mountPoints: ReadonlySet<string>
+  readonly #excluded = new Set<string>()
   /** Where a node without Docker links the models. In a container, a task may save its own files there. */
   readonly #modelLinks: ReadonlySet<string>
 
-  constructor(spec: WorkloadSpec) {
+  constructor(spec: WorkloadSpec, layer?: Pick<Layer, 'home' | 'excluded'>) {
     const {
       mounts = [],
       inputs = [],
@@ -38,14 +48,24 @@ export class OutputRules {
         pathOf(target),
       ),
     )
+    const { home, excluded = [] } = layer ?? {}
+    for (const path of [...excluded, ...(home ? [home] : [])])
+      this.#excluded.add(home && isBelow(path, home) ? `home${path.slice(home.length)}` : `parent/${path}`)
     this.#modelLinks = new Set(models.map(({ target }) => pathOf(`/code${target}`)))
   }
 
   readonly skip = ({ entry: { path, type }, names }: Found): boolean => {
-    if (!path.includes('/')) return path !== code && path !== output
-    if (this.#mountPoints.has(path) || (type === 'symlink' && this.#modelLinks.has(path))) return true
-    if (!path.startsWith(`${code}/`)) return false
+    if (!path.includes('/')) return !outputRoots.some((root) => root === path)
+    if (
+      (isOutside(path) ? this.#excluded : this.#mountPoints).has(path) ||
+      (type === 'symlink' && this.#modelLinks.has(path))
+    )
+      return true
+    if (isBelow(path, 'output')) return false
     const name = path.slice(path.lastIndexOf('/') + 1)
+    if (parentOf(path) === 'home' && name.startsWith('.')) return true
+    // A restored symlink in / could redirect the working directory or a mount.
+    if (parentOf(path) === 'parent' && (type === 'symlink' || systemName.test(name))) return true
     if (type === 'directory' && name === '.cache') return true
     const marker = markers.find((one) => names?.includes(one))
     if (marker) return marker === 'CACHEDIR.TAG' || this.#note(path, 'virtual environment')
@@ -56,13 +76,22 @@ export class OutputRules {
   }
 
   readonly skipContent = (path: string, content: Buffer): boolean =>
-    path.startsWith(`${code}/`) &&
+    !isBelow(path, 'output') &&
     content.length <= largestKeyFile &&
     holdsKey(content.toString('latin1')) &&
     this.#note(path, 'private key')
 
+  /** The engine creates empty directories in a container, for mounts and for the task's user. */
+  readonly isImplied = isOutside
+
   #note(path: string, why: string): true {
-    if (this.skipped.size < 10) this.skipped.add(`/${path.slice(0, 200)} (${why})`)
+    if (this.skipped.size < 10) this.skipped.add(`${taskPath(path.slice(0, 200))} (${why})`)
     return true
   }
 }
+
+const isOutside = (path: string) => /^(home|parent)(\/|$)/.test(path)
+
+/** Turns the start of a path in a task's tree into what the task saw, such as `/code/a`, `~/a` or `/results/a`. */
+export const taskPath = (path: string): string =>
+  `/${path}`.replace(/^\/home\b/, '~').replace(/^\/parent\/?/, '/')

@@ -1,7 +1,7 @@
 import { chmod, lchown, lstat, mkdir, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { failedWith } from '../../../contract/index.ts'
+import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
@@ -10,17 +10,20 @@ import { Provisional } from '../../store/blobs/provisional.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { rollBack } from '../../store/trees/roll-back.ts'
 import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
-import { walk } from '../../store/trees/walk.ts'
+import type { Blobs } from '../../store/store.ts'
 import { absent, readJson, removeTree, writeJson } from '../files.ts'
 import { Flushes } from '../flushes.ts'
 import { breaksKernel, KernelSaver, type KernelSaveOptions } from '../kernels/save.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
-import { readBaseline } from './baseline.ts'
-import { OutputRules, unsyncedPrefix } from './output-rules.ts'
+import { hasUserFiles, outputSource, preparedAt } from './output-source.ts'
+import { taskPath, unsyncedPrefix } from './output-rules.ts'
 import { bootOf } from './records.ts'
 
-export interface SavedOutputs extends Pick<Saved, 'tree' | 'blobs' | 'changing' | 'unstable'> {
+export interface SavedOutputs extends Pick<
+  Saved,
+  'tree' | 'blobs' | 'changing' | 'unstable' | 'firstMissing' | 'isDiskLow'
+> {
   /** Sentences for the task's log about files that were not saved. */
   readonly notes: readonly string[]
   /** Whether the host crashed, and newer files than those of the last sync were set aside. */
@@ -30,12 +33,20 @@ export interface SavedOutputs extends Pick<Saved, 'tree' | 'blobs' | 'changing' 
 /** A task that already runs may save this many times its owner's storage quota, so that its results are not lost. */
 export const quotaOverdraft = 2
 
+/** Records where an attempt's container has its files. Throws if the engine does not respond. */
+export async function locateLayer(attempt: Attempt, { runtime }: RunnerContext): Promise<void> {
+  if (attempt.record.layer || !attempt.found || !hasUserFiles(attempt.workload)) return
+  const layer = await runtime.layerOf?.(attempt.found)
+  if (layer) await attempt.remember({ layer })
+}
+
 /** Saves and replicates the outputs of a running attempt. */
 export async function syncOutputs(
   attempt: Attempt,
   context: RunnerContext,
   options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'signal'>,
 ): Promise<SavedOutputs> {
+  await locateLayer(attempt, context)
   const pulling = attempt.found && context.runtime.pullOutputs?.(attempt.found, options)
   const notes = pulling && (await unlessAborted(pulling, options.signal))
   // Pulled files are new on this host, but have settled where they were written.
@@ -46,12 +57,13 @@ export async function syncOutputs(
 
 /**
  * Saves and replicates the outputs of an ended attempt. Large files enter the store without a copy. It can be repeated
- * after a crash at any point.
+ * after a crash at any point. While `mayWait` returns true, a file that does not fit throws ProblemError `disk_low`.
  */
 export async function collectOutputs(
   attempt: Attempt,
   context: RunnerContext,
   signal: AbortSignal,
+  mayWait = () => false,
 ): Promise<SavedOutputs> {
   const { blobs, folders } = context
   const staging = path.join(folders.of(attempt.task.id, attempt.task.attempt).root, 'staging')
@@ -61,22 +73,14 @@ export async function collectOutputs(
   const kernel =
     build && !spec.image_recipe ? new KernelSaver(attempt, context, mayBeOpen, signal) : undefined
   const stageWith = (options: KernelSaveOptions) =>
-    stage(attempt, context, { ...options, linkInto: staging, mayBeOpen, signal })
+    stage(attempt, context, { ...options, linkInto: staging, mayBeOpen, mayWait, signal })
   // A file that enters the store gets a new owner and time, so the result is recorded first.
   const saved =
     ((await readJson(result)) as SavedOutputs | undefined) ??
     (await (kernel ? kernel.save(stageWith) : stageWith({})))
-  const linked = ((await readdir(staging).catch(absent)) ?? []).filter((name) => /^[0-9a-f]{64}$/.test(name))
+  const linked = await linksIn(staging)
   if (linked.length || kernel) await writeJson(result, saved)
-  for (const sha256 of linked) {
-    // Other users' trees and images may depend on the stored blob.
-    if (mayBeOpen && (await blobs.size(sha256)) !== undefined) continue
-    const file = path.join(staging, sha256)
-    if (process.getuid?.() === 0) await lchown(file, 0, 0)
-    // The blob of a kernel is also the file that tasks run.
-    await chmod(file, kernel ? (await lstat(file)).mode & 0o755 : 0o600)
-    await blobs.adopt?.(file, sha256)
-  }
+  await adoptLinks(linked, blobs, { mayBeOpen, isKernel: !!kernel })
   const publishing = kernel ? kernel.publish(saved) : replicated(saved, attempt, context, signal)
   const published = await publishing.catch(async (error: unknown) => {
     // A blob was collected meanwhile. The files are still in the attempt's directory.
@@ -87,23 +91,27 @@ export async function collectOutputs(
   return published
 }
 
-/** Whether an ended attempt has written any file. It needs no disk space. */
-export async function hasOutputs(
-  { task, workload, record }: Attempt,
-  { folders }: RunnerContext,
-  signal: AbortSignal,
-) {
-  const { skip } = new OutputRules(workload.spec)
-  const since = BigInt(Date.parse(record.startedAt ?? '') || 0)
-  try {
-    for await (const batch of walk(folders.of(task.id, task.attempt).root, { skip, signal }))
-      for (const one of batch)
-        if ('entry' in one && one.entry.type === 'file')
-          if (one.entry.path.startsWith('output/') || one.stats.ctimeMs >= since) return true
-  } catch (error) {
-    absent(error as Error)
+/** Returns the paths of the large files that a save has linked into a directory. */
+export async function linksIn(staging: string): Promise<string[]> {
+  const names = (await readdir(staging).catch(absent)) ?? []
+  return names.filter((name) => /^[0-9a-f]{64}$/.test(name)).map((name) => path.join(staging, name))
+}
+
+/** Moves linked files into the store, which changes their owner, mode and time. */
+export async function adoptLinks(
+  files: readonly string[],
+  blobs: Blobs,
+  { mayBeOpen, isKernel }: { mayBeOpen: boolean; isKernel?: boolean },
+): Promise<void> {
+  for (const file of files) {
+    const sha256 = path.basename(file)
+    // Other users' trees and images may depend on the stored blob.
+    if (mayBeOpen && (await blobs.size(sha256)) !== undefined) continue
+    if (process.getuid?.() === 0) await lchown(file, 0, 0)
+    // The blob of a kernel is also the file that tasks run.
+    await chmod(file, isKernel ? (await lstat(file)).mode & 0o755 : 0o600)
+    await blobs.adopt?.(file, sha256)
   }
-  return false
 }
 
 /**
@@ -122,13 +130,18 @@ async function mayStillBeOpen({ workload: { owner, spec, build } }: Attempt, { r
 async function stage(
   attempt: Attempt,
   context: RunnerContext,
-  options: KernelSaveOptions & { linkInto: string; mayBeOpen: boolean; signal: AbortSignal },
+  options: KernelSaveOptions & {
+    linkInto: string
+    mayBeOpen: boolean
+    mayWait: () => boolean
+    signal: AbortSignal
+  },
 ): Promise<SavedOutputs> {
   const { task, record, workload } = attempt
-  const [{ folders }, { skip }] = [context, new OutputRules(workload.spec)]
-  const { root } = folders.of(task.id, task.attempt)
-  const isTorn = await new Flushes(folders.root).mayBeTorn(root, bootOf(task, record), {
-    skip,
+  const { folders } = context
+  const { roots, rules } = outputSource(workload, record, folders.of(task.id, task.attempt))
+  const isTorn = await new Flushes(folders.root).mayBeTorn(roots, bootOf(task, record), {
+    skip: rules.skip,
     signal: options.signal,
   })
   await removeTree(options.linkInto)
@@ -143,11 +156,12 @@ async function stage(
   return tree ? { ...saved, tree, notes: [...saved.notes, readme], isRolledBack: true } : saved
 }
 
-const preparedAt = ({ record }: Attempt) => record.preparedAt ?? record.startedAt ?? new Date(0).toISOString()
-
 /** Before its first sync, an attempt has the outputs that it started with. */
-function lastSync(attempt: Attempt, { cluster }: Pick<RunnerContext, 'cluster'>): StoredTree | undefined {
-  const [{ task, record }, as_of] = [attempt, preparedAt(attempt)]
+export function lastSync(
+  attempt: Attempt,
+  { cluster }: Pick<RunnerContext, 'cluster'>,
+): StoredTree | undefined {
+  const [{ task, record }, as_of] = [attempt, preparedAt(attempt.record)]
   const row = cluster.state().tasks.get(task.id)
   const synced = row?.attempt === task.attempt ? row.artifacts : undefined
   return synced ? { as_of, stored: 0, ...synced } : record.restored && { ...record.restored, as_of }
@@ -157,27 +171,31 @@ async function save(
   attempt: Attempt,
   { blobs, cluster, folders, space, scratch }: RunnerContext,
   options: KernelSaveOptions &
-    Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'>,
+    Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'> & {
+      mayWait?: () => boolean
+    },
 ): Promise<SavedOutputs> {
   const { task, workload } = attempt
   const directory = folders.of(task.id, task.attempt)
   const row = cluster.state().tasks.get(task.id)
   const { used, limit } = storageOf(cluster.state(), workload.owner)
-  const rules = new OutputRules(workload.spec)
+  const { roots, rules, baseline } = outputSource(workload, attempt.record, directory)
   const added = new Provisional(blobs)
   try {
-    const { notes, unsaved, ...saved } = await saveTree(directory.root, {
+    const { notes, unsaved, ...saved } = await saveTree(roots, {
       ...options,
       blobs: added,
       space,
       scratch,
       previous: lastSync(attempt, { cluster }),
-      baseline: { entries: () => readBaseline(directory), as_of: preparedAt(attempt) },
+      baseline,
       budget: quotaOverdraft * limit - used + (withFiles(row ?? task).artifacts?.bytes ?? 0),
       skip: rules.skip,
       skipContent: rules.skipContent,
+      isImplied: rules.isImplied,
     })
-    const lines = [...notes.map((note) => `/${note}`), ...rules.skipped].map((note) => `Not saved: ${note}`)
+    if (saved.isDiskLow && options.mayWait?.()) throw new ProblemError('disk_low')
+    const lines = [...notes.map(taskPath), ...rules.skipped].map((note) => `Not saved: ${note}`)
     if (unsaved > notes.length) lines.push(`Not saved: ${unsaved - notes.length} more files`)
     return { ...saved, notes: lines }
   } catch (error) {

@@ -7,7 +7,7 @@ import type { Baseline } from '../disk/usage.ts'
 import { absent, readJson, removeFile, writeJson } from '../files.ts'
 import { attemptKey } from '../key.ts'
 import { bootId } from '../process/proc.ts'
-import type { Bind, Exit, Found } from '../runtime.ts'
+import type { Bind, Exit, Found, Layer } from '../runtime.ts'
 import { newToken } from './environment.ts'
 
 /**
@@ -52,6 +52,8 @@ export interface AttemptRecord {
   /** When the files of a remote attempt were prepared here. After an adoption, that is later than its start. */
   readonly preparedAt?: string
   readonly owner?: string
+  /** Its container's writable layer, once the engine has named it. */
+  readonly layer?: Layer | undefined
   /** The outputs of an earlier attempt that it started with. */
   readonly restored?: StoredTree | undefined
   /** The directory whose event files go to the task's own run. */
@@ -69,6 +71,8 @@ export interface AttemptRecord {
   /** The port of its server. */
   readonly port?: number
   readonly volumes?: readonly MountedVolume[]
+  /** The outputs in its report lack files, which must stay on this node. */
+  readonly hasUnsavedFiles?: boolean
   readonly exit: Exit | null
   readonly report: TaskReport | null
 }

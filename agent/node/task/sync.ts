@@ -4,6 +4,7 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { appendNotes } from './notes.ts'
 import { type SavedOutputs, syncOutputs } from './outputs.ts'
+import { taskPath } from './output-rules.ts'
 
 /** A file is synced when it has not changed for this many ms, or for a quarter of a short interval. */
 const longestStableMs = 5000
@@ -68,7 +69,9 @@ class Syncer {
     const since = (path: string) => this.#changingSince.get(path) ?? now
     const busy = changing.filter((path) => now - since(path) >= Math.min(followUpMs, 5 * this.#intervalMs))
     this.#changingSince = new Map(changing.map((path) => [path, since(path)]))
-    await this.note(busy.map((path) => `/${path} changes constantly, so it is saved only when the task ends`))
+    await this.note(
+      busy.map((path) => `${taskPath(path)} changes constantly, so it is saved only when the task ends`),
+    )
     return saved
   }
 

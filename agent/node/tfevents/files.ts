@@ -67,18 +67,9 @@ export class EventFiles {
 }
 
 async function openBelow(root: string, path: string): Promise<FileHandle> {
-  let directory = await Directory.open(root)
-  try {
-    for (const name of parentOf(path).split('/')) {
-      const parent = directory
-      directory = await Directory.open(parent.at(name))
-      await parent.close()
-    }
-    return await open(
-      directory.at(nameOf(path)),
-      constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
-    )
-  } finally {
-    await directory.close()
-  }
+  await using directory = await Directory.below({ base: root, path: parentOf(path) })
+  return await open(
+    directory.at(nameOf(path)),
+    constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
+  )
 }

@@ -142,11 +142,14 @@ export class SizeWatch implements Writer {
       row && allowed < row.spec.size
         ? message('volume.over_quota', { name, used })
         : message('volume.full', { name, used, size: allowed })
-    // Files are normally retained. Without this bound, one short task after another could fill the disk.
+    // Files are normally retained. They go only if one short task after another has filled the disk.
     const most =
       this.#lowest < allowed ? Infinity : Math.max(2 * allowed + 1024 ** 3, this.#lowest + slackBytes)
     const isSmall = async () =>
-      !isOnTaskDisk || most === Infinity || (await this.measure(this.#over.signal)).files <= most
+      !isOnTaskDisk ||
+      most === Infinity ||
+      this.#hasFreeSpace(1) ||
+      (await this.measure(this.#over.signal)).files <= most
     await this.#stopAll({ code: 'volume_full', text }, graceSeconds, isSmall)
   }
 

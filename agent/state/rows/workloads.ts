@@ -145,6 +145,8 @@ export interface TaskRow extends Versioned {
   readonly log: StoredOutput | null
   readonly metrics: StoredOutput | null
   readonly expired?: Expired
+  /** The files of its attempts that are not stored, and exist only on the nodes that ran them. */
+  readonly unsaved?: readonly UnsavedFiles[]
   /** The last values of up to 12 metrics, as of the end of its latest attempt. */
   readonly results?: Readonly<Record<string, number>>
   /** The GPU requirements other than the count. */
@@ -187,6 +189,31 @@ export interface TaskRow extends Versioned {
   readonly image_id?: string | null
   /** Set once the server of this attempt has passed its health check. `since` is when it first did. */
   readonly server?: { readonly port: number; readonly ready: boolean; readonly since: string } | null
+}
+
+export interface FileTotals {
+  readonly files: number
+  readonly bytes: number
+}
+
+export interface UnsavedFiles extends FileTotals {
+  readonly attempt: number
+  readonly node: string
+  /** The host crashed, so the files may be incomplete. */
+  readonly torn: boolean
+  /** How the task would have ended. It does so when all files are saved. Null once one of them has been deleted. */
+  readonly outcome: {
+    readonly state: Extract<RunState, 'Succeeded' | 'Failed' | 'Stopped'>
+    readonly reason: StoredReason | null
+  } | null
+  /** The work that the node has yet to do. `id` is the index of the log entry that asked for it. */
+  readonly request?: {
+    readonly id: number
+    readonly action: 'save' | 'delete'
+    readonly path?: string
+  } | null
+  /** Why the last request did not save all files. */
+  readonly cause?: string | null
 }
 
 export interface Eviction {

@@ -21,7 +21,7 @@ export function archive(tx: Transaction, { ids }: CommandOf<'workloads.archive'>
     const workload = tx.get('workloads', id)
     const tasks = workload ? tasksOf(tx, workload) : []
     if (!workload || ![workload, ...tasks].every(({ state }) => isFinal(state))) continue
-    if (isInActiveFlow(tx.state, workload)) continue
+    if (isInActiveFlow(tx.state, workload) || tasks.some(({ unsaved }) => unsaved)) continue
     const record = { workload, tasks }
     tx.archive({ record, kept: true })
     for (const task of workload.tasks) tx.delete('tasks', task)

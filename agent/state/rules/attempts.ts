@@ -88,6 +88,10 @@ export const continuedFrom = (past: readonly PastAttempt[] = []): PastAttempt | 
 export const withFiles = (task: TaskRow): Pick<PastAttempt, 'attempt' | 'artifacts'> =>
   task.artifacts ? task : (continuedFrom(task.past) ?? task)
 
+/** Returns an attempt of a task, unless it has been dropped from the history. */
+export const attemptOf = (task: TaskRow, attempt: number): PastAttempt | TaskRow | undefined =>
+  [...(task.past ?? []), task].find((one) => one.attempt === attempt)
+
 /** Trims the attempt history, but always retains the attempt whose files the task continues from. */
 function remembered(past: readonly PastAttempt[]): PastAttempt[] {
   const [continued, newest] = [continuedFrom(past), past.slice(-mostPast)]

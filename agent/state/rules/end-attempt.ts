@@ -11,7 +11,14 @@ import { peersOf, workloadFor } from './gangs.ts'
 import { completeGang, withRank } from './ranks.ts'
 
 /** A retry would fail in the same way. For example, files that filled the disk are restored to /output. */
-const notRetried = new Set(['timeout', 'code_invalid', 'idle', 'disk_exceeded', 'volume_full'])
+const notRetried = new Set([
+  'timeout',
+  'code_invalid',
+  'idle',
+  'disk_exceeded',
+  'volume_full',
+  'outputs_lost',
+])
 
 /** The node stopped the task so that it can run again. This does not use a retry. */
 const stoppedByNode = new Set(['lease_expired', 'host_shutdown'])

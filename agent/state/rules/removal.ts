@@ -13,6 +13,8 @@ import { loseAllOn } from './loss.ts'
 import { reservationsOf } from './reserved.ts'
 import { replaceVolumeNodes, volumeNeeding } from './volume-use.ts'
 import { serversOf } from '../servers.ts'
+import { unsavedOf } from '../unsaved.ts'
+import { moveUnsaved } from './unsaved.ts'
 
 /** Removes a node permanently. The leader then removes its member from the Raft group. */
 export function removeNode(tx: Transaction, { node: id, force }: CommandOf<'node.remove'>): void {
@@ -36,6 +38,7 @@ export function removeNode(tx: Transaction, { node: id, force }: CommandOf<'node
   tx.delete('nodes', id)
   waiveLeases(tx)
   forgetNode(tx, id)
+  moveUnsaved(tx, (one) => (one === id ? undefined : one))
   replaceVolumeNodes(tx, (one) => (tx.get('nodes', one) ? one : null), [node.name])
   tx.event(
     'node.removed',
@@ -73,6 +76,11 @@ function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: reado
   if (reserved)
     throw new ProblemError('conflict', `${name} is reserved (${reserved.name}) until ${reserved.ends_at}.`, {
       hint: 'Delete the reservation first, or use --force to remove the node from it.',
+    })
+  const unsaved = tx.rows('tasks').filter((task) => unsavedOf(task).some(({ node }) => node === id))
+  if (unsaved.length)
+    throw new ProblemError('conflict', `${name} holds unsaved files of ${tasks(unsaved)}.`, {
+      hint: 'Save, download or delete them first: see `submarine experiment list --unsaved`. Use --force to give them up.',
     })
   const volume = volumeNeeding(tx.state, id)
   if (volume)

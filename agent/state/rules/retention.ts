@@ -9,6 +9,7 @@ import type { CommandOf } from '../commands.ts'
 import { workloadRefs } from '../references.ts'
 import { type State, theCluster, type WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { hasUnsaved } from '../unsaved.ts'
 
 const fields = { logs: 'log', outputs: 'artifacts', metrics: 'metrics' } as const
 
@@ -40,10 +41,17 @@ export function setRetention(tx: Transaction, { change }: CommandOf<'retention.s
 export const isRetained = (row: WorkloadRow): boolean => !!row.pinned || !!row.build || !isFinal(row.state)
 
 /** Whether the live tables protect the data of a workload. `lineage` has its ID and those of its ancestors. */
-export function isProtected({ workloads }: State, lineage: readonly string[], kind: RetentionKind): boolean {
+export function isProtected(
+  { workloads, tasks }: State,
+  lineage: readonly string[],
+  kind: RetentionKind,
+): boolean {
   return lineage.some((id) => {
     const row = workloads.get(id)
-    return (!!row && isRetained(row)) || (kind === 'outputs' && workloadRefs.has(workloads, `outputs:${id}`))
+    return (
+      (!!row && (isRetained(row) || hasUnsaved({ tasks }, row))) ||
+      (kind === 'outputs' && workloadRefs.has(workloads, `outputs:${id}`))
+    )
   })
 }
 

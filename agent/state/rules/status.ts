@@ -30,8 +30,8 @@ export function failGang(tx: Transaction, id: string): void {
   updateStatus(tx, id)
 }
 
-/** Derives the state, reason and times of a workload from its tasks. */
-export function updateStatus(tx: Transaction, id: string): void {
+/** Derives the state, reason and times of a workload from its tasks. A correction may replace one final state with another. */
+export function updateStatus(tx: Transaction, id: string, { isCorrection = false } = {}): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   // A pipeline or sweep ends when its controller says so.
   if (workload.flow) return
@@ -39,7 +39,10 @@ export function updateStatus(tx: Transaction, id: string): void {
   const states = tasks.map((task) => task.state)
   const seen = workloadState(states, workload.spec.array !== undefined)
   // A restarting task must not cause an illegal state transition of its workload.
-  const state = seen === workload.state || isLegal(workload.state, seen) ? seen : workload.state
+  const state =
+    seen === workload.state || (isCorrection && isFinal(seen)) || isLegal(workload.state, seen)
+      ? seen
+      : workload.state
   const ended = isFinal(state)
   const next = {
     ...workload,

@@ -1,4 +1,10 @@
-import { formatBytes, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import {
+  formatBytes,
+  limits,
+  ProblemError,
+  type StoredReason,
+  type WorkloadSpec,
+} from '../../../contract/index.ts'
 import { volumeUses } from '../../../contract/kinds/volume.ts'
 import { imageBytesOf } from '../image-storage.ts'
 import { sharedKernelBytes } from '../kernel-storage.ts'
@@ -7,6 +13,7 @@ import type { State } from '../state.ts'
 import { outputsByUser, payersOf, uploadsByUser } from '../storage-totals.ts'
 import { volumeBytesOf } from '../volumes.ts'
 import { supportsLevel } from './upgrade.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 
 /** Returns a user's stored bytes and storage quota in bytes. It reads cached totals, not every row. */
 export function storageOf(state: State, user: string): { used: number; limit: number } {
@@ -66,9 +73,24 @@ export function checkStorage(state: State, user: string, added = 0, what = 'uplo
 
 /** Like `checkStorage`, but allows an interactive workload with a volume, in which the user can delete files. */
 export function checkSubmission(state: State, user: string, spec: WorkloadSpec): void {
-  if (spec.interactive && volumeUses(spec).length) return
+  if (canFreeStorage(spec)) return
   checkStorage(state, user)
   checkTeamStorage(state, spec.team)
+}
+
+const canFreeStorage = (spec: WorkloadSpec) => !!spec.interactive && volumeUses(spec).length > 0
+
+/** Returns the pending reason of a job or session whose owner is at the storage quota, or null. */
+export function overStorage(
+  state: State,
+  id: string,
+  usageOf = (user: string) => storageOf(state, user),
+): StoredReason | null {
+  const row = state.workloads.get(id)
+  if (!row || !['experiment', 'session'].includes(row.kind) || canFreeStorage(row.spec)) return null
+  const usage = usageOf(row.owner)
+  if (usage.used < usage.limit) return null
+  return { code: 'storage_quota_exceeded', text: message('pending.storage', { user: row.owner, ...usage }) }
 }
 
 /** Returns a team's stored bytes as last measured, and its storage quota in bytes if it has one. */

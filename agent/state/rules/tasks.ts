@@ -18,6 +18,7 @@ import { failGang, taskEvent } from './status.ts'
 import { supportsLevel } from './upgrade.ts'
 import { beginWriting } from './volume-use.ts'
 import { serversOf } from '../servers.ts'
+import { failUnsaved } from './unsaved.ts'
 
 /** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
 export function report(tx: Transaction, command: TaskReport): void {
@@ -40,6 +41,7 @@ export function report(tx: Transaction, command: TaskReport): void {
       finished_at,
       ...(results && { results }),
     }
+    if (command.unsaved) return failUnsaved(tx, ended, command, command.unsaved)
     if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
     if (reason?.code === 'rank_port_taken' || reason?.code === 'remote_not_submitted')
       return requeueUnstarted(tx, ended, reason)

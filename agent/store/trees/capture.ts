@@ -9,6 +9,7 @@ import { hasCode, readBlocks } from '../disk.ts'
 import type { Blobs, Space } from '../store.ts'
 import type { Digests } from './digest-ahead.ts'
 import type { Found } from './walk.ts'
+import { spareFloors } from '../space.ts'
 
 export interface CaptureOptions {
   readonly blobs: Pick<Blobs, 'put' | 'device'>
@@ -26,9 +27,6 @@ export interface CaptureOptions {
 
 /** Thrown when a file changes while it is read. */
 export class Changed extends Error {}
-
-/** A copy stops this many floors above a full disk, so that it never makes the disk guard stop a task. */
-const spareFloors = 1.25
 
 /**
  * Reads a file that a walk has found. Returns the content of a small file; stores a large one and returns its digest.
@@ -87,6 +85,7 @@ async function readSmall(
 
 async function* copyOf(file: FileHandle, { entry, stats }: Found, options: CaptureOptions) {
   const { space, signal } = options
+  space.check(spareFloors, Math.min(entry.bytes, Number(stats.blocks) * 512))
   let blocks = 0
   for await (const block of readBlocks(file, 0, entry.bytes)) {
     signal.throwIfAborted()

@@ -2,6 +2,12 @@ import { constants } from 'node:fs'
 import { type FileHandle, open, opendir } from 'node:fs/promises'
 import { decodeName, encodeName } from '../../../contract/trees/path.ts'
 
+/** A trusted host directory, and a path below it that a task controls. */
+export interface Location {
+  readonly base: string
+  readonly path?: string
+}
+
 /**
  * An open directory. Its entries are addressed through `/proc/self/fd`, which works like openat(2): paths may be longer
  * than PATH_MAX, and a running task cannot redirect them by swapping a parent for a symlink.
@@ -20,6 +26,16 @@ export class Directory {
     return new Directory(await open(at, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW))
   }
 
+  /** Opens a directory below `base` without following a symlink on the way. `path` has encoded names. */
+  static async below({ base, path = '' }: Location): Promise<Directory> {
+    let directory = await Directory.open(base)
+    for (const name of path.split('/').filter(Boolean)) {
+      await using parent = directory
+      directory = await Directory.open(parent.at(name))
+    }
+    return directory
+  }
+
   /** Returns the host path of an entry. It is valid until this directory is closed. */
   at(name: string): Buffer {
     return Buffer.concat([this.#prefix, decodeName(name)])
@@ -36,5 +52,9 @@ export class Directory {
 
   close(): Promise<void> {
     return this.handle.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
   }
 }

@@ -144,7 +144,7 @@ export class TreeReader {
     const { sha256, holders } = this.tree
     const { body } = await this.#blobs.open(sha256, holders, { start: block.start, end: block.end - 1 })
     const entries = linesIn(await buffer(body)).map((line) => JSON.parse(line) as TreeEntry)
-    if (this.#parsed.size >= 4) this.#parsed.clear()
+    if (this.#parsed.size >= 8) this.#parsed.clear()
     this.#parsed.set(block, entries)
     return entries
   }

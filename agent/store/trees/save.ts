@@ -5,7 +5,15 @@ import type { StoredTree } from '../../state/state.ts'
 import type { Blobs } from '../store.ts'
 import { capture, type CaptureOptions, Changed } from './capture.ts'
 import { blobsOfTree, Cursor, readManifest, type TreeRef } from './manifest.ts'
-import { type Found, type Omitted, reasonOf, walk, type WalkOptions } from './walk.ts'
+import {
+  type Found,
+  type Obstacle,
+  type Omitted,
+  reasonOf,
+  type Roots,
+  walk,
+  type WalkOptions,
+} from './walk.ts'
 import { TreeWriter } from './writer.ts'
 
 export interface SaveOptions extends CaptureOptions, WalkOptions {
@@ -32,6 +40,10 @@ export interface SaveOptions extends CaptureOptions, WalkOptions {
   readonly retainMs?: number
   /** A directory that is younger than this many ms is left out as a whole while a file in it is still changing. */
   readonly fillMs?: number
+  /** The directory holds only additions to `previous`, whose other entries stay. */
+  readonly isAddition?: boolean
+  /** Returns true for a directory that gets an entry only if something inside it does. */
+  readonly isImplied?: (path: string) => boolean
   /** Returns true to leave out a small file because of its content. */
   readonly skipContent?: (path: string, content: Buffer) => boolean
 }
@@ -46,6 +58,10 @@ export interface Saved {
   /** The first files that could not be saved, as `PATH (reason)`, and the number of all of them. */
   readonly notes: readonly string[]
   readonly unsaved: number
+  /** The first of them that has content. If it is absent, the tree has everything that was worth saving. */
+  readonly firstMissing?: string
+  /** Whether a file was left out for lack of disk space. */
+  readonly isDiskLow?: boolean
   /** The first files that were still changing, and the number of all of them. */
   readonly changing: readonly string[]
   readonly unstable: number
@@ -53,7 +69,7 @@ export interface Saved {
 
 const mostNamed = 20
 /** Holes are read, sent and counted like data, so a file may have this many bytes of them, and a save twice as many. */
-const mostHoleBytes = 16 * 1024 ** 3
+export const mostHoleBytes = 16 * 1024 ** 3
 /** File times lag the clock by up to a scheduler tick. */
 const tickMs = 20
 
@@ -61,7 +77,7 @@ const tickMs = 20
  * Saves a directory as a tree, in constant memory. It is safe while a hostile program changes the directory. A file that
  * cannot be saved is named in the result. Throws if the tree itself cannot be stored.
  */
-export async function saveTree(directory: string, options: SaveOptions): Promise<Saved> {
+export async function saveTree(directory: string | Roots, options: SaveOptions): Promise<Saved> {
   const first = await new Pass(options).run(directory)
   if (first.unstable || !first.retained || options.retainMs === Infinity) return first
   const second = await new Pass({ ...options, previous: first.tree, retainMs: 0 }).run(directory)
@@ -81,11 +97,16 @@ const sameStat = (a: TreeEntry, b: TreeEntry) =>
   a.mtime_us === b.mtime_us &&
   a.target === b.target
 
+/** Whether a file is the same as in a list that was complete at `time` (RFC 3339). A task cannot fake change times. */
+export const isUnchanged = ({ entry, stats }: Found, old: TreeEntry | undefined, time = ''): boolean =>
+  !!old && !old.outdated && sameStat(entry, old) && Number(stats.ctimeNs / 1000n) / 1000 < Date.parse(time)
+
 /** One walk of the directory, merged with the previous tree and the baseline. All three have the same order. */
 class Pass {
   readonly #options: SaveOptions
   readonly #began = Date.now()
   readonly #result = { notes: [] as string[], unsaved: 0, changing: [] as string[], unstable: 0, retained: 0 }
+  readonly #missing: { firstMissing?: string; isDiskLow?: boolean } = {}
   readonly #isLocal = new Map<string, Promise<boolean>>()
   #steps: Promise<Step | undefined>[] = []
   #writer!: TreeWriter
@@ -95,7 +116,7 @@ class Pass {
   #total: number
   #holes = 0
   /** The last path whose contents are not walked, and whether their previous versions stay. */
-  #closed = { path: '/', keeps: false }
+  #closed: { path: string; keeps: boolean; isOutdated?: boolean } = { path: '/', keeps: false }
 
   /** The last new directory that is left out as a whole, and the last one that was found complete. */
   #withheld = '/'
@@ -106,7 +127,7 @@ class Pass {
     this.#total = options.previous?.bytes ?? 0
   }
 
-  async run(directory: string): Promise<Saved & { retained: number }> {
+  async run(directory: string | Roots): Promise<Saved & { retained: number }> {
     const { blobs, scratch, previous, reused, baseline, stableMs } = this.#options
     this.#writer = await TreeWriter.open(blobs, scratch)
     try {
@@ -121,13 +142,13 @@ class Pass {
       const as_of = Math.max(Math.min(known, this.#began), this.#began - Math.max(stableMs, tickMs))
       const tree = { sha256, files, bytes, as_of: new Date(as_of).toISOString(), holders: [] }
       const sizes = await blobSizes(blobs, sha256, this.#writer.parts.values())
-      return { ...this.#result, blobs: sizes, tree: { ...tree, stored: totalOf(sizes) } }
+      return { ...this.#result, ...this.#missing, blobs: sizes, tree: { ...tree, stored: totalOf(sizes) } }
     } finally {
       await Promise.all([this.#writer.close(), this.#previous.close(), this.#baseline.close()])
     }
   }
 
-  async #merge(directory: string): Promise<void> {
+  async #merge(directory: string | Roots): Promise<void> {
     const { skip, reused } = this.#options
     const isSkipped = (found: Found) => !!reused?.has(found.entry.path) || !!skip?.(found)
     for await (const batch of walk(directory, { ...this.#options, skip: isSkipped }))
@@ -152,9 +173,15 @@ class Pass {
       return this.#queue(this.#carry(before))
     }
     if (!('entry' in one)) {
-      const keeps = one.why !== 'skipped' && before?.type === 'directory'
-      this.#closed = { path, keeps }
-      return this.#queue(one.why === 'skipped' ? undefined : this.#omit(path, one.why, before))
+      const why = one.why === 'skipped' && this.#options.isAddition ? 'absent' : one.why
+      const keeps = why !== 'skipped' && before?.type === 'directory'
+      this.#closed = {
+        path,
+        keeps,
+        isOutdated: why === 'changed' ? !this.#options.stableMs : why !== 'absent',
+      }
+      if (why === 'absent') return this.#queue(before && this.#carry(before))
+      return this.#queue(why === 'skipped' ? undefined : this.#omit(path, why, before))
     }
     const { entry } = one
     if (isBelow(path, this.#withheld)) return
@@ -162,12 +189,17 @@ class Pass {
       this.#withheld = path
       return this.#queue(this.#omit(path, 'changed', undefined))
     }
-    if (entry.type !== 'directory' || this.#writer.isFull) this.#closed = { path, keeps: false }
-    if (this.#writer.isFull) return this.#queue(this.#omit(path, { problem: 'too many files' }, undefined))
+    if (this.#writer.isFull) {
+      // The files that are stored already must stay in the tree.
+      if (!isBelow(path, this.#closed.path)) this.#closed = { path, keeps: true, isOutdated: true }
+      return this.#queue(this.#omit(path, { problem: 'too many files' }, before))
+    }
+    if (entry.type !== 'directory') this.#closed = { path, keeps: false }
     if (entry.type === 'file') return this.#visitFile(one, before, base)
     // The mode of a top-level directory is the agent's choice.
     const isSameDirectory = base?.type === 'directory' && (base.mode === entry.mode || !path.includes('/'))
-    if (entry.type === 'directory') this.#queue({ entry, isImplied: isSameDirectory })
+    if (entry.type === 'directory')
+      this.#queue({ entry, isImplied: isSameDirectory || !!this.#options.isImplied?.(path) })
     else if (!base || !sameStat(entry, base)) this.#queue({ entry })
   }
 
@@ -189,15 +221,12 @@ class Pass {
   async #visitFile(found: Found, before: TreeEntry | undefined, base: TreeEntry | undefined): Promise<void> {
     const { previous, baseline, stableMs, budget } = this.#options
     const { entry, stats } = found
-    const changedAt = Number(stats.ctimeNs / 1000n) / 1000
-    const isAsIn = (old: TreeEntry | undefined, time = '') =>
-      old && sameStat(entry, old) && changedAt < Date.parse(time)
-    if (!before && isAsIn(base, baseline?.as_of)) return
-    if (before && isAsIn(before, previous?.as_of) && (await this.#hasLocally(before)))
+    if (!before && isUnchanged(found, base, baseline?.as_of)) return
+    if (before && isUnchanged(found, before, previous?.as_of) && (await this.#hasLocally(before)))
       return this.#queue({ entry: { ...before, missing_since: undefined } })
-    const omit = (why: Exclude<Omitted['why'], 'skipped'>) =>
+    const omit = (why: Obstacle) =>
       this.#omit(entry.path, why, before?.type === 'directory' ? undefined : before)
-    if (Math.abs(Date.now() - changedAt) < stableMs) return this.#queue(omit('changed'))
+    if (Math.abs(Date.now() - Number(stats.ctimeMs)) < stableMs) return this.#queue(omit('changed'))
     const size = formatBytes(entry.bytes)
     if (!this.#admitHoles(found))
       return this.#queue(
@@ -210,8 +239,9 @@ class Pass {
     const step = this.#read(found).catch((error: unknown) => {
       this.#options.signal.throwIfAborted()
       this.#total -= growth
-      if (failedWith(error, 'disk_low')) return omit({ problem: `${size}, not enough disk space` })
-      return omit(error instanceof Changed ? 'changed' : reasonOf(error))
+      if (!failedWith(error, 'disk_low')) return omit(error instanceof Changed ? 'changed' : reasonOf(error))
+      this.#missing.isDiskLow = true
+      return omit({ problem: `${size}, not enough disk space` })
     })
     this.#queue(step)
     if (entry.bytes > largestPackedFile) await this.#write()
@@ -236,14 +266,17 @@ class Pass {
   }
 
   /** Records why a path is not saved now, and returns its previous version. */
-  #omit(path: string, why: Exclude<Omitted['why'], 'skipped'>, before: TreeEntry | undefined) {
+  #omit(path: string, why: Obstacle, before: TreeEntry | undefined) {
     const result = this.#result
     const shown = path.length > 200 ? `${path.slice(0, 200)}…` : path
     if (why === 'changed' && this.#options.stableMs > 0) {
       if (result.unstable++ < mostNamed) result.changing.push(shown)
-    } else if (result.unsaved++ < mostNamed)
-      result.notes.push(`${shown} (${why === 'changed' ? 'changed while it was read' : why.problem})`)
-    return before && this.#carry(before)
+      return before && this.#carry(before)
+    }
+    const note = `${shown} (${why === 'changed' ? 'changed while it was read' : why.problem})`
+    if (result.unsaved++ < mostNamed) result.notes.push(note)
+    if (why === 'changed' || !why.isSpecial) this.#missing.firstMissing ??= note
+    return before && this.#carry({ ...before, outdated: true })
   }
 
   /** Handles the entries of the previous tree and the baseline, up to `next`, that the walk did not find. */
@@ -260,8 +293,11 @@ class Pass {
   }
 
   #gone(path: string, before: TreeEntry | undefined, base: TreeEntry | undefined) {
+    const { keeps, isOutdated } = this.#closed
+    const { isAddition } = this.#options
     if (isBelow(path, this.#closed.path))
-      return this.#closed.keeps && before ? this.#carry(before) : undefined
+      return keeps && before ? this.#carry(isOutdated ? { ...before, outdated: true } : before) : undefined
+    if (isAddition) return before && this.#carry(before)
     const missing_since = before?.missing_since ?? this.#began
     const { retainMs = 0 } = this.#options
     if (

@@ -3,9 +3,7 @@ import type { Blobs } from '../store.ts'
 import { TreeContent } from './content.ts'
 import type { TreeRef } from './manifest.ts'
 import { type Position, TreeReader } from './reader.ts'
-
-/** Marks a name in /code that also exists in /output. */
-const codeSuffix = '~code'
+import { firstRoot, locateOutput, outputRoots, type RootOf, shownName } from './output-names.ts'
 
 export interface ListOptions {
   readonly childrenOnly?: boolean
@@ -13,7 +11,7 @@ export interface ListOptions {
 }
 
 /**
- * A tree as users see it. A task's tree has the directories `output` and `code`, and its view shows the contents of both
+ * A tree as users see it. A task's tree has several roots, such as `output` and `code`, and its view shows their contents
  * at the top level, so that `model.pt` has the same path wherever the program wrote it.
  */
 export class TreeView {
@@ -58,25 +56,24 @@ export class TreeView {
         yield { entry: { ...entry, path: path + entry.path.slice(found.path.length) }, position }
   }
 
+  /** Returns the root of a task's tree that has a top-level name. */
+  readonly rootOf: RootOf = (name) => firstRoot((root) => this.#reader.get(`${root}/${name}`))
+
   async #resolve(path: string): Promise<TreeEntry | undefined> {
     if (!this.#isOutputs) return this.#reader.resolve(path)
-    const [top = ''] = path.split('/', 1)
-    for (const root of ['output', 'code'])
-      if (await this.#reader.get(`${root}/${top}`)) return this.#reader.resolve(`${root}/${path}`)
-    if (!top.endsWith(codeSuffix)) return undefined
-    return this.#reader.resolve(`code/${top.slice(0, -codeSuffix.length)}${path.slice(top.length)}`)
+    const found = await locateOutput(path, this.rootOf)
+    return found && this.#reader.resolve(found.join('/'))
   }
 
   async *#listOutputs(options: ListOptions): AsyncGenerator<{ entry: TreeEntry; position: Position }> {
-    for (const root of ['code', 'output']) {
-      let [top, suffix] = ['', '']
+    for (const root of outputRoots.toSorted()) {
+      let [top, shown] = ['', '']
       for await (const { entry, position } of this.#reader.below(root, options)) {
         const path = entry.path.slice(root.length + 1)
         const [name = ''] = path.split('/', 1)
-        if (name !== top && root === 'code')
-          suffix = (await this.#reader.get(`output/${name}`)) ? codeSuffix : ''
+        if (name !== top) shown = await shownName(root, name, this.rootOf)
         top = name
-        yield { entry: { ...entry, path: top + suffix + path.slice(top.length) }, position }
+        yield { entry: { ...entry, path: shown + path.slice(top.length) }, position }
       }
     }
   }

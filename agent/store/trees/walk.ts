@@ -2,9 +2,9 @@ import type { BigIntStats } from 'node:fs'
 import { lstat, readlink } from 'node:fs/promises'
 import { limits } from '../../../contract/index.ts'
 import type { TreeEntry } from '../../../contract/trees/entry.ts'
-import { encodeName } from '../../../contract/trees/path.ts'
+import { comparePaths, encodeName } from '../../../contract/trees/path.ts'
 import { hasCode } from '../disk.ts'
-import { Directory } from './directory.ts'
+import { Directory, type Location } from './directory.ts'
 
 /** A file, directory or symlink that a walk has found. */
 export interface Found {
@@ -20,9 +20,15 @@ export interface Found {
 /** A path that a walk leaves out, with everything below it. */
 export interface Omitted {
   readonly path: string
-  /** `skipped`: by the caller's rule. `changed`: it was removed or replaced just now. */
-  readonly why: 'skipped' | 'changed' | { readonly problem: string }
+  /** `skipped`: by the caller's rule. `changed`: it was removed or replaced just now. `absent`: a root does not exist. */
+  readonly why: 'skipped' | 'absent' | Obstacle
 }
+
+/** `isSpecial` marks sockets, pipes and devices, which have no content to lose. */
+export type Obstacle = 'changed' | { readonly problem: string; readonly isSpecial?: true }
+
+/** Directories in different places that form one tree, by their top-level names in it. */
+export type Roots = ReadonlyMap<string, Location>
 
 export interface WalkOptions {
   readonly skip?: ((found: Found) => boolean) | undefined
@@ -32,7 +38,7 @@ export interface WalkOptions {
 }
 
 interface Level {
-  readonly directory: Directory
+  readonly directory: Pick<Directory, 'at' | 'close'>
   readonly prefix: string
   /** The names that have not been examined yet, the next one last. */
   readonly names: string[]
@@ -44,7 +50,7 @@ const batchSize = 32
 
 /** Yields everything below a directory in tree order, in batches of siblings. It never follows a symlink. */
 export async function* walk(
-  root: Buffer | string,
+  root: Buffer | string | Roots,
   options: WalkOptions,
 ): AsyncGenerator<(Found | Omitted)[]> {
   const stack: Level[] = []
@@ -69,15 +75,19 @@ export async function* walk(
     }
   }
   try {
-    const refused = await enter(root)
-    if (typeof refused === 'object') throw new Error(`The directory has ${refused.problem}.`)
+    if (typeof root === 'string' || Buffer.isBuffer(root)) {
+      const refused = await enter(root)
+      if (typeof refused === 'object') throw new Error(`The directory has ${refused.problem}.`)
+    } else stack.push(await levelOf(root, options))
     for (let level = stack.at(-1); level; level = stack.at(-1)) {
       options.signal.throwIfAborted()
       const batch = await nextBatch(level, options)
       const last = batch.at(-1)
       if (last && isDirectory(last)) {
         const why = await enter(last.at, last).catch(reasonOf)
-        if (why) batch[batch.length - 1] = { path: last.entry.path, why }
+        // An excluded directory is no loss, even if it is unreadable or too large.
+        const isExcluded = typeof why === 'object' && options.skip?.(last)
+        if (why) batch[batch.length - 1] = { path: last.entry.path, why: isExcluded ? 'skipped' : why }
       }
       if (last) yield batch
       else await stack.pop()?.directory.close()
@@ -87,28 +97,47 @@ export async function* walk(
   }
 }
 
+async function levelOf(roots: Roots, options: WalkOptions): Promise<Level> {
+  const opened = new AsyncDisposableStack()
+  const examined: Level['examined'] = []
+  for (const [name, location] of [...roots].sort(([a], [b]) => comparePaths(a, b)))
+    try {
+      const directory = opened.use(await Directory.below(location))
+      examined.push(await examine(name, directory.at('.'), options))
+    } catch (error) {
+      const why = reasonOf(error)
+      examined.push({ path: name, why: why === 'changed' ? 'absent' : why })
+    }
+  const directory = { at: (name: string) => Buffer.from(name), close: () => opened.disposeAsync() }
+  return { directory, prefix: '', names: [], examined }
+}
+
 const isDirectory = (one: Found | Omitted): one is Found => 'entry' in one && one.entry.type === 'directory'
 
 /** A batch ends with the first directory, because that directory's contents come next. */
 async function nextBatch(level: Level, options: WalkOptions): Promise<(Found | Omitted)[]> {
   if (!level.examined.length) {
     const names = level.names.splice(-batchSize).reverse()
-    level.examined = await Promise.all(names.map((name) => examine(level, name, options)))
+    level.examined = await Promise.all(
+      names.map((name) => examine(level.prefix + name, level.directory.at(name), options)),
+    )
   }
   return level.examined.splice(0, level.examined.findIndex(isDirectory) + 1 || batchSize)
 }
 
-async function examine(
-  { directory, prefix }: Level,
-  name: string,
-  { skip, skipSpecial }: WalkOptions,
+/** Returns what is at the host path `at`, under the name `path`. It does not follow a symlink. */
+export async function examine(
+  path: string,
+  at: Buffer,
+  { skip, skipSpecial }: Omit<WalkOptions, 'signal'> = {},
 ): Promise<Found | Omitted> {
-  const [path, at] = [prefix + name, directory.at(name)]
   if (path.length > limits.treePath) return { path, why: { problem: 'the path is too long' } }
   try {
     const stats = await lstat(at, { bigint: true })
     const entry = entryOf(path, stats)
-    if (!entry) return { path, why: skipSpecial ? 'skipped' : { problem: 'not a regular file' } }
+    // In a container's layer, device 0 marks a deleted file of the image.
+    if (!entry && (skipSpecial || (stats.isCharacterDevice() && !stats.rdev))) return { path, why: 'skipped' }
+    if (!entry) return { path, why: { problem: 'not a regular file', isSpecial: true } }
     if (entry.type === 'symlink') entry.target = encodeName(await readlink(at, 'buffer'))
     const found = { entry, at, stats }
     return entry.type !== 'directory' && skip?.(found) ? { path, why: 'skipped' } : found
@@ -128,12 +157,12 @@ function entryOf(path: string, stats: BigIntStats): TreeEntry | undefined {
 }
 
 /** Explains a failed file operation without the host path, which means nothing to the user. */
-export function reasonOf(error: unknown): Exclude<Omitted['why'], 'skipped'> {
+export function reasonOf(error: unknown): Obstacle {
   if (hasCode(error, 'ENOENT', 'ENOTDIR', 'ELOOP', 'EINVAL', 'ENXIO')) return 'changed'
   return { problem: (error as Error).message.replace(/^[A-Z]+: |, \w+ '.*$/gs, '') }
 }
 
 /** Yields the entries below a directory, without their content. */
-export async function* listTree(root: string, options: WalkOptions): AsyncGenerator<TreeEntry> {
+export async function* listTree(root: string | Roots, options: WalkOptions): AsyncGenerator<TreeEntry> {
   for await (const batch of walk(root, options)) for (const one of batch) if ('entry' in one) yield one.entry
 }

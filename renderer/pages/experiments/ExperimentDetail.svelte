@@ -5,6 +5,7 @@
   import { t } from '../../messages/experiments.ts'
   import { dataNames, t as storage } from '../../messages/storage.ts'
   import { t as terminal } from '../../messages/terminal.ts'
+  import { t as unsavedTexts } from '../../messages/unsaved.ts'
   import { FullExperiments } from '../../state/full-experiments.svelte.ts'
   import Button from '../../ui/Button.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
@@ -25,6 +26,7 @@
   import OverviewTab from './OverviewTab.svelte'
   import SpecTab from './SpecTab.svelte'
   import StateReason from './StateReason.svelte'
+  import UnsavedTab from './UnsavedTab.svelte'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router } = getConsole()
@@ -39,10 +41,14 @@
   })
 
   const files = $derived(experiment?.tasks.reduce((sum, task) => sum + (task.artifacts?.files ?? 0), 0))
+  const unsaved = $derived(
+    experiment?.tasks.flatMap((task) => task.unsaved ?? []).reduce((sum, one) => sum + one.files, 0),
+  )
   const allTabs = $derived([
     { key: 'overview', title: t.overview },
     { key: 'log', title: t.log },
     { key: 'artifacts', title: t.artifacts, note: files ? String(files) : undefined },
+    { key: 'unsaved', title: unsavedTexts.tab, note: String(unsaved) },
     { key: 'events', title: t.events },
     { key: 'terminal', title: terminal.terminal },
     { key: 'spec', title: t.spec },
@@ -54,6 +60,7 @@
   const tabs = $derived(
     allTabs
       .filter(({ key }) => experiment?.tasks.length || withoutTasks.includes(key))
+      .filter(({ key }) => key !== 'unsaved' || unsaved)
       .filter(({ key }) => key !== 'terminal' || !experiment?.spec.cluster),
   )
   const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? tabs[0]!.key)
@@ -61,6 +68,7 @@
     overview: OverviewTab,
     log: LogTab,
     artifacts: ArtifactsTab,
+    unsaved: UnsavedTab,
     events: EventsTab,
     terminal: TerminalTab,
     spec: SpecTab,

@@ -6,16 +6,20 @@ import type { Api } from '../../api/client.ts'
 import type { FileSource } from '../../ui/files/source.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 
-/** Returns the outputs of one task for the file browser. */
-export function artifactSource(api: Api, experiment: string, task: string): FileSource {
+/** Returns the outputs of one task for the file browser, or the unsaved files of its attempt `unsaved`. */
+export function artifactSource(api: Api, experiment: string, task: string, unsaved?: number): FileSource {
   const params = { experiment }
-  const selection = (path: string) => (path ? { task, path } : { task })
+  const selection = (path: string) => ({ task, ...(path && { path }), ...(unsaved && { unsaved }) })
   return {
     list: (path, page) =>
       api.call('experiments.artifacts', { params, query: { ...selection(path), ...page, list: 'children' } }),
     fileUrl: ({ path, sha256 }) =>
-      urlOf(routes['experiments.artifact'], { params: { experiment, task, path }, query: { sha256 } }),
-    archiveUrl: (path) => urlOf(routes['experiments.archive'], { params, query: selection(path) }),
+      urlOf(routes['experiments.artifact'], {
+        params: { experiment, task, path },
+        query: { sha256, unsaved },
+      }),
+    archiveUrl: (path) =>
+      urlOf(routes['experiments.archive'], { params, query: selection(unsaved ? '' : path) }),
   }
 }
 

@@ -26,7 +26,8 @@ export function pendingOf(
 /** Lists the jobs that hold the requested resources: `unet (ana)`, or only `ana` if the user cannot see the job. */
 export function heldBy({ nodes, reason }: Explanation): string[] {
   // The jobs on the nodes are not necessarily those that use up the quota.
-  if (['over_quota', 'quota_kept', 'budget_used'].includes(reason?.code ?? '')) return []
+  if (['over_quota', 'quota_kept', 'budget_used', 'storage_quota_exceeded'].includes(reason?.code ?? ''))
+    return []
   const holders = nodes.flatMap(({ holders: found }) => found)
   return [
     ...new Set(holders.map(({ workload, name, owner }) => (workload ? tasks.ofOwner(name, owner) : owner))),

@@ -131,18 +131,49 @@ class Experiment:
         return list(self._client.runs.search(experiment=self.id))
 
     def download_outputs(self, directory: str | os.PathLike[str], path: str | None = None) -> list[Path]:
-        """Downloads the output files, or those below `path`. If there are several tasks, each gets a subdirectory."""
+        """Downloads the outputs, saved or not, or those below `path`. With several tasks, each gets a subdirectory."""
         current = self.get()
         if result := current.get("progress", {}).get("result"):  # The best trial, or the last step.
             return Experiment(self._client, self._spec, result).download_outputs(directory, path)
         api, root, has_many = self._client.experiments, Path(directory).resolve(), len(current["tasks"]) > 1
         saved = []
-        for file in api.artifacts(self.id, path=path):
+        files = {(file["task"], file["path"]): file for file in api.artifacts(self.id, path=path)}
+        for one in _unsaved_in(current):
+            if one["savable"]:
+                listed = api.artifacts(self.id, path=path, task=one["task"], unsaved=one["attempt"])
+                files.update({(file["task"], file["path"]): file for file in listed})
+        for file in sorted(files.values(), key=lambda file: "archive_only" in file):
+            if "archive_only" in file:
+                command = f"submarine experiment download {self.id} --unsaved --archive FILE"
+                raise SubmarineError("conflict", f"{file['path']} is too sparse or too deeply nested. Run `{command}`.")
             target = Path(root, file["task"] if has_many else "", file["path"]).resolve()
             if root not in target.parents:
                 raise SubmarineError("conflict", f"Refusing to write {target}, which is outside {root}.")
-            saved.append(api.artifact(self.id, file["task"], file["path"], save_as=target))
+            source = {"unsaved": file["attempt"]} if file.get("unsaved") else {}
+            saved.append(api.artifact(self.id, file["task"], file["path"], save_as=target, **source))
         return saved
+
+    def unsaved(self) -> list[Json]:
+        """Describes the outputs that could not be stored: `task`, `attempt`, `node_name`, `files` and `bytes`."""
+        return _unsaved_in(self.get())
+
+    def save(self) -> str:
+        """Saves the unsaved files, and returns the new state. Raises SubmarineError if some still cannot be saved."""
+        current = self._until_handled(self._client.experiments.save(self.id))
+        for one in _unsaved_in(current):
+            if one["savable"]:
+                raise SubmarineError("conflict", f"Could not save the files of {one['task']}: {one['cause']}")
+        return str(current["state"])
+
+    def delete_unsaved(self, path: str | None = None) -> None:
+        """Deletes the unsaved files, or those below `path`. The stored outputs stay."""
+        self._until_handled(self._client.experiments.delete_unsaved(self.id, path=path))
+
+    def _until_handled(self, current: Json) -> Json:
+        while any(one["in_progress"] for one in _unsaved_in(current)):
+            time.sleep(0.5)
+            current = self.get()
+        return current
 
     def _print_log(self, current: Json, positions: dict[str, tuple[int, int]]) -> None:
         for task in current["tasks"]:
@@ -172,6 +203,10 @@ class Experiment:
             offset = 0
         if task["state"] in _FINAL_STATES:
             positions[task["id"]] = last + 1, 0
+
+
+def _unsaved_in(experiment: Json) -> list[Json]:
+    return [{"task": task["id"], **one} for task in experiment["tasks"] for one in task.get("unsaved", [])]
 
 
 def create_environment(

@@ -1,0 +1,84 @@
+// Results that a task writes beside /code, or to a home of its image, are in its container's writable layer.
+import { execFile } from 'node:child_process'
+import { mkdir } from 'node:fs/promises'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import type Docker from 'dockerode'
+import { isWithin } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { decodeName, encodeName } from '../../../contract/trees/path.ts'
+import { type Launch, type Layer, StartFailure } from '../runtime.ts'
+import { restoredRoots } from '../task/folders.ts'
+import { type EngineFacts, gone } from './engine.ts'
+import { writableVariable } from './image-setup.ts'
+import { upperOf } from './layer.ts'
+import { personFiles } from './task-user.ts'
+
+const run = promisify(execFile)
+
+/** Describes the layer of a container. Returns undefined if the container is gone, or the layer is not accessible. */
+export async function describeLayer(
+  container: Docker.Container,
+  facts: EngineFacts,
+): Promise<Layer | undefined> {
+  const info = await container.inspect().catch(gone)
+  const directory = info && (await upperOf(info, facts))
+  if (!info || !directory) return undefined
+  const env = new Map(info.Config.Env.map((line) => line.split(/=(.*)/s, 2) as [string, string]))
+  const home = path.resolve('/', env.get('HOME') ?? '')
+  const mounts = info.Mounts.map(({ Destination }) => Destination)
+  const software = (env.get('PATH') ?? '').split(':').filter((one) => one.endsWith('/bin'))
+  const caches = [...env].flatMap(([name, value]) => (writableVariable.test(name) ? value : []))
+  const tools = [...software.map((one) => path.dirname(one)), ...caches].filter(
+    (one) => one.startsWith('/') && !isWithin(home, one) && !isWithin(info.Config.WorkingDir, one),
+  )
+  const hasHome = !['/', '/tmp'].includes(home) && !mounts.some((mount) => isWithin(home, mount))
+  const volumes = info.Mounts.filter(({ Type }) => Type === 'volume')
+  return {
+    directory,
+    home: hasHome ? inLayer(home) : undefined,
+    excluded: [...mounts, ...tools].map(inLayer),
+    volumes: Object.fromEntries(volumes.map(({ Destination, Source }) => [inLayer(Destination), Source])),
+  }
+}
+
+const inLayer = (at: string) => encodeName(path.resolve(at).slice(1))
+
+/**
+ * Copies the restored results of an earlier attempt into a new container. Returns a note for the log if the layer is not
+ * accessible. Throws StartFailure. The container must never have held a task's files, which could be symlinks.
+ */
+export async function restoreToLayer(
+  container: Docker.Container,
+  facts: EngineFacts,
+  launch: Launch,
+): Promise<string[]> {
+  const { home, parent } = await restoredRoots(launch)
+  if (!home && !parent) return []
+  const layer = await describeLayer(container, facts)
+  try {
+    const ofImage = layer?.home && path.join(layer.directory, Buffer.from(decodeName(layer.home)).toString())
+    if (ofImage && home) await run('sh', ['-c', 'umask 022; mkdir -p "$0"', ofImage])
+    if (home) await copyContents(home, ofImage ?? personFiles(launch.ownFolder).home)
+    if (parent && layer) await copyContents(parent, layer.directory)
+  } catch (error) {
+    const cause = (error as { stderr?: string }).stderr?.slice(0, 300) ?? (error as Error).message
+    throw new StartFailure(
+      'output_missing',
+      message('start.output_missing', { attempt: launch.attempt - 1, cause }),
+      error,
+    )
+  }
+  return parent && !layer
+    ? [
+        "The earlier outputs beside /code were not restored, because the agent has no access to Docker's layers.",
+      ]
+    : []
+}
+
+/** The target keeps its own mode and owner. cp(1) replaces a symlink there, or fails, and never follows it. */
+async function copyContents(source: string, target: string): Promise<void> {
+  const copy = ['cp', '-a', '--reflink=auto', '--remove-destination', '-t', target]
+  await mkdir(target, { recursive: true })
+  await run('find', [source, '-mindepth', '1', '-maxdepth', '1', '-exec', ...copy, '{}', '+'])
+}

@@ -1,0 +1,55 @@
+import { formatBytes } from '../grammar/bytes.ts'
+import { counted } from '../grammar/counted.ts'
+import { templates } from './catalog.ts'
+import { type Args, ended, endedZh } from './format.ts'
+
+/** Failures, events and warnings about outputs that are not stored. */
+export const unsaved = templates({
+  'unsaved.failed': [
+    ({ outcome, cause, id }: Args<'outcome' | 'cause'> & { id: string | null }) =>
+      `Some outputs could not be saved: ${ended(cause)} ${id ? `They are still on the node. Fix the cause, then run \`submarine experiment save ${id}\`. ` : ''}${outcome}`,
+    ({ outcome, cause, id }) =>
+      `部分输出无法保存：${endedZh(cause)}${id ? `这些文件仍在节点上。请排除原因后运行 \`submarine experiment save ${id}\`。` : ''}${outcome}`,
+  ],
+  'unsaved.remote': [
+    ({ cause }: Args<'cause'>) =>
+      `Some outputs could not be copied from the compute cluster. ${ended(cause)}`,
+    ({ cause }) => `部分输出无法从计算集群复制。${endedZh(cause)}`,
+  ],
+  'task.unsaved': [
+    ({ id, attempt, text }: Args<'id' | 'text', 'attempt'>) => `${id}, attempt ${attempt}: ${text}`,
+    ({ id, attempt, text }) => `${id} 第 ${attempt} 次尝试：${text}`,
+  ],
+  'unsaved.found': [
+    ({ files, bytes, node }: Args<'node', 'files' | 'bytes'>) =>
+      `${node} has ${counted(files, 'unsaved file')} (${formatBytes(bytes)}).`,
+    ({ files, bytes, node }) => `${node} 上有 ${files} 个未保存的文件（${formatBytes(bytes)}）。`,
+  ],
+  'unsaved.saved': ['The remaining files were saved later.', '其余文件已在之后保存。'],
+  'unsaved.deleted': [
+    ({ who }: Args<'who'>) => `${who} deleted unsaved files.`,
+    ({ who }) => `${who} 删除了未保存的文件。`,
+  ],
+  'unsaved.none_left': ['No unsaved files are left on the node.', '节点上已没有未保存的文件。'],
+  'unsaved.lost': ['The unsaved files were lost with their node.', '未保存的文件已随节点丢失。'],
+  'unsaved.discarded': [
+    "The unsaved files were deleted, because their owner had filled the node's disk.",
+    '由于所有者写满了节点磁盘，未保存的文件已被删除。',
+  ],
+  'unsaved.also_discarded': [
+    ({ tasks }: { tasks: readonly string[] }) => `The unsaved files of ${tasks.join(', ')} were deleted too.`,
+    ({ tasks }) => `${tasks.join('、')} 未保存的文件也已被删除。`,
+  ],
+  'warning.unsaved': [
+    ({ node, bytes, ids }: Args<'node', 'bytes'> & { ids: readonly string[] }) =>
+      `${node} has the only copy of ${formatBytes(bytes)} of unsaved outputs (${ids.join(', ')}). See \`submarine experiment list --unsaved\`.`,
+    ({ node, bytes, ids }) =>
+      `${node} 上有 ${formatBytes(bytes)} 未保存的输出（${ids.join('、')}），且没有其他副本。请参见 \`submarine experiment list --unsaved\`。`,
+  ],
+  'pending.storage': [
+    ({ user, used, limit }: Args<'user', 'used' | 'limit'>) =>
+      `${user} uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota. Delete experiments or unsaved files, or ask an admin to raise the quota.`,
+    ({ user, used, limit }) =>
+      `${user} 已使用 ${formatBytes(used)}，存储配额为 ${formatBytes(limit)}。请删除实验或未保存的文件，或请管理员提高配额。`,
+  ],
+})

@@ -1,0 +1,347 @@
+// Jobs print the digests of what they write. Whatever keeps the cluster from storing a file, sha256sum(1) must accept
+// the download. host-1 has one file system. host-2 has its state, its tasks and its engine on three.
+import { existsSync, statfsSync } from 'node:fs'
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import type { ExperimentInput } from '../../contract/index.ts'
+import { type Agent, eventually } from '../cluster/lab.ts'
+import { allOf, needs } from '../setup/needs.ts'
+import { exec, HostileLab } from './hostile-lab.ts'
+
+const MiB = 1024 ** 2
+const writer = `put() { (cd $1; mkdir -p ./$2; head -c $4 /dev/urandom > $2/$3; sha256sum $2/$3); }
+  put /code ckpt model.pt 5000000; put /code ckpt step 10; put /output . final.pt 3000000
+  put .. results scores.bin 2000000; put ~ runs score.json 2000; echo written`
+const untilReleased = 'until [ -e /code/.cache ]; do sleep 0.1; done'
+
+describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
+  const site = new HostileLab()
+  let scratch: string
+  beforeAll(async () => {
+    scratch = await mkdtemp('/tmp/keeps-files-')
+    await site.start(2, { split: 2 })
+    await site.lab.client().call('policy.set', { body: { root: ['*'] } })
+  })
+  afterEach(async () => {
+    for (const at of [0, 1]) await rm(fillerOf(at), { force: true })
+    for (const user of ['ana', 'mallory']) await setQuota(user, '100Gi')
+    const client = site.lab.client()
+    for (const { id: experiment, finished_at } of (
+      await client.call('experiments.list', { query: { top_level: '1' } })
+    ).items) {
+      if (!finished_at)
+        await Promise.allSettled([
+          client.call('experiments.stop', { params: { experiment }, query: { force: '1' } }),
+        ])
+      await site.lab.ended(experiment)
+      await client.call('experiments.delete', { params: { experiment } })
+    }
+    await expect.poll(lowNodes).toEqual([])
+  })
+  afterAll(async () => {
+    await site.stop()
+    await rm(scratch, { recursive: true, force: true })
+  })
+
+  const agent = (at: number) => site.lab.agents[at] as Agent
+  const cli = (...args: string[]) =>
+    runCli(args, { cwd: scratch, env: { SUBMARINE_ADDRESS: agent(0).url, SUBMARINE_TOKEN: site.tokens.ana } })
+  const setQuota = (user: string, storage: string) =>
+    site.lab
+      .client()
+      .call('quotas.put', { params: { subject: `user:${user}` }, body: { limits: { storage } } })
+  const lowNodes = async () =>
+    (await site.lab.client().call('nodes.list', {})).items
+      .filter(({ usage }) => usage?.disk_low)
+      .map(({ name }) => name)
+  const freeIn = (directory: string) => statfsSync(directory).bavail * statfsSync(directory).bsize
+  const tasksOf = (at: number) => path.join(agent(at).data, 'tasks')
+  const fillerOf = (at: number) => path.join(site.disks[at] ?? '', 'filler')
+  const leaveFree = (at: number, bytes: number) =>
+    exec('fallocate', ['-l', String(freeIn(agent(at).data) - bytes), fillerOf(at)])
+  const printed = (id: string, line: string) =>
+    eventually(`${id} prints ${line}`, async () => (await site.lab.logOf(id)).includes(line))
+  const release = (id: string, at: number) => mkdir(path.join(tasksOf(at), `${id}-worker-0/1/code/.cache`))
+
+  /** Runs `writer`, and calls `meanwhile` just before it exits. */
+  async function train(at: number, meanwhile: () => Promise<unknown>, more = ':'): Promise<string> {
+    const { id } = await site.submit('ana', `${more}; ${writer}; ${untilReleased}`, agent(at), { retries: 2 })
+    await printed(id, 'written')
+    await meanwhile()
+    await release(id, at)
+    return id
+  }
+
+  async function expectIntact(
+    id: string,
+    { code = 0, log = undefined as string[] | undefined } = {},
+  ): Promise<void> {
+    const to = await mkdtemp(path.join(scratch, 'download-'))
+    const sums = (log ?? (await site.lab.logOf(id, { attempt: 1 }))).filter((line) =>
+      /^[0-9a-f]{64} /.test(line),
+    )
+    expect(sums).toHaveLength(5)
+    await writeFile(path.join(to, 'SUMS'), `${sums.join('\n')}\n`)
+    const download = await cli('experiment', 'download', id, '--to', to)
+    expect(download.code, download.stderr).toBe(code)
+    await exec('sha256sum', ['--check', 'SUMS'], { cwd: to })
+  }
+
+  async function expectUnsaved(id: string, cause: RegExp): Promise<void> {
+    expect(await site.lab.ended(id)).toMatchObject({
+      state: 'Failed',
+      reason: { code: 'output_not_kept', message: expect.stringMatching(cause) },
+      tasks: [{ attempt: 1, exit_code: 0, unsaved: [{ savable: true }] }],
+    })
+  }
+
+  async function expectSaved(id: string, at: number): Promise<void> {
+    expect(await cli('experiment', 'save', id)).toMatchObject({
+      code: 0,
+      stderr: expect.not.stringContaining('error'),
+    })
+    const { state, tasks } = await site.lab.get(id)
+    expect([state, tasks[0]?.unsaved, tasks[0]?.artifacts]).toMatchObject([
+      'Succeeded',
+      undefined,
+      { files: 5, copies: 2 },
+    ])
+    await expect.poll(() => readdir(path.join(tasksOf(at), '.unsaved'))).toEqual([])
+    await expectIntact(id)
+  }
+
+  describe.for([
+    { layout: 'one file system', at: 0, lowMiB: 900 },
+    { layout: 'separate file systems', at: 1, lowMiB: 1200 },
+  ])('with $layout', ({ at, lowMiB }) => {
+    it('leaves outputs on a node with a low disk, which takes no jobs until it has space', async () => {
+      const id = await train(at, () => leaveFree(at, lowMiB * MiB))
+      const body = {
+        name: 'next',
+        command: 'true',
+        resources: 'cpu=2, memory=64Mi',
+        constraints: [`node = ${agent(at).name}`],
+      }
+      const next = await site.lab.client(agent(1 - at)).call('experiments.create', { body })
+      await expectUnsaved(id, /not enough disk space/i)
+      await expectIntact(id)
+      expect((await cli('experiment', 'save', id)).stderr).toMatch(/not enough disk space/i)
+      const { warnings } = await site.lab.client().call('cluster.get', {})
+      expect(warnings.join()).toMatch(
+        new RegExp(`${agent(at).name} is low on disk space.*unsaved outputs \\(${id}\\)`),
+      )
+      expect((await site.lab.get(next.id)).state).toBe('Queued')
+      await rm(fillerOf(at))
+      expect((await site.lab.ended(next.id)).state).toBe('Succeeded')
+      await expectSaved(id, at)
+    })
+
+    it("leaves outputs beyond the quota on the node, and holds back the owner's pending jobs", async () => {
+      let next = ''
+      const id = await train(at, async () => {
+        next = (await site.submit('ana', 'true', agent(at), { resources: 'cpu=2, memory=64Mi' })).id
+        // The first model fits into twice this quota, and on one file system it is linked into the store.
+        await setQuota('ana', at ? '500Ki' : '3Mi')
+      })
+      await expectUnsaved(id, /over the storage quota/)
+      await site.lab.until(next, ({ reason }) => reason?.code === 'storage_quota_exceeded')
+      await agent(at).kill()
+      await agent(at).start()
+      await site.lab.ready()
+      await expectIntact(id)
+      await setQuota('ana', '1Gi')
+      expect((await site.lab.ended(next)).state).toBe('Succeeded')
+      await expectSaved(id, at)
+    })
+
+    it('leaves outputs on the node when the store fails', async () => {
+      const drafts = path.join(agent(at).data, 'node/scratch')
+      onTestFinished(async () => void (await mkdir(drafts, { recursive: true })))
+      const id = await train(at, () => rm(drafts, { recursive: true }))
+      await expectUnsaved(id, /no such file/)
+      await expectIntact(id)
+      await mkdir(drafts)
+      await expectSaved(id, at)
+    })
+
+    it('leaves a file beyond a limit on the node, where its owner can fetch and delete it', async () => {
+      const id = await train(at, async () => undefined, 'echo rows > data.mdb; truncate -s 1T data.mdb')
+      await expectUnsaved(id, /data.mdb \(sparse file of 1 TiB\)/)
+      await expectIntact(id, { code: 1 })
+      expect((await cli('experiment', 'download', id, '--unsaved', '--archive', 'rest.tar')).code).toBe(0)
+      const { stdout } = await exec('sh', ['-c', 'tar -xf rest.tar && head -c 5 code/data.mdb'], {
+        cwd: scratch,
+      })
+      expect([stdout, (await stat(path.join(scratch, 'code/data.mdb'))).size]).toEqual(['rows\n', 1024 ** 4])
+      expect((await cli('experiment', 'delete-unsaved', id, ...(at ? ['data.mdb'] : []))).code).toBe(0)
+      await expect.poll(() => readdir(path.join(tasksOf(at), '.unsaved'))).toEqual([])
+      expect((await site.lab.get(id)).state).toBe('Failed')
+      await expectIntact(id)
+    })
+
+    it.for([{ user: undefined }, { user: 'root' as const }])(
+      'saves and restores results beside the code and in the home (user: $user)',
+      async (more) => {
+        const script = `if [ $SUBMARINE_ATTEMPT = 1 ]; then mkdir -p ~; ${writer}; echo token > ~/.netrc; exit 1; fi
+        (cd ..; : >> results/scores.bin; sha256sum results/scores.bin); (cd; sha256sum runs/score.json); [ ! -e ~/.netrc ]`
+        const { id } = await site.submit('ana', script, agent(at), {
+          ...more,
+          retries: { limit: 1, backoff: 0 },
+        })
+        expect(await site.lab.ended(id)).toMatchObject({
+          state: 'Succeeded',
+          tasks: [{ artifacts: { files: 5 } }],
+        })
+        expect(await site.lab.logOf(id, { attempt: 2 })).toEqual(
+          (await site.lab.logOf(id, { attempt: 1 })).slice(3, 5),
+        )
+        await expectIntact(id)
+      },
+    )
+  })
+
+  it('succeeds without the files that are excluded by rule, and names those that a user may miss', async () => {
+    const { id } = await site.submit(
+      'ana',
+      'echo KEY=1 > .env; mkfifo pipe; echo 0.9 > /tmp/score; echo mine > ~/notes',
+      undefined,
+      { home: true },
+    )
+    expect(await site.lab.ended(id)).toMatchObject({
+      state: 'Succeeded',
+      tasks: [{ artifacts: { files: 0 } }],
+    })
+    expect((await site.lab.logOf(id)).join('\n')).toMatch(/\/tmp\/score \(4 B\).*\/code\/pipe.*\/code\/.env/s)
+  })
+
+  it('makes `run` fail, and does not start the next step of a pipeline until the files are saved', async () => {
+    await setQuota('ana', '1Mi')
+    const step = { resources: 'cpu=0.5, memory=128Mi' }
+    const steps = [
+      { ...step, name: 'train', command: writer },
+      { ...step, name: 'test', command: 'sha256sum /inputs/train/ckpt/model.pt', needs: ['train'] },
+    ]
+    const { id } = await site
+      .as('ana')
+      .call('experiments.create', { body: { name: 'flow', steps } as ExperimentInput })
+    expect((await site.lab.ended(id)).state).toBe('Failed')
+    const started = async () =>
+      (await site.as('ana').call('experiments.list', {})).items.filter((one) => one.parent && one.started_at)
+    const [first, ...later] = await started()
+    expect(later).toEqual([])
+    await setQuota('ana', '20Mi')
+    expect((await cli('experiment', 'save', first?.id ?? '')).code).toBe(0)
+    await site.as('ana').call('experiments.retry', { params: { experiment: id }, body: {} })
+    expect([(await site.lab.ended(id)).state, (await started()).length]).toEqual(['Succeeded', 2])
+
+    const run = await cli(
+      'run',
+      '--no-upload',
+      '--memory',
+      '128Mi',
+      '--',
+      'fallocate',
+      '-l',
+      '50M',
+      'model.pt',
+    )
+    expect(run).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('Not saved: 1 file (50 MiB) on host-'),
+    })
+  })
+
+  it('shows unsaved files only to their owner and admins, and follows no symlinks in them', async () => {
+    const id = await train(0, () => leaveFree(0, 900 * MiB), 'ln -s /etc up; ln -s /etc/passwd link')
+    await site.lab.ended(id)
+    await site
+      .as('ana')
+      .call('experiments.share', { params: { experiment: id }, body: { visibility: 'everyone' } })
+    const read = (client: ReturnType<HostileLab['as']>, file: string) =>
+      client.raw('experiments.artifact', {
+        params: { experiment: id, task: 'worker-0', path: file },
+        query: { unsaved: 1 },
+      })
+    await expect(read(site.as('mallory'), 'ckpt/step')).rejects.toMatchObject({ code: 'forbidden' })
+    expect((await read(site.lab.client(), 'ckpt/step')).status).toBe(200)
+    for (const file of ['up/passwd', 'link', '..~code/baseline.jsonl'])
+      await expect(read(site.as('ana'), file)).rejects.toMatchObject({ code: 'not_found' })
+  })
+
+  it('offers the results of an attempt that was given up when its node returns, and those that version 0.3 rescued', async () => {
+    const old = await site.lab.ended((await site.submit('ana', 'exit 1', agent(1))).id)
+    const { id } = await site.submit('ana', `${writer}; sleep 600`, agent(1))
+    await printed(id, 'written')
+    const log = await site.lab.logOf(id)
+    await agent(1).kill()
+    const rescued = path.join(tasksOf(1), `.rescued/${old.id}-worker-0.1`)
+    await exec('sh', [
+      '-c',
+      'mkdir -p $0/output; echo weights > $0/output/old.pt; touch -d "8 days ago" $0',
+      rescued,
+    ])
+    await site.lab.until(id, ({ tasks }) => !!tasks[0]?.node_unreachable_since)
+    await site.lab.client().call('nodes.confirm_down', { params: { node: 'host-2' } })
+    expect((await site.lab.ended(id)).state).toBe('Failed')
+    await agent(1).start()
+    for (const one of [id, old.id]) await site.lab.until(one, ({ tasks }) => !!tasks[0]?.unsaved)
+    await expectIntact(id, { log })
+    await cli('cp', `${old.id}:old.pt`, 'old.pt')
+    expect([await readFile(path.join(scratch, 'old.pt'), 'utf8'), existsSync(rescued)]).toEqual([
+      'weights\n',
+      false,
+    ])
+    await expect(site.lab.client().call('nodes.remove', { params: { node: 'host-2' } })).rejects.toThrow(
+      /unsaved files/,
+    )
+  })
+
+  it('deletes nothing of a task that exceeds its disk request', async () => {
+    await leaveFree(0, 1500 * MiB)
+    const { id } = await site.submit('ana', `trap "" TERM; ${writer}; sleep 600`, agent(0), {
+      resources: 'cpu=1, memory=128Mi, disk=9Mi',
+      grace: 2,
+    })
+    expect((await site.lab.ended(id)).reason?.code).toBe('disk_exceeded')
+    await expectIntact(id)
+  })
+
+  it.for([
+    { how: 'to the last block', quota: '100Gi', second: 'fallocate -l 880M more; sleep 600' },
+    { how: 'to just above the emergency', quota: '10Mi', second: 'true' },
+  ])("runs another member's job after one member has filled all nodes $how", async ({ quota, second }) => {
+    const kept = await train(0, () => setQuota('ana', '1Mi'))
+    await expectUnsaved(kept, /quota/)
+    await setQuota('ana', '1Gi')
+    await setQuota('mallory', quota)
+    const start = (command: (at: number) => string) =>
+      Promise.all(
+        [0, 1].map(async (at) => {
+          const { id } = await site.submit(
+            'mallory',
+            `echo started; ${untilReleased}; ${command(at)}`,
+            agent(at),
+          )
+          await printed(id, 'started')
+          return () => release(id, at).then(() => site.lab.ended(id))
+        }),
+      )
+    const waves = [
+      await start((at) => `fallocate -l ${freeIn(tasksOf(at)) - 900 * MiB} flood`),
+      await start(() => second),
+    ]
+    for (const wave of waves) await Promise.all(wave.map((run) => run()))
+    await expect.poll(lowNodes, { timeout: 60_000 }).not.toContain('host-1')
+    expect(await site.output('ana', 'echo fine')).toEqual(['fine'])
+    await expectIntact(kept)
+    const reasons = async () =>
+      (await site.as('mallory').call('experiments.list', {})).items
+        .map(({ reason }) => reason?.message)
+        .join()
+    await expect
+      .poll(reasons)
+      .toContain("The unsaved files were deleted, because their owner had filled the node's disk.")
+  })
+})
