@@ -89,7 +89,7 @@ async function until(met: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await met())) await new Promise((resolve) => setTimeout(resolve, 5))
 }
 const taskDirectories = async () =>
-  (await readdir(path.join(dataDir, 'tasks'))).filter((name) => name !== '.caches')
+  (await readdir(path.join(dataDir, 'tasks'))).filter((name) => !name.startsWith('.'))
 const isCleanedUp = () =>
   until(async () => {
     const records = (await readdir(path.join(dataDir, 'node'))).filter((name) => name.endsWith('.json'))
@@ -710,7 +710,7 @@ test('task outputs that cannot be saved to storage stay on the node until the ta
   await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 0, reason: { code: 'output_not_kept' } })
   const directory = path.join(dataDir, 'tasks', '.unsaved', `${task}.1`)
-  await until(async () => (await taskDirectories()).join() === '.unsaved')
+  await isCleanedUp()
   expect(await readFile(path.join(directory, 'output', 'model.bin'), 'utf8')).toBe('weights')
   cluster.change({ deletedTask: task })
   await until(async () => (await readdir(path.dirname(directory))).length === 0)

@@ -2,7 +2,7 @@
 import { Map as ImmutableMap } from 'immutable'
 import { derived } from './derived.ts'
 import type { BlobRow, State, TaskRow } from './state.ts'
-import { unsavedOf } from './unsaved.ts'
+import { quotaBytesOf, unsavedOf } from './unsaved.ts'
 
 /** Bytes by user name. */
 type Totals = ImmutableMap<string, number>
@@ -11,7 +11,7 @@ const outputTotals = derived<State['tasks'], Totals>()
 
 /** Returns the bytes that the outputs, logs and metrics of a task and its earlier attempts take, saved or not. */
 export function storedBytesOf(task: TaskRow): number {
-  let sum = unsavedOf(task).reduce((total, { bytes }) => total + bytes, 0)
+  let sum = unsavedOf(task).reduce((total, files) => total + quotaBytesOf(files), 0)
   for (const { artifacts, log, metrics } of [task, ...(task.past ?? [])])
     sum += (artifacts?.stored ?? artifacts?.bytes ?? 0) + (log?.bytes ?? 0) + (metrics?.bytes ?? 0)
   return sum

@@ -39,6 +39,8 @@ export const limits = {
   uploadsPerUser: 8,
   /** Different blobs that one user uploads in 24 hours. A tree counts once more for every 16 blobs that it refers to. */
   uploadsPerDay: 10_000,
+  /** A user's tasks with unsaved files. Further submissions are refused. */
+  unsavedTasksPerUser: 1000,
   /** Files, directories and symlinks in a tree (uploaded code, a task's outputs, or a volume), and its manifest. */
   treeEntries: 1_000_000,
   manifestBytes: 512 * MiB,

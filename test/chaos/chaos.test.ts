@@ -16,6 +16,7 @@ async function sabotage(fleet: Fleet): Promise<void> {
   for (const { id: notebook } of (await client.call('notebooks.list', {})).items)
     await client.call('notebooks.delete', { params: { notebook } })
   await appendFile(`${fleet.folder}/pipeline-1.first`, 'exp-other 1\n')
+  await appendFile(`${fleet.folder}/outputs-1.sums`, 'abc  other.pt\n')
   const metrics = [{ key: 'loss', step: 0, time: 7, value: 0 }]
   for (const { id: run } of (await client.call('runs.search', { body: { projects: ['chaos'] } })).items)
     await client.call('runs.log', { params: { run }, body: { metrics } })
@@ -44,6 +45,7 @@ describe('three agents under every kind of fault', needs.chaos, () => {
         expect.stringContaining('has lost notes-'),
         expect.stringContaining('pipeline-1.first was created or started twice'),
         'host-1 has [0,0] at step 0 of run-1',
+        expect.stringContaining('has lost other.pt'),
       ])
     } finally {
       await fleet.stop()

@@ -8,6 +8,7 @@ import { faults, faultsFor } from './faults.ts'
 import type { Fault } from './fault.ts'
 import type { Fleet } from './fleet.ts'
 import { Tally } from './outcome.ts'
+import { outputs } from './outputs.ts'
 import { pipelines } from './pipelines.ts'
 import { Registers } from './registers.ts'
 import { Runners } from './runners.ts'
@@ -62,7 +63,7 @@ export async function runChaos(fleet: Fleet, options: ChaosOptions): Promise<Cha
   const tally = new Tally()
   const load: Load = {
     tally,
-    activities: [endpoints(fleet), await sessions(fleet), pipelines(fleet), tracking(fleet)],
+    activities: [endpoints(fleet), await sessions(fleet), pipelines(fleet), tracking(fleet), outputs(fleet)],
     registers: await Registers.make(fleet, 6, tally),
     submissions: new Submissions(tally),
     runners: await Runners.start(fleet),

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Client } from '../../contract/index.ts'
 import type { Activity } from './activity.ts'
 import type { Fleet } from './fleet.ts'
 
@@ -34,6 +35,7 @@ export function pipelines(fleet: Fleet): Activity {
       for (const [name, experiment] of acknowledged) {
         const { state } = await client.call('experiments.get', { params: { experiment } })
         const { items } = await client.call('experiments.children', { params: { experiment } })
+        if (state === 'Failed') await resume(client, experiment, items)
         if (state !== 'Succeeded') wrong.push(`${name} is ${state}: ${JSON.stringify(items)}`)
         for (const { id, name: step } of state === 'Succeeded' ? items : []) {
           const starts = (await readFile(startsOf(name, step), 'utf8')).trim().split('\n')
@@ -47,4 +49,15 @@ export function pipelines(fleet: Fleet): Activity {
       return wrong
     },
   }
+}
+
+/** Does what a user would after a full disk: saves a step's unsaved files, and then continues. Other failures stay. */
+async function resume(
+  client: Client,
+  experiment: string,
+  steps: readonly { id: string | null; state: string }[],
+) {
+  const failed = steps.find(({ state }) => state === 'Failed')?.id
+  if (failed) await client.call('experiments.save', { params: { experiment: failed } })
+  else await client.call('experiments.retry', { params: { experiment }, body: {} })
 }

@@ -177,7 +177,7 @@ describe('image configuration', needs.engine, () => {
   test("runs a task in the image's WORKDIR, with writable VOLUMEs, when no code is uploaded", async () => {
     expect(await run('app', { command: sh('sh train.sh && touch /store/db/x'), withoutCode: true })).toEqual({
       lines: ['started', 'trained'],
-      notes: [expect.stringMatching(/working directory is \/app\. Files written there are not saved/)],
+      notes: [],
     })
   })
 

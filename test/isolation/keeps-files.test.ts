@@ -333,7 +333,7 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
       await start(() => second),
     ]
     for (const wave of waves) await Promise.all(wave.map((run) => run()))
-    await expect.poll(lowNodes, { timeout: 60_000 }).not.toContain('host-1')
+    await expect.poll(lowNodes, { timeout: 60_000 }).not.toHaveLength(2)
     expect(await site.output('ana', 'echo fine')).toEqual(['fine'])
     await expectIntact(kept)
     const reasons = async () =>

@@ -28,6 +28,7 @@ import { explainSpec } from './explanations.ts'
 import { experimentView } from '../views.ts'
 import type { Idempotency } from '../../state/commands/resources.ts'
 import { checkRunnable } from './compute.ts'
+import { checkUnsavedTasks } from '../../state/unsaved.ts'
 
 export interface CreateOptions {
   readonly dryRun: boolean
@@ -76,6 +77,7 @@ export async function create(
     checkQueue(cluster.state(), spec)
     checkActive(cluster.state(), owner, sizeOfSpec(spec))
     checkSubmission(cluster.state(), owner, spec)
+    checkUnsavedTasks(cluster.state(), owner)
     checkContainer(cluster.state(), spec, owner)
     checkRunnable(cluster.state(), spec, owner)
     return {

@@ -24,7 +24,7 @@ interface Measured {
 }
 
 /** A writer is stopped when this share of the floor is left. New work is refused long before. */
-const stopShare = 0.5
+export const stopShare = 0.5
 /** On a disk that something else filled, a task may write this much more. */
 const leastGrown = 64 * 1024 ** 2
 /** How long the guard waits for slow measurements once the others explain the full disk, and at most, in ms. */

@@ -180,6 +180,8 @@ async function save(
   const row = cluster.state().tasks.get(task.id)
   const { used, limit } = storageOf(cluster.state(), workload.owner)
   const { roots, rules, baseline } = outputSource(workload, attempt.record, directory)
+  // Without space for the manifest, reading the files would only waste time.
+  space.check()
   const added = new Provisional(blobs)
   try {
     const { notes, unsaved, ...saved } = await saveTree(roots, {

@@ -86,7 +86,9 @@ async function setAside(
   await deleteStored(moved, { blobs, tree, isFinal }, signal)
   const totals = await unsaved.measure(key, signal)
   if (!totals.files) return unsaved.remove(key)
-  await unsaved.put(key, { ...totals, owner: rows.workload.owner, at: Date.now(), isTorn })
+  const disk = record?.diskBaseline
+  const availableBytes = disk?.free.files ? disk.free.files + disk.files : undefined
+  await unsaved.put(key, { ...totals, availableBytes, owner: rows.workload.owner, at: Date.now(), isTorn })
   for (const { base } of moved.roots.values()) await flush(base, signal)
 }
 

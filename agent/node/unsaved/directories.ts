@@ -15,6 +15,8 @@ export interface UnsavedRecord extends FileTotals {
   readonly owner: string
   /** When the files were set aside, in ms since the epoch. */
   readonly at: number
+  /** The bytes that the attempt had to itself on the tasks' disk, when that last had enough space. */
+  readonly availableBytes?: number | undefined
   /** The host crashed while they were written. */
   readonly isTorn: boolean
   /** The files were deleted because their owner had filled the disk. The cluster may not know that yet. */

@@ -3,24 +3,19 @@ import type { Logger } from 'pino'
 import { recall } from '../../cluster/recall.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
-import { storageOf } from '../../state/rules/storage.ts'
 import { isBeingDeleted } from '../../state/unsaved.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { TaskRow, UnsavedFiles, WorkloadRow } from '../../state/state.ts'
-import { spareFloors } from '../../store/space.ts'
-import type { DiskGuard } from '../disk/guard.ts'
 import { absent } from '../files.ts'
 import { attemptKey, parseKey } from '../key.ts'
-import { quotaOverdraft } from '../task/outputs.ts'
 import { type CleanUpContext, findTask } from './clean-up.ts'
+import { discardFloods, type FloodContext } from './floods.ts'
 import { UnsavedReader } from './reader.ts'
 import { saveAgain, type SaveContext } from './save.ts'
 import { deleteAt, deleteEmptyDirectories } from './survey.ts'
 
-export interface UnsavedOptions extends SaveContext, Pick<CleanUpContext, 'records' | 'folders'> {
-  readonly diskGuard: Pick<DiskGuard, 'levels'>
-  /** Whether every node is too low on disk space to take a job. */
-  readonly isClusterFull?: (() => boolean) | undefined
+export interface UnsavedOptions
+  extends SaveContext, Omit<FloodContext, 'cluster'>, Pick<CleanUpContext, 'records' | 'folders'> {
   readonly log: Pick<Logger, 'warn'>
 }
 
@@ -44,7 +39,7 @@ export class UnsavedReconciler {
     if (keys.size) space.noteFailedSave?.()
     for (const task of cluster.state().tasks.values())
       for (const one of task.unsaved ?? []) if (one.node === node) keys.add(attemptKey(task.id, one.attempt))
-    if (keys.size && this.#options.isClusterFull?.()) await this.#endFlood()
+    await discardFloods(this.#options)
     for (const key of keys) {
       if (this.#jobs.has(key) || this.#stop.signal.aborted) continue
       const job = this.#reconcileOne(key).catch((err: unknown) => {
@@ -60,18 +55,6 @@ export class UnsavedReconciler {
   async stop(): Promise<void> {
     this.#stop.abort()
     await Promise.all(this.#jobs.values())
-  }
-
-  /** A user who stops just short of the disk guard's limit on every node would otherwise block all jobs. */
-  async #endFlood(): Promise<void> {
-    const { cluster, unsaved, diskGuard } = this.#options
-    const lackingBytes = () => spareFloors * diskGuard.levels().files.floor - diskGuard.levels().files.free
-    for (const owner of new Set(unsaved.records.values().map((one) => one.owner))) {
-      const { used, limit } = storageOf(cluster.state(), owner)
-      // The user's files must be the main cause, and not only the last straw.
-      const isCause = unsaved.bytesOf(owner) >= lackingBytes() + diskGuard.levels().files.floor / 4
-      if (used > quotaOverdraft * limit && isCause) await unsaved.discard(owner, () => lackingBytes() <= 0)
-    }
   }
 
   async #reconcileOne(key: string): Promise<void> {

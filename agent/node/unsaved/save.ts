@@ -12,6 +12,7 @@ import type { RunnerContext } from '../task/context.ts'
 import { OutputRules, taskPath } from '../task/output-rules.ts'
 import { adoptLinks, linksIn, quotaOverdraft } from '../task/outputs.ts'
 import { deleteStored } from './survey.ts'
+import { quotaBytesOf } from '../../state/unsaved.ts'
 
 export type SaveContext = Pick<
   RunnerContext,
@@ -28,6 +29,7 @@ export async function saveAgain(
   { cluster, blobs, space, scratch, timing, unsaved, node }: SaveContext,
   signal: AbortSignal,
 ): Promise<string | undefined> {
+  space.check()
   const key = attemptKey(task.id, attempt)
   const source = { roots: await unsaved.rootsOf(key), rules: new OutputRules(workload.spec) }
   const staging = path.join(unsaved.pathOf(key), 'staging')
@@ -45,7 +47,7 @@ export async function saveAgain(
     previous: stored ? { stored: 0, ...stored, as_of: new Date(0).toISOString() } : undefined,
     isAddition: true,
     stableMs: 0,
-    budget: quotaOverdraft * limit - used + bytes + (stored?.bytes ?? 0),
+    budget: quotaOverdraft * limit - used + quotaBytesOf({ files, bytes }) + (stored?.bytes ?? 0),
     skip: source.rules.skip,
     skipContent: source.rules.skipContent,
     linkInto: staging,

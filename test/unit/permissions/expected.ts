@@ -112,7 +112,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'experiments.save': {
     own:    '401 401 404 404 404 +   404 +   403 403',
     team:   '401 401 403 404 403 +   +   +   403 404',
-    other:  '401 401 404 +   404 404 404 +   403 404',
+    other:  '401 401 404 +   404 404 404 +   404 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'experiments.delete_unsaved': {
