@@ -169,10 +169,12 @@ export async function copiedTogether(
   }
 }
 
-const isAlone = (cluster: ServiceDeps['cluster']): boolean =>
-  serversOf(cluster.state()).every(
-    ({ id }) => id === cluster.self.node || livenessOf(cluster, id).liveness === 'unreachable',
-  )
+/** Whether no other node can take a replica. A node that is low on disk may still accept a small file, so it gets one try. */
+const isAlone = (cluster: ServiceDeps['cluster'], { hasTried = true } = {}): boolean =>
+  serversOf(cluster.state()).every(({ id }) => {
+    const { liveness, usage } = livenessOf(cluster, id)
+    return id === cluster.self.node || liveness === 'unreachable' || (hasTried && !!usage?.disk_low)
+  })
 
 async function replicated(
   { cluster, blobs }: ServiceDeps,
@@ -181,7 +183,7 @@ async function replicated(
   together?: string,
 ): Promise<string[]> {
   const alone = new AbortController()
-  const check = () => void (isAlone(cluster) && alone.abort())
+  const check = () => void (isAlone(cluster, { hasTried: false }) && alone.abort())
   check()
   const holders = await blobs
     .replicate(sha256, AbortSignal.any([signal, alone.signal]), together)

@@ -32,9 +32,12 @@ export function living(group: Pick<Group, 'peers'>, nodes: readonly string[]): r
   return alive.length > 0 ? alive : nodes
 }
 
-/** Whether all other nodes are unreachable. Waiting for a second replica is then pointless, and repair adds it later. */
+/** Whether all other nodes are unreachable or low on disk. Waiting for a second replica is then pointless, and repair adds it later. */
 export const isAlone = (group: Group): boolean =>
-  othersOf(group).every((node) => group.peers.liveness().get(node)?.liveness === 'unreachable')
+  othersOf(group).every((node) => {
+    const { liveness, usage } = group.peers.liveness().get(node) ?? {}
+    return liveness === 'unreachable' || !!usage?.disk_low
+  })
 
 /** Returns the candidate nodes for a second replica of `key`, best first. */
 export function placesFor(group: Group, key: string): readonly string[] {

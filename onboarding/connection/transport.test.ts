@@ -65,6 +65,17 @@ it('the API client retries for longer once it has reached the cluster before', a
   expect(onWaiting).toHaveBeenCalledOnce()
 })
 
+it('the API client submits through another agent if one is low on disk space', async () => {
+  const isFull = () => {
+    throw new ProblemError('disk_low')
+  }
+  const submit = () => clientWith({}).call('experiments.create', { body: { name: 'job', command: 'true' } })
+  for (const agent of cluster.agents.slice(0, 1)) agent.beforeAnswer = isFull
+  expect((await submit()).name).toBe('job')
+  for (const agent of cluster.agents) agent.beforeAnswer = isFull
+  await expect(submit()).rejects.toMatchObject({ code: 'disk_low' })
+})
+
 it('the API client accepts a login token with a trailing newline', async () => {
   const { items } = await clientWith({ token: 'known-token\r\n', patienceMs: 0 }).call('nodes.list', {})
   expect(items).toEqual([])

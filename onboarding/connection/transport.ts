@@ -33,6 +33,8 @@ export interface TransportOptions {
 
 /** The 503 responses that are worth retrying, on this agent or another. */
 const retryableCodes = /"code":\s*"(no_leader|outcome_unknown|busy)"/
+/** The requests that start new work, which any agent can take. */
+const submission = /^\/api\/v2\/(experiments|sessions|blobs|trees)(\?|$)/
 const retryReasons: Record<string, string> = {
   no_leader: 'no leader',
   outcome_unknown: 'the result of the change is not known yet',
@@ -178,7 +180,10 @@ export class Transport {
         this.#options.onWait?.(`The upload failed (${whyOf(failures)}). Sending it again from the start.`)
       const timeoutMs = timeoutOf(init, patienceMs === 0 ? Infinity : deadline)
       const answer = await this.#attempt(path, init, timeoutMs, failures)
-      if (answer && !answer.isRetryable) {
+      // Unsaved files can keep one node's disk low for days, while the others have space.
+      const isFull = answer?.response.status === 507 && submission.test(path) && tries < this.#known.length
+      if (isFull) failures.reasons.set(this.answering ?? '', 'low on disk space')
+      if (answer && !answer.isRetryable && !isFull) {
         this.#answered = true
         if (await this.#prefersOther(init, answer.response)) continue
         // An earlier try may have deleted the object.

@@ -170,10 +170,29 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
       const id = await train(at, async () => undefined, 'echo rows > data.mdb; truncate -s 1T data.mdb')
       await expectUnsaved(id, /data.mdb \(sparse file of 1 TiB\)/)
       await expectIntact(id, { code: 1 })
-      expect((await cli('experiment', 'download', id, '--unsaved', '--archive', 'rest.tar')).code).toBe(0)
-      const { stdout } = await exec('sh', ['-c', 'tar -xf rest.tar && head -c 5 code/data.mdb'], {
-        cwd: scratch,
-      })
+      expect(
+        (
+          await cli(
+            'experiment',
+            'download',
+            id,
+            ...(at ? ['data.mdb'] : []),
+            '--unsaved',
+            '--archive',
+            'rest.tar',
+          )
+        ).code,
+      ).toBe(0)
+      const { stdout } = await exec(
+        'sh',
+        [
+          '-c',
+          `rm -rf code; mkdir code; tar -xf rest.tar -C ${at ? 'code' : '.'} && head -c 5 code/data.mdb`,
+        ],
+        {
+          cwd: scratch,
+        },
+      )
       expect([stdout, (await stat(path.join(scratch, 'code/data.mdb'))).size]).toEqual(['rows\n', 1024 ** 4])
       expect((await cli('experiment', 'delete-unsaved', id, ...(at ? ['data.mdb'] : []))).code).toBe(0)
       await expect.poll(() => readdir(path.join(tasksOf(at), '.unsaved'))).toEqual([])
@@ -334,7 +353,12 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
     ]
     for (const wave of waves) await Promise.all(wave.map((run) => run()))
     await expect.poll(lowNodes, { timeout: 60_000 }).not.toHaveLength(2)
-    expect(await site.output('ana', 'echo fine')).toEqual(['fine'])
+    const free = (await lowNodes()).includes('host-1') ? agent(1) : agent(0)
+    const env = { SUBMARINE_ADDRESS: free.url, SUBMARINE_TOKEN: site.tokens.ana }
+    const cwd = await mkdtemp(path.join(scratch, 'project-'))
+    await writeFile(path.join(cwd, 'data'), `${quota}\n`)
+    const run = await runCli(['run', '--memory', '128Mi', '--', 'cat', 'data'], { env, cwd })
+    expect(run, run.stderr).toMatchObject({ code: 0, stdout: `${quota}\n` })
     await expectIntact(kept)
     const reasons = async () =>
       (await site.as('mallory').call('experiments.list', {})).items

@@ -70,6 +70,7 @@ export async function create(
   const idempotency = idempotencyOf(owner, requested, options)
   const earlier = await earlierResult(cluster, idempotency)
   if (earlier) return earlier
+  checkUnsavedTasks(cluster.state(), owner)
   const spec = await resolveSpec(deps, actor, requested)
   if (options.dryRun) {
     // Require a leader. Without one, the plan would wrongly report all nodes as unreachable.
@@ -77,7 +78,6 @@ export async function create(
     checkQueue(cluster.state(), spec)
     checkActive(cluster.state(), owner, sizeOfSpec(spec))
     checkSubmission(cluster.state(), owner, spec)
-    checkUnsavedTasks(cluster.state(), owner)
     checkContainer(cluster.state(), spec, owner)
     checkRunnable(cluster.state(), spec, owner)
     return {

@@ -65,14 +65,15 @@ export class UnsavedOutputs {
     }
   }
 
-  /** Returns all unsaved files of one attempt as a tar file, whose size is not known in advance. */
+  /** Returns unsaved files of one attempt as a tar file, whose size is not known in advance. */
   async archive(actor: Actor, ref: string, selection: Selection): Promise<Pick<Download, 'name' | 'open'>> {
     const target = await this.#toRead(actor, ref, selection)
-    if (selection.path)
-      throw new ProblemError('invalid_request', 'The archive of unsaved files always has all of them.', {
-        hint: 'Leave out the path.',
-      })
-    return { name: `${target.task}-unsaved.tar`, open: () => this.#access.open(target) }
+    const { path = '' } = selection
+    if (path && !(await this.#firstAt(target, path))) throw notFound(ref, path)
+    return {
+      name: `${nameOf(path) || target.task}.tar`,
+      open: () => this.#access.open({ ...target, path, asTar: true }),
+    }
   }
 
   async save(actor: Actor, ref: string): Promise<Experiment> {

@@ -28,9 +28,9 @@ interface Listing extends UnsavedTarget {
   readonly count: number
 }
 
-/** Without a path, it selects a tar file of everything. */
 interface Content extends UnsavedTarget {
-  readonly path?: string
+  readonly path: string
+  readonly asTar?: boolean
   readonly range?: Range | undefined
 }
 
@@ -90,7 +90,7 @@ export class UnsavedAccess {
 
   async #open(query: Content): Promise<Readable> {
     const reader = await this.#readerOf(query)
-    return streamOf(() => (query.path ? reader.read(query.path, query.range) : reader.archive()))
+    return streamOf(() => (query.asTar ? reader.archive(query.path) : reader.read(query.path, query.range)))
   }
 
   async #list(query: Listing): Promise<Page> {

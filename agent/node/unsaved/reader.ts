@@ -85,9 +85,19 @@ export class UnsavedReader {
     yield* readBlocks(file, range?.start ?? 0, range ? range.end + 1 : stats.size)
   }
 
-  /** Yields a tar file with a directory for each root. GNU tar leaves out holes, and takes any depth. */
-  async *archive(): AsyncGenerator<Buffer> {
-    const members = [...this.#roots].flatMap(([name, { base }]) => ['--directory', dirname(base), name])
+  /** Yields a tar file of one path, or for "", with a directory for each root. GNU tar leaves out holes, and takes any depth. */
+  async *archive(shown: string): AsyncGenerator<Buffer> {
+    const path = (shown && (await this.locate(shown))) ?? ''
+    await using parent = shown ? await openDirectory(this.#roots, parentOf(path)) : undefined
+    const members = parent
+      ? [
+          '--directory',
+          `/proc/${process.pid}/fd/${parent.handle.fd}`,
+          '--null',
+          '--verbatim-files-from',
+          '--files-from=-',
+        ]
+      : [...this.#roots].flatMap(([name, { base }]) => ['--directory', dirname(base), name])
     const words = [
       '--create',
       '--sparse',
@@ -97,7 +107,11 @@ export class UnsavedReader {
       '--mode=ug-s',
       ...members,
     ]
-    const child = spawn('tar', words, { stdio: ['ignore', 'pipe', 'ignore'] })
+    const child = spawn('tar', words, { stdio: ['pipe', 'pipe', 'ignore'] })
+    // A name can be any bytes, which an argument cannot.
+    child.stdin
+      .on('error', () => child.kill())
+      .end(parent && Buffer.concat([decodeName(nameOf(path)), Buffer.alloc(1)]))
     const closed = once(child, 'close').then(
       ([code]) => code === 0,
       () => false,

@@ -18,8 +18,7 @@ export function artifactSource(api: Api, experiment: string, task: string, unsav
         params: { experiment, task, path },
         query: { sha256, unsaved },
       }),
-    archiveUrl: (path) =>
-      urlOf(routes['experiments.archive'], { params, query: selection(unsaved ? '' : path) }),
+    archiveUrl: (path) => urlOf(routes['experiments.archive'], { params, query: selection(path) }),
   }
 }
 
