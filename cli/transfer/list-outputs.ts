@@ -50,9 +50,16 @@ export async function listOutputs(
   if (!onlyUnsaved) await add({ task })
   let error: Error | undefined
   for (const source of unsaved)
-    await add(source).catch((cause: Error) => {
-      if (!failedWith(cause, 'forbidden', 'node_unreachable', 'busy')) throw cause
-      error = cause
-    })
+    // The node needs about a minute for each million files, and the client repeats each request for 15 seconds.
+    for (let tries = 1; ; tries++)
+      try {
+        await add(source)
+        break
+      } catch (cause) {
+        if (failedWith(cause, 'busy') && tries < 12) continue
+        if (!failedWith(cause, 'forbidden', 'node_unreachable', 'busy')) throw cause
+        error = cause as Error
+        break
+      }
   return { items: [...items.values()], ...(error && { error }) }
 }

@@ -39,8 +39,8 @@ interface Page {
   readonly isLast: boolean
 }
 
-/** A request waits this long for files that are still being set aside. */
-const setAsideMs = 20_000
+/** A request waits this long for files that are still being set aside. Clients give up on a slower response. */
+const setAsideMs = 3000
 const timeoutMs = 120_000
 /** A listing stays open for its next page, because a directory can have millions of entries. */
 const openListings = { max: 16, ms: 60_000 }
