@@ -21,7 +21,7 @@ import { startLivenessLog } from '../cluster/liveness-log.ts'
 import type { DataFolder } from '../store/data-directory/data-folder.ts'
 import type { Member } from '../cluster/member.ts'
 import { Membership } from '../cluster/membership.ts'
-import { startNodeWatch } from '../controllers/node-watch/watch.ts'
+import { type NodeWatch, startNodeWatch } from '../controllers/node-watch/watch.ts'
 import { theCluster } from '../state/state.ts'
 import { departure } from '../cluster/departure.ts'
 import type { Monitor } from '../monitoring/monitor.ts'
@@ -82,9 +82,9 @@ export async function start(
   )
   started.add(startLivenessLog(cluster, log), (it) => it.stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)
-  started.add(startNodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
+  const nodeWatch = started.add(startNodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
   const isServer = !folder.identity.tie_breaker
-  if (isServer) startServerWork(context, core, blobStores, monitor, services)
+  if (isServer) startServerWork(context, core, blobStores, monitor, services, nodeWatch)
   started.add(reporter, (it) => it.stop())
   void founded.then(() => reporter.start())
   if (images) started.add(images, (it) => it.stop()).start()
@@ -143,6 +143,7 @@ function startServerWork(
   blobStores: BlobStores,
   monitor: Monitor,
   services: Services,
+  nodeWatch: NodeWatch,
 ): void {
   const controllers = [
     drainController,
@@ -162,7 +163,7 @@ function startServerWork(
   for (const chore of startRetention({ cluster, tracking }, log)) started.add(chore, (it) => it.stop())
   started.add(startArchivist({ cluster, log }), (it) => it.stop())
   for (const chore of startMaintenance(cluster, tracking, log)) started.add(chore, (it) => it.stop())
-  const surroundings = () => surroundingsOf(cluster, Date.now)
+  const surroundings = () => ({ ...surroundingsOf(cluster, Date.now), replaceable: nodeWatch.replaceable() })
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...blobStores, tracking, log }), (it) => it.stop()).start()
   const scrubber = new Scrubber({ cluster, ...blobStores, tracking, log })

@@ -112,11 +112,10 @@ export class Pass {
     })
   }
 
-  *run(): Generator<void, Plan, void> {
-    this.#view.refresh(this.#surroundings)
-    yield
-    for (const hold of nominationHolds(this.#index, this.#state, this.#surroundings.now)) this.#held.add(hold)
-    yield
+  /** Plans all pending workloads. `earlier` has the capacity that is already held for others. */
+  *run(earlier: readonly Hold[] = []): Generator<void, Plan, void> {
+    yield* this.#begin()
+    for (const hold of earlier) this.#held.add(hold)
     const evict = overruns(this.#index, this.#state, this.#surroundings.now)
     for (const eviction of evict) {
       this.#commands.push({ type: 'workload.evict', ...eviction })
@@ -130,6 +129,28 @@ export class Pass {
     const place = [...this.#place].map(([workload, placements]) => ({ workload, placements }))
     const [commands, { preempt }, { holds }] = [this.#commands, this.#heads, this.#held]
     return { commands, place, wait: this.#reasonUpdates.wait, preempt, evict, holds }
+  }
+
+  /**
+   * Plans only the gang of one pending task, and leaves the index as it was. Returns its placement, or with `mayWait`
+   * the preemption or hold that gets it one later.
+   */
+  *runGang(task: string, mayWait: boolean): Generator<void, { command?: Command; hold?: Hold }, void> {
+    const entry = this.#index.lanes.entry(this.#state.tasks.get(task)?.workload ?? '')
+    const gang = entry?.gangs.find(({ tasks }) => tasks.some(({ id }) => id === task))
+    if (!entry || !gang) return {}
+    yield* this.#begin()
+    const verdict = this.#try(gang, entry.running === 0, false)
+    this.undo()
+    const { hold } = verdict?.first && mayWait ? yield* this.#heads.makeWay(gang, false) : {}
+    return { command: this.#commands[0], hold }
+  }
+
+  *#begin(): Generator<void, void, void> {
+    this.#view.refresh(this.#surroundings)
+    yield
+    for (const hold of nominationHolds(this.#index, this.#state, this.#surroundings.now)) this.#held.add(hold)
+    yield
   }
 
   /** Returns a verdict if a quota is exceeded or held. `first` means that the workload has no running tasks. */

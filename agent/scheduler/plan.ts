@@ -2,6 +2,7 @@ import type { State } from '../state/state.ts'
 import { ClusterIndex, finish } from './cluster-index.ts'
 import { Pass, type PassOptions, type Plan } from './pass.ts'
 import type { Surroundings } from './surroundings.ts'
+import { Replacements } from './replacements.ts'
 
 export type { Surroundings } from './surroundings.ts'
 
@@ -20,10 +21,14 @@ export function* planSteps(
   surroundings: Surroundings,
   options: PassOptions = {},
 ): Generator<void, Plan, void> {
-  const pass = new Pass(index, state, surroundings, options)
+  const replacements = new Replacements(index, state, surroundings)
+  let pass: Pass | undefined
   try {
-    return yield* pass.run()
+    pass = new Pass(index, yield* replacements.run(), surroundings, options)
+    const found = yield* pass.run(replacements.holds)
+    return { ...found, commands: [...replacements.commands, ...found.commands] }
   } finally {
-    pass.undo()
+    pass?.undo()
+    replacements.undo()
   }
 }

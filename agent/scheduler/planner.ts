@@ -64,7 +64,7 @@ export class Planner {
     }
     // Heartbeats arrive every second, so they trigger a pass only if workloads may be pending.
     const heard = () => {
-      if (!this.#index || this.#index.lanes.size) wake()
+      if (!this.#index || this.#index.lanes.size || surroundings().replaceable?.length) wake()
     }
     this.#unsubscribe = [cluster.onApplied(follow), cluster.onStatus(wake), cluster.peers.onLiveness(heard)]
     const pass = setInterval(wake, fullPassMs)

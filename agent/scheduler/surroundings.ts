@@ -4,6 +4,7 @@ import { imagesOn } from '../state/images.ts'
 import { cachedKernelsOf } from '../state/kernels.ts'
 import type { BlobRow } from '../state/state.ts'
 import { blockedGpus } from './blocked.ts'
+import type { LostAttempt } from '../state/commands/attempt.ts'
 
 /** The planner's inputs that are not part of the replicated state. */
 export interface Surroundings {
@@ -19,6 +20,8 @@ export interface Surroundings {
   readonly upload: (sha256: string) => Pick<BlobRow, 'bytes' | 'holders' | 'tree'> | undefined
   /** Returns the size of each kernel that a workload starts with, and the node that built it. */
   readonly kernels?: (workload: string) => readonly Pick<BlobRow, 'bytes' | 'holders'>[]
+  /** The attempts on unreachable nodes whose loss policy allows a replacement by now. */
+  readonly replaceable?: readonly LostAttempt[]
 }
 
 const nothingBlocked: ReadonlyMap<string, StoredReason> = new Map()

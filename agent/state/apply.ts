@@ -30,6 +30,7 @@ import * as backups from './rules/backups.ts'
 import * as monitoring from './rules/monitoring.ts'
 import * as queues from './rules/queues.ts'
 import * as removal from './rules/removal.ts'
+import * as replacement from './rules/replacement.ts'
 import * as kerberos from './rules/kerberos.ts'
 import * as policy from './rules/policy.ts'
 import * as reservations from './rules/reservations.ts'
@@ -104,6 +105,8 @@ const rules: Rules<Command> = {
   'workload.preempt': preemption.preempt,
   'workload.evict': eviction.evictTasks,
   'task.lost': loss.taskLost,
+  'task.replace': replacement.replace,
+  'task.preempt_to_replace': replacement.preemptToReplace,
   'task.resume': leases.resume,
   'task.adopt': adopt,
   'task.idle': idle.idle,

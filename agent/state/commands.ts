@@ -14,7 +14,7 @@ import type {
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { KindCommand } from '../kinds/commands.ts'
 import type { Origin } from './audit/origin.ts'
-import type { AttemptCommand } from './commands/attempt.ts'
+import type { AttemptCommand, LostAttempt } from './commands/attempt.ts'
 import type { AuthorityCommand } from './commands/ca.ts'
 import type { AuditCommand } from './commands/audit.ts'
 import type { IdentityCommand } from './commands/identity.ts'
@@ -99,7 +99,9 @@ export type Command =
   | { type: 'workload.recall'; record: Archived; read_at: number }
   /** Records the pending reason of a workload that the planner could not place. */
   | { type: 'workload.wait'; id: string; reason: StoredReason }
-  | { type: 'workload.place'; id: string; placements: readonly Placement[] }
+  | Place
+  /** Ends attempts on unreachable nodes, and places their successors. Needs level 3. */
+  | { type: 'task.replace'; lost: readonly LostAttempt[]; places: readonly Place[] }
   | TaskReport
   /** One node's reports on several attempts, from about the same time. */
   | { type: 'task.reports'; reports: readonly TaskReport[] }
@@ -150,6 +152,12 @@ export type CommandOf<T extends Command['type']> = Extract<Command, { type: T }>
 
 /** The actor of the commands that the cluster proposes by itself. */
 export const system: Actor = { kind: 'system' }
+
+interface Place {
+  type: 'workload.place'
+  id: string
+  placements: readonly Placement[]
+}
 
 export interface Placement {
   readonly task: string

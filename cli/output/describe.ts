@@ -41,7 +41,7 @@ const nodeOf = (task: Task): string | null =>
       : `${task.node_name} (unreachable)`
 
 export const confirmDownHint = (node: string): string =>
-  `Its tasks are on hold until it responds. If you are sure that the node is powered off, run: submarine node confirm-down ${plain(node)}`
+  `Its tasks are on hold until it responds, unless their loss policy lets them move and another node has capacity. If you are sure that the node is powered off, run: submarine node confirm-down ${plain(node)}`
 
 /** Returns a warning for each unreachable node that has tasks of the experiment. */
 export function unreachableWarnings(terminal: Terminal, { tasks }: Experiment): string {

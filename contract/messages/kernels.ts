@@ -55,8 +55,9 @@ export const kernels = templates({
   ],
   'session.node_lost': [
     ({ node }: Args<'node'>) =>
-      `${node} is unreachable. The session moves to another node after about two minutes.`,
-    ({ node }) => `${node} 无法访问。会话将在约两分钟后迁移到其他节点。`,
+      `${node} is unreachable. The session moves after about two minutes if another node can run it. Otherwise it continues when ${node} returns.`,
+    ({ node }) =>
+      `${node} 无法访问。如果其他节点可以运行该会话，它将在约两分钟后迁移；否则会在 ${node} 恢复后继续。`,
   ],
   'session.node_awaited': [
     ({ node }: Args<'node'>) =>

@@ -112,11 +112,22 @@ describe('task leases', () => {
     expect((await testLab.get(held)).tasks[0]).toMatchObject({ state: 'Running', attempt: 1 })
   })
 
-  it('pauses a task before it is retried on another node, and kills it when its agent is back', async () => {
-    const testLab = (lab = await Lab.start({ env: { SUBMARINE_TEST_TIME_SCALE: '1' } }))
+  it('replaces a paused task that fits elsewhere, and resumes a task and a gang that do not', async () => {
+    const testLab = (lab = await Lab.start({ cpu: 2, env: { SUBMARINE_TEST_TIME_SCALE: '1' } }))
     const dead = await follower(testLab)
-    const id = await submitTo(testLab, dead, endless('leased', { loss_policy: 'lease 10 s' }))
+    const lease = { loss_policy: 'lease 10 s', resources: 'cpu=0.2, memory=64Mi' }
+    const id = await submitTo(testLab, dead, endless('leased', lease))
     const [task] = await dead.processes()
+    const tied = await submitTo(
+      testLab,
+      dead,
+      endless('tied', { ...lease, constraints: [`node = ${dead.name}`] }),
+    )
+    const gang = await testLab.submit(
+      endless('gang', { ...lease, replicas: 3, resources: 'cpu=1.1, memory=64Mi' }),
+    )
+    await testLab.until(gang.id, running)
+    const staying = (await dead.processes()).filter(({ pid }) => pid !== task?.pid)
     await dead.kill()
     let overlap = false
     const moved = await testLab.until(
@@ -130,7 +141,13 @@ describe('task leases', () => {
     expect(overlap).toBe(false)
     expect(moved.tasks[0]?.node).not.toBe(dead.node)
     expect(moved.tasks[0]?.past?.[0]?.reason).toMatchObject({ code: 'node_lost' })
+    expect(staying.map(isStopped)).toEqual([true, true])
     await dead.start()
     await eventually('the replaced attempt is killed', () => task && !isAlive(task))
+    await eventually('the other attempts are no longer paused', () => !staying.some(isStopped))
+    expect(staying.map(isAlive)).toEqual([true, true])
+    for (const one of [tied, gang.id])
+      for (const each of (await testLab.get(one)).tasks)
+        expect(each).toMatchObject({ state: 'Running', attempt: 1 })
   })
 })

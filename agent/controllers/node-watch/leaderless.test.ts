@@ -100,3 +100,15 @@ describe('fifty tasks without a leader', () => {
     expect(running()).toHaveLength(25)
   })
 })
+
+it('resumes the paused tasks of a node that was cut off, if no other node could take them', () => {
+  const [isolated, ...others] = world.hosts
+  for (const { id } of others) world.propose({ type: 'node.cordon', node: id, reason: '' })
+  if (isolated) isolated.link = 'down'
+  advanceSeconds(lease + 60)
+  expect(running().length).toBeLessThan(50)
+  setLinks('up')
+  advanceSeconds(10)
+  expect(world.told.filter((line) => !line.startsWith('task.resumed leased'))).toEqual([])
+  expect(running()).toHaveLength(50)
+})

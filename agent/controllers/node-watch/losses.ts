@@ -7,6 +7,7 @@ import { hasBegun } from '../../state/rules/loss.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads.ts'
 import { leaseLength } from '../../time/time-scale.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 /**
  * A safety margin on top of the lease and grace period. It covers clock drift (5% at the shortest usual lease) and a
@@ -34,6 +35,15 @@ export function lossesDue(
     const node = task.node === null ? undefined : judged.get(task.node)
     return node && holdsResources(task.state) ? (lossOf(state, task, node, unrenewed) ?? []) : []
   })
+}
+
+/** Returns whether a lost attempt could still continue, and so ends only when the planner replaces it. */
+export function awaitsReplacement(state: State, lost: Lost): boolean {
+  const task = state.tasks.get(lost.task)
+  const row = task && state.workloads.get(task.workload)
+  if (!row || lost.unstarted || task.evict || row.stop_requested) return false
+  // Replicas and builds have no work of a user to lose, and their controllers count on the loss.
+  return (lost.resumes !== undefined || row.kind === 'experiment') && supportsLevel(state, 3)
 }
 
 function lossOf(

@@ -2,10 +2,11 @@ import { failedWith } from '../../../contract/index.ts'
 import type { Cluster, NodeLiveness } from '../../cluster/cluster.ts'
 import { type Chore, startChore } from '../../cluster/leader-chore.ts'
 import type { Log } from '../../daemon/log.ts'
-import { type Command, system } from '../../state/commands.ts'
+import { system } from '../../state/commands.ts'
+import type { LostAttempt } from '../../state/commands/attempt.ts'
 import type { State } from '../../state/state.ts'
 import { IdleWatch } from './idle.ts'
-import { lossesDue } from './losses.ts'
+import { awaitsReplacement, lossesDue } from './losses.ts'
 
 export interface NodeWatchOptions {
   readonly cluster: Cluster
@@ -14,6 +15,11 @@ export interface NodeWatchOptions {
   readonly sinceRenewed: (node: string) => Promise<number>
   /** A monotonic clock, in milliseconds. */
   readonly clock?: () => number
+}
+
+export interface NodeWatch extends Chore {
+  /** Returns the attempts that the planner may replace, as of the last check. */
+  replaceable(): readonly LostAttempt[]
 }
 
 /**
@@ -25,24 +31,31 @@ export function startNodeWatch({
   log,
   sinceRenewed,
   clock = () => performance.now(),
-}: NodeWatchOptions): Chore {
+}: NodeWatchOptions): NodeWatch {
   let idle = new IdleWatch()
-  return startChore(cluster, log, {
+  let replaceable: readonly LostAttempt[] = []
+  const chore = startChore(cluster, log, {
     subscribe: (run) => cluster.peers.onLiveness(run),
     failure: 'checking the nodes failed',
     expectsRefusals: true,
-    reset: () => (idle = new IdleWatch()),
+    reset() {
+      idle = new IdleWatch()
+      replaceable = []
+    },
     async work() {
       // The table is as new as the state, so it has the heartbeat that came before any resume in the state.
       const [state, table] = [cluster.state(), cluster.peers.liveness()]
       const losses = await confirmedLosses(state, table, sinceRenewed)
-      for (const command of [...losses, ...idle.look(state, table, clock())])
+      replaceable = losses.filter((lost) => awaitsReplacement(state, lost))
+      const ended = losses.filter((lost) => !awaitsReplacement(state, lost))
+      for (const command of [...ended, ...idle.look(state, table, clock())])
         await cluster.propose(command, system).catch((error: unknown) => {
           // An outdated command must not prevent the others.
           if (!failedWith(error, 'stale_attempt', 'conflict', 'not_found')) throw error
         })
     },
   })
+  return { ...chore, replaceable: () => replaceable }
 }
 
 /** A lease that looks expired to this leader may have been renewed by another one. */
@@ -50,7 +63,7 @@ async function confirmedLosses(
   state: State,
   table: ReadonlyMap<string, NodeLiveness>,
   sinceRenewed: NodeWatchOptions['sinceRenewed'],
-): Promise<Command[]> {
+): Promise<LostAttempt[]> {
   const doubtful = new Set<string>()
   const losses = lossesDue(state, table, (node) => (doubtful.add(node), 0))
   if (!doubtful.size) return losses

@@ -1,9 +1,6 @@
 import type { Controller } from '../../controllers/controller.ts'
-import { mayBeFenced } from '../../state/rules/volume-use.ts'
+import { mayBeFenced, volumePatienceMs } from '../../state/rules/volume-use.ts'
 import { allVolumes, volumeOf } from '../../state/volumes.ts'
-
-/** How long an unused volume waits for an unreachable node to finish its sync. It equals the default lease. */
-export const volumePatienceMs = 10 * 60_000
 
 /** Fences the volumes of an unreachable node that no lost task fences. The IDs are node IDs. */
 export const volumeController: Controller = {

@@ -12,7 +12,8 @@ import type { VolumeCommand } from './commands.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { ownerOfTrash, volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
-import { volumeController, volumePatienceMs } from './controller.ts'
+import { volumePatienceMs } from '../../state/rules/volume-use.ts'
+import { volumeController } from './controller.ts'
 
 const id = 'ana/data'
 const writes = { volumes: [{ name: 'data', target: '/data', read_only: false }] }

@@ -3,14 +3,7 @@ import type { Eviction } from '../state.ts'
 
 /** Commands that end attempts early, or report their condition. */
 export type AttemptCommand =
-  /** A pending workload preempts others. `nominate` says where it will be placed afterwards. */
-  | {
-      type: 'workload.preempt'
-      id: string
-      victims: readonly Victim[]
-      reason: StoredReason
-      nominate?: readonly { readonly task: string; readonly node: string; readonly gpus: readonly string[] }[]
-    }
+  | Preempt
   /** Evicts tasks, each with its whole gang. */
   | {
       type: 'workload.evict'
@@ -18,18 +11,9 @@ export type AttemptCommand =
       tasks: readonly string[]
       eviction: Omit<Eviction, 'at' | 'grace_seconds'> & { readonly grace_seconds?: number }
     }
-  /**
-   * Marks an attempt as lost. With `unstarted`, this applies only if the node never announced the start. With `resumes`,
-   * it applies only if the task has been resumed exactly that often.
-   */
-  | {
-      type: 'task.lost'
-      task: string
-      attempt: number
-      reason: StoredReason
-      unstarted?: boolean
-      resumes?: number
-    }
+  | LostAttempt
+  /** Frees capacity for a later `task.replace`. Needs level 3. */
+  | { type: 'task.preempt_to_replace'; lost: readonly LostAttempt[]; preemption: Preempt }
   /** Asks to continue an attempt that its node paused `seconds` ago. */
   | { type: 'task.resume'; task: string; attempt: number; seconds: number }
   /** Moves the supervision of a workload's remote tasks from one node to another. */
@@ -38,6 +22,28 @@ export type AttemptCommand =
   | { type: 'task.idle'; task: string; attempt: number; idle_seconds: number }
   /** Reports whether the server of an attempt passes its health check. */
   | { type: 'task.server'; task: string; attempt: number; port: number; ready: boolean }
+
+/**
+ * Marks an attempt as lost. With `unstarted`, this applies only if the node never announced the start. With `resumes`,
+ * it applies only if the task has been resumed exactly that often.
+ */
+export interface LostAttempt {
+  type: 'task.lost'
+  task: string
+  attempt: number
+  reason: StoredReason
+  unstarted?: boolean
+  resumes?: number
+}
+
+/** A pending workload preempts others. `nominate` says where it will be placed afterwards. */
+interface Preempt {
+  type: 'workload.preempt'
+  id: string
+  victims: readonly Victim[]
+  reason: StoredReason
+  nominate?: readonly { readonly task: string; readonly node: string; readonly gpus: readonly string[] }[]
+}
 
 /** A workload to preempt. For an array, `tasks` selects some of its tasks. */
 export interface Victim {

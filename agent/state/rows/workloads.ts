@@ -93,7 +93,7 @@ export interface Nomination {
   readonly until: string
   /** The capacity is within the user's or team's guarantee, so other teams may not take it at any priority. */
   readonly guaranteed?: true
-  /** Replicas were drained for it, so no other workload may take the capacity. */
+  /** Replicas were drained or its own gang was stopped for it, so no other workload may take the capacity. */
   readonly exclusive?: true
   readonly places: readonly {
     readonly node: string

@@ -34,5 +34,9 @@ export function resume(tx: Transaction, { task: id, attempt, seconds }: CommandO
   if (task.attempt !== attempt || !holdsResources(task.state))
     throw new ProblemError('stale_attempt', `Attempt ${attempt} of ${id} has already ended.`)
   tx.put('tasks', id, { ...task, resumes: (task.resumes ?? 0) + 1 })
+  // Capacity that was freed for a successor is no longer needed. That of an array may be for another task.
+  const row = tx.getOrThrow('workloads', task.workload, 'workload')
+  if (row.nominated && !row.spec.array && !task.evict && supportsLevel(tx.state, 3))
+    tx.put('workloads', row.id, { ...row, nominated: null })
   tx.record('task.resumed', { kind: 'task', id }, { id, seconds })
 }

@@ -25,32 +25,41 @@ export const preemptionBounds = {
 
 type Nominees = NonNullable<CommandOf<'workload.preempt'>['nominate']>
 
+/** Evicts the victims and holds their capacity. The checks read `pending`, in which the preemptor's tasks must be pending. */
 export function preempt(
   tx: Transaction,
   { id, victims, reason, nominate }: CommandOf<'workload.preempt'>,
+  pending = tx,
 ): void {
-  const preemptor = workloadOf(tx.state, id)
+  const preemptor = workloadOf(pending.state, id)
   if (!preemptor || preemptor.stop_requested || isFinal(preemptor.state))
     throw new ProblemError('conflict', `${id} is not pending.`)
-  const waiting = waitingOf(tx, preemptor, nominate)
+  const waiting = waitingOf(pending, preemptor, nominate)
   if (!waiting.length || !victims.length)
     throw new ProblemError('conflict', `${id} has no pending tasks, or no jobs to preempt were named.`)
   const leaving: TaskRow[] = []
   const chosen = victims.map((victim) => {
-    const checked = checkVictim(tx, preemptor, victim)
+    const checked = checkVictim(pending, preemptor, victim)
     leaving.push(...checked.tasks)
     // Check all victims so far, because together they can break a guarantee that none breaks alone.
-    checkReason(tx, preemptor, waiting, checked.workload, leaving)
+    checkReason(pending, preemptor, waiting, checked.workload, leaving)
     return checked
   })
   for (const { workload, tasks } of chosen) preemptVictim(tx, workload, tasks, reason)
-  const graceMs =
-    Math.max(...chosen.map(({ workload }) => workload.drain_seconds + workload.grace_seconds)) * 1000
-  const until = new Date(Date.parse(tx.at) + graceMs + preemptionBounds.nominatedMs).toISOString()
+  const until = nominatedUntil(
+    tx,
+    chosen.map(({ workload }) => workload),
+  )
   const row = tx.getOrThrow('workloads', id, 'workload')
   const places = nominate ? namedPlaces(waiting, nominate) : placesOf(leaving)
-  const guaranteed = isWithinGuarantee(tx.state, preemptor, waiting) && { guaranteed: true as const }
+  const guaranteed = isWithinGuarantee(pending.state, preemptor, waiting) && { guaranteed: true as const }
   tx.put('workloads', id, { ...row, nominated: { until, places, ...guaranteed } })
+}
+
+/** Returns until when (RFC 3339) the capacity of workloads that begin to stop now is held. */
+export function nominatedUntil(tx: Transaction, stopping: readonly Workload[]): string {
+  const graceMs = Math.max(...stopping.map((one) => one.drain_seconds + one.grace_seconds)) * 1000
+  return new Date(Date.parse(tx.at) + graceMs + preemptionBounds.nominatedMs).toISOString()
 }
 
 /** Returns the pending tasks that get the freed capacity. For an array, only the nominated tasks count. */
@@ -143,7 +152,7 @@ const placesOf = (leaving: readonly TaskRow[]): Nomination['places'] =>
   leaving.flatMap(({ node, gpus, resources }) => (node === null ? [] : [{ node, gpus, resources }]))
 
 /** Returns the placements that the planner nominated, which can combine free and preempted capacity. */
-function namedPlaces(waiting: readonly TaskRow[], nominate: Nominees): Nomination['places'] {
+export function namedPlaces(waiting: readonly TaskRow[], nominate: Nominees): Nomination['places'] {
   const byId = new Map(waiting.map((task) => [task.id, task]))
   return nominate.map(({ task, node, gpus }) => {
     const resources = byId.get(task)?.resources

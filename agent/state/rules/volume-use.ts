@@ -113,6 +113,15 @@ export function fenceVolumesOf(tx: Transaction, task: TaskRow): void {
       setStatus(tx, row, { fenced: true })
 }
 
+/** How long an unused volume waits for an unreachable node to finish its sync. It equals the default lease. */
+export const volumePatienceMs = 10 * 60_000
+
+/** Called after a task was lost with its node. Volumes that it only read may move once the node is overdue. */
+export function fenceOverdueVolumes(tx: Transaction, { node }: TaskRow): void {
+  const since = tx.get('nodes', node ?? '')?.unreachable_since
+  if (node && since && Date.parse(tx.at) >= Date.parse(since) + volumePatienceMs) fenceVolumesOn(tx, node)
+}
+
 export const mayBeFenced = (status: VolumeStatus): boolean =>
   !status.in_use && !status.fenced && needsNode(status)
 

@@ -20,8 +20,10 @@ import { gangsOf, workloadOf } from '../../../state/workloads.ts'
 import { judge } from '../../../peers/liveness.ts'
 import { isMajority, vouchedFor } from '../../../peers/renewals.ts'
 import { drainController } from '../../drains.ts'
-import { lossesDue } from '../losses.ts'
+import { awaitsReplacement, lossesDue } from '../losses.ts'
 import { type Faults, Host } from './host.ts'
+import { plan } from '../../../scheduler/plan.ts'
+import { calm } from '../../../scheduler/surroundings.ts'
 
 const GiB = 1024 ** 3
 /** All three hosts vote. */
@@ -65,7 +67,7 @@ export class World {
   readonly #replaced = new Map<string, number>()
   readonly #planning: Planning | undefined
   #liveness: ReadonlyMap<string, NodeLiveness> = new Map()
-  readonly #decided: CommandOf<'task.lost'>[] = []
+  readonly #decided = new Map<string, CommandOf<'task.lost' | 'task.replace'>>()
   #index = 0
   #submitted = 0
 
@@ -166,22 +168,39 @@ export class World {
     this.#liveness = table
     const unrenewed = (node: string) =>
       this.faults.forgetful || this.faults.impatient ? Infinity : this.#sinceRenewed(node)
-    // A decision can take seconds to be committed, and its node may return in the meantime.
-    for (const command of this.#decided.splice(0))
-      if (this.chance(0.8)) this.#decided.push(command)
-      else
-        this.propose(
-          this.faults.careless
-            ? { ...command, resumes: this.state.tasks.get(command.task)?.resumes ?? 0 }
-            : command,
-        )
-    for (const command of lossesDue(this.state, table, unrenewed))
-      if (command.resumes === undefined) this.propose(command)
-      else if (!this.#decided.some(({ task }) => task === command.task)) this.#decided.push(command)
     const now = Date.UTC(2026, 0, 1) + this.now * 1000
+    this.#commitDecided()
+    this.#decide(lossesDue(this.state, table, unrenewed), now)
     for (const node of drainController.all(this.state))
       for (const command of drainController.reconcile(this.state, node, now).commands ?? [])
         this.propose(command)
+  }
+
+  #decide(losses: readonly CommandOf<'task.lost'>[], now: number): void {
+    const replaceable = losses.filter((lost) => awaitsReplacement(this.state, lost))
+    const liveness = (node: string) => this.#liveness.get(node)?.liveness ?? 'unknown'
+    const planned = replaceable.length
+      ? plan(this.state, { ...calm(now), liveness, replaceable }).commands
+      : []
+    const ended = losses.filter((lost) => !replaceable.includes(lost))
+    for (const command of [...ended, ...planned.filter((one) => one.type === 'task.replace')]) {
+      const lost = command.type === 'task.lost' ? command : command.lost[0]
+      if (lost?.resumes === undefined) this.propose(command)
+      else if (!this.#decided.has(lost.task)) this.#decided.set(lost.task, command)
+    }
+  }
+
+  /** A decision can take seconds to be committed, and its node may return in the meantime. */
+  #commitDecided(): void {
+    const sent = (lost: CommandOf<'task.lost'>) =>
+      this.faults.careless ? { ...lost, resumes: this.state.tasks.get(lost.task)?.resumes ?? 0 } : lost
+    for (const [task, command] of this.#decided) {
+      if (this.chance(0.8)) continue
+      this.#decided.delete(task)
+      this.propose(
+        command.type === 'task.lost' ? sent(command) : { ...command, lost: command.lost.map(sent) },
+      )
+    }
   }
 
   #sinceRenewed(node: string): number {
@@ -287,7 +306,12 @@ export class World {
       address: `${node}:1`,
       boot_id: boot,
       gpus: [],
-      inventory: { runtimes: ['process'], default_image: null, gpus: [] } as unknown as Inventory,
+      inventory: {
+        runtimes: ['process'],
+        default_image: null,
+        gpus: [],
+        state_level: 3,
+      } as unknown as Inventory,
       allocatable: { cpu: 6, memory: GiB, gpu: 0, disk: GiB },
     }
   }
