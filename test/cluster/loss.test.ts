@@ -124,7 +124,7 @@ describe('task leases', () => {
       endless('tied', { ...lease, constraints: [`node = ${dead.name}`] }),
     )
     const gang = await testLab.submit(
-      endless('gang', { ...lease, replicas: 3, resources: 'cpu=1.1, memory=64Mi' }),
+      endless('gang', { ...lease, roles: { worker: { replicas: 3 } }, resources: 'cpu=1.1, memory=64Mi' }),
     )
     await testLab.until(gang.id, running)
     const staying = (await dead.processes()).filter(({ pid }) => pid !== task?.pid)
