@@ -8,7 +8,7 @@ import { payersOf, storedBytesOf } from '../state/storage-totals.ts'
 import { supportsLevel } from '../state/rules/upgrade.ts'
 import { usersOfUploads } from '../state/rules/upload-release.ts'
 import type { State } from '../state/state.ts'
-import { teamsOf } from '../state/user-ids.ts'
+import { isOrWasUser, teamsOf } from '../state/user-ids.ts'
 import { allWorkloads } from '../store/metadata/archive.ts'
 import { diskUsage } from '../store/upkeep/disk-usage.ts'
 import { planRetention } from '../store/upkeep/retention.ts'
@@ -29,7 +29,7 @@ export function createStorage(deps: ServiceDeps) {
   async function scan<T>(actor: Actor, user: string, work: () => Promise<T>): Promise<T> {
     if (!isSelf(actor, user)) authorize(actor, 'quota:admin')
     await cluster.barrier()
-    if (!cluster.state().users.has(user)) throw new ProblemError('not_found', `User ${user} not found.`)
+    if (!isOrWasUser(cluster.state(), user)) throw new ProblemError('not_found', `User ${user} not found.`)
     return scans.run(actor, work)
   }
   return {

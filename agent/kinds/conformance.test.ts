@@ -30,6 +30,7 @@ import { resourceContext, sealedDigest, sealedIn } from '../state/sealed.ts'
 import type { Ref } from '../state/state.ts'
 import { imageLines, isHistory, readImage, Tables } from '../store/metadata/snapshot.ts'
 import { tableOf } from './index.ts'
+import { workOf } from '../state/rules/resources.ts'
 
 type User = 'ana' | 'ben'
 let served: Served
@@ -314,12 +315,15 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   })
 
   if (!isAdminOnly)
-    test("deletes a user's personal resources with the user, but retains team resources", async () => {
+    test("retains a deleted user's resources, except personal credentials", async () => {
+      for (const node of served.world.log.state.nodes.keys()) served.world.report(node, { state_level: 3 })
       served.world.addTeam('vision', { ana: 'member', ben: 'member' })
       await put('personal')
       await put('common', { ...first, team: 'vision' })
       served.world.log.propose({ type: 'user.delete', name: 'ana' }, admin)
-      expect([...rows().keys()]).toEqual([`${kind}:ana/common`])
+      expect(rows().has(`${kind}:ana/personal`)).toBe(kind !== 'secret' && kind !== 'notification')
+      const personal = rows().get(`${kind}:ana/personal`)
+      expect(personal && workOf(personal)?.isActive(personal)).toBeFalsy()
       expect((await send('ben', 'GET', '/ana%2Fcommon')).status).toBe(200)
     })
 

@@ -23,8 +23,10 @@ export interface KindTable<K extends KindName> {
   checkChange?(tx: Transaction, before: ResourceRow, after: Pick<ResourceRow, 'sharing'> | undefined): void
   /** Throws ProblemError to refuse a new spec for an existing resource. */
   checkSpec?(tx: Transaction, before: ResourceRow, spec: SpecOf<K>): void
-  /** Throws ProblemError to refuse a request to delete a resource. Deleting its owner deletes it in any case. */
+  /** Throws ProblemError to refuse a request to delete a resource. */
   checkDelete?(tx: Transaction, row: ResourceRow): void
+  /** Throws ProblemError to refuse the deletion of the user who owns a resource. */
+  readonly checkOwnerDelete?: (tx: Transaction, row: ResourceRow) => void
   /** For a kind that runs or submits work. Revoking the token that started it can stop it. */
   readonly work?: { isActive(row: ResourceRow): boolean; stop(tx: Transaction, row: ResourceRow): void }
   /** For a kind with `status` fields: the stored status of a new resource, and the fields that the API shows. */

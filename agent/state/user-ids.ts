@@ -4,16 +4,20 @@ import type { State } from './state.ts'
 const unknownUid = 1_000_000_000
 
 /**
- * Returns the UID and GID for a user's containers. For a user without one, such as a deleted user, it is derived from
- * the name, far above all assigned UIDs.
+ * Returns the UID and GID for a user's containers. A deleted user's files still belong to their UID. For a user
+ * without one, it is derived from the name, far above all assigned UIDs.
  */
-export function uidOf({ users }: Pick<State, 'users'>, name: string): number {
-  const uid = users.get(name)?.uid
+export function uidOf({ users, formerNames }: Pick<State, 'users' | 'formerNames'>, name: string): number {
+  const uid = (users.get(name) ?? formerNames.get(`user:${name}`))?.uid
   if (uid !== undefined) return uid
   let hash = 0x811c9dc5
   for (const byte of Buffer.from(name)) hash = Math.imul(hash ^ byte, 0x01000193) >>> 0
   return unknownUid + (hash % unknownUid)
 }
+
+/** Returns whether a name is that of a user, or of a deleted user, who may still own work. */
+export const isOrWasUser = ({ users, formerNames }: State, name: string): boolean =>
+  users.has(name) || formerNames.has(`user:${name}`)
 
 /** Returns the names of a user's teams. */
 export function teamsOf({ teams }: Pick<State, 'teams'>, name: string): string[] {

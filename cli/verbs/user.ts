@@ -121,7 +121,7 @@ function disableAndDelete(user: Command, tool: Tool): void {
     edit(tool, name, { disabled: false }, options),
   )
   deleteVerb(user, tool, {
-    note: 'Their tokens and personal secrets, environments and volumes are deleted too. Their experiments stay. A user name cannot be reused.',
+    note: 'Their tokens, personal secrets and notifications are deleted. Their sessions, schedules and personal endpoints stop. Their work stays, and their jobs continue. A user name cannot be reused.',
     requiresYes: true,
     remove: (client, name) => client.call('users.delete', { params: { user: name } }),
   })

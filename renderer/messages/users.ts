@@ -79,8 +79,8 @@ export const t = texts({
   ],
   enable: ['Enable', '启用'],
   deleteEffect: [
-    'The user’s tokens, team memberships, and personal secrets, environments and volumes are deleted. Their experiments are retained. The user name cannot be reused.',
-    '该用户的令牌、团队成员身份以及个人的机密、环境和存储卷会被删除，实验会保留。用户名不可重复使用。',
+    'The user’s tokens, team memberships, personal secrets and notifications are deleted. Their sessions, schedules and personal endpoints stop. Their work is retained, and their jobs continue. The user name cannot be reused.',
+    '该用户的令牌、团队成员身份、个人机密和通知会被删除，会话、定时任务和个人服务端点会停止。其工作成果会保留，作业会继续运行。用户名不可重复使用。',
   ],
 
   members: ['Members', '成员'],

@@ -58,7 +58,7 @@ describe('container policy', () => {
     expect(created.spec.mounts).toEqual([{ path: '/data', target: '/data', read_only: true }])
   })
 
-  it('gives a deleted user a distinct Unix UID above the range of existing users', () => {
+  it('gives an unknown user a distinct Unix UID above the range of existing users', () => {
     expect(uidOf(world.log.state, 'admin')).toBe(20_000)
     expect(uidOf(world.log.state, 'somebody')).toBeGreaterThan(1_000_000_000)
     expect(uidOf(world.log.state, 'somebody')).not.toBe(uidOf(world.log.state, 'somebody-else'))

@@ -16,6 +16,7 @@ import { authorize, mayKnowResource } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { ResourceService } from '../resources.ts'
 import { awaitNewest, type Caller, spooledSender } from './caller.ts'
+import { isOrWasUser } from '../../state/user-ids.ts'
 
 /** Converts any text to a resource name. A digest is added if more than spaces had to change. */
 export function slugOf(text: string): string {
@@ -108,7 +109,7 @@ export async function ensureProject(deps: ServiceDeps, caller: Caller, ref = usu
   if (found) return found
   const [, owner = '', name = ref] = /^([^/]+)\/(.+)$/.exec(ref) ?? []
   const isOwn = owner === caller.user.name
-  if (!isOwn && deps.cluster.state().users.has(owner)) throw projectNotFound(ref)
+  if (!isOwn && isOrWasUser(deps.cluster.state(), owner)) throw projectNotFound(ref)
   // The tasks of an array all create their project at the same moment.
   return createProject(deps, caller, isOwn ? name : ref).catch(
     (error: unknown) => find() ?? Promise.reject(error as Error),

@@ -3,6 +3,8 @@ import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import { subjectName } from '../../../contract/messages/format.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { State } from '../../state/state.ts'
+import { hasPersonalWork } from '../../state/rules/resources.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 /**
  * Throws ProblemError `invalid_request` at `pointer` if a `user:NAME` or `team:NAME` does not exist. Otherwise a
@@ -42,6 +44,14 @@ export async function deleteSubject(
     throw new ProblemError('conflict', `Reservation ${reserved.name} is only for ${subjectName(subject)}.`, {
       hint: `Delete it first: \`submarine cluster reservation delete ${reserved.id}\`.`,
     })
+  if (kind === 'user' && !supportsLevel(cluster.state(), 3) && hasPersonalWork(cluster.state(), name))
+    throw new ProblemError(
+      'conflict',
+      `Cannot delete ${name} yet: a node runs an older version, which would delete this user's work.`,
+      {
+        hint: `Finish the upgrade first. To block the account now, run \`submarine user disable ${name}\`.`,
+      },
+    )
   await cluster.propose({ type: `${kind}.delete`, name }, actor)
   if (cluster.state().quotas.has(subject)) await cluster.propose({ type: 'quota.delete', subject }, actor)
 }

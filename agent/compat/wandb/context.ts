@@ -19,6 +19,7 @@ import { allProjects, projectByNumber, type ProjectRow, titleOf } from '../../st
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Manifests } from './manifests.ts'
+import { isOrWasUser } from '../../state/user-ids.ts'
 
 /** The services that wandb's requests are translated to. */
 export interface WandbServices {
@@ -89,7 +90,7 @@ export function findProject({ deps, caller }: Context, place: Place): ProjectRow
           team === entity && teamTitles(place).some((title) => id === `${owner}/${slugOf(title)}`),
       )
       .sort((a, b) => a.status.number - b.status.number)[0]
-  const isOtherUser = entity !== caller.user.name && state.users.has(entity)
+  const isOtherUser = entity !== caller.user.name && isOrWasUser(state, entity)
   if (!isOtherUser) return projectNamed(state, caller, project)
   return allProjects(state).find((row) => row.owner === entity && titleOf(row) === project)
 }

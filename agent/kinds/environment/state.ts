@@ -13,6 +13,19 @@ export const environmentTable: KindTable<'environment'> = {
   // Images are not references: a node pulls or fetches them by name when a task starts.
   refs: ({ packages }) => (packages ? [`blob:${packages}`] : []),
 
+  /** An environment for all users is trusted and built in the name of the admin who owns it. */
+  checkOwnerDelete(tx, { id, owner }) {
+    const settings = programs.map(([key]) => environmentSettingsOf(tx.state)[key])
+    if ([tx.get('cluster', theCluster)?.default_environment, ...settings].includes(id))
+      throw new ProblemError(
+        'conflict',
+        `Cannot delete ${owner}: the cluster uses the environment ${id} for all users.`,
+        {
+          hint: 'First choose another one with `submarine environment default --all-users` or `submarine environment settings`.',
+        },
+      )
+  },
+
   /** Whoever controls the cluster's default runs code with every user's secrets, so only admins may change it. */
   checkChange(tx, { id, team }, after) {
     const sharing = buildSharing({ team, sharing: after?.sharing ?? { visibility: 'private', shares: [] } })

@@ -351,7 +351,7 @@ describe('volume failover', () => {
   )
 })
 
-test('refuses to delete a volume in use, unless its owner is deleted', () => {
+test('refuses to delete a volume in use, unless its owner is deleted below state level 3', () => {
   replica.submit('pending', writes)
   expect(replica.refusal({ type: 'resource.delete', kind: 'volume', id })).toMatch(/in use by pending/)
   replica.do({ type: 'user.delete', name: 'ana' })

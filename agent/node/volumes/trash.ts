@@ -52,7 +52,7 @@ export class VolumeTrash {
     const { cluster, node, paths, log } = this.#context
     const state = cluster.state()
     // Only root's private storage can do without the owner.
-    const uid = owner ? (state.formerNames.get(`user:${owner}`)?.uid ?? uidOf(state, owner)) : 0
+    const uid = owner ? uidOf(state, owner) : 0
     try {
       if (await new SharedVolume(directory, uid, paths).remove(signal))
         await cluster.propose({ type: 'volumes.purged', directories: [directory] }, { kind: 'node', node })

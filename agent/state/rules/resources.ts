@@ -6,7 +6,7 @@ import { tableOf } from '../../kinds/index.ts'
 import type { CommandOf } from '../commands.ts'
 import type { ResourceCommand } from '../commands/resources.ts'
 import { resourceKey, resourceRefs, resourceTarget } from '../references.ts'
-import type { Ref, ResourceRow, ResourceVersion } from '../state.ts'
+import type { Ref, ResourceRow, ResourceVersion, State } from '../state.ts'
 import { trailOf } from '../token-trail.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
@@ -130,9 +130,29 @@ export function remove(tx: Transaction, command: CommandOf<'resource.delete'>): 
   drop(tx, row)
 }
 
-/** Deletes a user's personal resources, even those in use. Team resources and compute clusters stay. */
+/** Compute clusters belong to the whole cluster, like a team's resources to the team. */
+const isPersonal = ({ team, kind }: ResourceRow) => team === null && kind !== 'compute'
+
+const isCredential = ({ kind }: ResourceRow) => kind === 'secret' || kind === 'notification'
+
+/** Returns whether a user has personal resources other than credentials. */
+export const hasPersonalWork = ({ resources }: State, owner: string): boolean =>
+  resourceRefs.find(resources, `owner:${owner}`).some((row) => isPersonal(row) && !isCredential(row))
+
+/** Before a user is deleted, deletes their personal credentials, and stops their schedules and personal endpoints. */
+export function retainOwnedBy(tx: Transaction, owner: string): void {
+  for (const row of ownedBy(tx, owner)) {
+    const { work, checkOwnerDelete } = tableOf(row.kind)
+    checkOwnerDelete?.(tx, row)
+    if (isPersonal(row) && isCredential(row)) drop(tx, row)
+    // A team's endpoint goes on serving the team. Its schedule could only submit as the deleted user.
+    else if ((isPersonal(row) || row.kind === 'schedule') && work?.isActive(row)) work.stop(tx, row)
+  }
+}
+
+/** Deletes a user's personal resources, even those in use, as state levels below 3 do. */
 export function removeOwnedBy(tx: Transaction, owner: string): void {
-  for (const row of ownedBy(tx, owner)) if (row.team === null && row.kind !== 'compute') drop(tx, row)
+  for (const row of ownedBy(tx, owner)) if (isPersonal(row)) drop(tx, row)
 }
 
 /** Before a team is deleted, gives its resources back to the members who created them. The others are left to admins. */

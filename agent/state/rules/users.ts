@@ -1,15 +1,17 @@
-import { ProblemError } from '../../../contract/index.ts'
+import { isFinal, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { UserChange } from '../commands/users.ts'
 import type { State, UserRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkNew, retire } from './names.ts'
-import { removeOwnedBy } from './resources.ts'
+import { removeOwnedBy, retainOwnedBy } from './resources.ts'
 import { leaveTeams } from './teams.ts'
 import { endTokens } from './tokens.ts'
 import { checkUid, nextUid } from './uids.ts'
 import { checkVersion } from './versions.ts'
+import { supportsLevel } from './upgrade.ts'
+import { stop } from './workloads.ts'
 
 export type NewUser = Omit<CommandOf<'user.create'>, 'type'>
 
@@ -68,14 +70,20 @@ export function setPassword(
   tx.record(code, subject(name), { who: tx.who, name })
 }
 
-/** Deletes a user. Their workloads remain under their name, which is never reused. */
+/** Deletes a user. Their work remains under their name, which is never reused. */
 export function remove(tx: Transaction, { name }: CommandOf<'user.delete'>): void {
   const row = tx.getOrThrow('users', name, 'user')
   if (isLocalAdmin(row)) checkOtherAdmin(tx.state, name)
   endTokens(tx, name)
   leaveTeams(tx, name)
-  removeOwnedBy(tx, name)
-  leaveMirror(tx, name)
+  for (const { id, owner } of tx.rows('mirrorMisses')) if (owner === name) tx.delete('mirrorMisses', id)
+  if (supportsLevel(tx.state, 3)) {
+    retainOwnedBy(tx, name)
+    stopSessions(tx, name)
+  } else {
+    removeOwnedBy(tx, name)
+    leaveMirror(tx, name)
+  }
   tx.delete('users', name)
   retire(tx, 'user', name, row.uid)
   tx.event(
@@ -85,8 +93,14 @@ export function remove(tx: Transaction, { name }: CommandOf<'user.delete'>): voi
   )
 }
 
+/** Stops the workloads that would wait for the user forever. Jobs run to their end. */
+function stopSessions(tx: Transaction, user: string): void {
+  for (const { id, owner, session, spec, state } of tx.rows('workloads'))
+    if (owner === user && (session || spec.interactive) && !isFinal(state))
+      stop(tx, { type: 'workload.stop', id })
+}
+
 function leaveMirror(tx: Transaction, user: string): void {
-  for (const { id, owner } of tx.rows('mirrorMisses')) if (owner === user) tx.delete('mirrorMisses', id)
   for (const row of tx.rows('mirrorImports').filter(({ owner }) => owner === user))
     if (row.approved_by === null) tx.delete('mirrorImports', row.id)
     else tx.put('mirrorImports', row.id, { ...row, owner_deleted: true })
