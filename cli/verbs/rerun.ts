@@ -4,7 +4,7 @@ import { specToInput } from '../../contract/workload/spec-to-input.ts'
 import { isFinal } from '../../contract/workload/states.ts'
 import { UsageError } from '../failure.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
-import { documentOf, findExperiment } from './resolve.ts'
+import { documentOf, findToChange } from './resolve.ts'
 import { follow } from './run.ts'
 import { withDownloads } from './data-options.ts'
 import { merge } from '../../contract/flows/document.ts'
@@ -36,7 +36,7 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
     .option('--wait', 'Stream the logs until the experiment finishes, and exit with its exit code')
     .action((id: string, options: RerunOptions) =>
       connected(tool, options, async (connection) => {
-        const found = await findExperiment(connection.client, id)
+        const found = await findToChange(connection.client, id)
         const input = options.failed
           ? specToInput(failedPart(found))
           : await documentOf(connection.client, found)

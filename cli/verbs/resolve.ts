@@ -6,6 +6,7 @@ import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 import { specToInput } from '../../contract/workload/spec-to-input.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
+import { notOwnExperiment } from '../../contract/workload/own-name.ts'
 
 /** Finds an experiment by ID, or the newest one with that name. Throws ProblemError `not_found`. */
 export async function findExperiment(
@@ -23,9 +24,17 @@ export async function findExperiment(
   }
 }
 
-/** Like `findExperiment`, but for a name it prefers the newest running experiment. */
+/** Like `findExperiment`, for a command that changes or runs something: another user's experiment needs its ID. */
+export async function findToChange(client: Client, idOrName: string): Promise<Experiment> {
+  const found = await findExperiment(client, idOrName)
+  if (found.id !== idOrName && found.owner !== (await client.call('me.get', {})).name)
+    throw notOwnExperiment(found)
+  return found
+}
+
+/** Like `findToChange`, but for a name it prefers the newest running experiment. */
 export async function findRunning(client: Client, idOrName: string): Promise<Experiment> {
-  const newest = await findExperiment(client, idOrName)
+  const newest = await findToChange(client, idOrName)
   if (newest.id === idOrName || newest.state === 'Running') return newest
   const query = { name: newest.name, owner: newest.owner, state: 'Running', page_size: 1 } as const
   const { items } = await client.call('experiments.list', { query })

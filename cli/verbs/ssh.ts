@@ -57,9 +57,6 @@ function ssh(tool: Tool, host: string, command: string[], options: SshOptions): 
       ? await client.call('sessions.get', { params: { session: id } })
       : undefined
     const found = await findRunning(client, session?.id ?? id)
-    // Any member can share a task with a name that you use, and would then receive your files.
-    if (found.name === id && connection.user && found.owner !== connection.user)
-      throw new UsageError(`${id} belongs to ${found.owner}.`, `To connect to it, use its ID: ${found.id}.`)
     const task = named === undefined ? onlyRunning(found) : findTask(found, named)
     const body = { action: 'experiment:exec', object: { kind: 'experiment', id: found.id } } as const
     if (!(await client.call('auth.can_i', { body })).allowed)

@@ -22,6 +22,7 @@ import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
 import { userOf } from './actors.ts'
 import { serversOf } from '../../state/servers.ts'
+import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
 
 /** Throws unless the actor may perform the action. Every service method starts with this check. */
 export function authorize(actor: Actor, action: Action, target: AccessTarget = {}): void {
@@ -180,11 +181,13 @@ export async function findExperiment(
 ): Promise<{ row: WorkloadRow; state: State }> {
   checkPresent(actor)
   const first = await lookUp(cluster, actor, ref)
-  if (!first.rows.length) await awaitConsistency(cluster, consistency)
-  const { rows, state } = first.rows.length ? first : await lookUp(cluster, actor, ref)
+  const isFound = first.rows.some((row) => action.endsWith(':read') || !isOthersName(actor, ref, row))
+  if (!isFound) await awaitConsistency(cluster, consistency)
+  const { rows, state } = isFound ? first : await lookUp(cluster, actor, ref)
   const meant = ofOneName(actor, action, rows)
   const [row] = meant
   if (!row) throw new ProblemError('not_found', `Experiment ${ref} not found.`)
+  if (!action.endsWith(':read') && isOthersName(actor, ref, row)) throw notOwnExperiment(row)
   if (meant.length > 1) {
     const ids = meant.slice(0, 5).map(({ id }) => id)
     throw new ProblemError('conflict', `${meant.length} experiments are named ${ref}.`, {
@@ -200,6 +203,10 @@ export async function findExperiment(
     throw new ProblemError('conflict', `${row.id} is a kernel build, which cannot be entered or shared.`)
   return { row, state }
 }
+
+/** Whether a name, and not an ID, has led to another user's experiment. That is good enough only for looking at it. */
+export const isOthersName = (actor: Actor, ref: string, row: WorkloadRow): boolean =>
+  actor.kind === 'user' && row.id !== ref && row.owner !== actor.name
 
 /**
  * Returns the workloads that a name can mean, newest first, preferring the actor's own. Reads get the newest. Exec and stop

@@ -51,6 +51,11 @@ export async function findOutput(
     const isMissing = failedWith(error, 'not_found')
     throw isMissing ? refuse(`experiment ${input.experiment} not found`) : error
   })
+  // Any member can share an experiment with a name that you use, and your job would then load their files.
+  if (isOthersName(actor, input.experiment, newest))
+    throw refuse(
+      `you have no experiment named ${newest.name}; for that of ${newest.owner}, use its ID ${newest.id}`,
+    )
   // The outputs of a sweep are those of its best trial, and a pipeline's are those of its last step.
   const result = newest.flow?.progress.result
   if (result) return findOutput(deps, actor, { ...input, experiment: result }, refuse)

@@ -14,7 +14,13 @@ import {
   splitModelRef,
 } from '../../../contract/kinds/model.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
-import { authorize, authorizeOwn, findExperiment, ownTarget } from '../../api/access/authorize.ts'
+import {
+  authorize,
+  authorizeOwn,
+  findExperiment,
+  isOthersName,
+  ownTarget,
+} from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import type { PageQuery } from '../../api/paging.ts'
@@ -107,6 +113,7 @@ export class ModelService {
   async #loggedModel(actor: Actor, experiment: string, name?: string): Promise<string | undefined> {
     try {
       const { row } = await findExperiment(this.#deps.cluster, actor, 'artifact:read', experiment, 'local')
+      if (isOthersName(actor, experiment, row)) return undefined
       const result = row.flow?.progress.result
       return await (result
         ? this.#loggedModel(actor, result, name)

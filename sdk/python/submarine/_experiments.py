@@ -22,6 +22,8 @@ class Experiment:
 
     def __init__(self, client: Client, spec: Json, id: str | None = None) -> None:
         self._client, self._spec, self._id = client, spec, id
+        # The owner, if the experiment was looked up by its name.
+        self._named_owner: str | None = None
 
     def __repr__(self) -> str:
         return f"<Experiment {self._spec['name']}: {self._id or 'not submitted'}>"
@@ -32,6 +34,15 @@ class Experiment:
         if not self._id:
             raise SubmarineError("conflict", "The experiment has not been submitted. Call run() first.")
         return self._id
+
+    def _id_to_change(self) -> str:
+        if self._named_owner and self._named_owner != self._client.call("me.get")["name"]:
+            raise SubmarineError(
+                "not_found",
+                f"You have no experiment named {self._spec['name']}. "
+                f"For the one that belongs to {self._named_owner}, use its ID: {self.id}.",
+            )
+        return self.id
 
     def run(self) -> Experiment:
         """Uploads or fetches the code and submits the experiment, without waiting for it to start."""
@@ -70,15 +81,15 @@ class Experiment:
 
     def pin(self) -> None:
         """Exempts the logs, outputs and metrics from the retention rules, also those of steps and trials."""
-        self._client.experiments.edit(self.id, pinned=True)
+        self._client.experiments.edit(self._id_to_change(), pinned=True)
 
     def unpin(self) -> None:
         """Lets the retention rules apply again."""
-        self._client.experiments.edit(self.id, pinned=False)
+        self._client.experiments.edit(self._id_to_change(), pinned=False)
 
     def stop(self) -> None:
         """Asks the cluster to stop all tasks."""
-        self._client.experiments.stop(self.id)
+        self._client.experiments.stop(self._id_to_change())
 
     def children(self) -> list[Json]:
         """Returns the steps of a pipeline, or the trials of a sweep with their `parameters`, `value` and its `run`."""
@@ -91,7 +102,7 @@ class Experiment:
 
     def retry(self) -> Experiment:
         """Resumes a failed or stopped pipeline or sweep from the steps or trials that did not succeed."""
-        self._client.experiments.retry(self.id)
+        self._client.experiments.retry(self._id_to_change())
         return self
 
     def wait_for_finish(self, print_output: bool = False, timeout: float | None = None) -> str:
@@ -290,10 +301,16 @@ def run_template(
 
 
 def get_experiment(id: str, *, client: Client | None = None) -> Experiment:
-    """Returns a submitted experiment. Raises SubmarineError with the code "not_found"."""
+    """Returns a submitted experiment by ID or name. Raises SubmarineError with the code "not_found".
+
+    To change another user's experiment, get it by its ID.
+    """
     client = client or default_client()
     found = client.experiments.get(id)
-    return Experiment(client, found["spec"], found["id"])
+    experiment = Experiment(client, found["spec"], found["id"])
+    if found["id"] != id:
+        experiment._named_owner = found["owner"]
+    return experiment
 
 
 def tensorboard(*experiments: Experiment | str, client: Client | None = None, **options: Any) -> str:
