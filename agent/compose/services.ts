@@ -25,6 +25,7 @@ import { SessionService } from '../kinds/notebook/sessions.ts'
 import { TensorBoardService } from '../kinds/notebook/tensorboard.ts'
 import { createWorkspace } from '../kinds/notebook/workspace.ts'
 import { NotificationService } from '../kinds/notification/service.ts'
+import { ProjectService } from '../kinds/project/service.ts'
 import { ScheduleService } from '../kinds/schedule/service.ts'
 import { OutputLocationService } from '../kinds/storage/outputs.ts'
 import { StorageLogins } from '../kinds/storage/service.ts'
@@ -44,6 +45,7 @@ export function createServices(given: ServiceDeps) {
     endpoint: new EndpointService(deps),
     notebook: new NotebookService(deps),
     notification: new NotificationService(deps),
+    project: new ProjectService(deps),
     schedule: new ScheduleService(deps, experiments),
     template: new TemplateService(deps),
   }

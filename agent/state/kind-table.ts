@@ -2,6 +2,7 @@ import type { MetadataInput, ResourceMetadata } from '../../contract/kinds/defin
 import type { InputOf, KindName, ResourceOf, SpecOf } from '../../contract/kinds/index.ts'
 import type { Ref, ResourceRow, ResourceVersion, State } from './state.ts'
 import type { Transaction } from './transaction.ts'
+import type { CommandOf } from './commands.ts'
 
 /** The agent's part of a kind of resource. Every function must be pure. */
 export interface KindTable<K extends KindName> {
@@ -24,7 +25,7 @@ export interface KindTable<K extends KindName> {
   /** Throws ProblemError to refuse a new spec for an existing resource. */
   checkSpec?(tx: Transaction, before: ResourceRow, spec: SpecOf<K>): void
   /** Throws ProblemError to refuse a request to delete a resource. */
-  checkDelete?(tx: Transaction, row: ResourceRow): void
+  checkDelete?(tx: Transaction, row: ResourceRow, command: CommandOf<'resource.delete'>): void
   /** Throws ProblemError to refuse the deletion of the user who owns a resource. */
   readonly checkOwnerDelete?: (tx: Transaction, row: ResourceRow) => void
   /** For a kind that runs or submits work. Revoking the token that started it can stop it. */

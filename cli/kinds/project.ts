@@ -10,6 +10,8 @@ export const projectCommand: KindCommand<'project'> = {
     { title: 'DESCRIPTION', cell: ({ description, title }) => plain(description || (title ?? '-')) },
   ],
   omitted: ['VERSION', 'USED BY'],
+  deleteNote:
+    'All runs in a project are deleted too, with their metrics and files. A project with runs of other users is not deleted.',
   addVerbs(group, tool, show) {
     verb(group, 'set', 'Create or update a project')
       .argument('<name>', 'Name of the project (NAME or OWNER/NAME)')

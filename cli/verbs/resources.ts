@@ -72,7 +72,7 @@ export function resourceVerbs(
   if (lacks('delete'))
     deleteVerb(group, tool, {
       names: "NAME, or OWNER/NAME if it is another user's",
-      note: 'This cannot be undone.',
+      note: `${command.deleteNote ?? ''} This cannot be undone.`.trim(),
       find: (client, ref) => resourceClient(client, kinds[kind]).get(ref),
       remove: (client, ref) => resourceClient(client, kinds[kind]).delete(ref),
     })

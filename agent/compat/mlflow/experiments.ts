@@ -19,6 +19,7 @@ import { notFound } from './errors.ts'
 import { ExperimentId, Key, list, searchFields, Tag, Title, toPairs, toRecord, View } from './fields.ts'
 import { type Context, parse, retrying, route } from './route.ts'
 import { search, searchRoute } from './search.ts'
+import { checkOnlyOwnRuns } from '../../kinds/project/service.ts'
 
 /** Looks up a project that the caller can see. ID 0 is the task's project, or else the caller's default project. */
 export function visibleProject({ deps, caller }: Context, id: number): ProjectRow | undefined {
@@ -80,13 +81,18 @@ async function setTags(context: Context, id: number, tags: Record<string, string
 const id = { experiment_id: ExperimentId }
 
 const setArchived = (archived: boolean) =>
-  route('project:edit', id, ({ experiment_id }, context) =>
-    update(context, experiment_id, ({ spec }) => {
+  route('project:edit', id, async ({ experiment_id }, context) => {
+    const { deps, caller } = context
+    if (archived)
+      await checkOnlyOwnRuns(deps, caller.user, await editable(context, experiment_id), {
+        withDeleted: false,
+      })
+    await update(context, experiment_id, ({ spec }) => {
       if (!!spec.archived === archived)
         throw notFound(`${archived ? 'Active' : 'Deleted'} experiment ${experiment_id}`)
       return { archived }
-    }),
-  )
+    })
+  })
 
 const searchExperiments = searchRoute(
   'project:read',

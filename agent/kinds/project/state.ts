@@ -1,6 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { ProjectRow } from '../../state/projects.ts'
 import type { KindTable } from '../../state/kind-table.ts'
+import { mayHaveNewRuns } from '../../state/rules/tracking.ts'
 
 export const projectTable: KindTable<'project'> = {
   refs: () => [],
@@ -11,6 +12,18 @@ export const projectTable: KindTable<'project'> = {
       throw new ProblemError(
         'forbidden',
         `Permission denied: only its owner can rename project ${before.id}.`,
+      )
+  },
+  // Runs are not part of the state, so the service checks their owners before it proposes.
+  checkDelete(tx, row, { runs_checked }) {
+    if (
+      runs_checked !== undefined &&
+      mayHaveNewRuns(tx.state, (row as ProjectRow).status.number, runs_checked)
+    )
+      throw new ProblemError(
+        'conflict',
+        `Project ${row.id} was not deleted, because it may have just got a new run.`,
+        { hint: 'Try again.' },
       )
   },
   status: {

@@ -29,4 +29,8 @@ export type ResourceCommand =
       idempotency?: Idempotency | undefined
     })
   | (Target & { type: 'resource.share'; sharing: Sharing })
-  | (Target & { type: 'resource.delete' })
+  | (Target & {
+      type: 'resource.delete'
+      /** For a project: the log index up to which the owners of its runs were checked. Needs level 3. */
+      runs_checked?: number
+    })

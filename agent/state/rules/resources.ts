@@ -113,7 +113,7 @@ export function share(tx: Transaction, command: CommandOf<'resource.share'>): vo
 /** Throws ProblemError `conflict` while another resource refers to this one, or if its kind refuses. */
 export function remove(tx: Transaction, command: CommandOf<'resource.delete'>): void {
   const row = current(tx, command)
-  tableOf(row.kind).checkDelete?.(tx, row)
+  tableOf(row.kind).checkDelete?.(tx, row, command)
   const users = resourceRefs.find(tx.state.resources, resourceKey(row))
   // The names of other users' resources may be private.
   const names = users.map(({ kind, id, owner }) =>

@@ -5,6 +5,7 @@ import { allProjects, projectByNumber, titleOf, unusedProjectName } from '../pro
 import { resourceKey } from '../references.ts'
 import type { State, TrackingBatchRow, TrackingRow, TrackingWrite } from '../state.ts'
 import { Transaction } from '../transaction.ts'
+import { supportsLevel } from './upgrade.ts'
 
 /** Writers must wait while the retained batches take more than this many bytes. */
 export const maxBacklog = 48 << 20
@@ -20,6 +21,17 @@ export function batchesAfter(state: State, index: number): TrackingBatchRow[] {
   return batches.reverse()
 }
 
+/** Returns whether a run was created in a project or moved to it after a log index, or if that is no longer known. */
+export function mayHaveNewRuns(state: State, project: number, index: number): boolean {
+  const isNew = (write: TrackingWrite) =>
+    write.type === 'create'
+      ? write.run.project === project
+      : 'change' in write && write.change.project === project
+  return (
+    trackingOf(state).trimmed > index || batchesAfter(state, index).some(({ writes }) => writes.some(isNew))
+  )
+}
+
 /** Returns the number of the newest entry that has arrived from a node's spool, or 0. */
 export const forwardedBy = (state: State, node: string): number => trackingOf(state).forwarded?.[node] ?? 0
 
@@ -31,7 +43,9 @@ export function append(tx: Transaction, command: CommandOf<'tracking.append'>): 
   if (spool && spool.after !== forwardedBy(tx.state, spool.node))
     throw new ProblemError('conflict', 'These spooled writes have arrived already.')
   // A spooled write was fenced when its node acknowledged it, and must not be lost.
-  const writes = command.writes.map((write) => (spool ? inProject(tx, write) : fenced(tx, write)))
+  const writes = command.writes.map((write) =>
+    outOfDeletedProject(tx, spool ? inProject(tx, write) : fenced(tx, write)),
+  )
   const forwarded = spool && { forwarded: { ...head.forwarded, [spool.node]: spool.through } }
   const batch = { previous: head.last, time: Date.parse(tx.at), bytes }
   tx.put('trackingBatches', String(tx.index), { ...batch, writes })
@@ -56,6 +70,34 @@ function inProject(tx: Transaction, write: TrackingWrite): TrackingWrite {
     : write
 }
 
+/** The project for runs that arrive after their own project was deleted, such as from a node that was cut off. */
+const recoveredTitle = 'recovered-runs'
+/** Other projects have the number of their log entry, or one from 2 ** 47 on. */
+const firstRecoveredNumber = 2 ** 46
+
+/** Keeps a run out of a deleted project, where it would be purged although the deletion has never checked it. */
+function outOfDeletedProject(tx: Transaction, write: TrackingWrite): TrackingWrite {
+  const isDeleted = (number: number) => !projectByNumber(tx.state, number) && supportsLevel(tx.state, 3)
+  if ('change' in write && write.change.project && isDeleted(write.change.project)) {
+    const { project: _, ...change } = write.change
+    return { ...write, change }
+  }
+  if (write.type !== 'create' || !isDeleted(write.run.project)) return write
+  const { owner } = write.run
+  const known = allProjects(tx.state).find((row) => row.owner === owner && titleOf(row) === recoveredTitle)
+  let number = known?.status.number ?? firstRecoveredNumber + tx.index * 1024
+  if (!known) {
+    while (projectByNumber(tx.state, number)) number++
+    putProject(tx, {
+      type: 'project',
+      number,
+      create: { owner, name: recoveredTitle, title: recoveredTitle },
+      tags: {},
+    })
+  }
+  return { ...write, run: { ...write.run, project: number } }
+}
+
 type ProjectWrite = Extract<TrackingWrite, { type: 'project' }>
 
 /** Returns the state as it will be when these spooled writes have arrived. */
@@ -76,7 +118,7 @@ function putProject(tx: Transaction, { number, create, tags }: ProjectWrite): vo
     const aliases = [...(row.status.aliases ?? []), number].slice(-100)
     const status = known ? row.status : { ...row.status, aliases }
     tx.put('resources', resourceKey(row), { ...row, ...updated, version: row.version + 1, spec, status })
-  } else if (create && tx.get('users', create.owner)) {
+  } else if (create && (tx.get('users', create.owner) || supportsLevel(tx.state, 3))) {
     const { owner, title } = create
     const name = unusedProjectName(tx.state, owner, create.name)
     const subject = { kind: 'project', id: `${owner}/${name}` } as const

@@ -128,6 +128,17 @@ const operations = {
        WHERE kind = 'run' AND deleted_at ISNULL GROUP BY project`,
     ),
 
+  /** Counts a project's runs by owner. A logged model or artifact counts if it has files and is not part of a counted run. */
+  runOwners: (db: Connection, project: number, withDeleted: boolean) =>
+    db.all<{ owner: string; runs: number; example: string }>(
+      `SELECT owner, count(*) AS runs, min(id) AS example FROM runs AS one
+       WHERE project = ? AND (? OR deleted_at ISNULL) AND (kind = 'run' OR files AND NOT EXISTS
+         (SELECT 1 FROM runs WHERE id = one.source_run AND owner = one.owner AND project = one.project))
+       GROUP BY owner ORDER BY owner`,
+      project,
+      Number(withDeleted),
+    ),
+
   usage: (db: Connection) =>
     db
       .all<{ owner: string; total: number }>(
