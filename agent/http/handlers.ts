@@ -77,6 +77,7 @@ export function coreHandlers(services: CoreServices) {
     'nodes.reboot_notice': ({ actor, params, body }) => nodes.rebootNotice(actor, params.node, body),
     'nodes.promote': ({ actor, params }) => nodes.promote(actor, params.node),
     'nodes.confirm_down': ({ actor, params }) => nodes.confirmDown(actor, params.node),
+    'nodes.data_at_risk': ({ actor, params }) => nodes.dataAtRisk(actor, params.node),
     'nodes.remove': ({ actor, params, query }) => nodes.remove(actor, params.node, query),
 
     'experiments.create': async ({ actor, body, query, idempotencyKey, reply }) => {

@@ -2,6 +2,7 @@ import type { Client } from '../../contract/api/client.ts'
 import { formatAmount, type Replication } from '../../contract/cluster/data.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import type { Terminal } from '../terminal.ts'
+import { plain } from './table.ts'
 
 export function replicationText(status: Replication | null): string {
   if (!status) return 'replication unknown'
@@ -15,23 +16,24 @@ export function replicationText(status: Replication | null): string {
   return `${parts.filter(Boolean).join(', ')}, of ${counted(total.items, 'item')}`
 }
 
-/** Prints and returns whether all stored data stays available without a node. */
+/** Prints and returns whether all data is known to stay available without a node. */
 export async function checkDataSafety(
   terminal: Pick<Terminal, 'err'>,
   client: Client,
   id: string,
   action: 'remove' | 'power off',
 ): Promise<boolean> {
-  const nodes = (await client.call('cluster.replication', {}).catch(() => undefined))?.nodes
-  const only = nodes?.find((node) => node.id === id)?.only_replica
-  const advice = nodes?.every((node) => node.reachable === (node.id === id))
-    ? 'Start or add another node first.'
-    : 'Wait until `submarine cluster status` shows full replication.'
-  if (!nodes) terminal.err(`warning: Could not check whether this node's data has other replicas.\n`)
-  else if (only?.items)
+  const found = await client.call('nodes.data_at_risk', { params: { node: id } }).catch(() => undefined)
+  const warnings = found?.risks.map(({ message }) => `Not safe to ${action}: ${plain(message)}`) ?? []
+  if (!found) warnings.push("Could not check whether this node's data has other replicas.")
+  else if (!found.complete)
+    warnings.push('The node does not respond, so it may have data that the cluster has not received.')
+  for (const warning of warnings) terminal.err(`warning: ${warning}\n`)
+  if (found?.risks.some(({ code }) => code === 'only_replica'))
     terminal.err(
-      `warning: Not safe to ${action}: no other reachable node has ${formatAmount(only)} of this node's data. ${advice}\n`,
+      'Make sure that another node is running, and wait until `submarine cluster status` shows full replication.\n',
     )
-  else terminal.err('Stored data is safe: everything on this node has a replica on another reachable node.\n')
-  return !!nodes && !only?.items
+  if (!warnings.length)
+    terminal.err('Stored data is safe: everything on this node has a replica on another reachable node.\n')
+  return !warnings.length
 }

@@ -1,7 +1,10 @@
 import { templates } from './catalog.ts'
 import { type Args, detailZh, listed } from './format.ts'
+import { formatBytes } from '../grammar/bytes.ts'
+import { counted } from '../grammar/counted.ts'
 
 type Nodes = { nodes: readonly string[] }
+type TasksOn = { node: string; tasks: readonly string[] }
 type Majority = { need: number; voters: number }
 
 const all = (nodes: readonly string[]) => listed(nodes, Infinity)
@@ -15,6 +18,31 @@ export const warnings = templates({
       `The cluster has no leader. No changes are possible until ${voters > 1 ? `${need} of the ${voters} voters can reach each other` : 'its only voter is reachable'}. Running tasks continue${voters > 1 ? ', but those with a lease are paused when it expires' : ''}.`,
     ({ need, voters }) =>
       `集群没有 Leader。在${voters > 1 ? ` ${voters} 个投票节点中有 ${need} 个互相连通` : '唯一的投票节点恢复连通'}之前，无法进行任何更改。运行中的任务继续运行${voters > 1 ? '，但带租约的任务会在租约到期时暂停' : ''}。`,
+  ],
+  'at_risk.running_tasks': [
+    ({ node, tasks }: TasksOn) => `The newest files and metrics of ${listed(tasks, 3)} are only on ${node}.`,
+    ({ node, tasks }) => `${tasks.length} 个任务（如 ${tasks[0]}）的最新文件和指标仅存在于 ${node} 上。`,
+  ],
+  'at_risk.lost_tasks': [
+    ({ node, tasks }: TasksOn) =>
+      `${node} became unreachable while it ran ${listed(tasks, 3)}, and may have the only copy of their outputs and metrics.`,
+    ({ node, tasks }) =>
+      `${node} 在运行 ${tasks.length} 个任务（如 ${tasks[0]}）时变为不可达，可能存有其输出和指标的唯一副本。`,
+  ],
+  'at_risk.volume': [
+    ({ node, volume }: Args<'node' | 'volume'>) =>
+      `${node} holds the only copy of files of the volume ${volume}.`,
+    ({ node, volume }) => `${node} 存有存储卷 ${volume} 中文件的唯一副本。`,
+  ],
+  'at_risk.runs': [
+    ({ node }: Args<'node'>) => `${node} holds the only copy of some runs.`,
+    ({ node }) => `${node} 存有部分运行的唯一副本。`,
+  ],
+  'at_risk.only_replica': [
+    ({ node, items, bytes }: Args<'node', 'items' | 'bytes'>) =>
+      `No other reachable node has ${counted(items, 'item')} (${formatBytes(bytes)}) stored on ${node}.`,
+    ({ node, items, bytes }) =>
+      `${node} 上的 ${items} 项数据（${formatBytes(bytes)}）在其他可达节点上没有副本。`,
   ],
   'members.no_spare': [
     ({ nodes, need, voters }: Nodes & Majority) =>

@@ -186,6 +186,10 @@ export const t = texts({
       `The node cannot be removed while it has ${count(running, 'running task')}. Stop its tasks or drain it first.`,
     (running) => `节点上有 ${running} 个运行中的任务，无法移除。请先停止任务或排空节点。`,
   ],
+  removeUnknown: [
+    'The node does not respond, so it may have data that the cluster has not received.',
+    '该节点没有响应，因此可能存有集群尚未收到的数据。',
+  ],
   removeEffect: [
     'The node’s agent stops, and the cluster no longer uses its data. The host can rejoin as a new node with an empty data directory.',
     '节点的 Agent 将停止，集群不再使用其数据。清空数据目录后，该主机可以作为新节点重新加入。',

@@ -47,7 +47,7 @@ it('re-replicates data automatically when two of five hosts are destroyed in tur
   await fullyReplicated(lab)
   expect(await replicaCounts()).toEqual(new Set([2]))
   const removed = await cli('node', 'remove', second.name, '--yes')
-  expect([removed.code, removed.stderr]).toEqual([0, expect.stringContaining('Stored data is safe')])
+  expect([removed.code, removed.stderr]).toEqual([0, expect.stringContaining('The node does not respond')])
   expect(await replicaCounts()).toEqual(new Set([2]))
   expect((await cli('cluster', 'status')).stdout).toContain('fully replicated')
 })

@@ -23,9 +23,9 @@ import type { createAudit } from './audit.ts'
 import { checkQuorumWithout } from './quorum.ts'
 import { nodeSeenBy } from '../access/redact.ts'
 import { livenessOf, nodeView } from '../views.ts'
-import { formatAmount } from '../../../contract/cluster/data.ts'
+import { createDataAtRisk } from './data-at-risk.ts'
 import { tried } from '../../state/apply.ts'
-import { message } from '../../../contract/messages/cluster.ts'
+import { message, reasonView, render } from '../../../contract/messages/cluster.ts'
 
 const loadPath = '/load/'
 const logPath = '/agent-log/'
@@ -35,6 +35,7 @@ export function createNodes(
   { cluster, tracking, replication, load, agentLog, promote, now = Date.now }: ServiceDeps,
   audit: Pick<ReturnType<typeof createAudit>, 'note'>,
 ) {
+  const dataAtRisk = createDataAtRisk({ cluster, tracking, replication })
   cluster.peers.serve(loadPath, async (_from, request, response) => {
     const span = LoadSpan.parse(request.url?.slice(loadPath.length))
     response.setHeader('content-type', 'application/json')
@@ -97,31 +98,27 @@ export function createNodes(
       )
       return ofNode(ref, `${logPath}?${search.toString()}`, AgentLog, () => agentLog(query))
     },
+    /** Lists the data that would be lost with the node. */
+    async dataAtRisk(actor: Actor, ref: string) {
+      authorize(actor, 'node:admin')
+      await cluster.barrier()
+      const { risks, complete } = await dataAtRisk(nodeFor(cluster.state(), ref))
+      return { risks: risks.map((risk) => reasonView(risk)), complete }
+    },
     /** Removes the node permanently. Its agent stops when it learns of the removal. */
     async remove(actor: Actor, ref: string, { force }: { force: boolean }): Promise<void> {
       authorize(actor, 'node:admin')
       await cluster.barrier()
-      const { id, name } = nodeFor(cluster.state(), ref)
-      checkQuorumWithout(cluster, id)
-      const warnings = livenessOf(cluster, id).usage?.warning_texts ?? []
-      const isSpooling = warnings.some(({ key }) => key === 'warning.runs_spooled')
-      if (!force && (isSpooling || (await tracking.dependsOn(id))))
-        throw new ProblemError('conflict', `${name} holds the only copy of some runs.`, {
-          hint: 'While its agent is running, they are copied to another node. Use --force to discard them.',
-        })
-      const command = { type: 'node.remove', node: id, force } as const
-      const status = force ? undefined : await replication.read({ exact: true })
-      const only = status?.nodes.find((node) => node.id === id)?.only_replica
-      if (only?.items) {
+      const node = nodeFor(cluster.state(), ref)
+      checkQuorumWithout(cluster, node.id)
+      const command = { type: 'node.remove', node: node.id, force } as const
+      const risks = force ? [] : (await dataAtRisk(node)).risks
+      if (risks.length) {
         // The rule's own refusals are more specific.
         tried(cluster.state(), command, now())
-        throw new ProblemError(
-          'conflict',
-          `No other reachable node has ${formatAmount(only)} stored on ${name}.`,
-          {
-            hint: 'Start the unreachable nodes, or wait until `submarine cluster status` shows full replication. Use --force to discard the data.',
-          },
-        )
+        throw new ProblemError('conflict', risks.map(({ text }) => render(text)).join(' '), {
+          hint: 'Start the unreachable nodes, or wait until `submarine cluster status` shows full replication. Use --force to discard the data.',
+        })
       }
       await cluster.propose(command, actor)
     },

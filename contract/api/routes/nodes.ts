@@ -3,6 +3,12 @@ import { AgentLog, AgentLogQuery } from '../../cluster/agent-log.ts'
 import { LoadSpan, Node, NodeLoad } from '../../cluster/nodes.ts'
 import type { Route } from '../route.ts'
 import { line, Name } from '../../grammar/text.ts'
+import { Reason } from '../reason.ts'
+
+const DataAtRisk = z.object({
+  risks: z.array(Reason).describe('Each of these prevents a removal without `force`.'),
+  complete: z.boolean().describe('false: the node does not respond, so it may have further data.'),
+})
 
 /** The maximum number of labels per node. */
 export const mostLabels = 64
@@ -60,5 +66,6 @@ export const nodeRoutes = {
   'nodes.drain': { method: 'POST', path: '/nodes/{node}/drain', summary: 'Drain a node; tasks still running at the deadline are stopped and requeued', access: 'node:admin', body: DrainRequest, status: 200, reply: Node, problems: ['not_found', 'outcome_unknown'] },
   'nodes.reboot_notice': { method: 'POST', path: '/nodes/{node}/reboot-notice', summary: 'Drain a node for a planned reboot, and uncordon it when it is back', access: 'node:admin', body: RebootNotice, status: 200, reply: Node, problems: ['not_found', 'outcome_unknown'] },
   'nodes.promote': { method: 'POST', path: '/nodes/{node}/promote', summary: 'Move the role of the only voter to a node; returns when the former voter can be stopped', access: 'node:admin', status: 200, reply: Node, problems: ['not_found', 'conflict', 'node_unreachable', 'outcome_unknown'] },
+  'nodes.data_at_risk': { method: 'GET', path: '/nodes/{node}/data-at-risk', summary: 'List the data that would be lost with a node', access: 'node:admin', status: 200, reply: DataAtRisk, problems: ['not_found'] },
   'nodes.confirm_down': { method: 'POST', path: '/nodes/{node}/confirm-down', summary: 'Mark an unreachable node as down and release its tasks', access: 'node:admin', status: 200, reply: Node, problems: ['not_found', 'conflict', 'outcome_unknown'] },
 } as const satisfies Record<string, Route> // prettier-ignore

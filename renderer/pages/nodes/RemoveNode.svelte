@@ -22,7 +22,9 @@
     verb={words.remove}
     icon={Trash2}
     title={t.removeNode(node.name)}
-    effect={node.tasks ? t.runsTasks(node.tasks) : t.removeEffect}
+    effect={node.tasks
+      ? t.runsTasks(node.tasks)
+      : `${t.removeEffect} ${node.liveness === 'ready' ? '' : t.removeUnknown}`}
     act={node.tasks ? undefined : remove}
   />
 {/if}

@@ -63,6 +63,7 @@ function nativeCalls({ bodies, experiments, spares, values, ...seeded }: Seeded)
     ...onSpare('experiment', 'experiments.delete'),
     'nodes.get': host1,
     'nodes.load': host1,
+    'nodes.data_at_risk': host1,
     'nodes.log': host1,
     'nodes.edit': host1,
     'cluster.join': { body: seeded.join },

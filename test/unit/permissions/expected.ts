@@ -41,6 +41,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'nodes.load': '401 401 +   +   +   +   +   +   +   403',
   'doctor.run': '401 401 403 403 403 403 403 +   403 403',
   'doctor.report': '401 401 403 403 403 403 403 +   403 403',
+  'nodes.data_at_risk': '401 401 403 403 403 403 403 +   403 403',
   'nodes.log': '401 401 403 403 403 403 403 +   403 403',
   'nodes.remove': '401 401 403 403 403 403 403 +   403 403',
   'nodes.edit': '401 401 403 403 403 403 403 +   403 403',
