@@ -1,6 +1,7 @@
 import { stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { CallOutput } from '../../contract/api/client.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { presets } from '../../contract/kernels/presets.ts'
@@ -79,7 +80,7 @@ export function mirrorVerbs(parent: Command, tool: Tool): void {
         const page = await client.call('mirror.content', {
           query: { import: id, files: options.output === 'table' ? 'false' : 'true' },
         })
-        print(terminal, options.output, page, () => table(itemColumns, page.items))
+        print(terminal, options.output, page, () => describeContent(page))
       }),
     )
   verb(group, 'list', 'List imports').action((options: CommonOptions) =>
@@ -92,7 +93,7 @@ export function mirrorVerbs(parent: Command, tool: Tool): void {
   deleteVerb(group, tool, {
     noun: 'import',
     names: 'IDs of the imports',
-    note: 'Later imports can depend on this content.',
+    note: 'Later imports can depend on this content. Only an admin can delete an approved import.',
     remove: (client, id) => client.call('mirror.delete', { params: { import: id } }),
   })
   verb(group, 'dismiss', 'Remove misses from the list')
@@ -106,6 +107,12 @@ export function mirrorVerbs(parent: Command, tool: Tool): void {
       })
     })
 }
+
+const describeContent = ({ items, conflicts = [] }: CallOutput<'mirror.content'>): string =>
+  table(itemColumns, items) +
+  conflicts
+    .map(({ code, message }) => `${code === 'replaces' ? 'conflict' : 'warning'}: ${plain(message)}\n`)
+    .join('')
 
 function describeMisses({ offline, misses }: Mirror): string {
   const note = offline
@@ -239,9 +246,8 @@ function approveVerb(group: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         if (!options.unset) {
           // The importer chose the names in `requested`, so only the content tells what is approved.
-          terminal.err(
-            table(itemColumns, (await client.call('mirror.content', { query: { import: id } })).items),
-          )
+          const content = await client.call('mirror.content', { query: { import: id } })
+          terminal.err(describeContent(content))
           const question = () => confirm(terminal, approvalQuestion)
           await requireConfirmation(terminal, 'mirror approve', { yes: options.yes, question })
         }

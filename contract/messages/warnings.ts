@@ -19,31 +19,6 @@ export const warnings = templates({
     ({ need, voters }) =>
       `集群没有 Leader。在${voters > 1 ? ` ${voters} 个投票节点中有 ${need} 个互相连通` : '唯一的投票节点恢复连通'}之前，无法进行任何更改。运行中的任务继续运行${voters > 1 ? '，但带租约的任务会在租约到期时暂停' : ''}。`,
   ],
-  'at_risk.running_tasks': [
-    ({ node, tasks }: TasksOn) => `The newest files and metrics of ${listed(tasks, 3)} are only on ${node}.`,
-    ({ node, tasks }) => `${tasks.length} 个任务（如 ${tasks[0]}）的最新文件和指标仅存在于 ${node} 上。`,
-  ],
-  'at_risk.lost_tasks': [
-    ({ node, tasks }: TasksOn) =>
-      `${node} became unreachable while it ran ${listed(tasks, 3)}, and may have the only copy of their outputs and metrics.`,
-    ({ node, tasks }) =>
-      `${node} 在运行 ${tasks.length} 个任务（如 ${tasks[0]}）时变为不可达，可能存有其输出和指标的唯一副本。`,
-  ],
-  'at_risk.volume': [
-    ({ node, volume }: Args<'node' | 'volume'>) =>
-      `${node} holds the only copy of files of the volume ${volume}.`,
-    ({ node, volume }) => `${node} 存有存储卷 ${volume} 中文件的唯一副本。`,
-  ],
-  'at_risk.runs': [
-    ({ node }: Args<'node'>) => `${node} holds the only copy of some runs.`,
-    ({ node }) => `${node} 存有部分运行的唯一副本。`,
-  ],
-  'at_risk.only_replica': [
-    ({ node, items, bytes }: Args<'node', 'items' | 'bytes'>) =>
-      `No other reachable node has ${counted(items, 'item')} (${formatBytes(bytes)}) stored on ${node}.`,
-    ({ node, items, bytes }) =>
-      `${node} 上的 ${items} 项数据（${formatBytes(bytes)}）在其他可达节点上没有副本。`,
-  ],
   'members.no_spare': [
     ({ nodes, need, voters }: Nodes & Majority) =>
       `${verb(nodes, 'is', 'are')} unreachable. If another voter fails, no changes are possible until ${need} of the ${voters} voters are running. Start ${nodes.length > 1 ? 'them' : 'it'} before you stop another voter.`,
@@ -165,5 +140,55 @@ export const warnings = templates({
     ({ version }: Args<'version'>) =>
       `the cluster state uses the format of ${version}, which older versions cannot read`,
     ({ version }) => `集群状态已使用 ${version} 的格式，旧版本无法读取`,
+  ],
+  'mirror_conflict.file': [
+    ({ name }: Args<'name'>) => `${name} differs from the approved file with that name.`,
+    ({ name }) => `${name} 与已批准的同名文件内容不同。`,
+  ],
+  'mirror_conflict.variant': [
+    ({ name }: Args<'name'>) => `${name} could be installed instead of an approved file of the same version.`,
+    ({ name }) => `${name} 可能会取代同一版本的已批准文件被安装。`,
+  ],
+  'mirror_conflict.extra_file': [
+    ({ name }: Args<'name'>) => `${name} is not a file of the approved commit.`,
+    ({ name }) => `${name} 不属于已批准的提交。`,
+  ],
+  'mirror_conflict.branch': [
+    ({ name }: Args<'name'>) => `${name} is approved with another commit.`,
+    ({ name }) => `${name} 已批准的是另一个提交。`,
+  ],
+  'mirror_conflict.name': [
+    ({ name }: Args<'name'>) => `${name} is a name of another approved repository.`,
+    ({ name }) => `${name} 是另一个已批准仓库的名称。`,
+  ],
+  'mirror_conflict.version': [
+    ({ name }: Args<'name'>) =>
+      `${name} is another version or build of an approved package. Users who do not pin that package may get it.`,
+    ({ name }) => `${name} 是已批准软件包的另一个版本或构建。未固定该软件包的用户可能会得到它。`,
+  ],
+  'at_risk.running_tasks': [
+    ({ node, tasks }: TasksOn) => `The newest files and metrics of ${listed(tasks, 3)} are only on ${node}.`,
+    ({ node, tasks }) => `${tasks.length} 个任务（如 ${tasks[0]}）的最新文件和指标仅存在于 ${node} 上。`,
+  ],
+  'at_risk.lost_tasks': [
+    ({ node, tasks }: TasksOn) =>
+      `${node} became unreachable while it ran ${listed(tasks, 3)}, and may have the only copy of their outputs and metrics.`,
+    ({ node, tasks }) =>
+      `${node} 在运行 ${tasks.length} 个任务（如 ${tasks[0]}）时变为不可达，可能存有其输出和指标的唯一副本。`,
+  ],
+  'at_risk.volume': [
+    ({ node, volume }: Args<'node' | 'volume'>) =>
+      `${node} holds the only copy of files of the volume ${volume}.`,
+    ({ node, volume }) => `${node} 存有存储卷 ${volume} 中文件的唯一副本。`,
+  ],
+  'at_risk.runs': [
+    ({ node }: Args<'node'>) => `${node} holds the only copy of some runs.`,
+    ({ node }) => `${node} 存有部分运行的唯一副本。`,
+  ],
+  'at_risk.only_replica': [
+    ({ node, items, bytes }: Args<'node', 'items' | 'bytes'>) =>
+      `No other reachable node has ${counted(items, 'item')} (${formatBytes(bytes)}) stored on ${node}.`,
+    ({ node, items, bytes }) =>
+      `${node} 上的 ${items} 项数据（${formatBytes(bytes)}）在其他可达节点上没有副本。`,
   ],
 })

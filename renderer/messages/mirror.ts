@@ -85,6 +85,7 @@ export const t = texts({
     (id: string, owner: string) => `Import ${id} of ${owner}`,
     (id, owner) => `${owner} 的导入 ${id}`,
   ],
+  conflict: ['Conflict', '冲突'],
   approve: ['Approve for all users', '批准所有用户使用'],
   approveEffect: [
     (owner: string) =>

@@ -4,6 +4,7 @@ import { mirrorKeyOf } from '../../agent/pki/crypto/mirror-key.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
 import { addVersion, contentOf } from '../../agent/kinds/model/register.ts'
 import { unusedUploads } from '../../agent/state/rules/blobs.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
 import { limits, type UserActor } from '../../contract/index.ts'
 import { hubDirectory, type HubSnapshot } from '../../contract/mirror/content.ts'
 import { MirrorMissInput } from '../../contract/mirror/mirror.ts'
@@ -160,7 +161,7 @@ describe('access to the mirror', () => {
     expect((await served.fetch('/mirror/hub/~wrong/api/whoami-v2')).status).toBe(401)
   })
 
-  it("retains a deleted user's approved imports and their files, and drops the others", async () => {
+  it("retains a deleted user's approved imports and their files, and drops the others below state level 3", async () => {
     const gated = repository({ 'config.json': 'gated' }, { private: true })
     const { id } = await add('ana', { [`wheels/${numpy}`]: 'real', ...gated })
     await add('ana', repository({ 'config.json': '{}' }))
@@ -171,6 +172,68 @@ describe('access to the mirror', () => {
     const { state } = served.world.log
     expect(unusedUploads(state, '9999')).toHaveLength(1)
     expect(unusedUploads(state, '9999')).not.toContain(state.mirrorImports.get(id)?.upload)
+  })
+})
+
+describe('approved content of the mirror', () => {
+  const fake = (file: string) => ({ [`wheels/${file}`]: 'fake' })
+  const other = { commit: 'b'.repeat(40) }
+  const cli = (user: User, ...args: string[]) =>
+    runCli(['mirror', ...args], {
+      env: { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn(user) },
+    })
+  const real = {
+    [`wheels/${numpy}`]: 'real',
+    'wheels/lxml-5.0-cp312-cp312-linux_x86_64.whl': 'real',
+    ...repository({ 'config.json': 'real' }, { omitted: ['vocab.txt'] }),
+  }
+  beforeEach(async () => void (await add('admin', real)))
+
+  it.each([
+    ['other bytes in a wheel', fake(numpy)],
+    ['a wheel with a build tag', fake('numpy-2.3.0-1-py3-none-any.whl')],
+    ['a more specific wheel', fake('numpy-2.3.0-cp312-cp312-linux_x86_64.whl')],
+    ['another spelling of a version', fake('NumPy-2.03+x-py3-none-any.whl')],
+    ['another format of a version', fake('numpy-2.3.0.zip')],
+    ['other bytes in a commit', repository({ 'config.json': 'fake' }, { name: 'Google-Bert/BERT' })],
+    ['a new file in a commit', repository({ 'adapter_config.json': 'fake' })],
+    ['another commit for a branch', repository({ 'config.json': 'fake' }, other)],
+    [
+      'the old name of a model',
+      repository({ 'config.json': 'fake' }, { ...other, name: 'bert', aliases: [] }),
+    ],
+  ])('shows a conflict and refuses to approve %s', async (_, files) => {
+    const { id } = await add('ana', { ...fake('einops-0.8.0-py3-none-any.whl'), ...files })
+    expect((await cli('admin', 'approve', id, '--yes')).stderr).toMatch(/\nconflict: .*Cannot approve/s)
+    expect([await numpyOf('bob'), await configOf('bob')]).toEqual(['real', 'real'])
+  })
+
+  it('approves equal and missing files, and warns of other versions and platforms', async () => {
+    const { id } = await add('ana', {
+      ...real,
+      ...repository({ 'vocab.txt': 'words' }),
+      ...fake('numpy-2.30-py3-none-any.whl'),
+      ...fake('lxml-5.0-cp311-cp311-linux_x86_64.whl'),
+    })
+    const { code, stderr } = await cli('admin', 'approve', id, '--yes')
+    expect([code, stderr.match(/^warning: /gm)?.length]).toEqual([0, 2])
+  })
+
+  it('serves the original files although an earlier version approved other bytes', async () => {
+    const { id } = await add('ana', { ...fake(numpy), ...repository({ 'config.json': 'fake' }) })
+    served.world.log.propose({ type: 'mirror.approve', id, approved: true, filled: [] }, actorOf('admin'))
+    expect([await numpyOf('bob'), await configOf('bob')]).toEqual(['real', 'real'])
+  })
+
+  it('lets a member neither delete an approved import nor prune its files', async () => {
+    const file = 'einops-0.8.0-py3-none-any.whl'
+    const { id } = await add('ana', fake(file))
+    await approve(id)
+    expect((await cli('ana', 'delete', id, '--yes')).stderr).toContain('Only an admin can delete')
+    await served.services.storage.prune(actorOf('ana'), 'ana')
+    expect(await textOf(index('bob', `pypi/files/${file}`))).toBe('fake')
+    await approve(id, false)
+    expect((await cli('ana', 'delete', id, '--yes')).code).toBe(0)
   })
 })
 

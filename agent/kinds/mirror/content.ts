@@ -4,7 +4,7 @@ import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
 import type { Catalog, PackageFile, Snapshot, StoredFile } from './catalog.ts'
 
 /** The hub ignores case. */
-const isSameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
+export const isSameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
 
 /** The content of several catalogs. If they have the same file, branch or tag, the first one counts. */
 export class MirrorContent {

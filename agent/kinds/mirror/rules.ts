@@ -2,6 +2,9 @@ import { formatBytes, limits, ProblemError } from '../../../contract/index.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import type { MirrorCommand } from './commands.ts'
+import type { MirrorImportRow } from '../../state/rows/mirror.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { State } from '../../state/state.ts'
 
 export const mirrorRules: Rules<MirrorCommand> = {
   'mirror.import': addImport,
@@ -13,12 +16,26 @@ export const mirrorRules: Rules<MirrorCommand> = {
     tx.record(code, { kind: 'mirror', id }, { who: tx.who, id, owner: row.owner })
   },
   'mirror.delete'(tx, { id }) {
-    const { owner } = tx.getOrThrow('mirrorImports', id, 'import')
+    const row = tx.getOrThrow('mirrorImports', id, 'import')
+    // The approval may be newer than the service's check.
+    if (supportsLevel(tx.state, 3)) checkMayDelete(tx.state, tx.who, row)
     tx.delete('mirrorImports', id)
-    tx.record('mirror.deleted', { kind: 'mirror', id }, { who: tx.who, id, owner })
+    tx.record('mirror.deleted', { kind: 'mirror', id }, { who: tx.who, id, owner: row.owner })
   },
   'mirror.miss': addMisses,
   'mirror.dismiss': (tx, { ids }) => dismiss(tx, ids),
+}
+
+/** Throws ProblemError `forbidden` if the import is approved and the user is not an admin. */
+export function checkMayDelete({ users }: State, user: string, { id, approved_by }: MirrorImportRow): void {
+  if (approved_by !== null && users.get(user)?.role !== 'admin')
+    throw new ProblemError(
+      'forbidden',
+      `Only an admin can delete ${id}, because all users get its content.`,
+      {
+        hint: `Ask an admin to run \`submarine mirror delete ${id}\`.`,
+      },
+    )
 }
 
 function addImport(tx: Transaction, { row, filled }: CommandOf<'mirror.import'>): void {

@@ -22,6 +22,9 @@ import { type Catalog, readStored, type StoredFile } from './catalog.ts'
 import { MirrorContent } from './content.ts'
 import { MissRecorder } from './misses.ts'
 import { isImportOf, isStored, MirrorSources, withoutPrivate } from './sources.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
+import { conflictsOf } from './conflicts.ts'
+import { checkMayDelete } from './rules.ts'
 
 /** A client gets its error after this long, also if the miss is not saved yet. */
 const recordMs = 1000
@@ -64,17 +67,14 @@ export class MirrorService {
     const user = this.userOf(actor, 'mirror:read')
     if (actor.kind === 'task' && query.import !== undefined) throw importNotFound(query.import)
     await awaitConsistency(this.#deps.cluster, query.consistency)
-    if (query.import === undefined && query.shared) {
-      // No user has this name, so it owns nothing and is in no team.
-      const anyone = { kind: 'user', name: '', role: 'member' } as const
-      const catalogs = await this.#sources.forUser(this.#deps.cluster.state(), anyone)
-      return { items: new MirrorContent(catalogs).items(query.files) }
-    }
+    if (query.import === undefined && query.shared)
+      return { items: (await this.#shared()).items(query.files) }
     if (query.import === undefined) return { items: (await this.content(actor)).items(query.files) }
     const row = this.#find(user, query.import)
     const catalog = await this.#catalogOf(row)
     return {
       items: new MirrorContent([manages(user, row) ? catalog : withoutPrivate(catalog)]).items(query.files),
+      ...(row.approved_by === null && { conflicts: await this.#conflictsOf(row) }),
     }
   }
 
@@ -115,12 +115,27 @@ export class MirrorService {
     return importView(user, this.#find(user, id))
   }
 
-  /** Gives an import's content to all users, except its gated and private repositories, or withdraws it. */
+  /**
+   * Gives an import's content to all users, except its gated and private repositories, or withdraws it. Throws
+   * ProblemError `conflict` if it would replace content that they already get.
+   */
   async approve(actor: Actor, id: string, approved: boolean): Promise<MirrorImport> {
     authorize(actor, 'mirror:admin')
     const user = this.userOf(actor, 'mirror:admin')
     await this.#deps.cluster.barrier()
     const row = this.#find(user, id)
+    // The time of the approval decides which import comes first.
+    if (approved && row.approved_by !== null) return importView(user, row)
+    const conflicts = approved && row.owner !== user.name ? await this.#conflictsOf(row) : []
+    const replaced = conflicts.filter(({ code }) => code === 'replaces').map(({ message }) => message)
+    if (replaced.length)
+      throw new ProblemError(
+        'conflict',
+        `Cannot approve ${id}: it would replace content that all users get. ${replaced.slice(0, 3).join(' ')}`,
+        {
+          hint: 'Add the names that you need yourself with `submarine mirror add`, or first withdraw the earlier import.',
+        },
+      )
     const filled = approved
       ? await this.#filledBy(await this.#catalogOf(row), { ...row, approved_by: user.name })
       : []
@@ -132,7 +147,9 @@ export class MirrorService {
     authorize(actor, 'mirror:create')
     const user = this.userOf(actor, 'mirror:create')
     await this.#deps.cluster.barrier()
-    if (!manages(user, this.#find(user, id))) authorize(actor, 'mirror:admin')
+    const row = this.#find(user, id)
+    checkMayDelete(this.#deps.cluster.state(), user.name, row)
+    if (row.approved_by !== null) authorize(actor, 'mirror:admin')
     await this.#deps.cluster.propose({ type: 'mirror.delete', id }, actor)
   }
 
@@ -190,6 +207,18 @@ export class MirrorService {
     authorize(user, action)
     if (user.kind !== 'user') throw new ProblemError('forbidden')
     return user
+  }
+
+  /** Returns the content that all users get. */
+  async #shared(): Promise<MirrorContent> {
+    // No user has this name, so it owns nothing and is in no team.
+    const anyone = { kind: 'user', name: '', role: 'member' } as const
+    return new MirrorContent(await this.#sources.forUser(this.#deps.cluster.state(), anyone))
+  }
+
+  async #conflictsOf(row: MirrorImportRow) {
+    const conflicts = await conflictsOf(withoutPrivate(await this.#catalogOf(row)), await this.#shared())
+    return conflicts.map((one) => reasonView(one))
   }
 
   #missesOf(actor: Actor, user: UserActor) {

@@ -14,6 +14,8 @@ import { type Catalog, CatalogCache, listFiles, readCatalog, type Snapshot } fro
 interface Source {
   readonly isOwn: boolean
   readonly time: string
+  /** For another member's import: the log index of its approval. */
+  readonly approval?: number
   read(): Promise<Catalog>
 }
 
@@ -40,7 +42,8 @@ export class MirrorSources {
   }
 
   /**
-   * Returns the catalogs that a user gets, in the order in which a name is looked up: their own first, and then the newest.
+   * Returns the catalogs that a user gets, in the order in which a name is looked up: their own, then those of admins,
+   * each newest first. Approved imports come last and oldest first, so that they can only add files.
    * An admin's right to read everything does not count, and a `confined` task gets no private repository. Throws ProblemError `node_unreachable`, because skipping a catalog
    * could change the content of a name.
    */
@@ -50,7 +53,12 @@ export class MirrorSources {
       ...this.#packs(state, user),
       ...this.#models(state, user, confined),
     ]
-    sources.sort((a, b) => Number(b.isOwn) - Number(a.isOwn) || b.time.localeCompare(a.time))
+    sources.sort(
+      (a, b) =>
+        Number(b.isOwn) - Number(a.isOwn) ||
+        (a.approval ?? 0) - (b.approval ?? 0) ||
+        b.time.localeCompare(a.time),
+    )
     const catalogs: Catalog[] = []
     for (const source of sources) catalogs.push(await source.read())
     return catalogs
@@ -62,6 +70,7 @@ export class MirrorSources {
       .map((row) => ({
         isOwn: isImportOf(user, row),
         time: row.created_at,
+        ...(!isImportOf(user, row) && row.approved_by !== row.owner && { approval: row.resource_version }),
         read: async () => {
           const catalog = await this.ofUpload(state, row.upload)
           return isImportOf(user, row) && !confined ? catalog : withoutPrivate(catalog)

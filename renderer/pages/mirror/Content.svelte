@@ -3,6 +3,7 @@
   import { type MirrorItem, namesOf } from '../../../contract/mirror/content.ts'
   import { getConsole } from '../../app/context.ts'
   import { t, types } from '../../messages/mirror.ts'
+  import { sentence } from '../../ui/sentence.ts'
   import { words } from '../../messages/words.ts'
   import Badge from '../../ui/Badge.svelte'
   import Card from '../../ui/Card.svelte'
@@ -18,14 +19,14 @@
   /** Lists the content of the import `id`, or else all that the user gets. */
   const { id }: { id?: string } = $props()
   const { api } = getConsole()
-  const reading = new Reading(async () => (await api.call('mirror.content', { query: { import: id } })).items)
+  const reading = new Reading(() => api.call('mirror.content', { query: { import: id } }))
   void reading.refresh()
   let search = $state('')
   let chosen = $state('')
   /** pip treats these characters as the same. */
   const folded = (text: string) => text.trim().toLowerCase().replaceAll(/[_.]/g, '-')
   const rows = $derived(
-    (reading.value ?? []).filter(
+    (reading.value?.items ?? []).filter(
       (row) => (!chosen || row.type === chosen) && folded(namesOf(row)).includes(folded(search)),
     ),
   )
@@ -44,8 +45,14 @@
   {#if row.private}<Badge tone="warn" title={t.privateHint}>{t.private}</Badge>{/if}
 {/snippet}
 
+{#each reading.value?.conflicts ?? [] as conflict, at (at)}
+  <p>
+    {#if conflict.code === 'replaces'}<Badge tone="bad">{t.conflict}</Badge>{/if}
+    {sentence(conflict)}
+  </p>
+{/each}
 <Card flush>
-  {#if reading.value?.length}
+  {#if reading.value?.items.length}
     <div class="sheet-top">
       <SearchField label={t.search} hint={words.name} text={search} change={(text) => (search = text)} />
       <Select label={t.type} {options} current={chosen} select={(type) => (chosen = type)} />

@@ -69,7 +69,7 @@
         act={() => approve(row, false)}
       />
     {/if}
-    {#if isAdmin || (row.owner === login.me?.name && login.may('mirror.delete'))}
+    {#if isAdmin || (!row.approved_by && row.owner === login.me?.name && login.may('mirror.delete'))}
       <ConfirmButton
         verb={words.delete}
         label="{words.delete} {row.id}"
