@@ -151,6 +151,18 @@ export class DoubleAgent {
           { 'set-cookie': `session=${token}; HttpOnly` },
         ]
       }
+      case 'me.get':
+        return [
+          200,
+          {
+            name: 'admin',
+            role: 'admin',
+            disabled: false,
+            teams: [],
+            created_at: '2026-01-01T00:00:00Z',
+            resource_version: 1,
+          },
+        ]
       case 'login.delete':
       case 'me.set_password':
         return [204, undefined]

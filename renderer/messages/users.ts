@@ -80,7 +80,7 @@ export const t = texts({
   enable: ['Enable', '启用'],
   deleteEffect: [
     'The user’s tokens, team memberships, personal secrets and notifications are deleted. Their sessions, schedules and personal endpoints stop. Their work is retained, and their jobs continue. The user name cannot be reused.',
-    '该用户的令牌、团队成员身份、个人机密和通知会被删除，会话、定时任务和个人服务端点会停止。其工作成果会保留，作业会继续运行。用户名不可重复使用。',
+    '该用户的令牌、团队成员身份、个人机密和通知会被删除，会话、定时计划和个人服务端点会停止。其工作成果会保留，作业会继续运行。用户名不可重复使用。',
   ],
 
   members: ['Members', '成员'],

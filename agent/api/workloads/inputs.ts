@@ -9,7 +9,7 @@ import type { Input } from '../../../contract/workload/inputs.ts'
 import { expiredOf } from '../../state/rules/retention.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { locateInput } from '../../store/trees/inputs.ts'
-import { experimentsNamed, findExperiment, tasksOf } from '../access/authorize.ts'
+import { experimentsNamed, findExperiment, isOthersName, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 
 /** Replaces the experiment names of a spec's inputs by IDs. Throws ProblemError `invalid_spec` for one that the actor cannot read. */

@@ -85,7 +85,7 @@ const setArchived = (archived: boolean) =>
     const { deps, caller } = context
     if (archived)
       await checkOnlyOwnRuns(deps, caller.user, await editable(context, experiment_id), {
-        withDeleted: false,
+        isPermanent: false,
       })
     await update(context, experiment_id, ({ spec }) => {
       if (!!spec.archived === archived)

@@ -20,7 +20,7 @@ export class ProjectService extends ResourceService<'project'> {
     const { cluster } = this.#deps
     const row = (await this.authorized(actor, ref, 'delete')) as ProjectRow
     const checked = supportsLevel(cluster.state(), 3) && { runs_checked: trackingOf(cluster.state()).last }
-    await checkOnlyOwnRuns(this.#deps, actor, row, { withDeleted: true })
+    await checkOnlyOwnRuns(this.#deps, actor, row, { isPermanent: true })
     await cluster.propose(
       { type: 'resource.delete', kind: 'project', id: row.id, if_version: ifVersion, ...checked },
       actor,
@@ -30,18 +30,21 @@ export class ProjectService extends ResourceService<'project'> {
 
 /**
  * Throws ProblemError `conflict` if a project has runs, logged models or artifacts of another user than the actor.
- * `withDeleted` also counts the runs that can still be restored.
+ * A permanent deletion also counts the runs that can still be restored.
  */
 export async function checkOnlyOwnRuns(
   { cluster, tracking }: ServiceDeps,
   actor: Actor,
   project: ProjectRow,
-  { withDeleted }: { withDeleted: boolean },
+  { isPermanent }: { isPermanent: boolean },
 ): Promise<void> {
-  const all = tracking.isUsed ? await tracking.read('runOwners', project.status.number, withDeleted) : []
-  // Only an admin can clean up after a deleted user.
-  const isHeir = actor.kind === 'user' && actor.role === 'admin' && !cluster.state().users.has(project.owner)
-  const others = all.filter(({ owner }) => owner !== userOf(actor) && !(isHeir && owner === project.owner))
+  const all = tracking.isUsed ? await tracking.read('runOwners', project.status.number, isPermanent) : []
+  // An admin may act for the project's owner if that can be undone, or if that user was deleted.
+  const isAdmin = actor.kind === 'user' && actor.role === 'admin'
+  const actsForOwner = isAdmin && !(isPermanent && cluster.state().users.has(project.owner))
+  const others = all.filter(
+    ({ owner }) => owner !== userOf(actor) && !(actsForOwner && owner === project.owner),
+  )
   if (!others.length) return
   const whose = listed(
     others.map(({ owner, runs }) => `${counted(runs, 'run')} of ${owner}`),

@@ -140,11 +140,12 @@ test('deletes extra replicas after a lost node returns and its data is verified'
 
 test('copies data off a node before power-off, least replicated first', async () => {
   const [two, one, leaving] = [await upload('x', a, b), await upload('yy', a), await upload('zzz', b)]
-  const client = { call: () => status.read() } as unknown as Client
+  const nodes = createNodes(world.deps(), { note: async () => undefined })
+  const client = { call: () => nodes.dataAtRisk(admin, b) } as unknown as Client
   powerOff(b)
   const err = vi.fn<(text: string) => void>()
   expect(await checkDataSafety({ err }, client, b, 'power off')).toBe(false)
-  expect(err.mock.lastCall?.[0]).toMatch(/Not safe to power off.* 1 item \(3 B\)/)
+  expect(err.mock.calls[0]?.[0]).toMatch(/Not safe to power off.* 1 item \(3 B\)/)
   const ensureOn = vi.spyOn(scrubber, 'ensureOn')
   await replicator.repair()
   expect(ensureOn.mock.calls.slice(0, 3).map(([, item]) => item.sha256)).toEqual([leaving, one, two])
