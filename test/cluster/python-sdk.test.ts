@@ -29,6 +29,22 @@ describe('the Python SDK', needs.python, () => {
   const runsOf = async (project: string) =>
     (await lab.client().call('runs.search', { body: { projects: [project] } })).items
 
+  test("the Python SDK changes another user's experiment only by its ID", async () => {
+    const password = 'a password of noor'
+    await lab.client().call('users.create', { body: { name: 'noor', role: 'admin', password } })
+    const { token } = await lab.client().call('login.create', { body: { user: 'noor', password } })
+    const { id } = await lab.submit({ name: 'baseline', command: 'true', resources: 'cpu=0.1, memory=64Mi' })
+    const { stdout } = await python(`
+      other = submarine.Client(token="${token}")
+      submarine.get_experiment("${id}", client=other).unpin()
+      submarine.get_experiment("baseline").pin()
+      try:
+          submarine.get_experiment("baseline", client=other).unpin()
+      except submarine.SubmarineError as error:
+          print(error)`)
+    expect([stdout, (await lab.get(id)).pinned]).toEqual([expect.stringContaining(id), true])
+  })
+
   test('runs a sweep from a template and retries a failed pipeline with the Python SDK', async () => {
     await python(`
       small = {"resources": "cpu=0.1, memory=64Mi"}

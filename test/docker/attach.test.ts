@@ -182,7 +182,7 @@ describe('attaching to interactive runs', needs.engine, () => {
       params: { experiment: 'shared' },
       body: { visibility: 'private', shares: [{ with: 'user:mia', level: 'read' }] },
     })
-    const refused = await cli(['attach', 'shared'], 'mia')
+    const refused = await cli(['attach', (await lab.get('shared')).id], 'mia')
     expect(await refused.ended).toBe(4)
     expect(refused.shown()).not.toContain('set 42')
 

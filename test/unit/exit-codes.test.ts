@@ -17,6 +17,7 @@ afterEach(() => served.close())
 const cli = (line: string) => runCli(line.split(' '), { env })
 
 it('`node drain --power-off` fails while the node still has tasks', async () => {
+  served.world.answerPings()
   const { id } = JSON.parse((await cli('run --no-upload -d -o json -- true')).stdout) as { id: string }
   served.world.run(id, 'node-2')
   const early = await cli('node drain host-2 --power-off --deadline 2h')

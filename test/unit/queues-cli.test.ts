@@ -178,6 +178,7 @@ describe('CLI confirmations, warnings and hints', () => {
   })
 
   it('warns before powering off a Raft voter, and fails if the quorum would be lost', async () => {
+    served.world.answerPings()
     const drain = () => cli('node', 'drain', 'host-2', '--power-off')
     expect(await drain()).toMatchObject({
       code: 0,

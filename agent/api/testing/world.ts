@@ -176,6 +176,11 @@ export class World {
     }
   }
 
+  /** Lets every node answer the check of whether it responds. */
+  answerPings(): void {
+    for (const agent of this.agents) void new ReplicationStatus(agent, undefined)
+  }
+
   join(name: string, address: string): void {
     const { sha256 } = newToken()
     const expires_at = '2030-01-01T00:00:00.000Z'
