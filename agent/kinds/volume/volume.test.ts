@@ -12,7 +12,8 @@ import type { VolumeCommand } from './commands.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { ownerOfTrash, volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
-import { volumeController, volumePatienceMs } from './controller.ts'
+import { volumePatienceMs } from '../../state/rules/volume-use.ts'
+import { volumeController } from './controller.ts'
 
 const id = 'ana/data'
 const writes = { volumes: [{ name: 'data', target: '/data', read_only: false }] }
@@ -350,7 +351,7 @@ describe('volume failover', () => {
   )
 })
 
-test('refuses to delete a volume in use, unless its owner is deleted', () => {
+test('refuses to delete a volume in use, unless its owner is deleted below state level 3', () => {
   replica.submit('pending', writes)
   expect(replica.refusal({ type: 'resource.delete', kind: 'volume', id })).toMatch(/in use by pending/)
   replica.do({ type: 'user.delete', name: 'ana' })
