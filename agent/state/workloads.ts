@@ -154,7 +154,7 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
     state: row.state,
     stop_requested: row.stop_requested,
     limit_seconds: spec.timeout_seconds ?? row.usual_limit_seconds ?? null,
-    grace_seconds: spec.grace_seconds ?? 10,
+    grace_seconds: spec.grace_seconds ?? row.default_grace_seconds ?? 10,
     drain_seconds: Math.max(0, ...Object.values(spec.roles).map(({ server }) => server?.drain_seconds ?? 0)),
     placement: spec.placement ?? 'pack',
     even: spec.even ?? false,

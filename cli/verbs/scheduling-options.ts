@@ -51,7 +51,11 @@ export function schedulingOptions(command: Command): Command {
       'Allow higher-priority experiments to preempt and requeue this one (default for low priority)',
     )
     .option('--no-preemptible', 'Do not allow preemption, even at low priority')
-    .option('--grace <duration>', 'Time between SIGTERM and SIGKILL, such as 2m (default: 10s)', graceOption)
+    .option(
+      '--grace <duration>',
+      'Time between SIGTERM and SIGKILL, such as 5m (default: 2m for GPU jobs, else 10s)',
+      graceOption,
+    )
     .option('--retries <n>', 'Maximum number of retries (default: 0)', integerOption(0, 100))
     .addOption(
       new Option('--restart <policy>', 'Restart policy for long-running tasks; the default is never').choices(

@@ -129,7 +129,7 @@ export const schedulingInput = {
     .describe('Whether the experiment can be preempted. Default: true only for low priority.'),
   grace: seconds(0, 3600)
     .optional()
-    .describe('Time between SIGTERM and SIGKILL, such as 2 mins. Default: 10 s.'),
+    .describe('Time between SIGTERM and SIGKILL, such as 5 mins. Default: 2 mins for GPU jobs, else 10 s.'),
   placement: z
     .enum(['pack', 'spread'], 'expected pack or spread')
     .optional()

@@ -93,7 +93,7 @@ export const schedulingFields = {
     .min(0)
     .max(3600)
     .optional()
-    .describe('Seconds between SIGTERM and SIGKILL. Default: 10.'),
+    .describe('Seconds between SIGTERM and SIGKILL. Default: 120 for GPU jobs, else 10.'),
   placement: z.enum(['pack', 'spread']).optional().describe('Default: pack.'),
   even: z.boolean().optional().describe('Place the same number of a role’s tasks on each node used.'),
   constraints: z.array(Constraint).optional(),

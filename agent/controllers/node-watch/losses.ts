@@ -55,7 +55,9 @@ function lossOf(
   if (unreachable && workload.loss_policy.kind === 'replace-now') return lost('replaced')
   const seconds = leaseSecondsOf(state, task)
   if (seconds === undefined) return undefined
-  const over = 1000 * (leaseLength(seconds) + graceOf(task, workload.grace_seconds) + leaseMarginSeconds)
+  // Every node that knows the longer default of GPU jobs pauses a task at once, so that default adds no delay.
+  const grace = state.workloads.get(workload.id)?.spec.grace_seconds ?? 10
+  const over = 1000 * (leaseLength(seconds) + graceOf(task, grace) + leaseMarginSeconds)
   if (silent_ms < over || unrenewed(task.node ?? '') < over) return undefined
   return { ...lost('lease'), resumes: task.resumes ?? 0 }
 }

@@ -45,6 +45,8 @@ export interface WorkloadRow extends Versioned {
   readonly finished_at: string | null
   /** The queue's default time limit at submission. It applies if the spec has no limit. */
   readonly usual_limit_seconds?: number
+  /** The grace period of a GPU job whose spec has none. Other workloads, and those from version 0.3, get 10 seconds. */
+  readonly default_grace_seconds?: number
   /** Ids of its tasks, in rank order. */
   readonly tasks: readonly string[]
   /** The capacity that was freed for it by preemption. Workloads of the same or lower priority may not take it. */

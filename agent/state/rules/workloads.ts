@@ -35,6 +35,10 @@ import { dataUploadsOf } from '../datasets.ts'
 import { trailOf } from '../token-trail.ts'
 import { wholeFamily } from '../flows.ts'
 import { dropBuiltImage } from '../image-builds.ts'
+import { supportsLevel } from './upgrade.ts'
+
+/** Ten seconds save no checkpoint of a real model. Sessions and endpoints write none, and should free their GPUs soon. */
+const gpuGraceSeconds = 120
 
 export function create(
   tx: Transaction,
@@ -60,6 +64,7 @@ export function create(
   ensureHome(tx, spec, owner)
   const tasks = tasksOfSpec(spec).map((task) => addTask(tx, id, task))
   const usual = queueOf(tx.state, spec.queue ?? defaultQueue).default_runtime_seconds
+  const isGpuJob = kind === 'experiment' && Object.values(spec.roles).some(({ resources }) => resources.gpu)
   tx.put('workloads', id, {
     id,
     kind,
@@ -83,6 +88,7 @@ export function create(
     ...(usual === null || flow !== undefined || kind === 'replica' || kind === 'session'
       ? {}
       : { usual_limit_seconds: usual }),
+    ...(isGpuJob && supportsLevel(tx.state, 3) && { default_grace_seconds: gpuGraceSeconds }),
   })
   workloadEvent(tx, { kind, id }, 'accepted', message('workload.accepted', { who: owner, name: spec.name }))
   awaitKernels(tx, { id })
