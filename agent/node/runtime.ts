@@ -216,6 +216,10 @@ export interface Launch {
   readonly needsFirewall?: boolean
   /** Throws StartFailure if the task's owner may not run an image with these labels. */
   readonly checkImage?: (labels: Readonly<Record<string, string>>) => void
+  /** The time between SIGTERM and SIGKILL that the task is told to expect. */
+  readonly graceSeconds?: number
+  /** The time limit at the start, if there is one. */
+  readonly limitSeconds?: number | null
   /** The host directory of its owner's cache. */
   readonly cache?: string | undefined
   /** A host directory for the files that the runtime creates for this attempt, such as the user's home. */

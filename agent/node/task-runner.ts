@@ -11,6 +11,7 @@ import type { RunnerContext } from './task/context.ts'
 import { endOnWrongDevices } from './task/devices.ts'
 import { watchDisk } from './task/disk.ts'
 import { finish } from './task/finish.ts'
+import { killNotes } from './task/grace.ts'
 import { watchHealth } from './task/health.ts'
 import { withoutMirrorKeys } from '../pki/crypto/mirror-key.ts'
 import { causeOf } from './failure/cause.ts'
@@ -225,7 +226,7 @@ export class TaskRunner {
     const notes = ignored.map(
       (name) => `${name} in the spec was ignored: a task sees exactly the GPUs that are allocated to it`,
     )
-    notes.push(...(attempt.record.exit?.notes ?? []))
+    notes.push(...(attempt.record.exit?.notes ?? []), ...killNotes(attempt.record))
     const { task, record } = attempt
     if (record.startedAt && (await new Flushes(this.#context.folders.root).hasCrashed(bootOf(task, record))))
       notes.push(crashNote)

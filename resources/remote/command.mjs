@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events'
 import fs from 'node:fs'
 import { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import { memoryOf, processesOf, processOf, textOf } from './processes.mjs'
+import { isFilter, isPlainShell, memoryOf, processesOf, processOf, send, textOf } from './processes.mjs'
 
 const maxSpoolBytes = 2 * 1024 ** 3
 /** More than the longest line of the spool, which holds one read of a pipe. */
@@ -23,7 +23,7 @@ export class Command {
   #size = 0
   /** The latest output that did not fit into the spool. */
   #tail = []
-  #toAll = false
+  #isStopping = false
 
   /** `marker` is an environment variable that only the task's processes have. */
   constructor(state, marker, startsRunner) {
@@ -46,7 +46,7 @@ export class Command {
   }
 
   /** Starts the command, at most once. The script holds secrets, so it is written next to the others. */
-  start({ command, toAll, cwd, env, defaults, sdk }, secrets) {
+  start({ command, supervisor, cwd, env, defaults, sdk }, secrets) {
     if (this.phase !== 'ready') return
     const assign = ([name, value]) => `export ${quote(`${name}=${value}`)}`
     const script = [
@@ -55,22 +55,39 @@ export class Command {
       `export PATH="$HOME/.local/bin:$PATH" PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}"${quote(sdk)}`,
       cwd ? `cd ${quote(cwd)} || exit` : `[ "$PWD" != / ] || cd /code`,
       `echo $$ >${quote(`${this.#state}/pid`)}`,
-      `exec ${command.map(quote).join(' ')}\n`,
+      `set -- ${command.map(quote).join(' ')}`,
+      // An agent of version 0.3 sends no supervisor.
+      supervisor
+        ? `/bin/bash -pc 'declare -A a' 2>/dev/null && exec /bin/bash ${supervisor.map(quote).join(' ')} "$@"`
+        : '',
+      'exec "$@"\n',
     ]
     fs.writeFileSync(`${secrets}/.start`, script.join('\n'), { mode: 0o600 })
     fs.symlinkSync(`${secrets}/.start`, `${this.#state}/start`)
-    this.#toAll = toAll
     this.#enter('running')
     void this.#awaitExit(`${secrets}/.start`)
   }
 
   signal(name) {
-    for (const { pid } of this.#processes())
-      try {
-        if (name === 'SIGKILL' || this.#toAll || pid === this.#number('pid')) process.kill(pid, name)
-      } catch {
-        // The process has just ended.
+    if (name === 'SIGKILL') for (const { pid } of this.#processes()) send(pid, name)
+    else if (this.phase === 'running' && !this.#isStopping) void this.#terminate()
+  }
+
+  /** Signals the supervisor. An image without Bash has none, so there the shells are frozen until their programs end. */
+  async #terminate() {
+    this.#isStopping = true
+    while (this.phase === 'running' && !this.#number('pid')) await delay(20)
+    const stop = async (pid) => {
+      if (isPlainShell(pid)) {
+        send(pid, 'SIGSTOP')
+        const children = this.#processes().filter((one) => one.parent === pid && !isFilter(one.pid))
+        await Promise.all(children.map((one) => stop(one.pid)))
       }
+      send(pid, 'SIGTERM')
+      send(pid, 'SIGCONT')
+      while (processOf(pid)) await delay(100)
+    }
+    if (this.phase === 'running') await stop(this.#number('pid'))
   }
 
   counters() {

@@ -1,5 +1,5 @@
 // Reads the process table; see proc(5).
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 
 /** Returns the text of a file, or an empty string if it cannot be read. */
 export function textOf(file) {
@@ -17,7 +17,33 @@ export function processOf(pid) {
     .split(' ')
   if (!fields[0] || fields[0] === 'Z') return undefined
   const ticks = fields.slice(11, 15).reduce((sum, one) => sum + Number(one), 0)
-  return { pid: Number(pid), parent: Number(fields[1]), cpuSeconds: ticks / 100 }
+  return {
+    pid: Number(pid),
+    parent: Number(fields[1]),
+    cpuSeconds: ticks / 100,
+    handlesSigterm: !!(fields[31] & (1 << 14)),
+  }
+}
+
+export function send(pid, signal) {
+  try {
+    process.kill(pid, signal)
+  } catch {
+    // The process has just ended.
+  }
+}
+
+/** Whether a process is a shell without a trap for SIGTERM. */
+export const isPlainShell = (pid) =>
+  /(^|\/)(a|da)?sh$/.test(textOf(`/proc/${pid}/cmdline`).split('\0')[0]) && !processOf(pid)?.handlesSigterm
+
+/** Whether a process, such as tee, reads a pipe and has nothing to save. */
+export function isFilter(pid) {
+  try {
+    return statSync(`/proc/${pid}/fd/0`).isFIFO() && !processOf(pid)?.handlesSigterm
+  } catch {
+    return false
+  }
 }
 
 export const memoryOf = (pid) => 1024 * (/^VmRSS:\s*(\d+)/m.exec(textOf(`/proc/${pid}/status`))?.[1] ?? 0)

@@ -52,6 +52,8 @@ function serve(socket) {
 }
 
 function listen(address, port) {
+  // This removes Node's own handler, so that supervise.bash stops the MPI processes before their connections close.
+  process.on('SIGTERM', fail).off('SIGTERM', fail)
   const options = { ...cipher, pskCallback: () => psk, allowHalfOpen: true, handshakeTimeout: 10_000 }
   const server = tls.createServer(options, serve)
   server.maxConnections = 256

@@ -10,6 +10,7 @@ import { runCli } from '../../cli/testing/run-cli.ts'
 import type { Experiment } from '../../contract/index.ts'
 import { loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { eventually, Lab, password } from '../cluster/lab.ts'
+import { saver } from '../../agent/node/testing/saver.ts'
 import { needs } from '../setup/needs.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
 import { type Engine, startEngine } from './engine.ts'
@@ -276,6 +277,16 @@ describe('exec, interactive runs and cp', needs.engine, () => {
     await cli('stop', 'graceful')
     await screen.ended
     expect(screen.shown()).toMatch(/checkpoint.*Stopped/s)
+  })
+
+  it('lets a program in an interactive shell save on a stop, and then ends the shell', async () => {
+    const screen = await runIt('saving', '--grace', '1h', '--env', `SAVER=${saver.env.SAVER}`, '--', 'bash')
+    await screen.sees('$ ')
+    screen.type('python3 -c "$SAVER" | tee log\r')
+    await screen.sees('up\r')
+    await cli('stop', 'saving')
+    await screen.ended
+    expect(screen.shown()).toMatch(/saved.*Stopped/s)
   })
 
   it("copies a directory to and from a task as the container's user, even if the image has no tar", async () => {

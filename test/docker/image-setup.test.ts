@@ -6,6 +6,7 @@ import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.t
 import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
 import type { Launch } from '../../agent/node/runtime.ts'
+import { installTools } from '../../agent/node/docker/tools.ts'
 import { saver } from '../../agent/node/testing/saver.ts'
 import { logRecords } from '../../agent/node/testing/log.ts'
 import { needs } from '../setup/needs.ts'
@@ -49,6 +50,7 @@ describe('image configuration', needs.engine, () => {
       owner,
       defaultImage: null,
       network: 'host',
+      binds: [await installTools(path.join(root, 'tools'), () => undefined)],
     })
     const HostConfig = { NetworkMode: 'none' }
     const container = await engine.docker.createContainer({

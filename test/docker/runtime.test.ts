@@ -17,7 +17,6 @@ import { detectInventory } from '../../agent/node/detect/inventory.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../../agent/node/testing/store.ts'
 import { DoubleCluster } from '../../agent/node/testing/cluster.ts'
 import { workloadRow, taskRow } from '../../agent/node/testing/rows.ts'
-import { saver } from '../../agent/node/testing/saver.ts'
 import { sinceBoot, writeDeadlines } from '../../agent/node/lease/deadlines.ts'
 import { ensureWatchdog, watchdogOf } from '../../agent/node/lease/watchdog-process.ts'
 import { pauseMarkOf } from '../../agent/node/lease/pause-marks.ts'
@@ -312,18 +311,6 @@ describe('containers on a real engine', needs.engine, () => {
     // Stopping a finished container is not an error.
     await runtime.stop(found, 60)
   })
-
-  test.each(saver.scripts)(
-    'stopping a task gives the current command its grace period and skips the rest of script %j',
-    async (script) => {
-      const runtime = newRuntime()
-      const found = await runtime.start(launch(script, { env: saver.env }))
-      await untilLine(runtime, found, 'up')
-      await runtime.stop(found, 60)
-      await runtime.wait(found, never)
-      expect(lines(await readLog(runtime, found))).toEqual(['up', 'saved'])
-    },
-  )
 
   test('kills a main process that ignores SIGTERM after the grace period', async () => {
     const runtime = newRuntime()

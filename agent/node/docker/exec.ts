@@ -10,7 +10,7 @@ import { inWorkdir } from './enter-workdir.ts'
 import { FrameParser } from './frames.ts'
 import { untilBroken, writeTo } from './hijacked.ts'
 import { tarCommand, tarEnvironment } from './tools.ts'
-import { claim, claimOf, deferredCommand, exitWith, terminateOthers } from './interactive.ts'
+import { claim, deferredCommand, exitWith } from './interactive.ts'
 import { attachTerminal } from './terminal.ts'
 
 /** Prefers Bash, which has line editing and completion. */
@@ -118,14 +118,6 @@ async function exitOf(container: Docker.Container, exec: Docker.Exec): ReturnTyp
     await delay(100)
   }
   return { exitCode: null, attemptEnded: false }
-}
-
-/** Gives the jobs of an interactive shell their grace period, because the shell does not forward SIGTERM. Never throws. */
-export async function terminateJobs(container: Docker.Container): Promise<void> {
-  const terminate = async () => {
-    if (claimOf(await container.inspect())?.hasTerminal) await runScript(container, terminateOthers)
-  }
-  await within(killMs, terminate(), 'the Docker Engine').catch(() => undefined)
 }
 
 async function runScript(container: Docker.Container, script: string, ...words: string[]): Promise<void> {

@@ -4,7 +4,6 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { isScript } from '../../../contract/workload/command-text.ts'
 import { type Launch, StartFailure } from '../runtime.ts'
 import { listCommand, takesScript, taskCommand } from '../task/script.ts'
-import { outlastWrapper, type Stoppable, stoppable } from '../task/stoppable.ts'
 import { showsHome } from '../../../contract/notebooks/editors.ts'
 import { workdirOf } from '../task/workdir.ts'
 import { homeOf } from './task-user.ts'
@@ -12,7 +11,8 @@ import { bootstrap } from './bootstrap.ts'
 import { type ImageConfig, type ImageFiles, isOpen } from './image-files.ts'
 
 /** A container's command and working directory. */
-export interface ImageCommand extends Stoppable {
+export interface ImageCommand {
+  readonly command: readonly string[]
   readonly workdir: string
   /** The absolute paths of the programs and scripts that it names. */
   readonly programs: readonly string[]
@@ -55,7 +55,7 @@ export async function imageCommand(
   const wrapper = await wrapperOf(entrypoint, files, searchPath, workdir)
   const missing = lost.find((word) => command.includes(word) || scriptWords(command).includes(word))
   return {
-    ...combined(entrypoint, command, wrapper.script, launch),
+    command: combined(entrypoint, command, wrapper.script, launch),
     workdir,
     programs: [wrapper.file ?? '', ...entrypoint, ...command.slice(0, 2)]
       .filter((word) => word.startsWith('/'))
@@ -132,22 +132,17 @@ function combined(
   entrypoint: readonly string[],
   command: readonly string[],
   script: string,
-  { interactive, kernels, command: given }: Launch,
-): Stoppable {
+  { kernels, command: given }: Launch,
+): string[] {
   const [program = '', ...options] = entrypoint
   const inner = (given.length ? taskCommand : listCommand)(command, entrypoint)
-  if (!entrypoint.length || takesScript(entrypoint))
-    return { ...inner, command: [...entrypoint, ...inner.command] }
+  if (!entrypoint.length || takesScript(entrypoint)) return [...entrypoint, ...inner]
   if (shell.test(program) && options[0] === '-c' && !execsArguments.test(script))
-    return stoppable([...entrypoint, ...(isScript(given) ? inner.command : command)])
+    return [...entrypoint, ...(isScript(given) ? inner : command)]
   const isCondaRun = /(^|\/)(conda|mamba)$/.test(program) && options[0] === 'run'
   // Such an entrypoint may activate a conda environment of the image, which would hide the kernels.
   const again = isCondaRun || /^[ \t]*exec "\$@"/m.test(script) ? bootstrap(kernels?.names) : []
-  const whole = [...entrypoint, ...(command.length ? again : []), ...inner.command]
-  const staysParent =
-    isCondaRun || (script !== '' && !execsArguments.test(script) && !/\btrap\b/.test(script))
-  // All processes of an interactive container get SIGTERM anyway.
-  return staysParent && !interactive ? outlastWrapper(whole) : { ...inner, command: whole }
+  return [...entrypoint, ...(command.length ? again : []), ...inner]
 }
 
 function entrypointNotes({ asks, command }: Launch, config: ImageConfig, wrapper: Wrapper): string[] {

@@ -13,11 +13,14 @@ import { statusOf } from './engine.ts'
 import { mayLeadToHost } from './enter-workdir.ts'
 import { type ImageCommand, imageCommand } from './image-command.ts'
 import { type ImageFile, type ImageFiles, type ImageTree, isOpen } from './image-files.ts'
+import { bashOf } from './supervisor.ts'
 import { homeOf, type ImageNames, usualPath } from './task-user.ts'
 
 /** How an attempt runs in its image. */
-export interface ImageSetup extends Pick<ImageCommand, 'command' | 'toAll' | 'workdir' | 'notes'> {
+export interface ImageSetup extends Pick<ImageCommand, 'command' | 'workdir' | 'notes'> {
   readonly names: ImageNames
+  /** The path of the image's Bash, if it has one. */
+  readonly bash?: string | undefined
   /** The image's ENV. */
   readonly imageEnv: Readonly<Record<string, string>>
   /** The variables that replace the defaults for the task's user. */
@@ -60,7 +63,7 @@ export async function imageSetup(
   )
   const names = { passwd: await files.text('/etc/passwd'), group: await files.text('/etc/group') }
   const notes = [...command.notes, ...(isSaved ? [] : [unsavedWorkdirNote(command.workdir)])]
-  const common = { ...command, names, imageEnv, ownCode }
+  const common = { ...command, names, imageEnv, ownCode, bash: await bashOf(files) }
   const user = userOf(config.User ?? '', names)
   if (launch.asks.user !== 'root') {
     const adapted = await forTaskUser(launch, files, { ...common, user, mounted })

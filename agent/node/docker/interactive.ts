@@ -11,12 +11,11 @@ import { labels } from './spec.ts'
 const commandLabel = 'submarine.interactive'
 
 /**
- * Waits for the line `submarine-start TERM` or `exit CODE` on stdin. SIGTERM interrupts `read`, and is passed on to all
- * other processes, so that they get their grace period. Ctrl-Z is ignored, because no shell could resume the command.
- * The script needs only shell built-ins.
+ * Waits for the line `submarine-start TERM` or `exit CODE` on stdin. Ctrl-Z is ignored, because no shell could resume
+ * the command. The script needs only shell built-ins.
  */
-const waiter = `trap '_signalled=1; kill -TERM -1 2>/dev/null || exit 143' TERM; trap '' TSTP
-while _signalled=; read -r _word _value || [ "$_signalled" ]; do
+const waiter = `trap '' TSTP
+while read -r _word _value; do
   case $_word in exit) exit "$_value";; submarine-start) export TERM="$_value"; exec "$@";; esac
 done
 exit 129`
@@ -26,10 +25,6 @@ export const startLine = (term: string): string => `submarine-start ${term.repla
 /** Removes the terminal's echo of `startLine`. */
 export const withoutStartLine = (output: string): string => output.replace(/^submarine-start .*\r\n/, '')
 
-/** Sends SIGTERM to all processes but the init's first child, which gets it from the engine. */
-export const terminateOthers = `read -r main rest < /proc/1/task/1/children
-for p in /proc/[0-9]*; do p=\${p#/proc/}; case $p in 1|$$|"$main") ;; *) kill -TERM "$p";; esac; done 2>/dev/null`
-
 /** Gives a container a terminal, and makes its command wait for a user. */
 export function withDeferredCommand<T extends Docker.ContainerCreateOptions>(spec: T): T {
   const command = [spec.Entrypoint ?? [], spec.Cmd ?? []].flat()
@@ -37,8 +32,6 @@ export function withDeferredCommand<T extends Docker.ContainerCreateOptions>(spe
     ...spec,
     Entrypoint: ['/bin/sh', '-c', waiter, 'sh'],
     Cmd: command,
-    // With this variable, some processes would get SIGTERM twice.
-    Env: spec.Env?.filter((one) => !one.startsWith('TINI_KILL_PROCESS_GROUP=')),
     OpenStdin: true,
     Tty: true,
     Labels: { ...spec.Labels, [commandLabel]: JSON.stringify(command) },

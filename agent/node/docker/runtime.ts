@@ -32,7 +32,7 @@ import { linkHomeCache } from './cache.ts'
 import { countersOf } from './counters.ts'
 import { checkDevices, deviceGroups, type HostDevices } from './devices.ts'
 import { type DockerEngine, type EngineFacts, messageOf, statusOf } from './engine.ts'
-import { execIn, terminateJobs } from './exec.ts'
+import { execIn } from './exec.ts'
 import { footprintOf } from './footprint.ts'
 import { ended, exitOf, foundOf, inspectListed } from './found.ts'
 import type { GpuAttachment } from './gpu-attachment.ts'
@@ -47,6 +47,7 @@ import { checkUnfilteredPort, servesLowPort } from './low-ports.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
 import { OomKills } from './oom.ts'
 import { pauseContainer, signalProcesses } from './pause.ts'
+import { withSupervisor } from './supervisor.ts'
 import { networkOf } from './task-network.ts'
 import { homeOf, makePerson, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, ReadyNetworks } from './ready-networks.ts'
@@ -277,7 +278,7 @@ export class DockerRuntime implements Runtime {
     const container = docker.getContainer(found.handle)
     try {
       if ((await container.inspect()).State.Paused) return await this.kill(found)
-      await Promise.all([container.stop({ t: Math.ceil(graceSeconds) }), terminateJobs(container)])
+      await container.stop({ t: Math.ceil(graceSeconds) })
     } catch (error) {
       // 304: it has ended already; 404: it is gone.
       if (statusOf(error) !== 304 && statusOf(error) !== 404) throw error
@@ -357,8 +358,11 @@ export class DockerRuntime implements Runtime {
       ...joins,
       setup,
     })
+    const whole = launch.interactive ? withDeferredCommand(spec) : spec
     try {
-      const container = await docker.createContainer(launch.interactive ? withDeferredCommand(spec) : spec)
+      const container = await docker.createContainer(
+        launch.sandboxBinds ? whole : withSupervisor(whole, setup.bash, binds),
+      )
       if (holder) this.#ready?.joined(container.id, holder)
       return { id: container.id, isNew: true, image: id, setup }
     } catch (error) {

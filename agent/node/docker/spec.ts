@@ -6,6 +6,7 @@ import type { Launch } from '../runtime.ts'
 import { firstBootstrap, kernelsLabel } from './bootstrap.ts'
 import { homeOf, personEnvironment, personFiles } from './task-user.ts'
 import { mirrorSettingsOf, mirrorVariables } from '../task/mirror.ts'
+import { graceEnvironment } from '../task/grace.ts'
 import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
@@ -103,14 +104,12 @@ export function containerSpec(
   owner: Owner,
   host: Host,
 ): ContainerCreateOptions & { name: string } {
-  const { command, toAll } = host.setup ?? taskCommand(launch.command)
+  const command = host.setup?.command ?? taskCommand(launch.command)
   const [program, ...words] = [...firstBootstrap(launch, !host.setup?.ownCode), ...command]
   const own = environment(launch, host)
-  // The engine's init is tini.
   const env = {
     ...own,
     ...proxyVariables(launch, { ...host.setup?.imageEnv, ...own }),
-    ...(toAll && { TINI_KILL_PROCESS_GROUP: '1' }),
   }
   const spec = {
     name: containerName(launch.task, launch.attempt),
@@ -237,6 +236,7 @@ function environment(launch: Launch, host: Host): Record<string, string> {
   )
   const env = {
     PYTHONUNBUFFERED: '1',
+    ...graceEnvironment(launch),
     ...threadEnvironment(launch.resources.cpu / (launch.processes ?? 1), {
       ...host.setup?.imageEnv,
       ...launch.env,

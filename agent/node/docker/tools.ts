@@ -11,10 +11,17 @@ import { shippedFiles } from '../../daemon/shipped-files.ts'
 import type { Bind } from '../runtime.ts'
 
 const run = promisify(execFile)
-const hostPrograms = ['tar', 'rsync', 'sftp-server']
+const hostPrograms = ['tar', 'rsync', 'sftp-server', 'bash']
 
 const commandIn = (directory: string, program: string) =>
   [`${directory}/host/ld.so`, '--library-path', `${directory}/host`, `${directory}/host/${program}`] as const
+
+/** This file is written last, when a program is known to work. */
+const readyFile = (program: string) => (program === 'bash' ? 'host/bash.ready' : program)
+
+/** Returns the command that runs one of the host's programs in a container, if it is installed in `directory`. */
+export const hostProgram = (directory: string, program: string): readonly string[] | undefined =>
+  existsSync(path.join(directory, readyFile(program))) ? commandIn(toolsPath, program) : undefined
 
 /** Returns the path of one of the host's programs, or undefined. */
 export async function findProgram(name: string): Promise<string | undefined> {
@@ -72,6 +79,8 @@ async function installProgram(directory: string, program: string): Promise<void>
   await installLibraries(directory, found)
   const [loader, ...words] = commandIn(directory, program)
   await run(loader, ['--list', ...words])
+  // The tools are on the PATH of some tasks, whose scripts must not find another shell than the image's.
+  if (program === 'bash') return writeFile(path.join(directory, readyFile(program)), '')
   const script = `#!/bin/sh\nLD_PRELOAD= exec ${commandIn(toolsPath, program).join(' ')} "$@"\n`
   await install(path.join(directory, program), (to) => writeFile(to, script))
 }
@@ -89,5 +98,5 @@ export const tarEnvironment = ['LD_PRELOAD=', 'TAR_OPTIONS=--format=gnu --no-unq
 /** Returns the command that runs tar in a container: the host's if it is mounted, and otherwise the image's. */
 export async function tarCommand(container: Docker.Container): Promise<readonly string[]> {
   const tools = (await container.inspect()).Mounts.find(({ Destination }) => Destination === toolsPath)
-  return tools && existsSync(path.join(tools.Source, 'tar')) ? commandIn(toolsPath, 'tar') : ['tar']
+  return (tools && hostProgram(tools.Source, 'tar')) ?? ['tar']
 }

@@ -62,12 +62,14 @@ const mostMessageLines = 20
 
 const matches = (patterns: readonly RegExp[], text: string) => patterns.some((one) => one.test(text))
 
-/** Returns the lines that the program wrote, without the agent's notes. */
+/** Returns the lines that the program wrote, without our notes. */
 export function linesOf(records: readonly LogRecord[]): Line[] {
   return records.flatMap(({ l, n, s, t }) => {
     const whole = stripVTControlCharacters(l.slice(0, 1000))
     const head = prefix.exec(whole)?.[0] ?? ''
-    return n ? { text: whole.slice(head.length), source: s + head.trim(), at: Date.parse(t) } : []
+    return n && !l.startsWith('[submarine] ')
+      ? { text: whole.slice(head.length), source: s + head.trim(), at: Date.parse(t) }
+      : []
   })
 }
 

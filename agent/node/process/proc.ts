@@ -48,9 +48,12 @@ export function bootId(): string {
 }
 
 /** Signals a process group. Returns false if it no longer exists. */
-export function signalGroup(leader: number, signal: NodeJS.Signals): boolean {
+export const signalGroup = (leader: number, signal: NodeJS.Signals): boolean => signalProcess(-leader, signal)
+
+/** Signals a process. Returns false if it no longer exists. */
+export function signalProcess(pid: number, signal: NodeJS.Signals): boolean {
   try {
-    process.kill(-leader, signal)
+    process.kill(pid, signal)
     return true
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false

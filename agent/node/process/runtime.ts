@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
-import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises'
+import { access, chmod, constants, mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { getCACertificates } from 'node:tls'
@@ -24,6 +24,7 @@ import {
   type TaskNetwork,
 } from '../runtime.ts'
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
+import { graceEnvironment, supervisorArguments } from '../task/grace.ts'
 import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { mirrorSettingsOf, mirrorVariables, writeMirrorSettings } from '../task/mirror.ts'
@@ -32,7 +33,7 @@ import { ticketEnvironment } from '../task/ticket.ts'
 import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../task/workdir.ts'
 import { groupCounters, groupPids } from './counters.ts'
-import { bootId, isAlive, isStopped, signalGroup } from './proc.ts'
+import { bootId, isAlive, isStopped, signalGroup, signalProcess } from './proc.ts'
 import { proxyVariables } from '../task/proxy.ts'
 
 export interface ProcessOptions {
@@ -83,7 +84,8 @@ export class ProcessRuntime implements Runtime {
       await writeCaBundle(launch, getCACertificates('system'))
       const uvSettings = launch.mirrors ? await readFile('/etc/uv/uv.toml', 'utf8').catch(() => '') : ''
       await writeMirrorSettings(launch, caBundleOf(launch), uvSettings)
-      await writeJson(files.launch, processLaunch(launch, this.#vendorOf(launch), await cwdOf(launch)))
+      const plain = processLaunch(launch, this.#vendorOf(launch), await cwdOf(launch))
+      await writeJson(files.launch, await supervised(plain))
     }
     let found = await observe(handle, launch)
     if (found.startedAt === null && !found.exit) {
@@ -203,6 +205,7 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
     ...(launch.cache ? cacheEnvironment(launch.cache) : {}),
     LANG: 'C.UTF-8',
     PYTHONUNBUFFERED: '1',
+    ...graceEnvironment(launch),
     ...threadEnvironment(launch.resources.cpu / (launch.processes ?? 1), launch.env),
     ...withoutDeviceVariables(launch.env),
     // Nothing enforces GPU isolation here, but well-behaved programs respect these variables.
@@ -220,13 +223,36 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
   return {
     task,
     attempt,
-    command: [...(launch.entrypoint ?? []), ...taskCommand(command, launch.entrypoint).command],
+    command: [...(launch.entrypoint ?? []), ...taskCommand(command, launch.entrypoint)],
     cwd,
     env: {
       ...withTracking({ ...env, ...proxyVariables(launch, env) }, paths),
       ...mirrorVariables(launch, env, paths),
     },
   }
+}
+
+/** Adds the supervisor, unless the program cannot be run. The shim then reports why it failed to start. */
+async function supervised(launch: ProcessLaunch): Promise<ProcessLaunch> {
+  const { command, cwd, env } = launch
+  const bash = await findExecutable('bash', searchPath(), '/')
+  if (!bash || !(await findExecutable(command[0] ?? '', env['PATH'] ?? '', cwd))) return launch
+  const supervisor = supervisorArguments(shippedFiles.tools, 'host')
+  return { ...launch, command: [bash, ...supervisor, ...command], isSupervised: true }
+}
+
+async function findExecutable(name: string, search: string, cwd: string): Promise<string | undefined> {
+  for (const directory of name.includes('/') ? [''] : search.split(':')) {
+    const file = path.resolve(cwd, directory, name)
+    if (
+      await access(file, constants.X_OK).then(
+        () => true,
+        () => false,
+      )
+    )
+      return file
+  }
+  return undefined
 }
 
 async function begun(handle: string, of: { task: string; attempt: number }): Promise<Found> {
@@ -281,5 +307,8 @@ function lost(code: string, text: Message): Exit {
 /** False when there is nothing to signal (yet). */
 async function signalTask(handle: string, signal: NodeJS.Signals): Promise<boolean> {
   const running = (await readJson(filesIn(handle).running)) as Running | undefined
-  return running?.leader && isAlive(running.leader) ? signalGroup(running.leader.pid, signal) : false
+  const launch = signal === 'SIGTERM' ? await readJson(filesIn(handle).launch) : undefined
+  if (!running?.leader || !isAlive(running.leader)) return false
+  const send = (launch as ProcessLaunch | undefined)?.isSupervised ? signalProcess : signalGroup
+  return send(running.leader.pid, signal)
 }

@@ -8,6 +8,7 @@ import { firstBootstrap } from '../docker/bootstrap.ts'
 import { homeOf, personEnvironment } from '../docker/task-user.ts'
 import type { Bind, Launch } from '../runtime.ts'
 import { proxyVariables } from '../task/proxy.ts'
+import { graceEnvironment, supervisorArguments } from '../task/grace.ts'
 import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { withTracking } from '../task/tracking.ts'
@@ -77,11 +78,11 @@ export function commandOf(launch: Launch, { root, directories, apiPort, token }:
   const tracked = Object.entries(withTracking(env, { sdk: '' }))
   // The image's own key or address for wandb or OpenAI must not be replaced, and only the task's shell knows them.
   const isDefault = ([name]: [string, string]) => /^(WANDB|OPENAI|NODE)_/.test(name) && !(name in env)
-  const { command, toAll } = taskCommand(launch.command, launch.entrypoint)
+  const command = taskCommand(launch.command, launch.entrypoint)
   const cwd = workdirOf(launch) ?? (launch.withoutCode && !root ? '' : '/code')
   return {
     command: [...firstBootstrap(launch, true), ...(launch.entrypoint ?? []), ...command].map(moved),
-    toAll,
+    supervisor: supervisorArguments(root + toolsPath, 'host'),
     cwd: moved(cwd),
     // The helper adds the SDK, because only the task's shell knows the image's PYTHONPATH.
     env: {
@@ -90,6 +91,7 @@ export function commandOf(launch: Launch, { root, directories, apiPort, token }:
     },
     sdk: root + sdkPath,
     defaults: {
+      ...graceEnvironment(launch),
       ...Object.fromEntries(tracked.filter(isDefault)),
       ...threadEnvironment(resources.cpu / (launch.processes ?? 1), launch.env),
       ...proxyVariables(launch, env, {}),

@@ -43,6 +43,7 @@ import { withServer } from './server.ts'
 import { clusterHosts } from './proxy.ts'
 import { pullProgressReporter } from './pull-progress.ts'
 import { withQuery } from './sql.ts'
+import { graceOf } from './stopper.ts'
 import { consoleAddress, consoleUrlOf } from './tracking.ts'
 
 /** Thrown when the cluster no longer wants an attempt. */
@@ -287,6 +288,8 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
       ...(workload.child && { SUBMARINE_INPUTS: inputsDirectory(context.runtime.name, directory.code) }),
       ...modelEnvironment(workload.spec.models, context.runtime.name, directory.code),
     },
+    graceSeconds: graceOf(workload, context.timing),
+    limitSeconds: attempt.limitSeconds(),
     resources: task.resources,
     gpus: task.gpus,
     person: { name: workload.owner, uid: uidOf(cluster.state(), workload.owner) },

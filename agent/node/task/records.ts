@@ -42,6 +42,8 @@ export interface AttemptRecord {
   readonly stopped: StopCause | null
   /** The time between SIGTERM and SIGKILL, once a stop has been ordered. */
   readonly graceSeconds?: number
+  /** When the grace period ends, in ms since 1970. */
+  readonly killAt?: number
   /** Why the agent made it fail: it held too much disk, or its server was unready. */
   readonly violation?: StoredReason
   /** Why the agent sent SIGKILL after a GPU check. Has no effect if the attempt exited by itself first. */

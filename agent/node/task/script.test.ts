@@ -3,21 +3,21 @@ import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { parseSpec } from '../../../contract/index.ts'
 import { scriptWith } from '../../../contract/workload/command-text.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
+import { supervisorArguments } from './grace.ts'
 import { taskCommand } from './script.ts'
 
 /** Runs the command of a spec, and stops it as a node does once it prints "up". */
 async function run(given: string | string[], entrypoint: string[] = []) {
   const parsed = parseSpec({ name: 'job', command: given })
   const stored = 'spec' in parsed ? parsed.spec.roles['worker']?.command : undefined
-  const { command, toAll } = taskCommand(stored ?? [], entrypoint)
-  const [program = '', ...words] = [...entrypoint, ...command]
-  const child = spawn(program, words, { detached: true, stdio: ['ignore', 'pipe', 'ignore'] })
+  const command = [...entrypoint, ...taskCommand(stored ?? [], entrypoint)]
+  const words = [...supervisorArguments(shippedFiles.tools, 'host'), ...command]
+  const child = spawn('bash', words, { detached: true, stdio: ['ignore', 'pipe', 'ignore'] })
   let output = ''
   child.stdout.on('data', (chunk) => {
-    if ((output += String(chunk)) === 'up\n') process.kill(toAll ? -child.pid! : child.pid!)
+    if ((output += String(chunk)) === 'up\n') child.kill()
   })
-  // A container's other processes end with its first one.
-  child.on('exit', () => spawn('sh', ['-c', `kill -9 -${child.pid}`]))
   await once(child, 'close')
   return [child.exitCode, output.trim()]
 }

@@ -1,6 +1,5 @@
 // Runs a command that was given as text (docs/decisions/0040-scripts-and-spelling.md).
 import { isScript } from '../../../contract/workload/command-text.ts'
-import { type Stoppable, stoppable } from './stoppable.ts'
 
 /**
  * Replaces itself with the image's bash, or else with sh, to run the script in $0. With -p, bash skips the image's
@@ -29,23 +28,25 @@ export const takesScript = ([program = '', ...options]: readonly string[]): bool
   /(^|\/)(ba|da|z)?sh$/.test(program) && /^-\w*c$/.test(options.at(-1) ?? '')
 
 /**
- * Returns the words that run a spec's command after `entrypoint`, with its grace period. A command that was given as text
+ * Returns the words that run a spec's command after `entrypoint`. A command that was given as text
  * runs in bash if there is one, and stops at its first failure.
  */
-export function taskCommand(command: readonly string[], entrypoint: readonly string[] = []): Stoppable {
+export function taskCommand(
+  command: readonly string[],
+  entrypoint: readonly string[] = [],
+): readonly string[] {
   if (!isScript(command)) return listCommand(command, entrypoint)
-  const { command: words, toAll } = stoppable(command)
-  const [script, args] = [settingsFor(command[2] ?? '') + (words[2] ?? ''), words.slice(4)]
-  if (!takesScript(entrypoint)) return { command: ['/bin/sh', '-c', chooseShell, script, ...args], toAll }
+  const text = command[2] ?? ''
+  const script = settingsFor(text) + text
+  const args = command.slice(4)
+  if (!takesScript(entrypoint)) return ['/bin/sh', '-c', chooseShell, script, ...args]
   // Another bash would lack the functions of a login shell, such as conda.
   const isFullShell = /(ba|z)sh$/.test(entrypoint[0] ?? '')
-  return { command: isFullShell ? [script, ...words.slice(3)] : [chooseShell, script, ...args], toAll }
+  return isFullShell ? [script, ...command.slice(3)] : [chooseShell, script, ...args]
 }
 
 /** Like `taskCommand`, for a list or an image's CMD, which keep the meaning that they have in Docker. */
-export function listCommand(command: readonly string[], entrypoint: readonly string[]): Stoppable {
-  if (!takesScript(entrypoint)) return stoppable(command)
+export function listCommand(command: readonly string[], entrypoint: readonly string[]): readonly string[] {
   const hasShell = command[0] === '/bin/sh' && command[1] === '-c'
-  const inner = stoppable(hasShell ? command : ['sh', '-c', ...command])
-  return { ...inner, command: inner.command.slice(2) }
+  return hasShell && takesScript(entrypoint) ? command.slice(2) : command
 }

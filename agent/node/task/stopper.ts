@@ -14,8 +14,11 @@ export interface StopOrder {
 }
 
 /** Returns the grace period of a workload, or the default. */
-export function graceOf({ spec }: Pick<WorkloadRow, 'spec'>, timing: { readonly grace: number }): number {
-  return spec.grace_seconds ?? timing.grace / 1000
+export function graceOf(
+  { spec, default_grace_seconds }: WorkloadRow,
+  timing: { readonly grace: number },
+): number {
+  return spec.grace_seconds ?? default_grace_seconds ?? timing.grace / 1000
 }
 
 /** Stops a running attempt on request or at its time limit. The cause is recorded first, then `drain` is awaited. */
@@ -40,6 +43,8 @@ export async function stopWhenDue(
   if (order.cause !== 'host_shutdown' && order.cause !== 'host_restarted') await attempt.untilResumed(signal)
   await drain?.()
   signal.throwIfAborted()
+  // A slow disk must not delay the signal.
+  void attempt.remember({ killAt: Date.now() + order.graceSeconds * 1000 })
   for (;;) {
     try {
       return await runtime.stop(found, order.graceSeconds)

@@ -1,0 +1,3 @@
+#!/bin/bash
+"$@" 2>&1 | tee train.log
+touch next.ckpt
