@@ -34,6 +34,21 @@ export const kernels = templates({
     'This node does not enforce the network rules, so only admins can run their own build steps on it. Ask an admin to check the node, or choose another one.',
     '此节点未执行网络规则，因此只有管理员可以在其上运行自己的构建步骤。请联系管理员检查该节点，或选择其他节点。',
   ],
+  'image.has_device': [
+    ({ path }: Args<'path'>) =>
+      `The image contains the device file ${path}, which could expose a device of the host. Rebuild the image without that file.`,
+    ({ path }) => `镜像包含设备文件 ${path}，可能暴露主机的设备。请去掉该文件后重新构建镜像。`,
+  ],
+  'image.too_deep': [
+    ({ path }: Args<'path'>) =>
+      `Cannot check the image for device files, because a path is too long. Rebuild the image without ${path}…`,
+    ({ path }) => `路径过长，无法检查镜像中的设备文件。请去掉 ${path}… 后重新构建镜像。`,
+  ],
+  'image.unchecked': [
+    ({ cause }: Args<'cause'>) =>
+      `Cannot check the image for device files: ${cause}. Ask an admin to check that the node has GNU tar.`,
+    ({ cause }) => `无法检查镜像中的设备文件：${cause}。请让管理员确认节点已安装 GNU tar。`,
+  ],
   'image_build.private': [
     ({ image }: Args<'image'>) =>
       `The image ${image} is private. Ask its owner to build it with --public, or under a team's prefix.`,

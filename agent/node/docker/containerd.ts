@@ -13,14 +13,18 @@ type Facts = Pick<EngineFacts, 'Containerd' | 'Driver' | 'DriverStatus'>
 export const usesContainerd = ({ Containerd, DriverStatus }: Facts): boolean =>
   !!Containerd?.Address && !!DriverStatus?.some(([, type]) => type === 'io.containerd.snapshotter.v1')
 
-/** Returns the writable layer of a container, if it is an overlay. Throws if containerd does not respond or refuses. */
-export async function upperDirectory(facts: Facts, container: string): Promise<string | undefined> {
+/** Returns an option of a container's mount, if that is an overlay. Throws if containerd does not respond or refuses. */
+export async function overlayOption(
+  facts: Facts,
+  container: string,
+  name: 'upperdir' | 'lowerdir',
+): Promise<string | undefined> {
   const response = await call(facts, 'snapshots.v1.Snapshots/Mounts', stringsMessage(facts.Driver, container))
   const options = repeated(messageOf(response).get(1), 4).map(String)
-  return options.find((option) => option.startsWith('upperdir='))?.slice('upperdir='.length)
+  return options.find((option) => option.startsWith(`${name}=`))?.slice(name.length + 1)
 }
 
-/** Returns the directory of all layers, which Docker's `data-root` does not move. Throws like `upperDirectory`. */
+/** Returns the directory of all layers, which Docker's `data-root` does not move. Throws like `overlayOption`. */
 export async function snapshotsDirectory(facts: Facts): Promise<string | undefined> {
   const filter = `type==io.containerd.snapshotter.v1,id==${facts.Driver}`
   const response = await call(facts, 'introspection.v1.Introspection/Plugins', stringsMessage(filter))
@@ -31,7 +35,7 @@ export async function snapshotsDirectory(facts: Facts): Promise<string | undefin
     ?.toString()
 }
 
-/** Returns whether an image was pulled from a registry or pushed to one. Throws like `upperDirectory`. */
+/** Returns whether an image was pulled from a registry or pushed to one. Throws like `overlayOption`. */
 export async function isInRegistry(facts: Facts, image: string): Promise<boolean> {
   const response = await call(facts, 'content.v1.Content/Info', stringsMessage(image))
   const labels = repeated(messageOf(response).get(1), 5).map((entry) => String(messageOf(entry).get(1)))

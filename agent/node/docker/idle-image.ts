@@ -17,15 +17,30 @@ const loops: Partial<Record<NodeJS.Architecture, { readonly machine: number; rea
   arm64: { machine: 183, code: '280980d2000080d2010080d2020080d2030080d2010000d4faffff17' },
 }
 
+/** rt_sigaction(SIGCHLD, { SIG_IGN }, NULL, 8), after which the kernel reaps the children that exit. */
+const ignoreChildren: Partial<Record<NodeJS.Architecture, string>> = {
+  // push 0 (three times); push 1; mov edi, 17; mov rsi, rsp; xor edx, edx; mov r10d, 8; mov eax, 13; syscall
+  x64: '6a006a006a006a01bf110000004889e631d241ba08000000b80d0000000f05',
+  // mov x0, #1; push xzr, xzr; push x0, xzr; mov x0, #17; mov x1, sp; mov x2, #0; mov x3, #8; mov x8, #134; svc #0
+  arm64: '200080d2ff7fbfa9e07fbfa9200280d2e1030091020080d2030180d2c81080d2010000d4',
+}
+
+/** Like `idleBinary`, for process 1 of a container in which other programs run. It leaves no zombie processes. */
+export const reaperBinary = (architecture = process.arch): Buffer | undefined =>
+  idleBinary(architecture, ignoreChildren[architecture])
+
 /**
  * Returns a minimal program that does nothing (129 bytes on x86-64), so that the idle image needs no registry or
  * compiler. Returns undefined for other architectures than the supported ones.
  */
-export function idleBinary(architecture: NodeJS.Architecture = process.arch): Buffer | undefined {
+export function idleBinary(
+  architecture: NodeJS.Architecture = process.arch,
+  prologue = '',
+): Buffer | undefined {
   const loop = loops[architecture]
   if (!loop) return undefined
   const [headers, base] = [64 + 56, 0x400000n]
-  const code = Buffer.from(loop.code, 'hex')
+  const code = Buffer.from(prologue + loop.code, 'hex')
   const size = BigInt(headers + code.length)
   const file = Buffer.alloc(headers)
   // ELF, 64 bits, little endian, version 1

@@ -5,7 +5,8 @@ import type { Readable } from 'node:stream'
 import type Docker from 'dockerode'
 import type { ReadEntry } from 'tar'
 import { isUnreadable, readTar } from '../../store/tar.ts'
-import { gone, statusOf } from './engine.ts'
+import { deviceFault } from './device-files.ts'
+import { type EngineFacts, gone, statusOf } from './engine.ts'
 import { helperLimits } from './helper-limits.ts'
 import type { Owner } from './owner.ts'
 
@@ -151,10 +152,20 @@ export class ImageFiles {
     })
   }
 
+  /** Throws StartFailure if the image has a device file that a host user could open. */
+  async checkDevices(facts: EngineFacts): Promise<void> {
+    const fault = await this.#once('devices', async () => deviceFault(await this.#open(), facts))
+    if (fault) throw fault
+  }
+
   /** Returns the PEM files of the CAs that the image trusts. */
   async certificates(): Promise<string[]> {
     const texts: string[] = []
-    for (const file of caBundles) texts.push(await this.text(file, mostCertificateBytes))
+    const named = ((await this.config()).Env ?? []).flatMap(
+      (line) => /^(?:SSL_CERT_FILE|REQUESTS_CA_BUNDLE|CURL_CA_BUNDLE)=(.+)/.exec(line)?.[1] ?? [],
+    )
+    for (const file of new Set([...caBundles, ...named.slice(0, 3)]))
+      texts.push(await this.text(file, mostCertificateBytes))
     return texts
   }
 

@@ -1,7 +1,7 @@
 import { access, chmod, constants } from 'node:fs/promises'
 import type Docker from 'dockerode'
 import { tarArchive } from '../../../contract/trees/tar-writer.ts'
-import { snapshotsDirectory, upperDirectory, usesContainerd } from './containerd.ts'
+import { overlayOption, snapshotsDirectory, usesContainerd } from './containerd.ts'
 import { type EngineFacts, messageOf, statusOf } from './engine.ts'
 import { hasCode } from '../../store/disk.ts'
 
@@ -23,10 +23,9 @@ export async function upperOf(
 ): Promise<string | undefined> {
   try {
     if (usesContainerd(facts)) await access(facts.Containerd?.Address ?? '', constants.W_OK)
-    // Some engines report no driver data, which dockerode's types do not allow for.
     const upper = usesContainerd(facts)
-      ? await upperDirectory(facts, info.Id)
-      : (info as { GraphDriver?: { Data?: { UpperDir?: string } | null } }).GraphDriver?.Data?.UpperDir
+      ? await overlayOption(facts, info.Id, 'upperdir')
+      : driverData(info)?.UpperDir
     if (upper !== undefined) await access(upper, constants.R_OK)
     return upper
   } catch (error) {
@@ -34,6 +33,21 @@ export async function upperOf(
     throw error
   }
 }
+
+/** Returns the host directories of the layers of a container's image, or undefined if they are not known. */
+export async function imageLayersOf(
+  info: Docker.ContainerInspectInfo,
+  facts: EngineFacts,
+): Promise<string[] | undefined> {
+  const lower = usesContainerd(facts)
+    ? await overlayOption(facts, info.Id, 'lowerdir').catch(() => undefined)
+    : driverData(info)?.LowerDir
+  return lower?.split(':')
+}
+
+/** Some engines report no driver data, which dockerode's types do not allow for. */
+const driverData = (info: object) =>
+  (info as { GraphDriver?: { Data?: { UpperDir?: string; LowerDir?: string } | null } }).GraphDriver?.Data
 
 /** Returns the directory in which the engine stores layers. */
 export async function layersDirectory(facts: EngineFacts): Promise<string | undefined> {

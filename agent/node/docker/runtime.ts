@@ -29,6 +29,7 @@ import {
 import { writeMirrorSettings } from '../task/mirror.ts'
 import { writeCaBundle } from '../task/tracking.ts'
 import { createWorkdir } from '../task/workdir.ts'
+import { removeStep } from './build-step.ts'
 import { linkHomeCache } from './cache.ts'
 import { countersOf } from './counters.ts'
 import { checkDevices, deviceGroups, type HostDevices } from './devices.ts'
@@ -310,6 +311,8 @@ export class DockerRuntime implements Runtime {
   async remove(found: Found): Promise<void> {
     const docker = await this.#options.engine.client()
     try {
+      // An agent that was killed during an image build has left the step behind.
+      await within(30_000, removeStep(docker, found.handle), 'the Docker Engine')
       // A container that waits for a dead file server is removed when the server returns.
       await within(
         30_000,
@@ -396,6 +399,7 @@ export class DockerRuntime implements Runtime {
   async #setUp(docker: Docker, launch: Launch, image: string): Promise<ImageSetup> {
     const setup = await this.#imageFiles.read(docker, image, async (files) => {
       launch.checkImage?.((await files.config()).Labels ?? {})
+      await files.checkDevices(await this.#options.engine.facts())
       if (launch.caFile) await writeCaBundle(launch, await files.certificates())
       if (launch.mirrors) {
         const uvSettings = (await files.text('/etc/uv/uv.toml')) || (await files.text('/etc/xdg/uv/uv.toml'))

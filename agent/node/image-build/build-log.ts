@@ -7,6 +7,16 @@ const mostCharacters = 64 * 1024 ** 2
 const progressMs = 5000
 const unreachable = /\s(resolv|connect|timed out|unreachable|proxy|50[234] )/i
 
+/** Thrown when the command of a RUN instruction fails. */
+export class StepFailure extends Error {
+  readonly exitCode: number
+
+  constructor(exitCode: number) {
+    super(`A step failed (exit ${exitCode}).`)
+    this.exitCode = exitCode
+  }
+}
+
 /** The output of an image build, which its task prints. */
 export class BuildLog {
   readonly #file: string
@@ -37,13 +47,12 @@ export class BuildLog {
 
   /** Ends the log with the line that becomes the build's reason. */
   fail(error: unknown): Promise<void> {
-    return appendFile(this.#file, `\nError: ${this.#causeOf(messageOf(error))}\n`)
+    return appendFile(this.#file, `\nError: ${this.#causeOf(error)}\n`)
   }
 
-  #causeOf(message: string): string {
-    const code = /returned a non-zero code: (\d+)$/.exec(message)?.[1]
-    if (!code) return message
-    if (code === '137')
+  #causeOf(error: unknown): string {
+    if (!(error instanceof StepFailure)) return messageOf(error)
+    if (error.exitCode === 137)
       return 'A step was killed, probably because it ran out of memory (OOM). Request more with --memory.'
     // Docker merges stdout and stderr, so an error can arrive before the end of a progress line.
     const output = this.#tail.replaceAll(/\.\.\.(?=[WE]: )/g, '...\n')
@@ -53,6 +62,6 @@ export class BuildLog {
     if (cause && unfetched && unreachable.test(unfetched))
       return `apt cannot reach its mirror. Ask an admin to check the network, or to run \`submarine environment settings --proxy URL\`. ${unfetched}`
     const details = cause && unfetched && !cause.includes(unfetched) ? `${cause}. ${unfetched}` : cause
-    return `A step failed (exit ${code}). ${details ?? output.trim().split('\n').at(-1)}`
+    return `${error.message} ${details ?? output.trim().split('\n').at(-1)}`
   }
 }

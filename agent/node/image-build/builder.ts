@@ -1,5 +1,6 @@
 // Runs the image builds of this node. See docs/decisions/0048-image-builds.md.
-import { writeFile } from 'node:fs/promises'
+import { chmod, rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
 import type { Readable } from 'node:stream'
 import type { Logger } from 'pino'
 import type { ImageRecipe } from '../../../contract/cluster/image-build.ts'
@@ -8,6 +9,7 @@ import { toolsPath } from '../../../contract/kernels/kernel.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { DockerEngine } from '../docker/engine.ts'
 import { execIn } from '../docker/exec.ts'
+import { reaperBinary } from '../docker/idle-image.ts'
 import type { EngineImages } from '../docker/image.ts'
 import { sandboxNode } from '../docker/sandbox.ts'
 import type { PulledImages } from '../images/pulled.ts'
@@ -18,11 +20,11 @@ import type { State, WorkloadRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { flushImages } from '../docker/flush.ts'
 import { BuildLog } from './build-log.ts'
-import { contextArchive } from './context-archive.ts'
+import { pairOf } from './dockerfile.ts'
 import { EngineBuild } from './engine-build.ts'
 import { exportImage } from './export.ts'
 import { checkReader, labelInstruction } from './labels.ts'
-import { type BaseImage, type BuildPlan, planBuild } from './plan.ts'
+import { type BaseImage, type BuildPlan, planBuild, proxyName } from './plan.ts'
 import { relayFiles } from './task.ts'
 
 export interface ImageBuilderOptions {
@@ -94,21 +96,25 @@ export class ImageBuilder {
     for (const note of plan.notes) await output.print(`Note: ${note}\n`)
     await this.#download(job, plan)
     const docker = await this.#options.docker.client()
-    const proxies = (await docker.getContainer(container).inspect()).Config.Env.filter((one) =>
-      /^(https?|no|all)_proxy=/i.test(one),
-    )
+    const { Env } = (await docker.getContainer(container).inspect()).Config
+    const proxies = Env.map(pairOf).filter(([name]) => proxyName.test(name)) as [string, string][]
+    const reaper = path.join(directory.own, 'reaper')
+    // The step of a killed agent may still be running this file.
+    await rm(reaper, { force: true })
+    await writeFile(reaper, reaperBinary() ?? '')
+    await chmod(reaper, 0o755)
     const build = new EngineBuild(docker, container, workload.owner)
     this.#running.set(container, build)
     let result: string | undefined
     try {
-      const id = await build.run({
-        archive: contextArchive(plan, directory.code, directory.output),
-        args: {
-          ...Object.fromEntries(proxies.map((one) => one.split(/=(.*)/, 2) as [string, string])),
-          ...plan.args,
-        },
+      const id = await build.run(plan.stages, {
+        context: { parts: plan.parts, code: directory.code, downloads: directory.output },
+        proxies: { ...Object.fromEntries(proxies), ...plan.proxies },
+        reaper,
+        facts: await this.#options.docker.facts(),
         // For a stage without a base, older engines take any similar image as its cache (CVE-2024-24557).
-        usesCache: !('apt' in recipe) && !recipe.no_cache && !/^FROM scratch /m.test(plan.dockerfile),
+        usesCache:
+          !('apt' in recipe) && !recipe.no_cache && plan.stages.every(({ base }) => base !== 'scratch'),
         print: (text) => output.print(text),
         signal,
       })

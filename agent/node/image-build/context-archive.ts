@@ -1,27 +1,50 @@
 import { createReadStream } from 'node:fs'
-import { lstat, readdir, readlink } from 'node:fs/promises'
+import { lstat, readdir, readlink, realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { encodeName, isBelow } from '../../../contract/trees/path.ts'
 import { tarEnd, tarHeader, tarPadding } from '../../../contract/trees/tar-writer.ts'
-import { contextDirectory } from './instructions.ts'
-import { type BuildPlan, emptyDirectory } from './plan.ts'
+import { jsonForm } from './dockerfile.ts'
+import { contextDirectory, type ContextPart } from './instructions.ts'
+import { emptyDirectory } from './plan.ts'
 
-/** Yields the tar archive for Docker's builder. `code` has the user's files, and `downloads` a file for each URL, named by its index in `parts`. */
+export interface BuildContext {
+  readonly parts: readonly ContextPart[]
+  /** The directory with the user's files. */
+  readonly code: string
+  /** The directory with a file for each URL, named by its index in `parts`. */
+  readonly downloads: string
+}
+
+/** Yields the tar archive for Docker's builder. It has the files that the last instruction of `dockerfile` may copy. */
 export async function* contextArchive(
-  { dockerfile, parts }: BuildPlan,
-  code: string,
-  downloads: string,
+  dockerfile: string,
+  { parts, code, downloads }: BuildContext,
 ): AsyncGenerator<Buffer> {
+  const [, list = ''] = /\n(?:COPY|ADD)(?: --chown=\S+)? (\[[^\n]*)$/.exec(dockerfile) ?? []
+  const sources = Map.groupBy(jsonForm(list)?.slice(0, -1) ?? [], (source) => /[\w-]+/.exec(source)?.[0])
   yield* textEntry('Dockerfile', dockerfile)
   yield tarHeader({ path: emptyDirectory, type: 'Directory', mode: 0o755, mtime: new Date() })
-  yield* entries(Buffer.from(code), contextDirectory)
+  for (const wanted of await neededPaths(code, sources.get(contextDirectory) ?? []))
+    yield* entries(Buffer.from(code), contextDirectory, undefined, wanted)
   for (const [index, part] of parts.entries()) {
     const name = encodeName(part.path)
+    if (!sources.has(name.split('/')[0])) continue
     if ('content' in part) yield* textEntry(name, part.content, part.mode)
     else if ('url' in part) yield* entries(Buffer.from(path.join(downloads, String(index))), name, part.mode)
     else yield* entries(Buffer.from(code), name, part.mode, path.join(name, encodeName(part.source)))
   }
   yield tarEnd
+}
+
+/** Returns the sources as paths of the archive. A wildcard, a variable or a symlink needs the whole context. */
+async function neededPaths(code: string, sources: readonly string[]): Promise<string[]> {
+  const paths = sources.map((source) => path.join(source.replace(/^"(.*)"$/, '$1'), '.'))
+  for (const one of paths) {
+    if (!/^[\w./-]+$/.test(one) || !isBelow(one, contextDirectory)) return [contextDirectory]
+    const file = path.join(await realpath(code), path.relative(contextDirectory, one))
+    if ((await realpath(file).catch(() => '')) !== file) return [contextDirectory]
+  }
+  return paths
 }
 
 function textEntry(name: string, text: string, mode = 0o644): Buffer[] {

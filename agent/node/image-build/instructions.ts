@@ -22,6 +22,15 @@ export type ContextPart = { readonly path: string; readonly mode: number | undef
   | { readonly url: string; readonly checksum: string | undefined }
 )
 
+/** The command of a RUN instruction, or other instructions as text for Docker's builder. */
+export type Action = readonly string[] | string
+
+/** An action with the values of the ARG instructions before it. */
+export interface Step {
+  readonly action: Action
+  readonly args?: Readonly<Record<string, string>>
+}
+
 /** The user's files are in this directory of the archive. With the prefix, no source can expand to a URL. */
 export const contextDirectory = 'context'
 

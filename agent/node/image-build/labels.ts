@@ -10,6 +10,9 @@ export type Labels = Readonly<Record<string, string>> | null | undefined
 /** Every stage begins with this label, so that users share no cached step. */
 export const builderLabel = 'submarine.builder'
 
+/** The cache key of the latest RUN instruction. */
+export const stepLabel = 'submarine.step'
+
 /** The label has the cluster's ID, because its users mean nothing in another cluster. */
 const readersLabel = ({ cluster }: State) => `submarine.readers.${cluster.get(theCluster)?.id}`
 

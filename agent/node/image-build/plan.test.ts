@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { planBuild } from './plan.ts'
+import { type BuildPlan, planBuild } from './plan.ts'
 
 const resolve = (name: string) =>
   Promise.resolve({
@@ -9,6 +9,11 @@ const resolve = (name: string) =>
   })
 const plan = (dockerfile: string) =>
   planBuild({ dockerfile }, { resolve, label: () => 'LABEL a=b', arch: 'amd64' })
+const textOf = ({ stages }: BuildPlan) =>
+  stages
+    .flatMap(({ name, base, steps }) => [{ action: `FROM ${base} AS ${name}` }, ...steps])
+    .map(({ action }) => (typeof action === 'string' ? `${action}\n` : `RUN ${JSON.stringify(action)}\n`))
+    .join('')
 
 test.each([
   ['ARG A\nARG B=${A:-"x"}\nfrom \\\r\n# comment\n  $B', 'FROM checked-x AS'],
@@ -18,11 +23,17 @@ test.each([
   ['FROM a\nADD $URL /', 'COPY ["part-0/a","/"]'],
   ['FROM a\nADD a.tar /', 'ADD ["context/a.tar","/"]'],
   ['FROM a\nSHELL ["bash","-c"]\nRUN <<-E\n\tFROM x\n\tE', 'RUN ["bash","-c","FROM x\\n"]'],
-  ['FROM a\nRUN echo "a <<E" $((1 << 2))', 'RUN echo "a <<E" $((1 << 2))'],
-  ['FROM a\nARG A=1 # (a comment)', 'ARG A="1"\n'],
-  ['FROM a\nARG TARGETARCH', 'ARG TARGETARCH="amd64"'],
+  ['FROM a\nRUN echo "a <<E" $((1 << 2))', '<<E\\" $((1 << 2))"]'],
 ])('rewrites the Dockerfile %j for the classic builder', async (dockerfile, line) => {
-  expect((await plan(dockerfile)).dockerfile).toContain(line)
+  expect(textOf(await plan(dockerfile))).toContain(line)
+})
+
+test('gives each build step the arguments that are declared before it', async () => {
+  const { stages } = await plan('FROM a\nARG A=1 # (a comment)\nRUN a\nARG TARGETARCH\nRUN b')
+  expect(stages[0]?.steps.slice(1).map(({ args }) => args)).toEqual([
+    { A: '1' },
+    { A: '1', TARGETARCH: 'amd64' },
+  ])
 })
 
 test.each([
@@ -47,11 +58,11 @@ test.each([
 
 test("hides the GPUs from a build step, and retains the image's own GPU setting", async () => {
   const env = 'ENV NVIDIA_VISIBLE_DEVICES'
-  const { dockerfile } = await planBuild(
+  const planned = await planBuild(
     { dockerfile: `FROM a\n${env}=all\nRUN true` },
     { resolve, label: () => '', hidesGpus: true },
   )
-  expect(dockerfile).toContain(`${env}=void\nRUN true\n${env}="all"\n`)
+  expect(textOf(planned)).toContain(`${env}=void\nRUN ["/bin/sh","-c","true"]\n${env}="all"\n`)
 })
 
 test('refuses a Dockerfile whose variables grow exponentially', async () => {

@@ -1,5 +1,5 @@
-// Turns a user's Dockerfile into one that Docker's classic builder can run safely: it names images only by the IDs
-// that the agent has checked, and makes the engine download nothing. See docs/decisions/0048-image-builds.md.
+// Turns a user's Dockerfile into steps that are safe to run: they name images only by the IDs that the agent has
+// checked, and make the engine download nothing. See docs/decisions/0048-image-builds.md.
 import type { DockerfileBuild } from '../../../contract/cluster/image-build.ts'
 import { isReachable, normalImage, parseImage } from '../../../contract/cluster/images.ts'
 import { ProblemError } from '../../../contract/index.ts'
@@ -18,6 +18,7 @@ import {
   wordsOf,
 } from './dockerfile.ts'
 import {
+  type Action,
   chownFlag,
   contextDirectory,
   type ContextPart,
@@ -25,6 +26,7 @@ import {
   rewriteCopy,
   rewriteLabel,
   runCommand,
+  type Step,
 } from './instructions.ts'
 import { withHiddenGpus } from './hidden-gpus.ts'
 import { mountedRun, mountScript, mountScriptPath, mountsDirectory, readMounts } from './run-mounts.ts'
@@ -49,10 +51,19 @@ export interface PlanOptions {
   readonly hidesGpus?: boolean
 }
 
+export interface PlannedStage {
+  readonly name: string
+  /** An image ID, the name of an earlier stage, or `scratch`. */
+  readonly base: string
+  readonly steps: readonly Step[]
+}
+
 export interface BuildPlan {
-  readonly dockerfile: string
+  /** The last one is the target. */
+  readonly stages: readonly PlannedStage[]
   readonly parts: readonly ContextPart[]
-  readonly args: Readonly<Record<string, string>>
+  /** The build arguments that every step gets without an ARG instruction. */
+  readonly proxies: Readonly<Record<string, string>>
   readonly notes: readonly string[]
 }
 
@@ -73,13 +84,18 @@ interface Scope {
 
 /** An empty directory of the archive. */
 export const emptyDirectory = 'empty'
-const unchanged =
-  'CMD ENTRYPOINT ENV EXPOSE HEALTHCHECK MAINTAINER ONBUILD SHELL STOPSIGNAL USER VOLUME WORKDIR'.split(' ')
+const unchanged = 'ENV EXPOSE HEALTHCHECK MAINTAINER ONBUILD SHELL STOPSIGNAL USER VOLUME WORKDIR'.split(' ')
+/**
+ * These end a stage, as one step. A later step would discard what it writes to a volume, run the ONBUILD instructions
+ * and forget the maintainer. ENTRYPOINT removes the CMD of an earlier step.
+ */
+const closing = ['CMD', 'ENTRYPOINT', 'MAINTAINER', 'ONBUILD', 'VOLUME']
+/** The names of Docker's predefined build arguments. */
+export const proxyName = /^(https?|ftp|no|all)_proxy$/i
 const mostSubstituted = 256 * 1024
 const mostParts = 200
+const mostArgs = 500
 const mostStages = 50
-
-const argLine = ([name, value]: readonly [string, string]) => `ARG ${name}=${quoted(value)}`
 
 /** Plans the target stage and the stages that it needs. Throws ProblemError `invalid_spec`, or what `resolve` throws. */
 export const planBuild = (
@@ -93,7 +109,7 @@ class Planner {
   readonly #given: Map<string, string>
   readonly #globals = new Map<string, string>()
   readonly #stages: Stage[] = []
-  readonly #written: string[] = []
+  readonly #written: PlannedStage[] = []
   readonly #parts: ContextPart[] = []
   readonly #notes = new Set<string>()
   readonly #declared = new Set<string>()
@@ -123,12 +139,13 @@ class Planner {
         `The Dockerfile has no ${target ? `stage ${target}` : 'FROM instruction'}.`,
       )
     await this.#planStage(last, true)
-    // Docker warns about the arguments that it does not use, but never sees those of FROM.
-    const args = [...this.#given].filter(([name]) => this.#declared.has(name) || !this.#globals.has(name))
+    for (const name of this.#given.keys())
+      if (!this.#declared.has(name) && !proxyName.test(name))
+        this.#notes.add(`The build argument ${name} is not used, because no ARG instruction declares it.`)
     return {
-      dockerfile: this.#written.join(''),
+      stages: this.#written,
       parts: this.#parts,
-      args: Object.fromEntries(args),
+      proxies: Object.fromEntries([...this.#given].filter(([name]) => proxyName.test(name))),
       notes: [...this.#notes],
     }
   }
@@ -153,7 +170,7 @@ class Planner {
 
   async #planStage(stage: Stage, isTarget = false): Promise<NonNullable<Stage['result']>> {
     const { from, steps } = stage
-    const { arch, label } = this.#options
+    const { arch } = this.#options
     const platform = expand(from, flagOf(from, 'platform') ?? '', this.#metered(this.#globals))
     if (platform && arch && !platform.replace('x86_64', 'amd64').split('/').includes(arch))
       throw dockerfileError(
@@ -172,39 +189,37 @@ class Planner {
       shell: base.Shell ?? ['/bin/sh', '-c'],
       user: base.User ?? '',
     }
-    const lines = [...scope.args].map(argLine)
-    // The classic builder discards what later steps write to a volume.
-    for (const at of steps.toSorted(
-      (a, b) => Number(a.keyword === 'VOLUME') - Number(b.keyword === 'VOLUME'),
-    ))
-      for (const line of await this.#rewrite(stage, at, scope)) {
-        // A copy fails if it follows one that changed nothing (moby/moby#37965).
-        if ([lines.at(-1) ?? '', line].every((one) => /^(COPY|ADD) /.test(one))) lines.push(label(isTarget))
-        lines.push(line)
-      }
+    const planned: Step[] = []
+    const last: string[] = []
+    let args = Object.fromEntries(scope.args)
+    for (const at of steps) {
+      if (at.keyword === 'ARG') {
+        this.#declare(at, scope)
+        args = Object.fromEntries(scope.args)
+      } else if (closing.includes(at.keyword)) last.push(String(await this.#rewrite(stage, at, scope)))
+      else for (const action of await this.#rewrite(stage, at, scope)) planned.push({ action, args })
+    }
     const Env = [...env].map((pair) => pair.join('='))
-    const id = this.#write(from, base, lines, isTarget, Env)
-    const OnBuild = lines.filter((line) => line.startsWith('ONBUILD'))
+    const end = last.length ? [{ action: last.join('\n'), args }] : []
+    const id = this.#write(from, base, [...this.#withoutGpus(planned, base, Env), ...end], isTarget)
+    const OnBuild = last.filter((line) => line.startsWith('ONBUILD'))
     return { id, args: scope.args, Env, Shell: scope.shell, User: scope.user, OnBuild }
   }
 
+  #withoutGpus(steps: readonly Step[], base: BaseImage, env?: string[]): readonly Step[] {
+    return this.#options.hidesGpus ? withHiddenGpus(steps, base.Env ?? [], env) : steps
+  }
+
   /** Adds a stage to the result, and returns its name. */
-  #write(
-    at: Instruction,
-    base: BaseImage,
-    steps: readonly string[],
-    isTarget = false,
-    env?: string[],
-  ): string {
+  #write(at: Instruction, base: BaseImage, steps: readonly Step[], isTarget = false): string {
     // The engine would run these instructions unchecked.
     if (base.OnBuild?.length)
       throw dockerfileError(
         at,
         'The base has ONBUILD instructions, which are not supported. Use a base without them.',
       )
-    const lines = this.#options.hidesGpus ? withHiddenGpus(steps, base.Env ?? [], env) : steps
     const name = `stage-${this.#written.length}`
-    this.#written.push([`FROM ${base.id} AS ${name}`, this.#options.label(isTarget), ...lines, ''].join('\n'))
+    this.#written.push({ name, base: base.id, steps: [{ action: this.#options.label(isTarget) }, ...steps] })
     return name
   }
 
@@ -221,12 +236,13 @@ class Planner {
     return this.#options.resolve(name)
   }
 
-  async #rewrite(stage: Stage, at: Instruction, scope: Scope): Promise<string[]> {
+  async #rewrite(stage: Stage, at: Instruction, scope: Scope): Promise<Action[]> {
     const { keyword, text, flags } = at
     const variables = this.#metered(new Map(scope.env), scope.args)
     if (keyword === 'RUN') return this.#run(stage, at, scope, variables)
     if (keyword === 'LABEL') return [rewriteLabel(at, variables)]
-    if (keyword === 'ARG') return this.#declare(at, scope)
+    if (['CMD', 'ENTRYPOINT'].includes(keyword))
+      return [`${keyword} ${text && JSON.stringify(runCommand(at, scope.shell))}`]
     if (keyword === 'COPY' && flagOf(at, 'from') !== undefined)
       return [await this.#copyFrom(stage, at, variables)]
     if (keyword === 'COPY' || keyword === 'ADD') {
@@ -244,13 +260,13 @@ class Planner {
     return [`COPY${chownFlag(at, scope.user)} ${JSON.stringify([emptyDirectory, `${text}/`])}`, line]
   }
 
-  async #run(stage: Stage, at: Instruction, { shell, user }: Scope, variables: Variables): Promise<string[]> {
+  async #run(stage: Stage, at: Instruction, { shell, user }: Scope, variables: Variables): Promise<Action[]> {
     checkFlags(at, ['mount'])
     const [command, mounts] = [runCommand(at, shell), readMounts(at, variables)]
-    if (!mounts.length) return [`RUN ${at.heredocs.length ? JSON.stringify(command) : at.text}`]
+    if (!mounts.length) return [command]
     const path = `part-${this.#parts.length}/run`
     this.#parts.push({ path, mode: undefined, content: mountScript(mounts) })
-    const lines = [`COPY ${path} ${mountScriptPath}`]
+    const lines = [`COPY ${JSON.stringify([path, mountScriptPath])}`]
     for (const [index, { source, from }] of mounts.entries()) {
       if (!source) continue
       const flag = from ? ` --from=${(await this.#source(stage, at, from)).id}` : ''
@@ -261,24 +277,23 @@ class Planner {
     return [...lines, ...mountedRun(command, user)]
   }
 
-  #declare(at: Instruction, scope: Scope): string[] {
+  #declare(at: Instruction, scope: Scope): void {
     const variables = this.#metered(scope.env, scope.args)
     // Docker reads a comment at the end of the line as further arguments, which nothing uses.
     const words = wordsOf(at.text)
     const comment = words.findIndex((word) => word.startsWith('#'))
-    return words.slice(0, comment < 0 ? undefined : comment).map((word) => {
+    for (const word of words.slice(0, comment < 0 ? undefined : comment)) {
       const [name, fallback] = pairOf(word)
       if (!/^\w[\w.-]*$/.test(name)) throw dockerfileError(at, `${name} is not a valid name for ARG.`)
-      if (scope.args !== this.#globals) this.#declared.add(name)
+      if (this.#declared.add(name).size > mostArgs)
+        throw dockerfileError(at, `A Dockerfile can have at most ${mostArgs} build arguments.`)
       const value =
         this.#metered(this.#given).get(name) ??
         (fallback === undefined
           ? this.#metered(this.#globals, scope.args).get(name)
           : expand(at, fallback, variables))
-      if (value === undefined) return `ARG ${name}`
-      scope.args.set(name, value)
-      return this.#given.has(name) ? `ARG ${name}` : argLine([name, value])
-    })
+      if (value !== undefined) scope.args.set(name, value)
+    }
   }
 
   async #copyFrom(stage: Stage, at: Instruction, variables: Variables): Promise<string> {
@@ -288,7 +303,7 @@ class Planner {
     if (mode !== undefined) {
       const paths = sources.map((word) => `/${expand(at, word, variables)}`)
       const chmod = ['/bin/sh', '-c', `IFS=; chmod -R ${mode.toString(8)} $@`, 'sh', ...paths]
-      id = this.#write(at, source, ['USER 0', `RUN ${JSON.stringify(chmod)}`])
+      id = this.#write(at, source, this.#withoutGpus([{ action: 'USER 0' }, { action: chmod }], source))
     }
     return `COPY --from=${id}${chown} ${JSON.stringify([...sources, target])}`
   }

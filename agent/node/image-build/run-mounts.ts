@@ -1,6 +1,7 @@
 // The classic builder cannot mount anything. A script moves the files into place for one step, and then undoes that.
 import path from 'node:path/posix'
 import { dockerfileError, expand, type Instruction, pairOf, quoted, type Variables } from './dockerfile.ts'
+import type { Action } from './instructions.ts'
 
 export interface Mount {
   readonly target: string
@@ -112,8 +113,8 @@ esac
 }
 
 /** Returns the instructions that run a command with its mounts. A cache is emptied in the same step, so no layer has it. */
-export function mountedRun(command: readonly string[], user: string): string[] {
-  const run = (...args: string[]) => `RUN ${JSON.stringify(['/bin/sh', mountScriptPath, ...args])}`
+export function mountedRun(command: readonly string[], user: string): Action[] {
+  const run = (...args: string[]) => ['/bin/sh', mountScriptPath, ...args]
   if (/^(root|0|)$/.test(user)) return [run('as-root', ...command)]
   const asRoot = (phase: string) => ['USER 0', run(phase), `USER ${quoted(user)}`]
   return [...asRoot('before'), run('as-user', ...command), ...asRoot('after')]

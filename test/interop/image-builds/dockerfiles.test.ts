@@ -1,8 +1,9 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFile } from 'node:fs/promises'
+import { symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import path from 'node:path'
+import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { baseImageTag } from '../../../agent/api/images/base-image.ts'
@@ -67,6 +68,29 @@ RUN --mount=target=/src --mount=type=cache,target=/cache,mode=0777 \\
     cat /src/uv.lock > /out/user && id -u >> /out/user && head -c 9000000 /dev/zero > /cache/file
 `
 
+const settings = `FROM scratch
+COPY --from=${baseImageTag} / /
+ARG WORD SHADOWED=argument FILE=a.txt
+ENV SHADOWED=variable KEPT=$WORD
+CMD echo default
+HEALTHCHECK --interval=1s CMD touch /unhealthy
+EXPOSE 80
+STOPSIGNAL SIGINT
+ONBUILD RUN false
+WORKDIR /w
+COPY link/b.txt .
+COPY link/b.txt .
+COPY $FILE .
+COPY ./real/ a.txt more/
+SHELL ["/bin/bash", "-c"]
+RUN (sleep 0.1 & echo $! >/tmp/pid); sleep 2; kill -0 $(cat /tmp/pid) || echo reaped >log; sleep 600 &
+RUN exec >>log 2>&1; sleep 1; echo $0 $WORD $SHADOWED $ftp_proxy $HOME $(umask) /* /sbin/* * more/*; chmod 666 log
+ENTRYPOINT ["env"]
+USER submarine
+RUN echo $(id) $HOME >>log; cat
+RUN echo "result:" $(cat log)
+`
+
 describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_000 }, () => {
   let site: Site
   const steps = () => site.docker.listContainers({ filters: { label: ['submarine.builder'] } })
@@ -99,6 +123,29 @@ describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_0
       ),
     )
     expect(stdout).toContain('hi\na b\nnote a b\nin volume\n/app/bin/hi.sh /app/data/small\n-r--r--r--')
+  })
+
+  it.each([
+    ['many settings', settings],
+    ['no settings', `${from}\nARG WORD\nRUN echo "result:" $WORD`],
+  ])("builds a Dockerfile with %s like Docker's builder", async (_, Dockerfile) => {
+    const context = await site.directoryWith({ Dockerfile, 'a.txt': '', 'real/b.txt': '' })
+    await symlink('real', path.join(context, 'link'))
+    const buildargs = { WORD: 'a b', ftp_proxy: 'http://user:password@proxy' }
+    const archive = spawn('tar', ['-c', '-C', context, '.']).stdout
+    const theirs = await text(
+      await site.docker.buildImage(archive, { t: 'reference', version: '1', buildargs }),
+    )
+    const args = Object.entries(buildargs).flatMap((pair) => ['--build-arg', pair.join('=')])
+    const ours = await succeeded(site.ana(building('ana/same', ...args, context)))
+    expect(ours.stderr).toContain(`${/result: [^\\]+/.exec(theirs)?.[0] ?? theirs}\n`)
+    const configOf = async (name: string) => {
+      const { Config } = await site.docker.getImage(name).inspect()
+      return { ...Config, Entrypoint: Config.Entrypoint ?? [], Image: '', Labels: {} }
+    }
+    expect(await configOf('ana/same')).toEqual(await configOf('reference'))
+    const image = site.docker.getImage('ana/same')
+    expect(JSON.stringify([await image.inspect(), await image.history()])).not.toContain('password')
   })
 
   it('shows bind and cache mounts only to their step, and stores no cache in a layer', async () => {
@@ -166,7 +213,7 @@ describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_0
     const Id = (await steps())[0]?.Id ?? ''
     await expect
       .poll(async () => (await site.docker.getContainer(Id).inspect()).HostConfig, { timeout: 20_000 })
-      .toMatchObject({ Memory: 200 * 1024 ** 2, CpuQuota: 50_000, PidsLimit: 16_384 })
+      .toMatchObject({ Memory: 200 * 1024 ** 2, NanoCpus: 5e8, PidsLimit: 16_384 })
     await site.hosts.killAgent('gpu-1')
     site.hosts.restartAgent('gpu-1')
     await expect
