@@ -54,8 +54,12 @@ export const isBuildInUse = (state: State, id: string): boolean =>
   )
 
 /** The users of an environment can read its builds. More access would let them change what the others run. */
-export function buildSharing({ team, sharing }: Pick<ResourceRow, 'team' | 'sharing'>): Sharing {
+export function buildSharing(
+  { owner, team, sharing }: Pick<ResourceRow, 'owner' | 'team' | 'sharing'>,
+  builder: string,
+): Sharing {
   const subjects = sharing.shares.map((share) => share.with)
+  if (builder !== owner) subjects.push(`user:${owner}`)
   if (team && sharing.visibility === 'team') subjects.push(`team:${team}`)
   return {
     visibility: sharing.visibility === 'everyone' ? 'everyone' : 'private',

@@ -1,5 +1,6 @@
 import { normalImage, parseImage, type RoleSpec } from '../../contract/index.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
+import { memberAuthors } from './environment-authors.ts'
 import { imageToRun } from './images.ts'
 import { environmentSettingsOf } from './kernels.ts'
 import { resourceRefs } from './references.ts'
@@ -25,7 +26,8 @@ export function isTrustedBase(state: State, { image = '', image_digest }: RoleSp
   if (imported) return isAdmin(imported.imported_by.replace(/^user:/, ''))
   const chosen = resourceRefs
     .find(state.resources, 'kind:environment')
-    .flatMap(({ owner, spec }) => (isAdmin(owner) ? (spec as SpecOf<'environment'>)['docker-image'] : []))
+    .filter((row) => isAdmin(row.owner) && !memberAuthors(state, row, ['docker-image']).length)
+    .map(({ spec }) => (spec as SpecOf<'environment'>)['docker-image'])
   if ([...chosen, ...defaultImages(state)].map(normalImage).includes(normalImage(image))) return true
   // A digest selects any image of the engine, whatever name precedes it.
   if (image.includes('sha256:')) return false

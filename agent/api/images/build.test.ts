@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type Actor, ContainerPolicy } from '../../../contract/index.ts'
+import { versionsRetained } from '../../../contract/kinds/define.ts'
 import { kinds } from '../../../contract/kinds/index.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { templateOf } from '../../kinds/endpoint/template.ts'
@@ -86,6 +87,66 @@ test('refuses --apt on an image that a member controls, unless she may build Doc
   expect((await submit({ environment: { image: 'ana/own' } })).builds).toHaveLength(1)
   await setPolicy({ apt: [] })
   await expect(submit()).rejects.toThrow('policy does not allow')
+})
+
+describe("an admin's environment that a member can edit", () => {
+  const environment = 'admin/lab'
+  const edit = (actor: Actor, image: string, fields = {}) =>
+    services
+      .resources('environment')
+      .put(actor, environment, { 'docker-image': image, apt: ['hello'], ...fields })
+  const build = (actor: Actor, ref = environment) => services.builds.build(actor, ref)
+  beforeEach(async () => {
+    world.report('node-1', { state_level: 3 })
+    await edit(admin, 'some/base')
+    await services
+      .resources('environment')
+      .share(admin, environment, { visibility: 'private', shares: [{ with: 'user:ana', level: 'write' }] })
+    await importImage('ana/own')
+  })
+
+  test.each(['ana/own', 'stranger/image'])(
+    'refuses apt on the image %s that the editor chose, whoever builds',
+    async (image) => {
+      await edit(ana, image)
+      for (const actor of [ana, admin]) await expect(build(actor)).rejects.toThrow('would run as root')
+      await expect(submit({ environment }, admin)).rejects.toThrow('would run as root')
+      await expect(submit({ environment: { image } })).rejects.toThrow('would run as root')
+    },
+  )
+
+  test("does not take an admin's later edit for approval of the editor's image", async () => {
+    await edit(ana, 'ana/own')
+    await edit(admin, 'ana/own', { apt: ['git'] })
+    for (const ref of [environment, `${environment}@2`])
+      await expect(build(ana, ref)).rejects.toThrow('would run as root')
+    for (let count = 1; count < versionsRetained; count++)
+      await edit(ana, 'ana/own', { apt: ['git'], description: String(count) })
+    await expect(build(ana, `${environment}@3`)).rejects.toThrow('would run as root')
+  })
+
+  test("builds the editor's packages as the editor, under the editor's policy", async () => {
+    await edit(ana, 'some/base', { apt: ['git'], kernel: { pip: ['six'] } })
+    const { items } = await build(admin)
+    expect(items).toMatchObject([{ owner: 'ana' }, { owner: 'ana' }])
+    expect(row(items[0]?.id)?.sharing?.shares).toContainEqual({ with: 'user:admin', level: 'read' })
+    await setPolicy({ apt: [] })
+    await expect(build(admin)).rejects.toThrow('does not allow ana')
+  })
+
+  test("withholds a user's index credentials from a build in the editor's image", async () => {
+    await services
+      .resources('secret')
+      .put(admin, 'index-credentials', { value: 'password', encoding: 'text' })
+    const secretsAfter = async (editor: Actor, image: string) => {
+      await edit(editor, image, { apt: [] })
+      const code = { upload: world.uploadTree({ 'requirements.txt': 'six' }) }
+      return row((await submit({ environment, code, kernel: { pip: ['six'] } }, admin)).builds[0])?.spec
+        .secrets
+    }
+    expect(await secretsAfter(admin, 'python:3.12')).toHaveLength(1)
+    expect(await secretsAfter(ana, 'ana/own')).toBeUndefined()
+  })
 })
 
 test.each([

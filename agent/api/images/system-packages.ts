@@ -1,20 +1,13 @@
 // Starts the builds that add apt packages to the image of a run.
 import { hash } from 'node:crypto'
-import {
-  type Actor,
-  permits,
-  ProblemError,
-  type RoleSpec,
-  type WorkloadSpec,
-} from '../../../contract/index.ts'
+import { type Actor, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../context.ts'
 import { present } from '../present.ts'
 import { findVersion } from '../resources.ts'
+import { builderOf, memberAuthors } from '../../state/environment-authors.ts'
 import { allowsImageAction, checkImageAction } from '../../state/image-builds.ts'
 import { usableBuild } from '../../state/kernels.ts'
-import { resourceTarget } from '../../state/references.ts'
 import type { State } from '../../state/state.ts'
-import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { imageBuildSpec } from './build-spec.ts'
 import { defaultImages, idsOnEngines, isTrustedBase } from '../../state/trusted-images.ts'
@@ -49,8 +42,11 @@ export async function withSystemPackages(
     throw new ProblemError('invalid_spec', 'System packages need an image.', {
       hint: 'Use --image or --environment.',
     })
-  checkImageAction(state, 'apt', owner)
-  checkBase(state, { ...role, image }, owner)
+  const row = environmentOf(request, role)
+  const usersBehind = (field: 'apt' | 'docker-image') =>
+    new Set([...(row ? memberAuthors(state, row, [field]) : []), owner])
+  for (const user of usersBehind('apt')) checkImageAction(state, 'apt', user)
+  for (const user of usersBehind('docker-image')) checkBase(state, { ...role, image }, user)
   const base = image_digest ?? [image, idsOnEngines(state, image)]
   const key = hash('sha256', JSON.stringify(['apt', owner, environment, base, image_arch, apt]))
   const fields = {
@@ -68,17 +64,14 @@ export async function withSystemPackages(
   return { ...role, image, image_build: id }
 }
 
-/** The environment's owner builds for all users who add no packages of their own. */
+/** One build serves all users who add no packages of their own. */
 function selectPackages(request: Request, role: RoleSpec, isShared: boolean) {
   const row = environmentOf(request, role)
   const listed = new Set(row?.spec.apt)
   const apt = [...listed.union(new Set(isShared ? [] : request.spec.kernel?.apt))].sort()
-  const author = row && userActorOf(request.cluster.state(), row.owner)
-  return row &&
-    author &&
-    apt.length === listed.size &&
-    permits(author, 'environment:edit', resourceTarget(row))
-    ? { apt, owner: row.owner, environment: row.id }
+  const builder = row && builderOf(request.cluster.state(), row)
+  return builder && apt.length === listed.size
+    ? { apt, owner: builder, environment: row.id }
     : { apt, owner: request.owner, environment: null }
 }
 

@@ -1,11 +1,5 @@
 // Decides which kernels a workload gets, and starts the builds that are missing.
-import {
-  type Actor,
-  permits,
-  ProblemError,
-  type RoleSpec,
-  type WorkloadSpec,
-} from '../../../contract/index.ts'
+import { type Actor, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
 import { countPackages, type Kernel, type KernelUse, packagesOf } from '../../../contract/kernels/kernel.ts'
 import { notebookPackages, presets } from '../../../contract/kernels/presets.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
@@ -15,13 +9,13 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { findVersion } from '../../api/resources.ts'
 import { hasSystemPackages, withSystemPackages } from '../../api/images/system-packages.ts'
 import { runtimeFor } from '../../scheduler/fit.ts'
+import { builderOf, memberAuthors } from '../../state/environment-authors.ts'
 import { imageToRun, isMadeOnHost } from '../../state/images.ts'
 import { environmentSettingsOf, usableBuild } from '../../state/kernels.ts'
-import { resourceOf, resourceTarget } from '../../state/references.ts'
+import { resourceOf } from '../../state/references.ts'
 import { meets } from '../../state/rules/constraints.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { NodeRow, ResourceRow, State } from '../../state/state.ts'
-import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { type Base, buildKey, buildSpec, type Layer } from './build-spec.ts'
 import { codeSearches } from './code-files.ts'
@@ -108,7 +102,7 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   const { layer, notes } = await codeSearches.run(owner, () => runLayer(request, role, shared?.kernel))
   if (!layer) return { layers: below, notes }
   // The build runs in the environment, whose author could read the credentials.
-  const isTrusted = !row || row.owner === owner || state.users.get(row.owner)?.role === 'admin'
+  const isTrusted = !row || memberAuthors(state, row).every((author) => author === owner)
   const own = {
     ...layer,
     cuda: row?.spec.cuda,
@@ -124,13 +118,11 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
 
 const reservedNames = ['project', 'ipykernel']
 
-/** The environment's owner builds for all its users. If that owner has lost access, each user builds their own. */
 function layerOf(state: State, row: ResourceRow<SpecOf<'environment'>>, user: string): Layer {
   const { kernel = {}, packages, cuda } = row.spec
-  const owner = userActorOf(state, row.owner)
-  const isShared = owner && permits(owner, 'environment:edit', resourceTarget(row))
+  const builder = builderOf(state, row)
   const name = kernel.name ?? row.id.slice(row.owner.length + 1)
-  const scope = isShared ? { owner: row.owner, environment: row.id } : { owner: user }
+  const scope = builder ? { owner: builder, environment: row.id } : { owner: user }
   const isReserved = reservedNames.includes(name) && countPackages(kernel) > 0
   return {
     ...scope,

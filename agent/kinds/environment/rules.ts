@@ -39,7 +39,7 @@ function ensureBuild(
   tx.put('workloads', id, {
     ...tx.getOrThrow('workloads', id, 'workload'),
     build: { key, environment, used_at: tx.at, ...(isReusable && { base }), ...(reuse && { reuse }) },
-    ...(shared && { sharing: buildSharing(shared) }),
+    ...(shared && { sharing: buildSharing(shared, owner) }),
   })
   return { id }
 }

@@ -14,10 +14,11 @@ export const environmentTable: KindTable<'environment'> = {
   refs: ({ packages }) => (packages ? [`blob:${packages}`] : []),
 
   /** Whoever controls the cluster's default runs code with every user's secrets, so only admins may change it. */
-  checkChange(tx, { id, team }, after) {
-    const sharing = buildSharing({ team, sharing: after?.sharing ?? { visibility: 'private', shares: [] } })
+  checkChange(tx, { id, owner, team }, after) {
+    const sharing = after?.sharing ?? { visibility: 'private', shares: [] }
     for (const row of allBuilds(tx.state))
-      if (row.build.environment === id) tx.put('workloads', row.id, { ...row, sharing })
+      if (row.build.environment === id)
+        tx.put('workloads', row.id, { ...row, sharing: buildSharing({ owner, team, sharing }, row.owner) })
     const isDefault = tx.get('cluster', theCluster)?.default_environment === id
     const [setting, program] = programs.find(([key]) => environmentSettingsOf(tx.state)[key] === id) ?? []
     if (!isDefault && !setting) return
