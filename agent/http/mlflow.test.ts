@@ -101,7 +101,8 @@ describe('MLflow transport', () => {
   })
 
   it('serves the web console at the link that MLflow clients print', async () => {
-    expect((await served.fetch('/mlflow/')).headers.get('content-type')).toContain('text/html')
+    for (const url of ['/mlflow/', '/mlflow/~end/'])
+      expect((await served.fetch(url)).headers.get('content-type')).toContain('text/html')
   })
 })
 

@@ -1,5 +1,6 @@
 import type { FastifyInstance, RouteOptions } from 'fastify'
 import { limits, type Route } from '../../contract/index.ts'
+import { joinToken } from '../../contract/serving/task-key.ts'
 import { attachment } from '../api/handlers.ts'
 import type { CoreServices } from '../api/index.ts'
 import type { Download } from '../api/tree-files.ts'
@@ -28,6 +29,11 @@ const noRoute = {
     'This cluster supports the runs, artifacts and models of MLflow, but not traces, prompts or its other APIs.',
 }
 
+const tokenEndPattern = /^\/mlflow\/~([\w-]+)/
+
+/** Removes the part of a token that `mlflowVariables` puts into the address, so that no route or log sees it. */
+export const withoutTokenEnd = (url: string): string => url.replace(tokenEndPattern, '/mlflow')
+
 /** Serves MLflow's REST API. Other paths below the prefix open the console. */
 export async function mountMlflow(
   app: FastifyInstance,
@@ -36,8 +42,10 @@ export async function mountMlflow(
 ): Promise<void> {
   app.addHook('onRequest', async (request, reply) => {
     reply.header('cache-control', 'no-store')
-    const password = basicPasswordOf(request.headers)
-    if (password !== undefined) request.headers.authorization = `Bearer ${password}`
+    const { headers, originalUrl } = request
+    const key = basicPasswordOf(headers) ?? /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1]
+    const [, end = ''] = tokenEndPattern.exec(originalUrl) ?? []
+    if (key !== undefined) headers.authorization = `Bearer ${joinToken(key, end)}`
   })
   app.addHook('onRequest', admit)
   app.get('/health', async () => 'OK')

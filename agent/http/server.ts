@@ -25,7 +25,7 @@ import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
 import { type MirrorServices, mountMirror } from './mirror.ts'
-import { mountMlflow } from './mlflow.ts'
+import { mountMlflow, withoutTokenEnd } from './mlflow.ts'
 import { admission, mount } from './mount.ts'
 import { type HttpHandler, limitOpenRequests } from './open-requests.ts'
 import { auditDenial } from './audit.ts'
@@ -70,6 +70,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
           : handle(request as IncomingMessage, response as ServerResponse<IncomingMessage>)
       return createServer()
     },
+    rewriteUrl: ({ url = '/' }) => withoutTokenEnd(url),
     loggerInstance: log,
     logController: new LogController({ disableRequestLogging: true }),
     bodyLimit: limits.anonymousBodyBytes,

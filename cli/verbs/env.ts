@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { type Command, Option } from 'commander'
+import { mlflowVariables } from '../../contract/tracking/mlflow.ts'
 import { caBundle, ownWandbVariable, wandbVariables } from '../../contract/tracking/wandb.ts'
 import { memberOrigins } from '../../onboarding/connection/address.ts'
 import { systemCas } from '../../onboarding/connection/pool.ts'
@@ -16,8 +17,7 @@ const shells = {
   powershell: (name: string, value: string) => `$env:${name} = '${value.replaceAll(/['‘-‛]/g, '$&$&')}'\n`,
 }
 
-/** `trusted` is the file of the CAs that can verify `origin`. */
-async function forWandb(terminal: Tool['terminal'], origin: string, token: string, trusted: string | false) {
+function forWandb(terminal: Tool['terminal'], origin: string, token: string, bundle: string | false) {
   const own = ownWandbVariable(terminal.env)
   if (own) {
     terminal.err(
@@ -26,14 +26,16 @@ async function forWandb(terminal: Tool['terminal'], origin: string, token: strin
     return {}
   }
   const variables = { ...wandbVariables(origin, token), WANDB_ERROR_REPORTING: 'false' }
-  if (!trusted) return variables
-  // Other programs read these variables too, so the file keeps every CA that they have trusted so far.
+  return bundle ? { ...variables, SSL_CERT_FILE: bundle, REQUESTS_CA_BUNDLE: bundle } : variables
+}
+
+/** Clients verify other servers with the returned file too, so it adds the file `trusted` to the CAs that they trust so far. */
+async function saveBundle(terminal: Tool['terminal'], trusted: string): Promise<string> {
   const { SSL_CERT_FILE, REQUESTS_CA_BUNDLE, CURL_CA_BUNDLE } = terminal.env
   const files = [trusted, SSL_CERT_FILE, REQUESTS_CA_BUNDLE, CURL_CA_BUNDLE].flatMap((file) => file ?? [])
   const texts = await Promise.all(files.map((file) => readFile(file, 'utf8').catch(() => '')))
   const name = path.basename(trusted).replace(/^ca-(.*)\.pem$/, '$1-bundle')
-  const bundle = await saveCa(terminal, name, caBundle([...texts, ...systemCas()]))
-  return { ...variables, SSL_CERT_FILE: bundle, REQUESTS_CA_BUNDLE: bundle }
+  return saveCa(terminal, name, caBundle([...texts, ...systemCas()]))
 }
 
 export function envVerb(program: Command, tool: Tool): void {
@@ -64,12 +66,12 @@ export function envVerb(program: Command, tool: Tool): void {
         if (!created)
           terminal.err('warning: Cannot create a token, so the variables include your current one.\n')
         const token = created?.token ?? transport.token ?? ''
+        const bundle = trusted && (await saveBundle(terminal, trusted))
         const variables = {
-          MLFLOW_TRACKING_URI: `${origin}/mlflow`,
-          MLFLOW_TRACKING_TOKEN: token,
-          ...(trusted && { MLFLOW_TRACKING_SERVER_CERT_PATH: trusted }),
+          ...mlflowVariables(origin, token),
+          ...(bundle && { MLFLOW_TRACKING_SERVER_CERT_PATH: bundle }),
           MLFLOW_DISABLE_TELEMETRY: 'true',
-          ...(await forWandb(terminal, origin, token, trusted)),
+          ...forWandb(terminal, origin, token, bundle),
         }
         print(terminal, options.output, variables, () =>
           Object.entries(variables)

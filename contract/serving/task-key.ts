@@ -1,7 +1,7 @@
 // Splits a task's token between the address and the API key of OpenAI clients. See docs/decisions/0069-calls-from-tasks.md.
 
 /** Each part of a token has more than 120 random bits that the other part lacks. */
-const pathCharacters = 22
+export const pathCharacters = 22
 
 /** Returns the variables for a gateway at `gateway`. A script that replaces the address sends a useless key there. */
 export function openAiVariables(gateway: string, token: string): Record<string, string> {
@@ -18,4 +18,4 @@ export function splitTokenEnd(url: string): { url: string; tokenEnd: string } {
 
 /** Returns the token of a request. A complete token stays as it is. */
 export const joinToken = (key: string, tokenEnd: string): string =>
-  /^task-[\w-]{21}$/.test(key) ? key + tokenEnd : key
+  /^(task-|sdc_)[\w-]{21}$/.test(key) ? key + tokenEnd : key

@@ -1,5 +1,6 @@
 // Converts between the cluster's tokens and wandb API keys.
 // Clients require exactly 40 characters after the key's first dash, or after its start if it has none.
+import { pathCharacters } from '../serving/task-key.ts'
 
 /** The prefix of our tokens is kept, so that a key is masked wherever a token is. */
 const keyPattern = /^sdc_wandb_((?:[0-9a-f]{2})*)-([0-9a-f]{40})$/
@@ -18,9 +19,6 @@ export function tokenOf(apiKey: string, end = ''): string {
   const hex = keyPattern.exec(apiKey)?.slice(1).join('')
   return hex ? hex.replaceAll(/../g, (byte) => String.fromCharCode(parseInt(byte, 16))) + end : apiKey
 }
-
-/** Each part of a token then has more than 120 random bits that the other part lacks. */
-const pathCharacters = 22
 
 /**
  * Returns the variables that connect a wandb client to the agent at `origin`. The key lacks the end of the token, which

@@ -20,7 +20,7 @@ export class Router {
     attempt(() => sessionStorage.removeItem(returnKey))
     const linked = mlflowHref(location.hash)
     if (linked) this.go(linked, true)
-    else if (/^\/mlflow\/?$/.test(this.#path)) this.go(href('projects'), true)
+    else if (/^\/mlflow(\/~[\w-]+)?\/?$/.test(this.#path)) this.go(href('projects'), true)
     else if (remembered && this.#path === '/') this.go(remembered, true)
   }
 

@@ -4,6 +4,7 @@ import { EventEmitter, once } from 'node:events'
 import fs from 'node:fs'
 import { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { rootCertificates } from 'node:tls'
 import { memoryOf, processesOf, processOf, textOf } from './processes.mjs'
 
 const maxSpoolBytes = 2 * 1024 ** 3
@@ -11,6 +12,18 @@ const maxSpoolBytes = 2 * 1024 ** 3
 const blockBytes = 128 * 1024
 
 const quote = (word) => `'${word.replaceAll("'", `'\\''`)}'`
+
+/** Returns shell lines that make MLflow trust the public CAs and the image's too. Only the shell sees the image's files. */
+function mlflowTrust(env, bundle) {
+  if (!env.SUBMARINE_CA || env.MLFLOW_TRACKING_SERVER_CERT_PATH !== env.SUBMARINE_CA) return []
+  fs.writeFileSync(bundle, `${rootCertificates.join('\n')}\n`)
+  const files =
+    '"$REQUESTS_CA_BUNDLE" "$SSL_CERT_FILE" /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt'
+  return [
+    `(for file in ${files} "$SUBMARINE_CA"; do echo; cat "$file"; done) 2>/dev/null >>${quote(bundle)} &&`,
+    `export MLFLOW_TRACKING_SERVER_CERT_PATH=${quote(bundle)}`,
+  ]
+}
 
 export class Command {
   /** `waiting` for run.sh, then `ready`, `running` and `ended`. */
@@ -52,6 +65,7 @@ export class Command {
     const script = [
       ...Object.entries(defaults).map((one) => `[ -n "$${one[0]}" ] || ${assign(one)}`),
       ...Object.entries(env).map(assign),
+      ...mlflowTrust(env, `${this.#state}/cas.pem`),
       `export PATH="$HOME/.local/bin:$PATH" PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}"${quote(sdk)}`,
       cwd ? `cd ${quote(cwd)} || exit` : `[ "$PWD" != / ] || cd /code`,
       `echo $$ >${quote(`${this.#state}/pid`)}`,

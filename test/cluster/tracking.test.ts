@@ -85,7 +85,7 @@ it('lists, exports, downloads, deletes and restores tracked runs in the CLI', as
   await cli('runs', 'restore', params.run)
   expect(await cli('runs', 'list')).toContain(params.run)
   expect(await cli('env')).toMatch(
-    /^export MLFLOW_TRACKING_URI='http:.*\/mlflow'\nexport MLFLOW_TRACKING_TOKEN='sdc_/,
+    /^export MLFLOW_TRACKING_URI='http:.*\/mlflow\/~[\w-]{22}'\nexport MLFLOW_TRACKING_TOKEN='sdc_/,
   )
 })
 

@@ -28,7 +28,10 @@ export function mlflowError(problem: ProblemError) {
   const fields = problem.errors
     ?.slice(0, 5)
     .map(({ pointer, message }) => `${pointer.slice(1) || 'value'}: ${message}.`)
-  const hint = status === 401 ? 'Set MLFLOW_TRACKING_TOKEN. `submarine env` prints it.' : problem.hint
+  const hint =
+    status === 401
+      ? 'Set MLFLOW_TRACKING_TOKEN and MLFLOW_TRACKING_URI as `submarine env` prints them. They work only together, so remove mlflow.set_tracking_uri.'
+      : problem.hint
   const message = [problem.message.replace(/\.?$/, '.'), ...(fields ?? [hint])].join(' ')
   return { status, body: { error_code, message } }
 }

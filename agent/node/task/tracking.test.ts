@@ -16,9 +16,9 @@ const task = {
 test('sets the variables of MLflow and wandb, and the SDK path for a task', () => {
   expect(withTracking(task, paths)).toEqual({
     ...task,
-    MLFLOW_TRACKING_URI: `${api}/mlflow`,
-    MLFLOW_TRACKING_TOKEN: token,
-    MLFLOW_TRACKING_SERVER_CERT_PATH: '/run/ca.pem',
+    MLFLOW_TRACKING_URI: `${api}/mlflow/~${token.slice(-22)}`,
+    MLFLOW_TRACKING_TOKEN: token.slice(0, -22),
+    MLFLOW_TRACKING_SERVER_CERT_PATH: '/bundle.pem',
     MLFLOW_HTTP_REQUEST_MAX_RETRIES: '9',
     MLFLOW_DISABLE_TELEMETRY: 'true',
     GIT_PYTHON_REFRESH: 'quiet',
@@ -49,7 +49,9 @@ test('appends the SDK to the PYTHONPATH of the user or the image', () => {
 
 test("rewrites MLflow UI links in a task's log to the node's address, but not API URLs", () => {
   const rewrite = (line: string) => withConsoleLinks(line, api, 'gpu-1:7443')
-  expect(rewrite(`at: ${api}/mlflow/#/experiments/1`)).toBe('at: https://gpu-1:7443/mlflow/#/experiments/1')
+  expect(rewrite(`at: ${api}/mlflow/~${token.slice(-22)}/#/experiments/1`)).toBe(
+    'at: https://gpu-1:7443/mlflow/#/experiments/1',
+  )
   expect(rewrite(`${api}/mlflow/api/2.0 failed`)).toBe(`${api}/mlflow/api/2.0 failed`)
 })
 

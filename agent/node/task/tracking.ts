@@ -2,6 +2,7 @@
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { getCACertificates, rootCertificates } from 'node:tls'
+import { mlflowVariables } from '../../../contract/tracking/mlflow.ts'
 import { caBundle, ownWandbVariable, wandbVariables } from '../../../contract/tracking/wandb.ts'
 import { publicAccessOf } from '../../state/public-access.ts'
 import type { State } from '../../state/state.ts'
@@ -21,7 +22,7 @@ export function withTracking(
   imageEnv: Variables = {},
 ): Record<string, string> {
   const given = { ...imageEnv, ...env }
-  const defaults = Object.entries(mlflowVariables(given)).filter(([name]) => !(name in given))
+  const defaults = Object.entries(forMlflow(given, bundle)).filter(([name]) => !(name in given))
   const PYTHONPATH = [given['PYTHONPATH'], sdk].filter(Boolean).join(':')
   return {
     ...env,
@@ -84,14 +85,15 @@ export function consoleAddress(state: State, node: string): string | undefined {
 export const consoleUrlOf = (api: string, address: string | undefined): string =>
   address && api.startsWith('https:') ? `https://${address}` : api
 
-function mlflowVariables(given: Variables): Variables {
+function forMlflow(given: Variables, bundle: string | undefined): Variables {
   const { SUBMARINE_API: api, SUBMARINE_TOKEN: token, SUBMARINE_CA: ca } = given
-  // MLflow would send the task's token to the user's own server.
   if (!api || !token || 'MLFLOW_TRACKING_URI' in given || 'MLFLOW_REGISTRY_URI' in given) return {}
+  // MLflow refuses a CA file together with this setting.
+  const isInsecure = /^(true|1)$/i.test(given['MLFLOW_TRACKING_INSECURE_TLS'] ?? '')
   return {
-    MLFLOW_TRACKING_URI: `${api}/mlflow`,
-    MLFLOW_TRACKING_TOKEN: token,
-    ...(ca && { MLFLOW_TRACKING_SERVER_CERT_PATH: ca }),
+    ...mlflowVariables(api, token),
+    // MLflow verifies every server with this file. On a compute cluster, the helper creates the bundle.
+    ...(ca && !isInsecure && { MLFLOW_TRACKING_SERVER_CERT_PATH: bundle ?? ca }),
     // The client then waits eight minutes for a stopped agent instead of four. Some versions allow no more.
     MLFLOW_HTTP_REQUEST_MAX_RETRIES: '9',
     MLFLOW_DISABLE_TELEMETRY: 'true',
@@ -102,9 +104,11 @@ function mlflowVariables(given: Variables): Variables {
 
 /**
  * Points the run links in a log line to the node's `address` (HOST:PORT). MLflow derives them from `api`, which only
- * the task can reach.
+ * the task can reach. Also removes the end of the token from MLflow's address.
  */
 export function withConsoleLinks(line: string, api: string, address: string | undefined): string {
-  if (!line.includes('/mlflow/#/')) return line
-  return line.replace(`${api}/mlflow/#/`, `${consoleUrlOf(api, address)}/mlflow/#/`)
+  if (!line.includes('/mlflow/')) return line
+  return line
+    .replaceAll(/\/mlflow\/~[\w-]{22}/g, '/mlflow')
+    .replace(`${api}/mlflow/#/`, `${consoleUrlOf(api, address)}/mlflow/#/`)
 }

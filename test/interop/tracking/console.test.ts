@@ -115,7 +115,7 @@ describe('tracking in the console', needs.chromium, () => {
   afterEach(() => expect(visit.faults).toEqual([]))
 
   it("opens the run link that MLflow prints, and shows the run's charts, files and model", async () => {
-    await visit.goto(/run adam-14 at: \S+(\/mlflow\/#\S+)/.exec(output)![1]!)
+    await visit.goto(/run adam-14 at: \S+(\/mlflow\/\S*#\S+)/.exec(output)![1]!)
     await new LoginPage(page).logIn('admin', password)
     await page.getByText('python train.py --solver adam').waitFor()
     await chart('loss').getByText('val_loss').waitFor()
@@ -141,7 +141,7 @@ describe('tracking in the console', needs.chromium, () => {
   })
 
   it('sorts and filters the runs table, and restores the view from the URL', async () => {
-    await visit.goto(/View experiment at: \S+(\/mlflow\/#\S+)/.exec(output)![1]!)
+    await visit.goto(/View experiment at: \S+(\/mlflow\/\S*#\S+)/.exec(output)![1]!)
     await chart('val_loss').getByText('50 curves').waitFor()
     await showTable()
     await expect.poll(names).toHaveLength(50)

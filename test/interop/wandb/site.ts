@@ -77,7 +77,7 @@ export class Site {
     const pool = new ConnectionPool(() => ({ ca: [ca] }))
     const response = await pool.fetch(new URL('/api/v2/run-series', url).href, {
       method: 'POST',
-      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+      headers: { authorization: `Bearer ${token}${url?.split('~')[1]}`, 'content-type': 'application/json' },
       body: JSON.stringify({ runs: [run.id], key, max_points: 10_000 }),
     })
     const { series } = (await response.json().finally(() => pool.close())) as { series: RunSeries[] }
