@@ -31,7 +31,10 @@ export const Kernel = z
     ),
     constraints: Requirements.optional().describe("Lines of pip's constraints file."),
     variables: z
-      .record(line(256).regex(/^(?!SUBMARINE_)[A-Za-z_]\w*$/), z.union([line(4096), z.number(), z.boolean()]))
+      .record(
+        line(256).regex(/^(?!SUBMARINE_(?!NO_HOOKS$))[A-Za-z_]\w*$/),
+        z.union([line(4096), z.number(), z.boolean()]),
+      )
       .refine((all) => JSON.stringify(all).length <= 2048, 'expected at most 2 KiB')
       .optional()
       .describe('Default environment variables for tasks.'),

@@ -7,7 +7,7 @@ import { servingProtocols } from './protocols.ts'
 
 const Words = z.array(text(4096)).max(128)
 const Variable = line(256).regex(
-  /^(?!SUBMARINE_)[A-Za-z_]\w*$/,
+  /^(?!SUBMARINE_(?!NO_HOOKS$))[A-Za-z_]\w*$/,
   'expected a variable name that does not start with SUBMARINE_',
 )
 

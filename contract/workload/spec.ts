@@ -70,7 +70,7 @@ const Env = z
   )
   .refine((env) => Object.keys(env).length <= 512, 'expected at most 512 variables')
   .refine(
-    (env) => !Object.keys(env).some((key) => key.startsWith('SUBMARINE_')),
+    (env) => !Object.keys(env).some((key) => key.startsWith('SUBMARINE_') && key !== 'SUBMARINE_NO_HOOKS'),
     'names that start with SUBMARINE_ are reserved',
   )
 

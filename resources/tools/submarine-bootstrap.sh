@@ -72,7 +72,7 @@ if [ "$1" != -- ] || [ $# -lt 2 ]; then
 fi
 shift
 [ -n "$_saved" ] && [ -n "$_locks" ] && _print_locks >"$_saved"
-[ -n "$_saved" ] && [ -n "$VIRTUAL_ENV" ] && _link_venv "$@" 2>/dev/null
+[ -n "$_saved" ] && [ -n "$VIRTUAL_ENV" ] && [ "${SUBMARINE_NO_HOOKS:-0}" = 0 ] && _link_venv "$@" 2>/dev/null
 _warnings=/opt/submarine/kernels/project/.submarine/warnings
 [ -n "$_saved" ] && [ -f $_warnings ] && while IFS= read -r _line; do printf '%s\n' "$_line" >&2; done <$_warnings
 # A shell in a session sees the packages that were installed there (session_packages.py).

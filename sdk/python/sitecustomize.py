@@ -1,4 +1,8 @@
-"""Python runs this file at the start of every process of a task, so it must be fast and valid in every version."""
+"""Python runs this file at the start of every process of a task, so it must be fast and valid in every version.
+
+The hooks change other modules only through `_patch`, so that their errors never reach the program
+(docs/guide/task-environment.md).
+"""
 
 import os
 import sys
@@ -10,31 +14,90 @@ class _HookFinder(object):
     def find_spec(self, name, path=None, target=None):
         if name not in _hooks:
             return None
-        later = sys.meta_path[sys.meta_path.index(self) + 1 :]
-        specs = (finder.find_spec(name, path, target) for finder in later if hasattr(finder, "find_spec"))
-        spec = next(filter(None, specs), None)
-        # If wandb is not installed, the directory of its runs is found as a package without a file.
-        if spec and (spec.origin or "").endswith(".py") and hasattr(spec.loader, "exec_module"):
-            execute = spec.loader.exec_module
-
-            def exec_module(module):
-                execute(module)
-                if module.__name__ == name:
-                    _connect(module)
-
-            spec.loader.exec_module = exec_module
-        return spec
+        try:
+            later = sys.meta_path[sys.meta_path.index(self) + 1 :]
+            specs = (finder.find_spec(name, path, target) for finder in later if hasattr(finder, "find_spec"))
+            spec = next(filter(None, specs), None)
+            # If wandb is not installed, the directory of its runs is found as a package without a file.
+            if spec and (spec.origin or "").endswith(".py"):
+                _watch(spec.loader, name)
+            return spec
+        except Exception:
+            return None  # Python now asks the other finders itself, and reports their errors.
 
 
-def _connect(package):
+def _watch(loader, name):
+    execute, attributes = loader.exec_module, vars(loader)
+    earlier = attributes.get("exec_module")
+
+    def exec_module(module):
+        if module.__name__ != name:
+            return execute(module)
+        # The loader stays with the module, and cannot be pickled with this function.
+        attributes.pop("exec_module", None)
+        if earlier:
+            attributes["exec_module"] = earlier
+        execute(module)
+        _guarded(name, _connect, name, module)
+
+    attributes["exec_module"] = exec_module
+
+
+def _connect(name, package):
     # The script may have replaced sys.path by now.
     from importlib.util import module_from_spec, spec_from_file_location
 
-    hook = _hooks[package.__name__]
-    spec = spec_from_file_location(hook, os.path.join(_directory, hook + ".py"))
+    spec = spec_from_file_location(_hooks[name], os.path.join(_directory, _hooks[name] + ".py"))
     module = module_from_spec(spec)
     spec.loader.exec_module(module)
-    module.connect(package)
+    module.connect(package, _patch)
+
+
+def _patch(owner, name, before=None, after=None):
+    """Wraps a function of a module or a class.
+
+    `before(args, options)` may change that list and that dict. `after(result, args, options)` follows a successful call.
+    """
+    import functools
+
+    function, label = getattr(owner, name), owner.__name__ + "." + name
+
+    @functools.wraps(function)
+    def patched(*args, **options):
+        changed = list(args), dict(options)
+        if before and _guarded(label, before, *changed):
+            args, options = changed
+        result = function(*args, **options)
+        if after:
+            _guarded(label, after, result, args, options)
+        return result
+
+    # pickle finds a function by these names.
+    is_class = isinstance(owner, type)
+    patched.__module__, patched.__qualname__ = (owner.__module__, label) if is_class else (owner.__name__, name)
+    setattr(owner, name, patched)
+
+
+def _guarded(label, hook, *args):
+    """Calls a hook, and returns whether it has succeeded."""
+    if _is_off():
+        return False
+    try:
+        hook(*args)
+        return True
+    except Exception as error:
+        if label not in _failed:
+            _failed.add(label)
+            text = "submarine: The hook for %s failed and was skipped (%s: %s). SUBMARINE_NO_HOOKS=1 turns all hooks off.\n"
+            try:
+                sys.stderr.write(text % (label, type(error).__name__, error))
+            except Exception:
+                pass  # The program has closed stderr.
+        return False
+
+
+def _is_off():
+    return os.environ.get("SUBMARINE_NO_HOOKS", "") not in ("", "0")
 
 
 def _run_hidden_module():
@@ -54,17 +117,18 @@ def _run_hidden_module():
 
 
 _directory = os.path.dirname(os.path.abspath(__file__))
+_failed = set()
 _hooks = {"wandb": "submarine_wandb", "mlflow": "submarine_mlflow"}
 if "SUBMARINE_GATEWAY" in os.environ:
     _hooks.update(openai="submarine_openai", dotenv="submarine_openai")
 if "SUBMARINE_MIRROR" in os.environ:
     _patched = "ssl", "huggingface_hub.utils", "datasets.config", "pip._internal.models.search_scope", "uv"
     _hooks.update(dict.fromkeys(_patched, "submarine_mirror"))
-if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ:
+if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ and not _is_off():
     sys.meta_path.insert(0, _HookFinder())
     # A .pth file runs before this one.
     if "ssl" in _hooks and "ssl" in sys.modules:
-        _connect(sys.modules["ssl"])
+        _guarded("ssl", _connect, "ssl", sys.modules["ssl"])
     # The agent's value would override the CAs that a program sets on a requests session, and the hook replaces it.
     if os.environ.get("REQUESTS_CA_BUNDLE", "").endswith("/submarine-cas.pem"):
         del os.environ["REQUESTS_CA_BUNDLE"]

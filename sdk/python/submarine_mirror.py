@@ -4,6 +4,7 @@ pip, uv and Transformers hide the server's message, so this file prints the comm
 As a program, it runs uv: submarine_mirror.py UV ARGUMENT...
 """
 
+import contextlib
 import functools
 import os
 import re
@@ -68,71 +69,61 @@ def _tell(text):
     print("submarine: " + text, file=sys.stderr, flush=True)
 
 
-def _before(owner, name, action):
-    """Makes a method call `action` with its arguments first."""
-    method = getattr(owner, name)
-
-    @functools.wraps(method)
-    def patched(*args, **options):
-        action(*args, **options)
-        return method(*args, **options)
-
-    setattr(owner, name, patched)
-
-
-def _patch_ssl(ssl):
+def _patch_ssl(ssl, patch):
     """Trusts the cluster's CA for the agent, whatever CAs the image, the user or the library has chosen."""
     host, ca = re.search(r"@\[?(.*?)\]?:\d+/", _MIRROR).group(1), os.environ.get("SUBMARINE_CA")
 
-    def trust(context, *args, **options):
+    def trust(args, options):
         if ca and options.get("server_hostname") in (host, host.encode()):
-            context.load_verify_locations(ca)
+            args[0].load_verify_locations(ca)
 
     for name in "wrap_socket", "wrap_bio":
-        _before(ssl.SSLContext, name, trust)
+        patch(ssl.SSLContext, name, trust)
 
 
-def _patch_hub(utils):
-    def explain(error, message="", response=None, *args, **options):
+def _patch_hub(utils, patch):
+    def explain(args, options):
+        response = args[2] if len(args) > 2 else options.get("response")
         text = getattr(response, "headers", {}).get("x-error-message", "")
         if "`submarine mirror " in text:
             _tell(text)
 
     if hasattr(utils, "HfHubHTTPError"):
-        _before(utils.HfHubHTTPError, "__init__", explain)
+        patch(utils.HfHubHTTPError, "__init__", explain)
 
 
-def _patch_datasets(config):
+def _patch_datasets(config, patch):
     """The library would wait for the host datasets-server.HOST, and has no variable for this."""
     if "/mirror/hub/~" in os.environ.get("HF_ENDPOINT", ""):
         config.USE_PARQUET_EXPORT = False
 
 
-def _patch_pip(search_scope):
+def _patch_pip(search_scope, patch):
     """Explains a miss, and replaces the public indexes that many images and instructions name."""
     if not _serves_packages():
         return
     from pip._internal.exceptions import DistributionNotFound
 
-    create, indexes = search_scope.SearchScope.create, []
+    indexes = []
 
-    def create_with_mirror(find_links, index_urls, *args, **options):
-        indexes[:] = dict.fromkeys(_INDEX if re.match(_PUBLIC_INDEX, url) else url for url in index_urls)
-        return create(find_links, list(indexes), *args, **options)
+    def use_mirror(args, options):
+        holder, key = (options, "index_urls") if "index_urls" in options else (args, 1)
+        indexes[:] = dict.fromkeys(_INDEX if re.match(_PUBLIC_INDEX, url) else url for url in holder[key])
+        holder[key] = list(indexes)
 
-    def explain(error, message="", *args):
-        found = re.match(r"No matching distribution found for ([^\s;]+)", str(message))
+    def explain(args, options):
+        found = re.match(r"No matching distribution found for ([^\s;]+)", str(args[-1]))
         if found and _INDEX in indexes:
             _tell(_report(found.group(1)))
 
-    search_scope.SearchScope.create = staticmethod(create_with_mirror)
-    DistributionNotFound.__init__ = lambda error, *args: explain(error, *args) or Exception.__init__(error, *args)
+    patch(search_scope.SearchScope, "create", use_mirror)
+    patch(DistributionNotFound, "__init__", explain)
 
 
-def _patch_uv(uv):
+def _patch_uv(uv, patch):
     """IPython's %uv runs `python -m uv`, which replaces its process with the program."""
     if sys.argv[:1] == ["-m"] and sys.argv[1:2] in (["pip"], ["add"], ["sync"], ["lock"]):
-        os.execvpe = lambda program, command, env: sys.exit(_run_uv(command, env))
+        patch(os, "execvpe", lambda args, options: sys.exit(_run_uv(*args[1:], **options)))
 
 
 def _run_uv(command, env=None):
@@ -144,16 +135,19 @@ def _run_uv(command, env=None):
         sys.stderr.flush()
         output = output[-65536:] + line
     text = output.decode("utf-8", "replace")
-    missing = process.wait() and _serves_packages() and missing_in(text)
-    if missing:
-        _tell(_report(missing, *re.findall(r"Using C?Python (3\.\d+)", text)[:1]))
+    # The exit code is uv's, even if its error cannot be explained.
+    with contextlib.suppress(Exception):
+        missing = process.wait() and _serves_packages() and missing_in(text)
+        if missing:
+            _tell(_report(missing, *re.findall(r"Using C?Python (3\.\d+)", text)[:1]))
     return process.returncode
 
 
-def connect(module):
+def connect(module, patch):
     """Patches a module that sitecustomize.py names, and that has just been imported."""
     patches = {"ssl": _patch_ssl, "huggingface_hub": _patch_hub, "datasets": _patch_datasets, "pip": _patch_pip, "uv": _patch_uv}
-    patches[module.__name__.split(".")[0]](module)
+    if _MIRROR:
+        patches[module.__name__.split(".")[0]](module, patch)
 
 
 if __name__ == "__main__":

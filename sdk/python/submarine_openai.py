@@ -3,7 +3,6 @@
 This file must run on Python 3.6.
 """
 
-import functools
 import os
 import re
 import sys
@@ -15,15 +14,17 @@ _TOKEN = os.environ.get("SUBMARINE_TOKEN", "")
 _told = set()
 
 
-def connect(module):
+def connect(module, patch):
     """Patches `openai` or python-dotenv, which has just been imported."""
+    if not _GATEWAY:
+        return
     if module.__name__ == "openai":
         for name in ("OpenAI", "AsyncOpenAI"):
             client = getattr(module, name, None)
             if client:
-                client.__init__ = _checked(client.__init__)
+                patch(client, "__init__", _choose_server, _trust)
     elif hasattr(getattr(module, "main", None), "DotEnv"):
-        module.main.DotEnv.dict = _preferred(module.main.DotEnv.dict)
+        patch(module.main.DotEnv, "dict", after=_prefer_file)
 
 
 def _is_ours(value):
@@ -37,21 +38,14 @@ def _tell(reason):
         print("submarine: openai uses your own settings instead of the cluster, because of %s." % reason, file=sys.stderr)
 
 
-def _preferred(read):
+def _prefer_file(values, args, options):
     """`load_dotenv` does not replace variables that are set, so ours must be removed first."""
-
-    @functools.wraps(read)
-    def preferred(self):
-        values = read(self)
-        own = [name for name in _VARIABLES if values.get(name) and not _is_ours(values[name])]
-        ours = [name for name in _VARIABLES if _is_ours(os.environ.get(name))]
-        if own and ours:
-            for name in ours:
-                del os.environ[name]
-            _tell("%s in %s" % (own[0], self.dotenv_path or "a .env file"))
-        return values
-
-    return preferred
+    own = [name for name in _VARIABLES if values.get(name) and not _is_ours(values[name])]
+    ours = [name for name in _VARIABLES if _is_ours(os.environ.get(name))]
+    if own and ours:
+        for name in ours:
+            del os.environ[name]
+        _tell("%s in %s" % (own[0], args[0].dotenv_path or "a .env file"))
 
 
 def _own_server(key):
@@ -67,27 +61,23 @@ def _own_server(key):
     return None
 
 
-def _checked(init):
-    @functools.wraps(init)
-    def checked(self, *args, **options):
-        key = options.get("api_key") or os.environ.get("OPENAI_API_KEY")
-        url = options.get("base_url") or os.environ.get("OPENAI_BASE_URL")
-        # Libraries such as LangChain pass on the variable's value as an argument.
-        own = _own_server(key) if _is_ours(url) or not options.get("base_url") else None
-        if own and _is_ours(url):
-            url = options["base_url"] = own
-        if _is_ours(key) and not _is_ours(url):
-            options["api_key"] = _TOKEN if str(url).startswith(_GATEWAY + "/") else "no-key"
-        init(self, *args, **options)
-        if str(url).startswith(_GATEWAY + "/") and os.environ.get("SUBMARINE_CA"):
-            _trust(self, os.environ["SUBMARINE_CA"])
-
-    return checked
+def _choose_server(args, options):
+    key = options.get("api_key") or os.environ.get("OPENAI_API_KEY")
+    url = options.get("base_url") or os.environ.get("OPENAI_BASE_URL")
+    # Libraries such as LangChain pass on the variable's value as an argument.
+    own = _own_server(key) if _is_ours(url) or not options.get("base_url") else None
+    if own and _is_ours(url):
+        url = options["base_url"] = own
+    if _is_ours(key) and not _is_ours(url):
+        options["api_key"] = _TOKEN if str(url).startswith(_GATEWAY + "/") else "no-key"
 
 
-def _trust(client, ca):
+def _trust(result, args, options):
     """Adds the cluster's CA, which SSL_CERT_FILE lacks if the user or the image has set that variable."""
+    url, ca = options.get("base_url") or os.environ.get("OPENAI_BASE_URL"), os.environ.get("SUBMARINE_CA")
+    if not ca or not str(url).startswith(_GATEWAY + "/"):
+        return
     try:
-        client._client._transport._pool._ssl_context.load_verify_locations(ca)
+        args[0]._client._transport._pool._ssl_context.load_verify_locations(ca)
     except AttributeError:
         pass  # The script has given the client a transport of its own.

@@ -1,7 +1,6 @@
 """Does for wandb in a task what variables cannot do (docs/decisions/0063). It must run on Python 3.6."""
 
 import configparser
-import functools
 import inspect
 import netrc
 import os
@@ -13,15 +12,15 @@ _HOSTED = ("api.wandb.ai", "api.forge.coreweave.com")
 _VARIABLES = ("WANDB_BASE_URL", "WANDB_API_KEY", "WANDB_APP_URL")
 
 
-def connect(wandb):
+def connect(wandb, patch):
     """Makes wandb trust the cluster's CA, and use the user's own account or server as soon as one is named."""
     if not any(_is_ours(os.environ.get(name)) for name in _VARIABLES) or not hasattr(wandb, "teardown"):
         return
     if os.environ.get("SUBMARINE_CA"):
-        _trust(os.environ["SUBMARINE_CA"])
+        _trust(os.environ["SUBMARINE_CA"], patch)
     _leave_cluster(wandb, _own_variable() or _own_file())
     for owner, name in ((wandb, "login"), (wandb, "init"), (wandb, "setup"), (wandb.Api, "__init__")):
-        setattr(owner, name, _checked(wandb, getattr(owner, name)))
+        patch(owner, name, _check_for(wandb, getattr(owner, name)))
 
 
 def _is_ours(value):
@@ -29,7 +28,7 @@ def _is_ours(value):
     token, text = os.environ.get("SUBMARINE_TOKEN", ""), str(value)
     return (
         text.replace("-", "") == "sdc_wandb_" + token[:-22].encode().hex()
-        or text.rstrip("/") == os.environ["SUBMARINE_API"] + "/wandb/~" + token[-22:]
+        or text.rstrip("/") == os.environ.get("SUBMARINE_API", "") + "/wandb/~" + token[-22:]
         or text == os.environ.get("SUBMARINE_CONSOLE", "") + "/wandb"
     )
 
@@ -80,18 +79,16 @@ def _own_argument(arguments):
     return name and "the argument " + name
 
 
-def _checked(wandb, function):
+def _check_for(wandb, function):
     signature = inspect.signature(function)
 
-    @functools.wraps(function)
-    def checked(*args, **kwargs):
+    def check(args, kwargs):
         # Leaving would end the active run.
         if wandb.run is None:
             arguments = {**dict(zip(signature.parameters, args)), **kwargs}
             _leave_cluster(wandb, _own_variable() or _own_argument(arguments))
-        return function(*args, **kwargs)
 
-    return checked
+    return check
 
 
 def _leave_cluster(wandb, reason):
@@ -109,26 +106,28 @@ def _leave_cluster(wandb, reason):
     )
 
 
-def _trust(ca):
+def _trust(ca, patch):
     """Gives the CA to the client's Go process and to its Python requests, whatever CAs the script has chosen."""
-    start = subprocess.Popen.__init__
 
-    @functools.wraps(start)
-    def start_with_ca(self, args, *rest, **options):
-        if isinstance(args, list) and args and os.path.basename(str(args[0])) == "wandb-core":
+    def start_with_ca(args, options):
+        command = args[1] if len(args) > 1 else options.get("args")
+        if isinstance(command, list) and command and os.path.basename(str(command[0])) == "wandb-core":
             env = options["env"] = dict(options.get("env") or os.environ)
             env["SSL_CERT_DIR"] = (env.get("SSL_CERT_DIR") or "/etc/ssl/certs") + ":" + os.path.dirname(ca)
-        start(self, args, *rest, **options)
 
-    subprocess.Popen.__init__ = start_with_ca
+    patch(subprocess.Popen, "__init__", start_with_ca)
     try:
         from requests.adapters import HTTPAdapter
     except ImportError:
         return
-    send, prefix = HTTPAdapter.send, os.environ["SUBMARINE_API"] + "/wandb/"
+    prefix = os.environ.get("SUBMARINE_API", "") + "/wandb/"
 
-    @functools.wraps(send)
-    def send_with_ca(self, request, stream=False, timeout=None, verify=True, *rest, **options):
-        return send(self, request, stream, timeout, ca if request.url.startswith(prefix) else verify, *rest, **options)
+    def send_with_ca(args, options):
+        if not (args[1] if len(args) > 1 else options["request"]).url.startswith(prefix):
+            return
+        if len(args) > 4:
+            args[4] = ca
+        else:
+            options["verify"] = ca
 
-    HTTPAdapter.send = send_with_ca
+    patch(HTTPAdapter, "send", send_with_ca)
