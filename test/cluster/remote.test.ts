@@ -70,6 +70,13 @@ test('saves the log and outputs of a job on an external cluster, and lets the ne
   expect(await filesOf(next)).not.toContain('in/large')
 })
 
+test("makes MLflow on an external cluster trust the cluster's CA and the public ones", async () => {
+  const id = await submit(`grep -c BEGIN $MLFLOW_TRACKING_SERVER_CERT_PATH
+    curl -s --cacert $MLFLOW_TRACKING_SERVER_CERT_PATH $MLFLOW_TRACKING_URI/health`)
+  await lab.ended(id)
+  expect(await linesOf(id)).toEqual([expect.stringMatching(/^\d{2,}$/), 'OK'])
+})
+
 test('a job retried on an external cluster gets its checkpoint, RANK and MASTER_ADDR', async () => {
   const retried = await submit('[ -e /output/step ] && exit 4; touch /output/step; exit 3', { retries: 1 })
   const { id: gang } = await lab.submit({

@@ -2,6 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { baseImageTag, openBaseImage } from '../../agent/api/images/base-image.ts'
 import { savedArchive, tarOf } from '../../agent/api/testing/image-archives.ts'
@@ -86,6 +87,13 @@ describe('device files in containers', allOf(needs.engine, needs.loopDisks), () 
     await writeFile(path.join(context, 'files.tgz'), archive)
     return ['image', 'build', '-d', '-t', 'ana/built', context]
   }
+
+  test('checks an ordinary image for devices without an export', async () => {
+    await succeeded(site.ana(['run', '--no-upload', '--', 'true']))
+    const events = await text(await site.docker.getEvents({ since: 1, until: Date.now() / 1000 }))
+    expect(events).toContain('"Action":"start"')
+    expect(events).not.toContain('"Action":"export"')
+  })
 
   test('stops an attack with mknod in a build step', async () => {
     const script = `import os; os.umask(0); os.mknod('/dev/d', 0o60666, os.makedev(${numbers.join()})); os.setgid(4321); os.setuid(4321); os.execlp('sleep', 'sleep', '${seconds}')`
