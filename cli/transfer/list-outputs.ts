@@ -58,7 +58,7 @@ export async function listOutputs(
       } catch (cause) {
         if (failedWith(cause, 'busy') && tries < 12) continue
         if (!failedWith(cause, 'forbidden', 'node_unreachable', 'busy')) throw cause
-        error = cause as Error
+        error = cause
         break
       }
   return { items: [...items.values()], ...(error && { error }) }

@@ -46,6 +46,12 @@ export const unsaved = templates({
     ({ node, bytes, ids }) =>
       `${node} 上有 ${formatBytes(bytes)} 未保存的输出（${ids.join('、')}），且没有其他副本。请参见 \`submarine experiment list --unsaved\`。`,
   ],
+  'at_risk.unsaved': [
+    ({ node, count }: Args<'node', 'count'>) =>
+      `${node} has the unsaved files of ${counted(count, 'task')}. See \`submarine experiment list --unsaved\`.`,
+    ({ node, count }) =>
+      `${node} 上有 ${count} 个任务未保存的文件。请参见 \`submarine experiment list --unsaved\`。`,
+  ],
   'pending.storage': [
     ({ user, used, limit }: Args<'user', 'used' | 'limit'>) =>
       `${user} uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota. Delete experiments or unsaved files, or ask an admin to raise the quota.`,

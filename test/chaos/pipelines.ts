@@ -55,7 +55,7 @@ export function pipelines(fleet: Fleet): Activity {
 async function resume(
   client: Client,
   experiment: string,
-  steps: readonly { id: string | null; state: string }[],
+  steps: readonly { id: string | null; state: string | null }[],
 ) {
   const failed = steps.find(({ state }) => state === 'Failed')?.id
   if (failed) await client.call('experiments.save', { params: { experiment: failed } })

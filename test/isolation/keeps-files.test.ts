@@ -5,7 +5,6 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../cli/testing/run-cli.ts'
-import type { ExperimentInput } from '../../contract/index.ts'
 import { type Agent, eventually } from '../cluster/lab.ts'
 import { allOf, needs } from '../setup/needs.ts'
 import { exec, HostileLab } from './hostile-lab.ts'
@@ -242,9 +241,7 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
       { ...step, name: 'train', command: writer },
       { ...step, name: 'test', command: 'sha256sum /inputs/train/ckpt/model.pt', needs: ['train'] },
     ]
-    const { id } = await site
-      .as('ana')
-      .call('experiments.create', { body: { name: 'flow', steps } as ExperimentInput })
+    const { id } = await site.as('ana').call('experiments.create', { body: { name: 'flow', steps } })
     expect((await site.lab.ended(id)).state).toBe('Failed')
     const started = async () =>
       (await site.as('ana').call('experiments.list', {})).items.filter((one) => one.parent && one.started_at)

@@ -7,6 +7,7 @@ import type { NodeRow, State } from '../../state/state.ts'
 import type { ServiceDeps } from '../context.ts'
 import { livenessOf } from '../views.ts'
 import { NodeQuestion } from './node-question.ts'
+import { unsavedOf } from '../../state/unsaved.ts'
 
 export interface DataAtRisk {
   /** Each of these prevents a removal without force. */
@@ -42,6 +43,10 @@ export function createDataAtRisk({
     if (running.length) add('running_tasks', message('at_risk.running_tasks', { node, tasks: running }))
     const lost = tasksLostWith(state, row)
     if (lost.length) add('lost_tasks', message('at_risk.lost_tasks', { node, tasks: lost }))
+    const unsaved = [...cluster.state().tasks.values()].filter((task) =>
+      unsavedOf(task).some((one) => one.node === id),
+    )
+    if (unsaved.length) add('unsaved_files', message('at_risk.unsaved', { node, count: unsaved.length }))
     const volume = volumeNeeding(state, id)?.id
     if (volume) add('volume', message('at_risk.volume', { node, volume }))
     if ((await isSpooling(id, complete)) || (await tracking.dependsOn(id)))

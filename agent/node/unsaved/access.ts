@@ -4,7 +4,6 @@ import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { limits, ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { readWhole } from '../../peers/exchange.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import type { Range } from '../../store/blobs/local-blobs.ts'
 import { streamOf } from '../../store/peer-io.ts'
@@ -61,7 +60,7 @@ export class UnsavedAccess {
     this.#directories = directories
     this.#blobs = blobs
     cluster.peers.serve('/unsaved/', async (_from, request, response) => {
-      const query: unknown = JSON.parse(await readWhole(request, 1024 ** 2))
+      const query = await json(request)
       if (request.url === '/unsaved/list') response.end(JSON.stringify(await this.#list(query as Listing)))
       else await pipeline(await this.#open(query as Content), response).catch(() => response.destroy())
     })
