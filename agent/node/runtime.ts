@@ -262,6 +262,8 @@ export interface Layer {
   readonly home?: string | undefined
   /** The paths that hold no results: mounts, installed software and caches. */
   readonly excluded: readonly string[]
+  /** The caches among them. */
+  readonly caches?: readonly string[]
   /** The host directories of the image's volumes, by their paths in the container. */
   readonly volumes?: Readonly<Record<string, string>>
 }

@@ -13,8 +13,11 @@ export const unsavedOf = (task: TaskRow | undefined): UnsavedFiles[] =>
 export const hasUnsaved = ({ tasks }: Pick<State, 'tasks'>, row: WorkloadRow): boolean =>
   row.tasks.some((id) => unsavedOf(tasks.get(id)).length > 0)
 
-/** Returns what unsaved files cost their owner. Empty files use up a disk too: ext4 has one inode for every 16 KiB. */
-export const quotaBytesOf = ({ files, bytes }: FileTotals): number => Math.max(bytes, files * 16 * 1024)
+/** By default, ext4 has one inode for this many bytes. */
+export const inodeBytes = 16 * 1024
+
+/** Returns what unsaved files cost their owner. Empty files use up a disk too. */
+export const quotaBytesOf = ({ files, bytes }: FileTotals): number => Math.max(bytes, files * inodeBytes)
 
 /** Throws ProblemError `limit_exceeded` if a user has too many tasks with unsaved files, which all stay in memory. */
 export function checkUnsavedTasks({ tasks, workloads }: State, user: string): void {

@@ -234,6 +234,36 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
     expect((await site.lab.logOf(id)).join('\n')).toMatch(/\/tmp\/score \(4 B\).*\/code\/pipe.*\/code\/.env/s)
   })
 
+  it('saves results next to a cache, but not the credentials of a home that a script has moved', async () => {
+    const script =
+      'mkdir -p /work/.kaggle /work/hub; cd /work; for name in .kaggle/kaggle.json token hub/blob model.pt; do echo x > $name; done'
+    const env = { HF_HOME: '/work', PATH: '/work/bin:/bin', HOME: `/${'x'.repeat(300)}` }
+    const { id: experiment } = await site.submit('ana', script, undefined, { env })
+    expect((await site.lab.ended(experiment)).state).toBe('Succeeded')
+    const { items } = await site.as('ana').call('experiments.artifacts', { params: { experiment } })
+    expect(items.map((item) => item.path)).toEqual(['work/model.pt'])
+    expect((await site.lab.logOf(experiment)).join()).toContain('/work/hub/blob')
+  })
+
+  it("deletes no files of a member when another member's task fills the disk within its request", async () => {
+    const other = await site.submit(
+      'mallory',
+      `echo started; ${untilReleased}; fallocate -l 750M flood; sleep 600`,
+      agent(0),
+      {
+        resources: 'cpu=0.5, memory=128Mi, disk=800Mi',
+      },
+    )
+    await printed(other.id, 'started')
+    await leaveFree(0, 1400 * MiB)
+    const { id } = await site.submit('ana', `fallocate -l 200M /tmp/x; ${writer}; sleep 600`, agent(0))
+    await printed(id, 'written')
+    const log = await site.lab.logOf(id)
+    await release(other.id, 0)
+    expect((await site.lab.ended(id)).reason?.code).toBe('disk_exceeded')
+    await expectIntact(id, { log })
+  })
+
   it('makes `run` fail, and does not start the next step of a pipeline until the files are saved', async () => {
     await setQuota('ana', '1Mi')
     const step = { resources: 'cpu=0.5, memory=128Mi' }

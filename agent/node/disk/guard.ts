@@ -10,7 +10,7 @@ export interface Writer {
   baseline(): Baseline | undefined
   measure(signal: AbortSignal): Promise<DiskUsage>
   /** Bytes that its owner's other attempts have left unsaved on this node since the baseline. */
-  unsavedBytes?(): number
+  unsavedBytes?(pools: readonly Pool[]): number
   /** Kills it. `grown`: bytes written since the baseline. `discard`: also delete what it wrote since then. */
   evict(verdict: { readonly grown: number; readonly discard: boolean }): Promise<void>
 }
@@ -130,15 +130,17 @@ export class DiskGuard {
           1,
         )
     if (!culprit || !this.#fullPools(this.#share).length) return false
-    await this.#evict(culprit, tasksFilledIt)
+    // A task within its request is stopped last, but its writes must not cost another user any files.
+    const discard = tasksFilledIt && hasWrittenMost(all, culprit.writer, full)
+    await this.#evict(culprit, discard)
     // Its files stay, so the next task is stopped only when half of the remaining space is gone too.
-    if (!tasksFilledIt) this.#share /= 2
+    if (!discard) this.#share /= 2
     return true
   }
 
   /** Whether the measured growth is why the disk is full, and not hidden files or something outside the cluster. */
   #explains(all: readonly Measured[], { writer }: Measured, full: readonly Pool[]): boolean {
-    const [levels, grown] = [this.levels(), totalOf(all) + (writer.unsavedBytes?.() ?? 0)]
+    const [levels, grown] = [this.levels(), totalOf(all) + (writer.unsavedBytes?.(full) ?? 0)]
     return full.every((pool) => {
       const { free, floor } = levels[pool]
       const lost = (writer.baseline()?.free[pool] ?? 0) - free
@@ -195,6 +197,12 @@ export class DiskGuard {
 }
 
 const totalOf = (some: readonly Measured[]) => some.reduce((sum, { grown }) => sum + grown, 0)
+
+function hasWrittenMost(all: readonly Measured[], writer: Writer, full: readonly Pool[]): boolean {
+  const byOwner = Map.groupBy(all, (one) => one.writer.owner)
+  const own = totalOf(byOwner.get(writer.owner) ?? []) + (writer.unsavedBytes?.(full) ?? 0)
+  return byOwner.values().every((some) => totalOf(some) <= own)
+}
 
 /**
  * The largest writer of the owner whose tasks grew most, if that is at least `least` bytes. Splitting the writes over

@@ -14,7 +14,7 @@ import type { AttemptFolder, AttemptFolders } from '../task/folders.ts'
 import type { AttemptRecord } from '../task/records.ts'
 import type { DiskGuard, Writer } from './guard.ts'
 import { writesBelow } from './open-files.ts'
-import { type Baseline, type DiskUsage, measureUsage } from './usage.ts'
+import { type Baseline, type DiskUsage, measureUsage, type Pool } from './usage.ts'
 import { spareFloors } from '../../store/space.ts'
 import { personFiles } from '../docker/task-user.ts'
 import { isSavedPath } from '../task/output-rules.ts'
@@ -77,9 +77,13 @@ export class AttemptWriter implements Writer, CacheTask {
     return this.#attempt.record.diskBaseline
   }
 
-  unsavedBytes(): number {
-    const since = Math.max(this.baseline()?.at ?? 0, Date.parse(this.#found.startedAt ?? '') || 0)
-    return this.#context.unsaved.bytesOf(this.owner, since)
+  unsavedBytes(pools: readonly Pool[]): number {
+    return pools.reduce((sum, pool) => sum + this.#context.unsaved.bytesOf(this.owner, this.#since, pool), 0)
+  }
+
+  /** When the disk last had enough space, in ms since the epoch. */
+  get #since(): number {
+    return Math.max(this.baseline()?.at ?? 0, Date.parse(this.#found.startedAt ?? '') || 0)
   }
 
   async measure(signal: AbortSignal): Promise<DiskUsage> {
@@ -130,7 +134,7 @@ export class AttemptWriter implements Writer, CacheTask {
     }
     // The log may say what the task was writing, so it is deleted only if nothing else helps.
     if (!this.hasFreeSpace(1)) await removeAll(own, (name) => name.startsWith('log-'))
-    const tasks = await unsaved.discard(this.owner, () => this.hasFreeSpace(1))
+    const tasks = await unsaved.discard(this.owner, this.#since, () => this.hasFreeSpace(1))
     return tasks.length
       ? [...sentences, message('unsaved.also_discarded', { tasks: tasks.slice(0, 10) })]
       : sentences

@@ -13,8 +13,18 @@ import { type EngineFacts, gone } from './engine.ts'
 import { writableVariable } from './image-setup.ts'
 import { upperOf } from './layer.ts'
 import { personFiles } from './task-user.ts'
+import { fitsOnDisk } from '../../store/trees/directory.ts'
+import { isSavedPath } from '../task/output-rules.ts'
 
 const run = promisify(execFile)
+
+/** What pip and conda put below an installation prefix. */
+const softwareNames = ['bin', 'conda-meta', 'envs', 'etc', 'include', 'lib', 'lib64', 'pkgs', 'share']
+/** These variables often name a directory that has results too, such as /workspace. */
+const cacheNames: Readonly<Record<string, readonly string[]>> = {
+  HF_HOME: ['assets', 'datasets', 'hub', 'modules', 'stored_tokens', 'token', 'xet'],
+  TORCH_HOME: ['hub'],
+}
 
 /** Describes the layer of a container. Returns undefined if the container is gone, or the layer is not accessible. */
 export async function describeLayer(
@@ -27,17 +37,28 @@ export async function describeLayer(
   const env = new Map(info.Config.Env.map((line) => line.split(/=(.*)/s, 2) as [string, string]))
   const home = path.resolve('/', env.get('HOME') ?? '')
   const mounts = info.Mounts.map(({ Destination }) => Destination)
-  const software = (env.get('PATH') ?? '').split(':').filter((one) => one.endsWith('/bin'))
-  const caches = [...env].flatMap(([name, value]) => (writableVariable.test(name) ? value : []))
-  const tools = [...software.map((one) => path.dirname(one)), ...caches].filter(
-    (one) => one.startsWith('/') && !isWithin(home, one) && !isWithin(info.Config.WorkingDir, one),
-  )
-  const hasHome = !['/', '/tmp'].includes(home) && !mounts.some((mount) => isWithin(home, mount))
+  const isApart = (one: string) =>
+    one.startsWith('/') && !isWithin(home, one) && !isWithin(info.Config.WorkingDir, one)
+  const prefixes = (env.get('PATH') ?? '')
+    .split(':')
+    .flatMap((one) => (one.endsWith('/bin') ? path.dirname(one) : []))
+  const software = prefixes
+    .filter(isApart)
+    .flatMap((prefix) => softwareNames.map((name) => `${prefix}/${name}`))
+  const caches = [...env]
+    .filter(([name]) => writableVariable.test(name))
+    .flatMap(([name, value]) => cacheNames[name]?.map((child) => `${value}/${child}`) ?? value)
+    .filter(isApart)
+  const hasHome =
+    !['/', '/tmp'].includes(home) &&
+    fitsOnDisk(inLayer(home)) &&
+    !mounts.some((mount) => isWithin(home, mount))
   const volumes = info.Mounts.filter(({ Type }) => Type === 'volume')
   return {
     directory,
     home: hasHome ? inLayer(home) : undefined,
-    excluded: [...mounts, ...tools].map(inLayer),
+    excluded: [...mounts, ...software, ...caches].map(inLayer),
+    caches: caches.filter((one) => isSavedPath(one) && !isWithin(one, home)).map(inLayer),
     volumes: Object.fromEntries(volumes.map(({ Destination, Source }) => [inLayer(Destination), Source])),
   }
 }
@@ -62,7 +83,9 @@ export async function restoreToLayer(
     if (home) await copyContents(home, ofImage ?? personFiles(launch.ownFolder).home)
     if (parent && layer) await copyContents(parent, layer.directory)
   } catch (error) {
-    const cause = (error as { stderr?: string }).stderr?.slice(0, 300) ?? (error as Error).message
+    const cause =
+      (error as { stderr?: string }).stderr?.replaceAll(layer?.directory ?? '', '').slice(0, 300) ??
+      (error as Error).message
     throw new StartFailure(
       'output_missing',
       message('start.output_missing', { attempt: launch.attempt - 1, cause }),

@@ -7,13 +7,14 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { isSavedPath } from './output-rules.ts'
 import { hasUserFiles, outputSource } from './output-source.ts'
+import { personFiles } from '../docker/task-user.ts'
 
-/** Programs leave many small settings in the home that nobody misses. */
+/** Programs leave many small hidden and temporary files that nobody misses. */
 const minHiddenBytes = 64 * 1024
 const searchMs = 2000
 /** The operating system, and the temporary directories of Python, PyTorch, Java and the cluster's own tools. */
 const expected =
-  /^\/(bin|dev|etc|lib\w*|run|sbin|usr\/(?!src$)[^/]+|var\/(?!tmp$)[^/]+|tmp\/(tmp|pip-|uv-|torch|triton|hsperfdata|submarine)[^/]*)$/
+  /^\/(bin|dev|etc|lib\w*|run|sbin|usr\/(?!src$)[^/]+|var\/(?!tmp$)[^/]+|tmp\/(pip-|uv-|torch(inductor|elastic|_extensions)|triton|hsperfdata|submarine)[^/]*)$/
 const toolName = /^(__pycache__|site-packages|\.(cache|local|conda|nv|triton|npm|ipython))$/
 
 /** Returns a note about the files of an ended attempt that are dropped on purpose, such as those in /tmp. */
@@ -30,12 +31,16 @@ export async function droppedNotes(
   const roots = new Map<string, Location>(volumes)
   if (home) roots.set('~', home)
   if (layer) roots.set('', { base: layer.directory })
+  if (layer?.home) roots.set('/home/$USER', { base: personFiles(folders.of(task.id, task.attempt).own).home })
+  for (const path of layer?.caches?.slice(0, 100) ?? [])
+    roots.set(`/${path}`, { base: layer?.directory ?? '', path })
   const skip = ({ entry: { path, type, bytes } }: Found) => {
     if (roots.has(path)) return false
     if (toolName.test(nameOf(path))) return true
-    if (path.startsWith('~')) return !path.startsWith('~/.') || (type === 'file' && bytes < minHiddenBytes)
+    if (type === 'file' && bytes < minHiddenBytes && /\/\.|^\/tmp\/tmp/.test(path)) return true
+    if (path.startsWith('~')) return !path.startsWith('~/.')
     const isSaved = path.slice(1) === layer?.home || (path.lastIndexOf('/') === 0 && isSavedPath(path))
-    return isSaved || expected.test(path) || nameOf(path).startsWith('.')
+    return isSaved || expected.test(path)
   }
   let count = 0
   let largest = { path: '', bytes: 0 }

@@ -14,6 +14,9 @@ const uploadRules = new UploadRules('', '')
 /** Only these names can match a rule, and matching patterns against every path is slow. */
 const mayBeExcluded = /^\.|^node_modules$|^__pycache__$|\.env$|^config\.json$/
 
+/** A script can move its home, as with `export HOME=/work`, and the agent cannot know where. */
+const homeSetting = /^\.(azure|config|docker|gnupg|huggingface|kaggle|kube|local|pgpass|s3cfg|\w+_history)$/
+
 /** The top-level directories of the operating system (Filesystem Hierarchy Standard 3.0), and hidden ones. */
 const systemName =
   /^(\..*|bin|boot|dev|etc|home|lib(32|64|x32)?|nix|opt|proc|root|run|sbin|sys|tmp|usr|var)$/s
@@ -66,6 +69,7 @@ export class OutputRules {
     if (parentOf(path) === 'home' && name.startsWith('.')) return true
     // A restored symlink in / could redirect the working directory or a mount.
     if (parentOf(path) === 'parent' && (type === 'symlink' || systemName.test(name))) return true
+    if (isOutside(path) && homeSetting.test(name)) return this.#note(path, 'may hold credentials')
     if (type === 'directory' && name === '.cache') return true
     const marker = markers.find((one) => names?.includes(one))
     if (marker) return marker === 'CACHEDIR.TAG' || this.#note(path, 'virtual environment')

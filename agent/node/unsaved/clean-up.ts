@@ -14,6 +14,7 @@ import { hasUserFiles, outputSource, preparedAt } from '../task/output-source.ts
 import { type AttemptRecords, bootOf } from '../task/records.ts'
 import type { UnsavedDirectories } from './directories.ts'
 import { deleteStored } from './survey.ts'
+import { isBeingDeleted } from '../../state/unsaved.ts'
 
 export interface CleanUpContext {
   readonly cluster: Pick<Cluster, 'state' | 'barrier'> & Partial<Pick<Cluster, 'archive'>>
@@ -54,6 +55,7 @@ async function setAside(
   const { cluster, blobs, records, folders, unsaved } = context
   const [rows, record] = [await findTask(cluster, id), await records.get(id, attempt)]
   if (!rows || !hasUserFiles(rows.workload)) return
+  if (isBeingDeleted(rows.task.unsaved?.find((one) => one.attempt === attempt))) return
   const row = attemptOf(rows.task, attempt)
   const startedAt = record?.startedAt ?? found?.found.startedAt ?? row?.started_at
   // A supervisor has only copies while the task runs on its compute cluster.
@@ -86,9 +88,8 @@ async function setAside(
   await deleteStored(moved, { blobs, tree, isFinal }, signal)
   const totals = await unsaved.measure(key, signal)
   if (!totals.files) return unsaved.remove(key)
-  const disk = record?.diskBaseline
-  const availableBytes = disk?.free.files ? disk.free.files + disk.files : undefined
-  await unsaved.put(key, { ...totals, availableBytes, owner: rows.workload.owner, at: Date.now(), isTorn })
+  const disk = { usage: await unsaved.usageOf(key, signal), baseline: record?.diskBaseline }
+  await unsaved.put(key, { ...totals, ...disk, owner: rows.workload.owner, at: Date.now(), isTorn })
   for (const { base } of moved.roots.values()) await flush(base, signal)
 }
 

@@ -9,14 +9,17 @@ import type { Roots } from '../../store/trees/walk.ts'
 import { absent, readJson, removeFile, removeTree, writeJson } from '../files.ts'
 import { parseKey } from '../key.ts'
 import { measure } from './survey.ts'
+import { type Baseline, type DiskUsage, measureUsage, type Pool } from '../disk/usage.ts'
 
 /** What the node knows about a directory of unsaved files. It is written when the directory is complete. */
 export interface UnsavedRecord extends FileTotals {
   readonly owner: string
   /** When the files were set aside, in ms since the epoch. */
   readonly at: number
-  /** The bytes that the attempt had to itself on the tasks' disk, when that last had enough space. */
-  readonly availableBytes?: number | undefined
+  /** What they take of each disk. */
+  readonly usage: DiskUsage
+  /** The attempt's usage and the free space, when the disks last had enough. */
+  readonly baseline?: Baseline | undefined
   /** The host crashed while they were written. */
   readonly isTorn: boolean
   /** The files were deleted because their owner had filled the disk. The cluster may not know that yet. */
@@ -103,6 +106,16 @@ export class UnsavedDirectories {
     )
   }
 
+  async usageOf(key: string, signal: AbortSignal): Promise<DiskUsage> {
+    const footprint = {
+      folders: (await this.#directoriesOf(key)).slice(0, -1),
+      bytes: 0,
+      mounts: [],
+      pids: [],
+    }
+    return measureUsage(this.pathOf(key), footprint, { allThreads: false, signal })
+  }
+
   /** The record takes effect at once, even if writing it fails. */
   async put(key: string, record: UnsavedRecord): Promise<void> {
     this.#records.set(key, record)
@@ -117,18 +130,18 @@ export class UnsavedDirectories {
     this.#records.delete(key)
   }
 
-  /** Returns the size of a user's files that were set aside after `since` (ms since the epoch). */
-  bytesOf(owner: string, since = 0): number {
-    return this.#ownedBy(owner).reduce((sum, [, { at, bytes }]) => sum + (at >= since ? bytes : 0), 0)
+  /** Returns what a user's files take of a pool, if they were set aside from `since` on (ms since the epoch). */
+  bytesOf(owner: string, since: number, pool: Pool): number {
+    return this.#ownedBy(owner, since).reduce((sum, [, { usage }]) => sum + usage[pool], 0)
   }
 
-  /** The emergency: deletes a user's files, the largest attempt first, until `isEnough`. Returns the IDs of their tasks. */
-  async discard(owner: string, isEnough: () => boolean): Promise<string[]> {
+  /** The emergency: deletes those files, the largest attempt first, until `isEnough`. Returns the IDs of their tasks. */
+  async discard(owner: string, since: number, isEnough: () => boolean): Promise<string[]> {
+    const sizeOf = ({ usage }: UnsavedRecord) => Math.max(usage.files + usage.layers, usage.inodes)
     const tasks: string[] = []
-    for (const [key, record] of this.#ownedBy(owner).sort(([, a], [, b]) => b.bytes - a.bytes)) {
-      if (isEnough()) break
+    for (const [key, record] of this.#ownedBy(owner, since).sort(([, a], [, b]) => sizeOf(b) - sizeOf(a))) {
       // Deleting a few small results would not save the disk.
-      if (record.bytes < 1024 ** 2 && record.files < 1000) continue
+      if (isEnough() || sizeOf(record) < 1024 ** 2) break
       await this.#removeFiles(key)
       await this.put(key, { ...record, files: 0, bytes: 0, isDiscarded: true })
       tasks.push(parseKey(key)?.task ?? key)
@@ -136,8 +149,8 @@ export class UnsavedDirectories {
     return tasks
   }
 
-  #ownedBy(user: string) {
-    return [...this.#records].filter(([, { owner }]) => owner === user)
+  #ownedBy(user: string, since: number) {
+    return [...this.#records].filter(([, one]) => one.owner === user && one.at >= since && !one.isDiscarded)
   }
 
   async #removeFiles(key: string): Promise<void> {

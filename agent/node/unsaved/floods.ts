@@ -5,6 +5,7 @@ import { spareFloors } from '../../store/space.ts'
 import { type DiskGuard, stopShare } from '../disk/guard.ts'
 import { quotaOverdraft } from '../task/outputs.ts'
 import type { UnsavedDirectories } from './directories.ts'
+import { pools } from '../disk/usage.ts'
 
 export interface FloodContext {
   readonly cluster: Pick<Cluster, 'state'>
@@ -14,7 +15,7 @@ export interface FloodContext {
   readonly isClusterFull?: (() => boolean) | undefined
 }
 
-/** If a user's newest files are older than this, something else has filled the disk. */
+/** Older files are not the cause of a disk that is full now. */
 const recentMs = 10 * 60_000
 
 /** Deletes the unsaved files of users who have flooded this node. See docs/decisions/0075-unsaved-files.md. */
@@ -24,20 +25,17 @@ export async function discardFloods({
   diskGuard,
   isClusterFull,
 }: FloodContext): Promise<void> {
-  for (const [owner, records] of Map.groupBy(unsaved.records.values(), (one) => one.owner)) {
-    const { free, floor } = diskGuard.levels().files
-    if (free >= spareFloors * floor || records.every(({ at }) => at < Date.now() - recentMs)) continue
-    // The user's own files must reach the level, so that another user cannot shift the blame with a last write.
-    const hasFilledTo = (floors: number) =>
-      records.some(
-        ({ at, availableBytes = Infinity }) =>
-          availableBytes - unsaved.bytesOf(owner, at) < floors * floor &&
-          unsaved.bytesOf(owner, at) >= floor / 4,
-      )
-    const { used, limit } = storageOf(cluster.state(), owner)
-    const isEmergency = free < stopShare * floor && hasFilledTo(stopShare)
-    const blocksCluster = used > quotaOverdraft * limit && hasFilledTo(spareFloors) && isClusterFull?.()
-    if (isEmergency || blocksCluster)
-      await unsaved.discard(owner, () => diskGuard.levels().files.free >= spareFloors * floor)
-  }
+  const recent = [...unsaved.records.values()].filter(({ at }) => at > Date.now() - recentMs)
+  for (const { owner, at, baseline } of recent.sort((a, b) => b.at - a.at))
+    for (const pool of pools) {
+      const { free, floor } = diskGuard.levels()[pool]
+      if (free >= spareFloors * floor || !baseline) continue
+      // The user's own files must reach the level, so that another user cannot shift the blame with a last write.
+      const own = unsaved.bytesOf(owner, at, pool)
+      const left = Math.max(free, (baseline.free[pool] ?? Infinity) + baseline[pool] - own)
+      const { used, limit } = storageOf(cluster.state(), owner)
+      const blocksCluster = used > quotaOverdraft * limit && own >= floor / 4 && isClusterFull?.()
+      if (left < (blocksCluster ? spareFloors : stopShare) * floor)
+        await unsaved.discard(owner, at, () => diskGuard.levels()[pool].free >= spareFloors * floor)
+    }
 }

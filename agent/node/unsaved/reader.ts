@@ -9,7 +9,7 @@ import type { StoredOutput } from '../../state/state.ts'
 import type { Range } from '../../store/blobs/local-blobs.ts'
 import { readBlocks } from '../../store/disk.ts'
 import type { Blobs } from '../../store/store.ts'
-import { Directory } from '../../store/trees/directory.ts'
+import { Directory, fitsOnDisk } from '../../store/trees/directory.ts'
 import {
   firstRoot,
   locateOutput,
@@ -65,6 +65,7 @@ export class UnsavedReader {
       return
     }
     const path = (await this.locate(shown)) ?? ''
+    if (!fitsOnDisk(path)) return
     await using parent = await openDirectory(this.#roots, parentOf(path)).catch(absent)
     const entry = parent && (await entryAt(shown, parent.at(nameOf(path))))
     if (!parent || !entry) return

@@ -88,7 +88,8 @@ export class UnsavedReconciler {
       files,
       bytes,
     }
-    if (files && (files !== known?.files || bytes !== known.bytes)) await unsaved.put(key, record)
+    if (files && (files !== known?.files || bytes !== known.bytes))
+      await unsaved.put(key, { ...record, usage: await unsaved.usageOf(key, this.#stop.signal) })
     if (!supportsLevel(cluster.state(), 3)) return
     const { isTorn: torn, isDiscarded: discarded } = record
     await this.#report(rows, { attempt, files, bytes, torn, discarded, cause, handled: entry?.request?.id })

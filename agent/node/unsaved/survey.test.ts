@@ -11,7 +11,7 @@ import { OutputRules } from '../task/output-rules.ts'
 import { workloadRow } from '../testing/rows.ts'
 import { DoubleBlobs, DoubleSpace } from '../testing/store.ts'
 import { UnsavedReader } from './reader.ts'
-import { countUnsaved, deleteStored } from './survey.ts'
+import { countUnsaved, deleteStored, measure } from './survey.ts'
 
 const { signal } = new AbortController()
 const { treeEntries } = limits
@@ -80,4 +80,12 @@ test('adds unsaved files to the stored ones, and keeps equal names of different 
     'code/logs/b',
     'output/logs/b',
   ])
+})
+
+test('counts hard links once, and charges for masses of pipes', async () => {
+  sh(
+    'seq 100000 | head -c 400000 > code/last.pt; ln code/last.pt code/best.pt; cd output; mkfifo $(seq 1000)',
+  )
+  expect(await measure([path.join(root, 'code')], signal)).toEqual({ files: 2, bytes: 400_000 })
+  expect((await measure([path.join(root, 'output')], signal)).bytes).toBeGreaterThan(10_000_000)
 })

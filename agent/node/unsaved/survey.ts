@@ -15,6 +15,7 @@ import { type Found, type Omitted, type Roots, walk } from '../../store/trees/wa
 import { ask } from '../detect/tool.ts'
 import { absent, removeTree } from '../files.ts'
 import type { OutputSource } from '../task/output-source.ts'
+import { inodeBytes } from '../../state/unsaved.ts'
 
 /** The stored outputs of an attempt. */
 export interface Proof {
@@ -35,7 +36,10 @@ export async function countUnsaved(
     for (const one of unsaved) {
       const { files, bytes } =
         'entry' in one
-          ? { files: 1, bytes: chargedBytes(one.entry.bytes, Number(one.stats.blocks)) }
+          ? {
+              files: 1,
+              bytes: chargedBytes(one.entry.bytes, Number(one.stats.blocks), Number(one.stats.nlink)),
+            }
           : await measureAt(source.roots, one.path, signal)
       totals.files += files
       totals.bytes += bytes
@@ -122,18 +126,22 @@ async function measureAt(roots: Roots, path: string, signal: AbortSignal): Promi
 /** Counts the files and symlinks below directories, at any depth, and their bytes. */
 export async function measure(directories: readonly string[], signal: AbortSignal): Promise<FileTotals> {
   if (!directories.length) return { files: 0, bytes: 0 }
-  const words = [...directories, '-xdev', '-type', 'f,l', '-printf', '%s %b\\n']
+  const words = [...directories, '-xdev', '-printf', '%y %s %b %n\\n']
   const child = spawn('find', words, { stdio: ['ignore', 'pipe', 'ignore'], signal })
   const totals = { files: 0, bytes: 0 }
+  let others = 0
   createInterface(child.stdout).on('line', (line) => {
-    const [size = 0, blocks = 0] = line.split(' ').map(Number)
+    const [, size = 0, blocks = 0, links = 1] = line.split(' ').map(Number)
+    if (!/^[fl]/.test(line)) return void others++
     totals.files++
-    totals.bytes += chargedBytes(size, blocks)
+    totals.bytes += chargedBytes(size, blocks, links)
   })
   const [code] = (await once(child, 'close')) as [number | null]
+  // Directories and pipes use inodes too. An ordinary number of them is free.
+  totals.bytes += Math.max(0, others - totals.files - 100) * inodeBytes
   return code === 0 ? totals : { ...totals, files: totals.files + 1 }
 }
 
-/** A file counts with its size, unless it is sparse or holds blocks beyond its end. */
-const chargedBytes = (size: number, blocks: number) =>
-  Math.abs(blocks * 512 - size) < 64 * 1024 ? size : blocks * 512
+/** A file counts with its size, unless it is sparse or holds blocks beyond its end. Hard links share that. */
+const chargedBytes = (size: number, blocks: number, links: number) =>
+  Math.ceil((Math.abs(blocks * 512 - size) < inodeBytes ? size : blocks * 512) / Math.max(1, links))

@@ -18,6 +18,8 @@ export interface CaptureOptions {
   readonly linkInto?: string | undefined
   /** Another process may have the files open and change them later, so one is linked only if its copy does not fit. */
   readonly mayBeOpen?: boolean
+  /** Positive while a program may still write to the files. */
+  readonly stableMs?: number
   /** The digests of large files that are already being computed. */
   readonly digests?: Digests | undefined
   /** The files stay in use, and those with several names belong to other directories too, as in a kernel. */
@@ -27,6 +29,9 @@ export interface CaptureOptions {
 
 /** Thrown when a file changes while it is read. */
 export class Changed extends Error {}
+
+/** Linux writes a page to disk about 30 seconds after it has changed (vm.dirty_expire_centisecs). */
+const dirtyMs = 120_000
 
 /**
  * Reads a file that a walk has found. Returns the content of a small file; stores a large one and returns its digest.
@@ -38,6 +43,8 @@ export async function capture(found: Found, options: CaptureOptions): Promise<Bu
   // The task may have swapped the file for a symlink or a pipe.
   const file = await open(found.at, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   try {
+    // A write through mmap(2) changes a file's times only if the page is clean, and the next save goes by those times.
+    if (options.stableMs && Date.now() - Number(found.stats.ctimeMs) < dirtyMs) await file.datasync()
     if (bytes <= largestPackedFile) return await readSmall(file, found, options)
     await checkUnchanged(file, found.stats, options)
     return await storeLarge(file, found, options)

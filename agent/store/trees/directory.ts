@@ -58,3 +58,10 @@ export class Directory {
     return this.close()
   }
 }
+
+/** Whether each encoded name of a path could be that of a file (NAME_MAX, and no NUL). */
+export const fitsOnDisk = (path: string): boolean =>
+  path
+    .split('/')
+    .map(decodeName)
+    .every((name) => name.length <= 255 && !name.includes(0))
