@@ -127,6 +127,7 @@ test("passes only PATH from the agent's environment to a task", async () => {
     'ROCR_VISIBLE_DEVICES',
     'SUBMARINE_CA',
     'SUBMARINE_OUTPUT',
+    'SUBMARINE_SUPERVISOR',
   ])
   expect(lines).toContain('CUDA_VISIBLE_DEVICES=GPU-a')
 })
