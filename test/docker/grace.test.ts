@@ -130,8 +130,7 @@ describe('the grace period in a container', allOf(needs.engine, needs.faketime),
   beforeAll(async () => {
     engine = await startEngine({ root })
     await loadBaseImage(engine.docker)
-    // A new task is protected from preemption for ten minutes. The agent's clock starts behind, and then catches up.
-    await writeFile(clock(), '-11m')
+    await writeFile(clock(), '+0')
     const env = {
       LD_PRELOAD: faketime,
       FAKETIME_TIMESTAMP_FILE: clock(),
@@ -143,13 +142,6 @@ describe('the grace period in a container', allOf(needs.engine, needs.faketime),
   afterAll(async () => {
     await lab?.stop()
     await engine?.stop()
-  })
-
-  it('saves a checkpoint when the job is preempted', async () => {
-    const ids = await start(few, '--priority', 'low').finally(() => writeFile(clock(), '+0'))
-    const urgent = await submit('--cpu', '2', '--priority', 'high', '--', 'sleep', '600')
-    await expectSaved(ids, 'preempted')
-    await discard([...ids, urgent])
   })
 
   testRuntime(Object.keys(launches))
@@ -182,6 +174,18 @@ describe('the grace period in a container', allOf(needs.engine, needs.faketime),
     await expectSaved(ids, 'drained')
     await discard(ids)
     await cli('node', 'uncordon', 'host-1')
+  })
+
+  it('saves a checkpoint when the job is preempted', async () => {
+    const ids = await start(few, '--priority', 'low')
+    // A task that has just started is protected from preemption.
+    await writeFile(clock(), '+11m')
+    const urgent = await submit('--cpu', '2', '--priority', 'high', '--', 'sleep', '600')
+    for (const id of ids) await lab.until(id, ({ tasks: [task] }) => !!(task?.evict ?? task?.past?.[0]))
+    // The agent reads the engine's events up to its own time, so the two clocks must agree again.
+    await writeFile(clock(), '+0')
+    await expectSaved(ids, 'preempted')
+    await discard([...ids, urgent])
   })
 })
 
