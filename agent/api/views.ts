@@ -28,8 +28,7 @@ import { gpuHolder } from './cluster/gpu-holders.ts'
 import { networkGaps } from './cluster/network-gaps.ts'
 import { isOnStorage } from '../state/output-storage.ts'
 import { replicaCount } from '../state/replication.ts'
-import { isSavable } from '../state/rules/unsaved.ts'
-import { unsavedOf } from '../state/unsaved.ts'
+import { isSavable, unsavedOf } from '../state/unsaved.ts'
 
 /** Returns the API view of a task, without secret and internal fields. */
 export function taskView(state: State, row: TaskRow): Task {

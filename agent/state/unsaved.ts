@@ -1,4 +1,4 @@
-import { limits, ProblemError } from '../../contract/index.ts'
+import { isFinal, limits, ProblemError } from '../../contract/index.ts'
 import type { FileTotals, State, TaskRow, UnsavedFiles, WorkloadRow } from './state.ts'
 
 /** Whether all of these files only wait for their node to delete them. */
@@ -8,6 +8,18 @@ export const isBeingDeleted = (entry: UnsavedFiles | undefined): boolean =>
 /** Returns the unsaved files that users see, and that count against the quota. */
 export const unsavedOf = (task: TaskRow | undefined): UnsavedFiles[] =>
   task?.unsaved?.filter((entry) => !isBeingDeleted(entry)) ?? []
+
+/** Whether files may replace the task's outputs. Those of a replaced attempt or a crashed host would damage them. */
+export const isSavable = (task: TaskRow, { attempt, torn }: UnsavedFiles): boolean =>
+  isFinal(task.state) && attempt === task.attempt && !torn && !task.expired?.outputs
+
+/** Throws ProblemError `conflict` if a task's outputs lack files that can still be saved. `effect` says what that would cause. */
+export function checkSaved(task: TaskRow, effect: string): void {
+  if (!unsavedOf(task).some((entry) => isSavable(task, entry))) return
+  throw new ProblemError('conflict', `${task.workload} has unsaved files, so ${effect}.`, {
+    hint: `Run \`submarine experiment save ${task.workload}\` first, or give them up with \`submarine experiment delete-unsaved\`.`,
+  })
+}
 
 /** Whether a workload has unsaved files. Such a workload is never archived. */
 export const hasUnsaved = ({ tasks }: Pick<State, 'tasks'>, row: WorkloadRow): boolean =>

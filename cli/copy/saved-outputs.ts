@@ -46,9 +46,13 @@ export async function copySavedOutputs(
   })
 }
 
-/** Returns the name that a task's path has in its outputs, or undefined if that directory is not saved. */
+/** Returns the name that a task's path has in its outputs, or undefined if it cannot have one. */
 function outputPath(at: string): string | undefined {
-  const whole = path.posix.join(at.startsWith('/') ? '/' : '/code', at, '.')
+  const whole = path.posix.join(/^~?\//.test(at) ? '/' : '/code', at, '.')
+  // The suffix selects the directory, also if no other one has the same name.
+  const [, home, top, rest] =
+    /^\/(?!(?:output|code)(?:\/|$))(~\/|root\/|home\/[^/]+\/)?([^/]+)(.*?)\/?$/s.exec(whole) ?? []
+  if (top) return `${top}~${home ? 'home' : 'parent'}${rest}`
   return /^\/(?:(?:output|code)(?:\/|$)|$)(.*?)\/?$/s.exec(whole)?.[1]
 }
 

@@ -129,8 +129,7 @@ class Download {
     const directories = ofType('directory').filter((directory) => directory.path !== '')
     this.#failures.clear()
     for (const { path: at, archive_only } of outputs)
-      if (archive_only)
-        this.#failures.set(at, 'too sparse or too deeply nested; use --unsaved --archive FILE')
+      if (archive_only) this.#failures.set(at, 'too sparse or too deeply nested for a plain download')
     this.#each(directories, (directory) => destination.createDirectory(directory.path))
     const files = await this.#outdated(ofType('file'), destination)
     await fetchFiles(files, {
@@ -208,8 +207,9 @@ class Download {
     if (this.#failures.size === 0) return
     const lines = [...this.#failures].slice(0, mostNamed).map(([at, why]) => `  ${plain(`${at}: ${why}`)}`)
     const heading = `error: ${counted(this.#failures.size, 'path')} could not be saved:`
-    const hint =
-      'hint: Download to an empty directory, or use `submarine experiment download --archive FILE`.'
+    const hint = outputs.some(({ archive_only }) => archive_only)
+      ? `hint: Use \`submarine experiment download ${this.#selection.experiment} --unsaved --archive FILE\`.`
+      : 'hint: Download to an empty directory, or use `submarine experiment download --archive FILE`.'
     throw new Exit(exitCode.failure, [heading, ...lines, hint].join('\n'))
   }
 }

@@ -46,7 +46,7 @@ export function cpVerb(program: Command, tool: Tool): void {
     .action((source: string, destination: string, options: CpOptions) => {
       const [from, to] = [remoteOf(source), remoteOf(destination)]
       const { terminal } = tool
-      refuseTilde(from ?? to)
+      refuseTilde(to)
       if (from && !to)
         return connected(tool, options, (via) => download(terminal, via, from, destination, options))
       if (to && !from) return connected(tool, options, (via) => upload(terminal, via, source, to, options))
@@ -103,6 +103,7 @@ async function download(
   const tasks = options.task === undefined ? found.tasks : [findTask(found, options.task)]
   if (tasks.some(({ state }) => state === 'Running'))
     try {
+      refuseTilde(from)
       return await copy(terminal, connection, taskOf(found, options), (files) =>
         files.download(from.path, destination),
       )

@@ -69,7 +69,7 @@ async function save(
       'conflict',
       `Could not save ${unsavedSummary(left)}: ${plain(left[0].cause ?? '')}`,
       {
-        hint: `Free disk space or quota, and try again. Or get the files with \`submarine experiment download ${after.id}\`, and then run \`submarine experiment delete-unsaved ${after.id}\`.`,
+        hint: `If the cause is the disk or your quota, free some space and try again. Otherwise, get the files with \`submarine experiment download ${after.id}\`, and then run \`submarine experiment delete-unsaved ${after.id}\`.`,
       },
     )
   const reason = after.reason ? ` ${plain(after.reason.message)}` : ''

@@ -150,8 +150,9 @@ export const warnings = templates({
     ({ name }) => `${name} 可能会取代同一版本的已批准文件被安装。`,
   ],
   'mirror_conflict.extra_file': [
-    ({ name }: Args<'name'>) => `${name} is not a file of the approved commit.`,
-    ({ name }) => `${name} 不属于已批准的提交。`,
+    ({ name }: Args<'name'>) =>
+      `${name} is not among the approved files of that commit. Only an admin can import it.`,
+    ({ name }) => `${name} 不在该提交已批准的文件之中，只有管理员可以导入。`,
   ],
   'mirror_conflict.branch': [
     ({ name }: Args<'name'>) => `${name} is approved with another commit.`,

@@ -14,8 +14,8 @@ export const t = texts({
     (files, size, node) => `${files} 个文件（${size}）仅存在于 ${node} 上。`,
   ],
   savable: [
-    'Unsaved files count against the storage quota. Free disk space or quota, and then save them.',
-    '未保存的文件计入存储配额。请释放磁盘空间或配额，然后保存。',
+    'Unsaved files count against the storage quota. Save them when the cause is fixed, or download them.',
+    '未保存的文件计入存储配额。请在排除原因后保存，或将其下载。',
   ],
   interrupted: [
     'The attempt was interrupted, so its files can only be downloaded or deleted. They count against the storage quota.',
@@ -33,6 +33,7 @@ export const t = texts({
   ],
   deleted: ['Deleting the files', '正在删除文件'],
   notDeleted: ['Could not delete the files', '无法删除文件'],
+  incomplete: ['Incomplete: see Unsaved files', '不完整：请查看“未保存的文件”'],
   none: ['No files', '没有文件'],
   onlyOwner: ['Only the owner and admins can open these files', '只有所有者和管理员可以打开这些文件'],
 })

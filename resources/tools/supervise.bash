@@ -200,7 +200,7 @@ stop_program() {
     # A helper that ignores the signal, such as Python's resource tracker, ends only after its parent.
     ((ignored[$1] & TERM && members[${parent[$1]}])) && ! is_shell "${parent[$1]}" && return 0
     # After `a & exec b`, a is a child of b, but not its worker. Bash runs the last command of `bash -c` like that.
-    for child in ${children[$1]}; do ! ignores_keyboard "$1" && ignores_keyboard "$child" && jobs_of[$1]+=" $child"; done
+    for child in ${children[$1]}; do ! is_background "$1" && ignores_keyboard "$child" && jobs_of[$1]+=" $child"; done
     terminate "$1"
   fi
   stop_each ${jobs_of[$1]}
@@ -242,6 +242,8 @@ stop_trapping_script() {
         spared_until[child]=$((now + SUBMARINE_GRACE_SECONDS * 50))
       fi
     done
+    # The same holds for the background programs that the script waits for.
+    if ((has_exit_trap)) && [[ ! ${awaited[$1]} ]]; then awaited[$1]=${children[$1]}; fi
   fi
   if ((has_exit_trap && !signalled[$1])); then kill -STOP "$1"; else terminate "$1"; fi
   for child in ${awaited[$1]}; do is_running "$child" && ((now < due[$1])) && return 1; done

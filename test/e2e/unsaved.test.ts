@@ -39,8 +39,8 @@ describe('unsaved files', () => {
     await page.getByText('host-1 has the only copy of 1 file').waitFor()
     await setQuota('1Gi')
     await button('Save files').click()
-    await page.getByText('The remaining files were saved later.').first().waitFor()
-    expect(await lab.get(id)).toMatchObject({ state: 'Failed', tasks: [{ artifacts: { files: 1 } }] })
+    await page.getByRole('tab', { name: 'Unsaved files' }).waitFor({ state: 'detached' })
+    expect(await lab.get(id)).toMatchObject({ state: 'Succeeded', tasks: [{ artifacts: { files: 1 } }] })
   })
 
   it('downloads and saves unsaved files with the Python SDK', needs.python, async () => {

@@ -215,6 +215,8 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
         expect(await site.lab.logOf(id, { attempt: 2 })).toEqual(
           (await site.lab.logOf(id, { attempt: 1 })).slice(3, 5),
         )
+        for (const from of ['../results/scores.bin', '~/runs/score.json'])
+          expect((await cli('cp', `${id}:${from}`, 'copy')).code).toBe(0)
         await expectIntact(id)
       },
     )
@@ -278,6 +280,8 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
     const [first, ...later] = await started()
     expect(later).toEqual([])
     await setQuota('ana', '20Mi')
+    for (const early of [`experiment retry ${id}`, `model register half --from ${first?.id}/ckpt`])
+      expect((await cli(...early.split(' '))).stderr).toContain('has unsaved files')
     expect((await cli('experiment', 'save', first?.id ?? '')).code).toBe(0)
     await site.as('ana').call('experiments.retry', { params: { experiment: id }, body: {} })
     expect([(await site.lab.ended(id)).state, (await started()).length]).toEqual(['Succeeded', 2])

@@ -185,7 +185,8 @@ describe('approved content of the mirror', () => {
   const real = {
     [`wheels/${numpy}`]: 'real',
     'wheels/lxml-5.0-cp312-cp312-linux_x86_64.whl': 'real',
-    ...repository({ 'config.json': 'real' }, { omitted: ['vocab.txt'] }),
+    ...repository({ 'config.json': 'real' }, { omitted: ['vocab.txt', 'model.safetensors'] }),
+    'wheels/six-1.0.post0-py3-none-any.whl': 'real',
   }
   beforeEach(async () => void (await add('admin', real)))
 
@@ -194,6 +195,8 @@ describe('approved content of the mirror', () => {
     ['a wheel with a build tag', fake('numpy-2.3.0-1-py3-none-any.whl')],
     ['a more specific wheel', fake('numpy-2.3.0-cp312-cp312-linux_x86_64.whl')],
     ['another spelling of a version', fake('NumPy-2.03+x-py3-none-any.whl')],
+    ['another spelling of a post-release', fake('six-1.0post0-1-py3-none-any.whl')],
+    ['weights that the approved import left out', repository({ 'model.safetensors': 'fake' })],
     ['another format of a version', fake('numpy-2.3.0.zip')],
     ['other bytes in a commit', repository({ 'config.json': 'fake' }, { name: 'Google-Bert/BERT' })],
     ['a new file in a commit', repository({ 'adapter_config.json': 'fake' })],

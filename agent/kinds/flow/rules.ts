@@ -8,9 +8,10 @@ import { trailOf } from '../../state/token-trail.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import { checkActive } from '../../state/rules/limits.ts'
 import { checkNotExpired } from '../../state/rules/retention.ts'
-import { stateEvent, workloadEvent } from '../../state/rules/status.ts'
+import { stateEvent, tasksOf, workloadEvent } from '../../state/rules/status.ts'
 import { checkVersion } from '../../state/rules/versions.ts'
 import type { FlowCommand } from './commands.ts'
+import { checkSaved } from '../../state/unsaved.ts'
 
 export const flowRules: Rules<FlowCommand> = {
   'workload.retry': retry,
@@ -76,6 +77,9 @@ function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.r
     throw new ProblemError('conflict', `${row.name} has been retried too often.`, {
       hint: 'Use `submarine experiment rerun`.',
     })
+  for (const one of wholeFamily(tx.state, row))
+    if (!one.child?.replaced)
+      for (const task of tasksOf(tx, one)) checkSaved(task, 'a retry would repeat finished work')
   // Later steps read the outputs of earlier ones. Trials do not.
   for (const one of wholeFamily(tx.state, row))
     if (one.state === 'Succeeded' && !sweep) checkNotExpired(tx.state, one, 'outputs')

@@ -60,13 +60,31 @@ function competes(a: PackageFile, b: PackageFile): boolean {
 
 const buildOf = ({ file }: PackageFile) => file.replace(/\.(conda|tar\.bz2)$/, '')
 
-/** Removes the parts of a version that `==` ignores (PEP 440). */
-const releaseOf = ({ version }: PackageFile) =>
-  version
+/** Returns a key that is the same for all spellings of a version that `==` takes as equal (PEP 440, "Normalization"). */
+function releaseOf({ version }: PackageFile): string {
+  const plain = version
     .toLowerCase()
     .replace(/^v?(0+!)?|\+.*/g, '')
     .replace(/(?<!\d)0+(?=\d)/g, '')
-    .replace(/(\.0)+(?![.]?\d)/, '')
+  const [release = ''] = /^[\d!]+(?:\.\d+)*/.exec(plain) ?? []
+  const suffixes = plain
+    .slice(release.length)
+    .matchAll(/(alpha|beta|preview|pre|post|rev|rc|dev|[abcr])[-_.]?(\d*)|[-_](\d+)/g)
+  const parts = [...suffixes].map(
+    ([, word = 'post', number, bare]) => (spellings[word] ?? word) + (bare ?? (number || '0')),
+  )
+  return [release.replace(/(\.0)+$/, ''), ...parts].join(' ')
+}
+
+const spellings: Readonly<Record<string, string>> = {
+  alpha: 'a',
+  beta: 'b',
+  c: 'rc',
+  pre: 'rc',
+  preview: 'rc',
+  r: 'post',
+  rev: 'post',
+}
 
 /** Returns the only ABI and the only CPU architecture that a file is for. Each is undefined if several may fit. */
 function targetOf({ file }: PackageFile): (string | undefined)[] {
@@ -89,7 +107,8 @@ function snapshotConflict(one: Snapshot, approved: MirrorContent): StoredReason 
     const address = `${name}@${commit.slice(0, 12)}/${path}`
     if (before && before.entry.sha256 !== entry.sha256) return replaces('file', address)
     // A library can prefer the new file, such as an adapter or weights in another format.
-    if (!before && omitted && !omitted.has(path)) return replaces('extra_file', address)
+    if (same && !before && !(omitted?.has(path) && /\.(gguf|md|txt)$/.test(path)))
+      return replaces('extra_file', address)
   }
   const moved = approved
     .snapshots(type, name)

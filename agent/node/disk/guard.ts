@@ -130,8 +130,9 @@ export class DiskGuard {
           1,
         )
     if (!culprit || !this.#fullPools(this.#share).length) return false
-    // A task within its request is stopped last, but its writes must not cost another user any files.
-    const discard = tasksFilledIt && hasWrittenMost(all, culprit.writer, full)
+    // A task within its request is stopped last. Its writes cost another user files only if it would be stopped next.
+    const isCritical = this.#fullPools(this.#share / 2).length > 0
+    const discard = tasksFilledIt && (isCritical || hasWrittenMost(all, culprit.writer, full))
     await this.#evict(culprit, discard)
     // Its files stay, so the next task is stopped only when half of the remaining space is gone too.
     if (!discard) this.#share /= 2

@@ -59,12 +59,12 @@ test.concurrent.for<[string, string[]]>([
   [`python3 -c '${forwarder}'`, ['saved']],
   [`python3 -c '${withTracker}'`, []],
   ['trap "echo cleanup" EXIT; python3 t.py; echo next', ['saved', 'cleanup']],
-  ['trap "echo cleanup" EXIT; python3 t.py & wait; echo next', ['cleanup', 'saved']],
+  ['trap "echo cleanup" EXIT; python3 t.py & wait; echo next', ['saved', 'cleanup']],
   ['trap "echo trapped" TERM; python3 t.py | tee log; echo next', ['saved', 'trapped', 'next']],
   ['trap "" TERM; python3 t.py; sleep 0.3 && echo next', ['saved', 'next']],
   [`trap 'kill $!; exit' TERM; python3 t.py & wait`, ['saved']],
   [
-    `trap 'kill $!; wait' TERM; trap 'echo cleanup' EXIT; python3 t.py handles-all & wait`,
+    `trap 'kill $! 2>&-; wait' TERM; trap 'echo cleanup' EXIT; python3 t.py handles-all & wait`,
     ['saved', 'cleanup'],
   ],
 ])('stopping the script %j prints %j', { timeout: 30_000 }, async ([script, expected], { expect }) => {

@@ -203,7 +203,7 @@ export interface UnsavedFiles extends FileTotals {
   readonly node: string
   /** The host crashed, so the files may be incomplete. */
   readonly torn: boolean
-  /** How the task would have ended. It does so when all files are saved. Null once one of them has been deleted. */
+  /** How the task would have ended. It does so when the files that its owner wants are saved. Null if unknown, or if files were lost. */
   readonly outcome: {
     readonly state: Extract<RunState, 'Succeeded' | 'Failed' | 'Stopped'>
     readonly reason: StoredReason | null

@@ -6,7 +6,7 @@ import type { CommandOf, TaskReport } from '../commands.ts'
 import type { UnsavedCommand } from '../commands/unsaved.ts'
 import type { TaskRow, UnsavedFiles } from '../state.ts'
 import type { Rules, Transaction } from '../transaction.ts'
-import { isBeingDeleted, unsavedOf } from '../unsaved.ts'
+import { isBeingDeleted, isSavable, unsavedOf } from '../unsaved.ts'
 import { finish } from './attempts.ts'
 import { withOutputs } from './outputs.ts'
 import { tasksOf, updateStatus } from './status.ts'
@@ -17,10 +17,6 @@ export const unsavedRules: Rules<UnsavedCommand> = {
   'task.unsaved': reported,
   'task.saved': saved,
 }
-
-/** Whether files may replace the task's outputs. Those of a replaced attempt or a crashed host would damage them. */
-export const isSavable = (task: TaskRow, { attempt, torn }: UnsavedFiles): boolean =>
-  isFinal(task.state) && attempt === task.attempt && !torn && !task.expired?.outputs
 
 /** Ends a task whose attempt has left unsaved files. Another attempt would start without them, so there is no retry. */
 export function failUnsaved(
@@ -75,7 +71,6 @@ function requestDeletion(tx: Transaction, { attempts, path }: CommandOf<'workloa
     if (path && entry.request) throw inProgress(task)
     update(tx, id, attempt, {
       ...entry,
-      outcome: null,
       request: { id: tx.index, action: 'delete', ...(path && { path }) },
     })
     const text = message('unsaved.deleted', { who: tx.who })

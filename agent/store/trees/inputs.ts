@@ -4,10 +4,11 @@ import { withFiles } from '../../state/rules/attempts.ts'
 import type { TaskRow } from '../../state/state.ts'
 import type { Blobs } from '../store.ts'
 import { TreeView } from './view.ts'
+import { checkSaved } from '../../state/unsaved.ts'
 
 /**
  * Finds an input in the saved outputs of an experiment's tasks: in the task that its path begins with, or else in the
- * first task that has the path. Throws ProblemError `node_unreachable`.
+ * first task that has the path. Throws ProblemError `node_unreachable`, or `conflict` if files of it may be unsaved.
  */
 export async function locateInput(
   blobs: Pick<Blobs, 'open'>,
@@ -20,7 +21,10 @@ export async function locateInput(
   for (const task of named.length ? named : tasks) {
     const tree = withFiles(task).artifacts
     const view = tree?.files ? await TreeView.ofOutputs(blobs, tree) : undefined
-    if (view && (inside === '' || (await view.find(inside)))) return { view, path: inside, task }
+    const entry = inside ? await view?.find(inside) : undefined
+    if (entry?.type !== 'file' || entry.outdated)
+      checkSaved(task, `${path.slice(0, 200) || 'its outputs'} may be incomplete`)
+    if (view && (inside === '' || entry)) return { view, path: inside, task }
   }
   return undefined
 }

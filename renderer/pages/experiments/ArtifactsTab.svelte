@@ -7,6 +7,7 @@
   import RegisterDialog from '../../kinds/model/RegisterDialog.svelte'
   import { t } from '../../messages/experiments.ts'
   import { t as models } from '../../messages/models.ts'
+  import { t as unsaved } from '../../messages/unsaved.ts'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
@@ -50,6 +51,7 @@
     {/if}
     {#if saved?.files}
       <span>{t.fileTotals(saved.files, bytes(saved.bytes))}</span>
+      {#if task.unsaved?.some(({ savable }) => savable)}<Badge tone="warn">{unsaved.incomplete}</Badge>{/if}
       {#if saved.saved_at}<span>{t.lastSaved} <Time at={saved.saved_at} relative /></span>{/if}
       <span class="replicas">
         {#if saved.on_storage}{t.onStorage}
