@@ -286,10 +286,9 @@ describe('exit codes and output', () => {
     expect((await cli('experiment', 'files', 'exp-1')).stderr).not.toContain('may be missing')
   })
 
-  it('`cp` rejects a path in a task that starts with ~, which is not expanded', async () => {
+  it('`cp` rejects a destination in a task that starts with ~, which is not expanded', async () => {
     const refused = { code: 2, stderr: expect.stringContaining('"~" is not expanded') }
     expect(await cli('cp', '.', 'exp-1:~/')).toMatchObject(refused)
-    expect(await cli('cp', 'exp-1:~/notes.txt', '.')).toMatchObject(refused)
   })
 
   it('the CLI prints tables without colour into a pipe', async () => {

@@ -166,13 +166,13 @@ describe('exec, interactive runs and cp', needs.engine, () => {
         body: { visibility: 'private', shares: level ? [{ with: 'user:mia', level }] : [] },
       })
     await share('read')
-    const refused = await open('train', 'mia')
+    const refused = await open(experiment.id, 'mia')
     expect(await refused.ended).toBe(4)
     expect(refused.shown()).toContain(
       'Permission denied: user:mia does not have the permission experiment:exec.',
     )
     await share('write')
-    const screen = await open('train', 'mia')
+    const screen = await open(experiment.id, 'mia')
     await screen.sees(/[$#] $/)
     screen.type('echo my-secret-word\r')
     await screen.sees(/^my-secret-word/m)
