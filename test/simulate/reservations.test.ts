@@ -59,7 +59,7 @@ describe('reservations', () => {
       expected_start: { at: end, confidence: 'high' },
     })
     // Job b starts after job a's one-hour limit and grace period.
-    const after = new Date(lab.now + 6 * hour + 10_000).toISOString()
+    const after = new Date(lab.now + 6 * hour + 120_000).toISOString()
     expect(explain(lab, 'b')).toMatchObject({ expected_start: { at: after, confidence: 'low' } })
     expect(plan(lab.state, calm(lab.now)).holds).toMatchObject([
       { owner: { id: 'a' }, at: lab.now + 5 * hour },
