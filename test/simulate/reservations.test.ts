@@ -88,7 +88,11 @@ describe('reservations', () => {
     expect(task(lab, 'endless')?.evict ?? null).toBeNull()
     lab.now += hour
     decide(lab)
-    expect(task(lab, 'endless')?.evict).toMatchObject({ cause: 'reserved', then: 'queue', grace_seconds: 10 })
+    expect(task(lab, 'endless')?.evict).toMatchObject({
+      cause: 'reserved',
+      then: 'queue',
+      grace_seconds: 120,
+    })
     expect(task(lab, 'limited')?.evict ?? null).toBeNull()
     expect(task(lab, 'own')?.evict ?? null).toBeNull()
     lab.end('endless-worker-0', 'Stopped')
