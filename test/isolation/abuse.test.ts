@@ -66,8 +66,8 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
 
   test.for<[string, string, Partial<ExperimentInput>?]>([
     [
-      'quickly, beyond its request',
-      'sleep 3; cat /dev/zero > /output/x',
+      'while it is being stopped for exceeding its request',
+      `trap '${grab('/output/x')}' TERM; fallocate -l 20M /output/x; sleep 600 & wait`,
       { resources: 'cpu=1, memory=256Mi, disk=10Mi' },
     ],
     [
