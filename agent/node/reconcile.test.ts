@@ -716,6 +716,21 @@ test('task outputs that cannot be saved to storage stay on the node until the ta
   await until(async () => (await readdir(path.dirname(directory))).length === 0)
 })
 
+test('retains the files of a task that ran although its start was reported as failed', async () => {
+  const start = runtime.start.bind(runtime)
+  runtime.start = async (launch) => {
+    await start(launch)
+    await writeFile(path.join(launch.outputFolder, 'model.bin'), 'weights')
+    throw new Error('no response')
+  }
+  await agent()
+  await isFinished()
+  await isCleanedUp()
+  expect(await readFile(path.join(dataDir, `tasks/.unsaved/${task}.1/output/model.bin`), 'utf8')).toBe(
+    'weights',
+  )
+})
+
 test('leaves tasks running when the agent stops managing them at shutdown', async () => {
   const reconciler = await agent()
   await isRunning()

@@ -282,7 +282,9 @@ export class TaskRunner {
     const { found, task } = this.#attempt
     try {
       const ended = { task: task.id, attempt: task.attempt, found: found && { runtime, found } }
-      await cleanUp(ended, this.#context, this.#left.signal)
+      // A start that timed out may have succeeded after all. The sweep asks the runtime first.
+      const mayBeRunning = !found && this.#attempt.record.exit?.failure?.code === 'start_failed'
+      if (!mayBeRunning) await cleanUp(ended, this.#context, this.#left.signal)
       leases?.release(task)
     } catch (error) {
       this.#log.warn({ err: error }, 'failed to clean up a finished attempt')

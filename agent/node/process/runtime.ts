@@ -270,11 +270,11 @@ async function findExecutable(name: string, search: string, cwd: string): Promis
 }
 
 async function begun(handle: string, of: { task: string; attempt: number }): Promise<Found> {
-  const deadline = Date.now() + beginMs
+  const deadline = performance.now() + beginMs
   for (;;) {
     const found = await observe(handle, of)
     if (found.startedAt !== null || found.exit) return found
-    if (Date.now() > deadline)
+    if (performance.now() > deadline)
       throw new Error(`the process in ${handle} did not start within ${beginMs / 1000} s; see shim.err there`)
     await delay(20)
   }

@@ -160,14 +160,14 @@ async function start(
   either: AbortSignal,
 ): Promise<Found> {
   const { runtime, timing, leases, log, reports } = context
-  let deadline = Date.now() + timing.startPatience
+  let deadline = performance.now() + timing.startPatience
   const reportReason = (reason: StoredReason) =>
     // A late report is harmless, because a running task never goes back to Starting.
     void reports.send({ ...attempt.report('Starting'), reason }, either).catch(() => undefined)
   const reportPull = pullProgressReporter(reportReason)
   const onPull: Launch['onPull'] = (image, progress) => {
     // Progress extends the deadline, so that only a stalled pull times out.
-    deadline = Date.now() + timing.startPatience
+    deadline = performance.now() + timing.startPatience
     reportPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const note = (notes: string[]) => appendNotes(context, attempt.task.id, attempt.task.attempt, notes)
@@ -208,7 +208,7 @@ async function start(
       if (error instanceof StartFailure && !waits) throw error
       if (either.aborted) return await whatStarted(attempt, context)
       log.warn({ err: error, task: attempt.task.id }, 'failed to start a task; retrying')
-      if (Date.now() > deadline) throw waits ?? startFailed(runtime, error)
+      if (performance.now() > deadline) throw waits ?? startFailed(runtime, error)
       if (waits && waits.code !== awaited) reportReason(waits.reason)
       awaited = waits?.code
     }

@@ -61,7 +61,7 @@ async function setAside(
   // A supervisor has only copies while the task runs on its compute cluster.
   if (!startedAt || (rows.workload.spec.cluster && !record?.exit)) return
   // The cluster ignores the report of an attempt that it has given up, and has another end time then.
-  const isReported = !!record?.report && record.report.finished_at === row?.finished_at
+  const isReported = !!record?.report?.started_at && record.report.finished_at === row?.finished_at
   if (isReported && !record.hasUnsavedFiles) return
 
   const key = attemptKey(id, attempt)
