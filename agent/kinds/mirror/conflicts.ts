@@ -73,7 +73,7 @@ function releaseOf({ version }: PackageFile): string {
   const parts = [...suffixes].map(
     ([, word = 'post', number, bare]) => (spellings[word] ?? word) + (bare ?? (number || '0')),
   )
-  return [release.replace(/(\.0)+$/, ''), ...parts].join(' ')
+  return [release.replace(/(?<!\.0)(\.0)+$/, ''), ...parts].join(' ')
 }
 
 const spellings: Readonly<Record<string, string>> = {
