@@ -238,13 +238,13 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
 
   it('saves results next to a cache, but not the credentials of a home that a script has moved', async () => {
     const script =
-      'mkdir -p /work/.kaggle /work/hub; cd /work; for name in .kaggle/kaggle.json token hub/blob model.pt; do echo x > $name; done'
-    const env = { HF_HOME: '/work', PATH: '/work/bin:/bin', HOME: `/${'x'.repeat(300)}` }
+      'mkdir -p /proj/.kaggle /proj/hub; cd /proj; for name in .kaggle/kaggle.json token hub/blob model.pt; do echo x > $name; done'
+    const env = { HF_HOME: '/proj', PATH: '/proj/bin:/bin', HOME: `/${'x'.repeat(300)}` }
     const { id: experiment } = await site.submit('ana', script, undefined, { env })
     expect((await site.lab.ended(experiment)).state).toBe('Succeeded')
     const { items } = await site.as('ana').call('experiments.artifacts', { params: { experiment } })
-    expect(items.map((item) => item.path)).toEqual(['work/model.pt'])
-    expect((await site.lab.logOf(experiment)).join()).toContain('/work/hub/blob')
+    expect(items.map((item) => item.path)).toEqual(['proj/model.pt'])
+    expect((await site.lab.logOf(experiment)).join()).toContain('/proj/hub/blob')
   })
 
   it("deletes no files of a member when another member's task fills the disk within its request", async () => {

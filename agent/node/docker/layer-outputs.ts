@@ -18,7 +18,7 @@ import { isSavedPath } from '../task/output-rules.ts'
 
 const run = promisify(execFile)
 
-/** What pip and conda put below an installation prefix. */
+/** The directories that pip and conda put below an installation prefix. */
 const softwareNames = ['bin', 'conda-meta', 'envs', 'etc', 'include', 'lib', 'lib64', 'pkgs', 'share']
 /** These variables often name a directory that has results too, such as /workspace. */
 const cacheNames: Readonly<Record<string, readonly string[]>> = {

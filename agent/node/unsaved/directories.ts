@@ -11,12 +11,12 @@ import { parseKey } from '../key.ts'
 import { measure } from './survey.ts'
 import { type Baseline, type DiskUsage, measureUsage, type Pool } from '../disk/usage.ts'
 
-/** What the node knows about a directory of unsaved files. It is written when the directory is complete. */
+/** The record of a directory of unsaved files. It is written when the directory is complete. */
 export interface UnsavedRecord extends FileTotals {
   readonly owner: string
   /** When the files were set aside, in ms since the epoch. */
   readonly at: number
-  /** What they take of each disk. */
+  /** The space that the files take on each disk. */
   readonly usage: DiskUsage
   /** The attempt's usage and the free space, when the disks last had enough. */
   readonly baseline?: Baseline | undefined
