@@ -4,10 +4,10 @@ import { SkipReport } from './test/setup/skips.ts'
 /** Slow or peripheral system tests, which `npm run test:system` runs only with `--full` or a filter. */
 const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
-  'test/cluster/{addresses,attempts,certificates,durability,gateway,host-crash,loss,members,outputs}.test.ts',
+  'test/cluster/{addresses,attempts,certificates,gateway,members,outputs}.test.ts',
   'test/cluster/{recovery,refusal,remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
   'test/docker/{abandoned,attach,base-image,engine,exec,failures,image-archives,image-setup,images}.test.ts',
-  'test/docker/{logs,models,no-leader,ports,usual-images,volumes}.test.ts',
+  'test/docker/{logs,models,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
   'test/e2e/{accessibility,computes,data,files,flows,images,members,mirror,model-calls}.test.ts',
   'test/e2e/{retention,run-media,serving,tenants,terminal,users}.test.ts',
