@@ -35,7 +35,7 @@ const usage = `Usage: npm run bench -- NAME [options]
       Compare embeddings through the gateway with sentence-transformers, and carry a 2 GB file through the mirror
       (same requirements)
   notebooks [--quick] [--json FILE]
-      Compare a session with a bare JupyterLab container, and starts with and without a kernel (same requirements)
+      Compare a session with a bare JupyterLab container, and starts with and without packages (same requirements)
   environments --vs uv [--quick] [--json FILE]
       Compare a first build with torch, and adding a package, with uv and docker run (requires root on Debian, uv and
       15 GB of disk). --quick installs numpy instead of torch

@@ -13,7 +13,7 @@ import { alternate, type Goals, type Row, row } from './report.ts'
 
 export const notebookGoals: Goals = {
   'session ready': { leastRatio: 0.7 },
-  'start with cached kernel': { leastRatio: 0.5 },
+  'start with cached packages': { leastRatio: 0.5 },
 }
 
 const constraints = ['node = host-1']
@@ -107,7 +107,7 @@ export async function compareNotebooks({ quick }: { quick: boolean }): Promise<R
     ])
     return [
       row('session ready', 'ms', ours, bare, true),
-      row('start with cached kernel', 'ms', cached, plain, true),
+      row('start with cached packages', 'ms', cached, plain, true),
     ]
   } finally {
     await started.stop()

@@ -26,7 +26,7 @@ it.each([
   ['experiment', 2, 'unet worker-0', 'unet'],
   ['session', 1, 'unet (notebook)', 'unet (notebook)'],
   ['replica', 1, 'unet (endpoint replica)', 'unet (endpoint replica)'],
-  ['build', 1, 'unet (build)', 'unet (build)'],
+  ['build', 1, 'unet (package build)', 'unet (package build)'],
 ] as const)(
   'uses names in the events of a workload of kind %s (tasks: %i)',
   (kind, replicas, task, whole) => {
@@ -51,4 +51,12 @@ it('names a private job only in messages about that job', () => {
   replica.submit('id-1', { name: 'secret-plan' })
   const text = message('resource.created', { who: 'id-1-worker-0', kind: 'model', id: 'ana/iris' })
   expect(render(withNames(text, 'ana/iris', [replica.state]))).toBe('a job of ana created model ana/iris')
+})
+
+it('does not name a package build in the events of a job, because it may be named after another job', () => {
+  const replica = cluster([1])
+  replica.do({ ...submission('bld-1', { name: 'secret-plan' }), kind: 'build' })
+  const text = message('kernel.building', { build: 'bld-1' })
+  expect(render(text)).toBe('Waiting for the package build bld-1.')
+  expect(render(withNames(text, 'id-2', [replica.state]))).toBe('Waiting for the package build.')
 })

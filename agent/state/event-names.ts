@@ -26,8 +26,10 @@ export function withNames(text: Message, own: string, states: readonly Rows[]): 
   const named = (name: string, arg: MessageArg | undefined): MessageArg | undefined => {
     if (typeof arg === 'object' && arg && 'key' in arg) return withNames(arg, own, states)
     if (typeof arg !== 'string') return arg
+    // A package build may have the name of another private job.
+    if (name === 'build' && text.key === 'kernel.building') return undefined
     // Other messages have the build's ID in a command to copy.
-    if (name === 'build' && text.key.endsWith('.building')) return workloadIn(states, arg)?.name ?? arg
+    if (name === 'build' && text.key === 'image_build.building') return workloadIn(states, arg)?.name ?? arg
     if (name === 'name' && text.key.startsWith('workload.') && arg === subject?.name) return label(subject)
     const task = ['id', 'name', 'who'].includes(name) ? taskIn(states, arg) : undefined
     const row = task && workloadIn(states, task.workload)
@@ -38,9 +40,11 @@ export function withNames(text: Message, own: string, states: readonly Rows[]): 
   return { key: text.key, args: Object.fromEntries(args) }
 }
 
-function label({ kind, name, tasks }: WorkloadRow, task?: TaskRow): string | Message {
+function label({ kind, name, tasks, spec }: WorkloadRow, task?: TaskRow): string | Message {
   const whole = task && tasks.length > 1 ? `${name} ${taskName(task)}` : name
-  return kind === 'experiment' ? whole : message('workload.named', { name: whole, kind })
+  if (kind === 'experiment') return whole
+  const isPackageBuild = kind === 'build' && !spec.image_recipe
+  return message('workload.named', { name: whole, kind: isPackageBuild ? 'packages' : kind })
 }
 
 const taskIn = (states: readonly Rows[], id: string) => states.map(({ tasks }) => tasks.get(id)).find(Boolean)

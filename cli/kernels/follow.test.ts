@@ -5,7 +5,7 @@ import type { Terminal } from '../terminal.ts'
 import { followBuilds } from './follow.ts'
 
 const log = Array.from({ length: 200 }, (_, at) => `package-${at}`)
-const heading = 'Building kernel app (bld-1). Later runs reuse it.'
+const heading = 'Installing packages for app (bld-1). Later runs reuse them.'
 const prefixed = (lines: string[]) => lines.map((line) => `app | ${line}`)
 
 /** Follows a build that prints `log` and ends in `outcome`. Returns the lines that stay, and each redrawn view. */

@@ -65,5 +65,6 @@ export async function followBuild(
 
 function headingOf({ id, name, spec: { image_recipe: recipe } }: Experiment): string {
   if (recipe && 'name' in recipe) return `Building image ${recipe.name} (${id}).`
-  return `Building ${recipe ? `an image with ${recipe.apt.join(', ')}` : `kernel ${name}`} (${id}). Later runs reuse it.`
+  if (recipe) return `Building an image with ${recipe.apt.join(', ')} (${id}). Later runs reuse it.`
+  return `Installing packages for ${name} (${id}). Later runs reuse them.`
 }

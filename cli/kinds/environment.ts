@@ -36,7 +36,7 @@ export const environmentCommand: KindCommand<'environment'> = {
   columns: [
     { title: 'IMAGE', cell: (one) => plain(one['docker-image']) },
     {
-      title: 'KERNEL',
+      title: 'PACKAGES',
       cell: ({ kernel }) =>
         countPackages(kernel) ? counted(countPackages(kernel), 'package') : (kernel?.name ?? '-'),
     },
@@ -125,26 +125,26 @@ function setVerb(group: Command, tool: Tool, show: Show): void {
 
 function buildVerbs(group: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(group, 'build', "Build an environment's kernel now, instead of at its first use")
+  verb(group, 'build', "Build an environment's packages now, instead of at its first use")
     .argument('<name>', named)
     .action((environment: string, options: CommonOptions) =>
       connected(tool, { ...options, wait: true }, async (connection) => {
         const id = await build(terminal, connection, environment)
         print(terminal, options.output, { id: id ?? null }, () =>
-          id ? `The kernel is built (${id}).\n` : 'There are no packages to build.\n',
+          id ? `The packages are installed (${id}).\n` : 'There are no packages to build.\n',
         )
       }),
     )
   verb(group, 'export', 'Print an environment as a file that `set --file` reads')
     .argument('<name>', named)
-    .option('--conda', 'Print only the kernel, as a file for `conda env create`')
-    .option('--lock', 'Print the exact packages of the kernel; it is built if necessary')
+    .option('--conda', 'Print only the packages, as a file for `conda env create`')
+    .option('--lock', 'Print the exact versions; the packages are built if necessary')
     .action((environment: string, options: CommonOptions & { conda?: boolean; lock?: boolean }) =>
       connected(tool, options, async (connection) => {
         const { client } = connection
         const found = await client.call('environments.get', { params: { environment } })
         if (!options.conda && !options.lock) return terminal.out(formatDefinition(found))
-        if (!found.kernel) throw new UsageError(`Environment ${found.id} has no kernel.`)
+        if (!found.kernel) throw new UsageError(`Environment ${found.id} has no conda or pip packages.`)
         const experiment = options.lock && (await build(terminal, connection, environment))
         const { pip, ...conda } = found.kernel
         if (!experiment)
@@ -174,7 +174,10 @@ async function build(
       `Detached. ${id} continues.`,
     )
     if (state !== 'Succeeded')
-      throw new Exit(exitCode.failure, `error: The kernel was not built. ${plain(reason?.message ?? '')}`)
+      throw new Exit(
+        exitCode.failure,
+        `error: The packages were not installed. ${plain(reason?.message ?? '')}`,
+      )
   }
   return items.at(-1)?.id
 }
@@ -206,7 +209,7 @@ function packVerbs(group: Command, tool: Tool, show: Show): void {
   verb(group, 'import', 'Create an environment from a pack, and build it without internet access')
     .argument('<file>', 'File from `submarine environment pack`')
     .option('--name <name>', 'Name of the environment (default: the name in the pack)')
-    .option('--no-build', 'Build the kernel at its first use instead of now')
+    .option('--no-build', 'Build the packages at their first use instead of now')
     .option(...yesOption)
     .action((file: string, options: CommonOptions & { name?: string; build: boolean; yes?: boolean }) =>
       connected(tool, { ...options, wait: true }, async (connection) => {

@@ -17,7 +17,7 @@ import { localTime } from './time.ts'
 import { formatDatasetMount } from '../../contract/kinds/dataset.ts'
 import type { Replication } from '../../contract/cluster/data.ts'
 import { replicationText } from './replication.ts'
-import { formatAmount } from '../../contract/cluster/data.ts'
+import { categoryLabel, formatAmount } from '../../contract/cluster/data.ts'
 import { unsavedIn, unsavedSummary } from './unsaved.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
@@ -123,7 +123,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ...(e.parent ? [['parent', e.parent] as [string, string]] : []),
     ...Object.values(e.spec.roles).flatMap(({ kernels = [] }) =>
       kernels.map(({ name, build, inactive, files, notes = [] }): [string, string] => [
-        'kernel',
+        'packages',
         plain(
           [
             files?.join(', ') ?? name,
@@ -308,7 +308,7 @@ export function clusterDetails(terminal: Terminal, c: Cluster, replication: Repl
   )
   const warnings = c.warnings.map((w) => `${terminal.paint('yellow', 'warning:')} ${plain(w)}\n`).join('')
   const lost = replication?.unavailable_examples.map(
-    ({ category, id }) => `unavailable: ${plain(id)} (${category})\n`,
+    ({ category, id }) => `unavailable: ${plain(id)} (${categoryLabel(category)})\n`,
   )
   const onlyCopies = c.members.flatMap(({ node, name, reachable }) => {
     const only = replication?.nodes.find(({ id }) => id === node)?.only_replica

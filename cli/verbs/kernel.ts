@@ -11,7 +11,7 @@ import { deleteVerb } from './standard.ts'
 
 const columns: Column<KernelBuild>[] = [
   { title: 'ID', cell: ({ id }) => id },
-  { title: 'KERNEL', cell: ({ environment, name }) => environment ?? name },
+  { title: 'BUILT FOR', cell: ({ environment, name }) => environment ?? name },
   { title: 'OWNER', cell: ({ owner }) => owner },
   { title: 'IMAGE', cell: ({ image, arch }) => `${plain(image ?? 'default')} (${arch})` },
   { title: 'STATE', cell: ({ state }) => state },
@@ -22,8 +22,8 @@ const columns: Column<KernelBuild>[] = [
 export function kernelVerbs(parent: Command, tool: Tool): void {
   const kernel = parent
     .command('kernel')
-    .description('Manage built kernels (installed conda and pip packages)')
-  readVerb(kernel, 'list', 'List kernel builds').action((options: CommonOptions) =>
+    .description('Manage package builds (installed conda and pip packages)')
+  readVerb(kernel, 'list', 'List package builds').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const all = await client.call('kernels.list', { query: consistencyOf(options) })
       print(tool.terminal, options.output, all, () => table(columns, all.items))
@@ -31,7 +31,8 @@ export function kernelVerbs(parent: Command, tool: Tool): void {
   )
   deleteVerb(kernel, tool, {
     names: 'IDs of the builds',
-    note: 'A deleted kernel is built again at its next use.',
+    noun: 'package build',
+    note: 'The packages are installed again at their next use.',
     remove: (client, id) => {
       if (!id.startsWith('bld-'))
         throw new UsageError(`${id} is not the ID of a build.`, 'See `submarine environment kernel list`.')

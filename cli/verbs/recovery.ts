@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import path from 'node:path'
+import { categoryLabel } from '../../contract/cluster/data.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import type { Recovered, RecoveryPlan, Restored } from '../../contract/cluster/recovery.ts'
 import { print } from '../output/print.ts'
@@ -109,7 +110,7 @@ function restoredText(restored: Restored): string {
     [
       'missing data',
       Object.entries(restored.missing)
-        .map(([category, count]) => `${category.replace('_', ' ')}: ${count}`)
+        .map(([category, count]) => `${categoryLabel(category)}: ${count}`)
         .join(', ') || 'none',
     ],
     ['must rejoin', plain(restored.lost_nodes.join(', ')) || 'none'],

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
+import { categoryLabel } from '../../contract/cluster/data.ts'
 import {
   diskGroups,
   type DiskShare,
@@ -77,10 +78,11 @@ const usageTable = (rows: readonly StorageUsage[]) =>
   )
 
 function diskTable(group: string, rows: readonly DiskShare[]): string {
+  const label = group === 'category' ? categoryLabel : plain
   const quota = ({ limit }: DiskShare) => (limit === null ? '' : ` of ${formatBytes(limit)}`)
   return table<DiskShare>(
     [
-      { title: group.toUpperCase(), cell: (row) => plain(row.name ?? '(none)') },
+      { title: group.toUpperCase(), cell: (row) => label(row.name ?? '(none)') },
       { title: 'SIZE', cell: (row) => formatBytes(row.bytes) + quota(row) },
       { title: 'ON DISK', cell: (row) => formatBytes(row.disk_bytes) },
     ],

@@ -19,6 +19,10 @@ export const DataCategory = z.enum([
 ])
 export type DataCategory = z.infer<typeof DataCategory>
 
+/** Returns the English name of a category of data. */
+export const categoryLabel = (category: string): string =>
+  category === 'kernels' ? 'package builds' : category.replace('_', ' ')
+
 const DataAmount = z.object({ items: z.int(), bytes: z.int() })
 export type DataAmount = z.infer<typeof DataAmount>
 

@@ -87,7 +87,7 @@ export function countPackages(kernel: Kernel = {}): number {
 /** A kernel that a task gets. */
 export const KernelUse = z.strictObject({
   name: z.string(),
-  build: z.string().optional().describe('ID of the build. Absent for a kernel that is part of the image.'),
+  build: z.string().optional().describe('ID of the build. Absent for packages that are part of the image.'),
   inactive: z.literal(true).optional().describe('It is mounted, but not added to PATH.'),
   files: z.array(z.string()).optional().describe('The files in the code that define it.'),
   notes: z
@@ -109,7 +109,10 @@ export const KernelBuild = z
     id: z.string().describe("Works like an experiment's ID for logs, files, stopping and deleting."),
     name: z.string(),
     owner: z.string(),
-    environment: z.string().nullable().describe("OWNER/NAME, or null for a kernel of the owner's own runs."),
+    environment: z
+      .string()
+      .nullable()
+      .describe("OWNER/NAME, or null for the packages of the owner's own runs."),
     image: z.string().nullable(),
     arch: z.string(),
     state: z.enum(runStates),

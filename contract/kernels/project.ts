@@ -86,7 +86,7 @@ export async function selectProject(
   const isInline = !!kernel.name || countPackages(kernel) > 0
   if (isInline && kernel.file)
     throw projectError(
-      'A kernel cannot have both a file and a list of packages.',
+      'Cannot install both a package file and a list of packages.',
       'Add packages with "with".',
     )
   const project = isInline || kernel.file === false ? undefined : await findProject(code, request)

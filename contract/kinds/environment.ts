@@ -19,7 +19,7 @@ export const environmentKind = defineKind({
     apt: AptPackages.optional(),
     kernel: Kernel.optional().describe('Conda and pip packages to install on top of the image.'),
     packages: Sha256.optional().describe(
-      'An uploaded tree with the packages of a pack. The kernel is built from it offline.',
+      'An uploaded tree with the packages of a pack. They are installed without a network.',
     ),
     cuda: Version.optional().describe(
       'Tasks with GPUs run only where the driver supports this CUDA version.',

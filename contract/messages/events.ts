@@ -25,8 +25,13 @@ const pairs = (all: Pairs, word: (name: string) => string, comma: string) =>
 const days = (seconds: number | null, unit: string, forever: string) =>
   seconds === null ? forever : `${seconds / 86_400} ${unit}`
 
-const workloadNoun = lookup({ session: 'notebook', replica: 'endpoint replica' })
-const workloadNounZh = lookup({ session: 'Notebook', replica: '服务端点副本', build: '构建' })
+const workloadNoun = lookup({ session: 'notebook', replica: 'endpoint replica', packages: 'package build' })
+const workloadNounZh = lookup({
+  session: 'Notebook',
+  replica: '服务端点副本',
+  build: '构建',
+  packages: '软件包构建',
+})
 
 const limitName = lookup({
   gpu: 'GPUs',

@@ -4,17 +4,17 @@ import { type Args, ended } from './format.ts'
 /** Events and reasons that concern kernels and sessions. */
 export const kernels = templates({
   'kernel.building': [
-    ({ build }: Args<'build'>) => `Waiting for the kernel build ${build}.`,
-    ({ build }) => `正在等待内核构建 ${build}。`,
+    ({ build }: { build: string | undefined }) => `Waiting for the package build${build ? ` ${build}` : ''}.`,
+    ({ build }) => `正在等待软件包构建${build ? ` ${build}` : ''}。`,
   ],
   'kernel.failed': [
     ({ build, cause }: Args<'build' | 'cause'>) =>
-      `The kernel was not built. ${ended(cause)} For details, run \`submarine logs ${build}\`.`,
-    ({ build, cause }) => `内核未能构建。${ended(cause, '。')}运行 \`submarine logs ${build}\` 查看详情。`,
+      `The packages were not installed. ${ended(cause)} For details, run \`submarine logs ${build}\`.`,
+    ({ build, cause }) => `软件包未能安装。${ended(cause, '。')}运行 \`submarine logs ${build}\` 查看详情。`,
   ],
   'kernel.incomplete': [
-    'Its files could not all be saved. Check the storage quota of its owner.',
-    '其文件未能全部保存。请检查其所有者的存储配额。',
+    "The build's files could not all be saved. Check the storage quota of its owner.",
+    '构建的文件未能全部保存。请检查其所有者的存储配额。',
   ],
   'image_build.building': [
     ({ build }: Args<'build'>) => `Waiting for the image build ${build}.`,
@@ -55,14 +55,14 @@ export const kernels = templates({
     ({ image }) => `镜像 ${image} 是私有的。请让其所有者使用 --public 或团队前缀构建。`,
   ],
   'start.fetching_kernel': [
-    ({ name, done }: Args<'name' | 'done'>) => `Fetching kernel ${name} (${done})`,
-    ({ name, done }) => `正在获取内核 ${name}（${done}）`,
+    ({ name, done }: Args<'name' | 'done'>) => `Fetching ${name} packages (${done})`,
+    ({ name, done }) => `正在获取 ${name} 的软件包（${done}）`,
   ],
   'start.kernel': [
     ({ build, cause }: Args<'build' | 'cause'>) =>
-      `Cannot fetch the kernel. ${ended(cause)} To build it again, run \`submarine environment kernel delete ${build}\` and resubmit.`,
+      `Cannot fetch the packages. ${ended(cause)} To build them again, run \`submarine environment kernel delete ${build}\` and resubmit.`,
     ({ build, cause }) =>
-      `无法获取内核。${ended(cause, '。')}如需重新构建，请运行 \`submarine environment kernel delete ${build}\` 后重新提交。`,
+      `无法获取软件包。${ended(cause, '。')}如需重新构建，请运行 \`submarine environment kernel delete ${build}\` 后重新提交。`,
   ],
   'session.idle': [
     ({ name, seconds }: Args<'name', 'seconds'>) => `Session ${name} is idle and stops in ${seconds} s`,

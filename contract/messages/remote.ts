@@ -56,8 +56,8 @@ export const remote = templates({
     'CLUSTER 忽略了镜像，任务将在无隔离的情况下运行。管理员可启用其 Docker 运行时，或设置 allow_no_isolation=true。',
   ),
   'remote.no_kernels': withDetail(
-    'Kernels need a writable /opt/submarine, which CLUSTER does not provide. Use an image that has the packages.',
-    '内核需要可写的 /opt/submarine，但 CLUSTER 未提供。请使用已包含这些软件包的镜像。',
+    'Installed packages need a writable /opt/submarine, which CLUSTER does not provide. Use an image that has the packages.',
+    '安装的软件包需要可写的 /opt/submarine，但 CLUSTER 未提供。请使用已包含这些软件包的镜像。',
   ),
   'remote.deadline': [
     ({ seconds, cause }: Args<'cause', 'seconds'>) =>

@@ -244,7 +244,7 @@ const Role = z.strictObject({
     .string()
     .optional()
     .describe('ID of the build that adds system packages to the image. Tasks run its result.'),
-  kernels: z.array(KernelUse).optional().describe('Kernels in the order of their activation.'),
+  kernels: z.array(KernelUse).optional().describe('Sets of packages, in the order of their activation.'),
   resources: Resources,
   gpu: GpuNeed.optional(),
   defaulted: Defaulted.optional(),

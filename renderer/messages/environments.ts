@@ -36,7 +36,7 @@ export const t = texts({
   export: ['Export', '导出'],
   build: ['Build', '构建'],
   notBuilt: ['Could not start the build', '无法启动构建'],
-  kernels: ['Built kernels', '已构建的内核'],
+  kernels: ['Package builds', '软件包构建'],
   noKernels: [
     'Packages are installed at their first use, and then reused.',
     '软件包会在首次使用时安装，之后重复使用。',

@@ -83,6 +83,6 @@ export const dataNames = texts({
   metrics: ['Metrics', '指标'],
   usage: ['Resource usage', '资源用量'],
   images: ['Images', '镜像'],
-  kernels: ['Kernels', '内核'],
+  kernels: ['Package builds', '软件包构建'],
   releases: ['Releases', '发行版'],
 })

@@ -58,7 +58,7 @@ export async function packageAgent(
     const tree = path.join(staging, architecture.name)
     await cp(common, tree, { recursive: true })
     await stageMicromamba(tree, architecture).catch(({ message }: Error) =>
-      log(`micromamba is not included, so nodes need their own to build conda kernels: ${message}`),
+      log(`micromamba is not included, so nodes need their own to install conda packages: ${message}`),
     )
     await stageTree(tree, architecture, log)
     packed.push({

@@ -59,7 +59,7 @@ if (import.meta.main) {
   try {
     await cp((await downloadUv()).program, shippedFiles.uv)
   } catch (error) {
-    console.error(`Cannot download uv, so kernel builds need one on the PATH. ${String(error)}`)
+    console.error(`Cannot download uv, so package builds need one on the PATH. ${String(error)}`)
     process.exitCode = 1
   }
 }

@@ -90,7 +90,7 @@ conda_install() {
   for micromamba in "$KERNEL_PACK/bin/micromamba" /run/submarine/micromamba "$(command -v micromamba || true)"; do
     if [ -x "$micromamba" ]; then break; fi
   done
-  [ -n "$micromamba" ] || fail "This kernel needs micromamba. Ask your admin to install it on the nodes, or use a pack."
+  [ -n "$micromamba" ] || fail "These packages need micromamba. Ask your admin to install it on the nodes, or use a pack."
   "$micromamba" --version >/dev/null || fail "Conda packages need an image with glibc, such as Debian or Ubuntu."
   target=$1
   printf '%s\n' "$2" >"$work/packages.txt"
@@ -141,7 +141,7 @@ find_python() {
 }
 
 # The agent stores the files after this script ends, which can take minutes.
-finish() { echo "Saving the kernel in the cluster" && exit 0; }
+finish() { echo "Saving the packages in the cluster" && exit 0; }
 
 quoted() { sed "s/'/''/g; s/.*/  - '&'/"; }
 

@@ -22,7 +22,7 @@ _find() {
   for _place in $_places; do
     for _prefix in "$_place"/*; do [ -d "$_prefix" ] && _known="$_known ${_prefix##*/}"; done
   done
-  echo "Error: Kernel $1 not found in the image. Available kernels:${_known:- none}." >&2
+  echo "Error: Conda environment $1 not found in the image. Available environments:${_known:- none}." >&2
   exit 69
 }
 

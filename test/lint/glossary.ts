@@ -14,6 +14,10 @@ export const retiredTerms: readonly (readonly [term: string, instead: string, un
   ['why it waits', '"pending reason"'],
   ['elders?', '"aging"'],
   ['of late', '"recently" or "fair share"'],
+  [
+    'kernel builds?|(build|builds|building|built|fetch|fetching|cached)( an?| the| its)? kernels?|kernels? (is|are|was|were)( not)? built',
+    '"packages" or "package build"',
+  ],
   ['folders?', '"directory"'],
   ['(?<!(certificate|certification) )authority', '"certificate authority" or "CA"', /id: 'Authority'/],
   ["(admin|member|viewer|user)('s)? ranks?", '"role" (a rank is a process index in distributed training)'],

@@ -200,7 +200,7 @@ export async function findExperiment(
       hint: 'Change the endpoint instead. See `submarine endpoint --help`.',
     })
   if (row.build && ['experiment:exec', 'experiment:share'].includes(action))
-    throw new ProblemError('conflict', `${row.id} is a kernel build, which cannot be entered or shared.`)
+    throw new ProblemError('conflict', `${row.id} is a build, which cannot be entered or shared.`)
   return { row, state }
 }
 

@@ -164,7 +164,7 @@ const roleRules = (
   [
     '/kernel',
     submitter === 'yarn' && needsKernel(state, spec, role),
-    'kernels and notebooks',
+    'package builds and notebooks',
     'Use --no-kernel with packages that are already installed',
   ],
 ]

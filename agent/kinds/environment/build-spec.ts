@@ -9,6 +9,7 @@ import { occupantsOf, usageOf } from '../../state/rules/allocations.ts'
 import { freeOf, nothing } from '../../state/rules/capacity.ts'
 import { meets } from '../../state/rules/constraints.ts'
 import { remainingQuota } from '../../state/rules/quota.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { mayUse } from '../../state/storages.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
@@ -18,6 +19,8 @@ import { indexOption, type ProjectInputs } from './project-inputs.ts'
 /** One kernel of a task. */
 export interface Layer {
   readonly name: string
+  /** The job after which the build is named. Only a build that is private to the job's owner has one. */
+  readonly job?: string
   readonly kernel: Kernel
   readonly owner: string
   /** Names the user who wrote the definition, who may be another than the owner. */
@@ -148,7 +151,8 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
   return {
     ...access,
     ...(layer.project?.code && { code: layer.project.code }),
-    name: layer.name,
+    // Nodes below level 3 take the kernel's directory from this name, instead of from the command.
+    name: layer.job && supportsLevel(state, 3) ? layer.job : layer.name,
     type: 'script',
     tags: [],
     queue: queue.name,

@@ -105,6 +105,7 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   const isTrusted = !row || memberAuthors(state, row).every((author) => author === owner)
   const own = {
     ...layer,
+    job: spec.name,
     cuda: row?.spec.cuda,
     isOnPack: !!shared?.packages,
     isPersonal: isTrusted && layer.author === `user:${owner}`,
@@ -183,9 +184,13 @@ function chooseNodes(state: State, { constraints = [], queue = defaultQueue }: W
   const [arch, nodes = []] =
     [...groups].sort(([, a], [, b]) => b.filter(suits).length - a.filter(suits).length)[0] ?? []
   if (arch) return { arch, nodes }
-  throw new ProblemError('invalid_spec', 'Kernels and notebooks need a node with Docker, and an image.', {
-    hint: "Use --image or --environment. To run a command without installing the project's packages, use --no-kernel.",
-  })
+  throw new ProblemError(
+    'invalid_spec',
+    'Package builds and notebooks need a node with Docker, and an image.',
+    {
+      hint: "Use --image or --environment. To run a command without installing the project's packages, use --no-kernel.",
+    },
+  )
 }
 
 /** A tag can move to an image with another Python, so the kernel and its tasks use the digest if it is known. */

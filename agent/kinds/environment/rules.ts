@@ -53,7 +53,7 @@ function evictOldest(tx: Transaction, owner: string): void {
     .sort((a, b) => Date.parse(a.build.used_at) - Date.parse(b.build.used_at))
   const oldest = unused.find(({ id }) => !isBuilt(tx.state, id)) ?? unused[0]
   if (!oldest)
-    throw new ProblemError('limit_exceeded', `${owner} already has ${own.length} kernels in use.`, {
+    throw new ProblemError('limit_exceeded', `${owner} already has ${own.length} package builds in use.`, {
       hint: 'Wait until some runs have finished. See `submarine environment kernel list`.',
     })
   remove(tx, { type: 'workload.delete', id: oldest.id })

@@ -34,7 +34,7 @@ export function cacheKernel(
         return await fetchTree({ ...tree, entries: changes }, content, { ...source, patienceMs: 0 }, signal)
       } catch (err) {
         signal.throwIfAborted()
-        context.log.warn({ err, build }, 'failed to reuse a cached kernel; downloading all files')
+        context.log.warn({ err, build }, 'failed to reuse cached packages; downloading all files')
         await removeTree(content)
       }
     await mkdir(content)
@@ -83,7 +83,7 @@ export async function linkBase(
     await linkTree(directory, output, signal)
   } catch (err) {
     signal.throwIfAborted()
-    context.log.warn({ err, base: build }, 'failed to reuse an earlier kernel; building from scratch')
+    context.log.warn({ err, base: build }, 'failed to reuse an earlier package build; building from scratch')
     await removeTree(output)
     await mkdir(output)
     await attempt.save({ base: undefined })

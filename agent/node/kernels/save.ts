@@ -51,12 +51,12 @@ export class KernelSaver {
       const isLinkable = this.#ownsFiles && dev === this.#context.blobs.device
       const [digests, reused] = await Promise.all([
         isLinkable ? digestAhead(this.#output, AbortSignal.any([this.#signal, done.signal])) : undefined,
-        this.#reused().catch(this.#warn('failed to compare a kernel with its base')),
+        this.#reused().catch(this.#warn('failed to compare a package build with its base')),
         this.#ownsFiles ? makeReadOnly(this.#output, this.#signal) : undefined,
       ])
       const options = { digests, sharesInodes: true }
       const saved =
-        reused && (await save({ ...options, reused }).catch(this.#warn('failed to reuse a kernel')))
+        reused && (await save({ ...options, reused }).catch(this.#warn('failed to reuse a package build')))
       return saved ?? (await save(options))
     } finally {
       done.abort()
@@ -103,7 +103,7 @@ export class KernelSaver {
         (to) => rename(this.#output, to),
         this.#signal,
       )
-      .catch(this.#warn('failed to cache a new kernel'))
+      .catch(this.#warn('failed to cache a new package build'))
   }
 
   #warn(text: string): (err: unknown) => undefined {

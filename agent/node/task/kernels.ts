@@ -10,7 +10,7 @@ import type { Attempt } from './attempt.ts'
 
 /** Adds the kernels of an attempt to its launch, and for a build, what the build script needs. */
 export async function withKernels(launch: Launch, { workload, task }: Attempt): Promise<Launch> {
-  const uses = workload.spec.roles[task.role]?.kernels ?? []
+  const { kernels: uses = [], command = [] } = workload.spec.roles[task.role] ?? {}
   if (uses.every(({ inactive, build }) => inactive && !build) && !workload.build) return launch
   const { kernel = [], other = [] } = Object.groupBy(launch.binds ?? [], ({ target }) =>
     uses.some(({ name, build }) => build && target === kernelPath(name)) ? 'kernel' : 'other',
@@ -24,7 +24,8 @@ export async function withKernels(launch: Launch, { workload, task }: Attempt): 
     binds: [
       ...kernel,
       ...(getsUv ? await programBind('uv') : []),
-      ...(workload.build ? await buildBinds(launch, workload.name) : []),
+      // The build script's argument names the kernel.
+      ...(workload.build ? await buildBinds(launch, command.at(-1) ?? workload.name) : []),
     ],
     savesLock: workload.kind === 'experiment',
   }

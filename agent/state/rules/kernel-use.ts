@@ -10,7 +10,7 @@ export function useKernels(tx: Transaction, spec: WorkloadSpec): void {
   for (const id of buildsOf(spec)) {
     const row = tx.get('workloads', id)
     if (!row?.build)
-      throw new ProblemError('conflict', `The kernel ${id} was deleted.`, { hint: 'Try again.' })
+      throw new ProblemError('conflict', `The build ${id} was deleted.`, { hint: 'Try again.' })
     tx.put('workloads', id, { ...row, build: { ...row.build, used_at: tx.at } })
   }
 }
@@ -20,7 +20,7 @@ export function awaitKernels(tx: Transaction, { id }: { id: string }): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
   const missing = buildsOf(row.spec).find((build) => !isBuilt(tx.state, build))
   if (row.awaits === null || isFinal(row.state) || (!missing && !row.awaits)) return
-  const build = missing === undefined ? undefined : tx.getOrThrow('workloads', missing, 'kernel build')
+  const build = missing === undefined ? undefined : tx.getOrThrow('workloads', missing, 'build')
   const hasFailed = !!build && isFinal(build.state)
   const kind = build?.spec.image_recipe ? 'image_build' : 'kernel'
   const cause = build?.reason?.text ?? message(`${kind}.incomplete`)

@@ -72,7 +72,7 @@ export function checkApproved(state: Readable, image: string, owner: string): vo
   const { approved_images: approved = [] } = environmentSettingsOf(state)
   if (!isApproved(state, image, owner))
     throw new ProblemError('invalid_spec', `The image ${image} is not approved on this cluster.`, {
-      hint: `Add your packages as a kernel to an approved image: ${approved.slice(0, 10).join(', ')}.`,
+      hint: `Install your packages on top of an approved image: ${approved.slice(0, 10).join(', ')}.`,
     })
 }
 

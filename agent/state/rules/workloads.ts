@@ -208,7 +208,7 @@ export function remove(tx: Transaction, { id, if_version }: CommandOf<'workload.
   const workload = tx.getOrThrow('workloads', id, 'workload')
   checkVersion(id, workload.resource_version, if_version)
   if (workload.build && isBuildInUse(tx.state, id))
-    throw new ProblemError('conflict', `The kernel ${id} is in use.`, {
+    throw new ProblemError('conflict', `The build ${id} is in use.`, {
       hint: 'Stop the runs and sessions that use it, and delete the endpoints.',
     })
   if (workload.child)

@@ -1,4 +1,4 @@
-# A base image for CPUs. It has only system packages: the cluster adds kernels,
+# A base image for CPUs. It has only system packages: the cluster adds Python packages,
 # JupyterLab and submarine-bootstrap.sh when a task starts.
 ARG BASE=debian:12-slim
 FROM $BASE

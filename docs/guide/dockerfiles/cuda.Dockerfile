@@ -1,4 +1,4 @@
-# A base image for NVIDIA GPUs, with the CUDA compiler. It has only system packages: the cluster adds kernels,
+# A base image for NVIDIA GPUs, with the CUDA compiler. It has only system packages: the cluster adds Python packages,
 # JupyterLab and submarine-bootstrap.sh when a task starts.
 ARG BASE=nvidia/cuda:12.6.3-cudnn-devel-ubuntu24.04
 FROM $BASE

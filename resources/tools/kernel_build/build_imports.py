@@ -35,7 +35,7 @@ class BuildImports:
         if not found or found.group(1) in self.seen or project["tool"] == "poetry":
             return False
         module = found.group(1)
-        say("A package needs %s to build. Trying again with the kernel's packages." % module)
+        say("A package needs %s to build. Trying again with the installed packages." % module)
         self.seen.add(module)
         self.deferred.update(re.findall(FAILED_PACKAGE, failure.output))
         if module in TOOLS:

@@ -172,14 +172,14 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     const { code, stderr } = await cluster.attempt(['run', '--kernel', outside('old.yml'), 'true'])
     expect([code, stderr]).toEqual([
       1,
-      expect.stringMatching(/Failed: The kernel was not built.*asn1crypto.*does not exist/),
+      expect.stringMatching(/Failed: The packages were not installed.*asn1crypto.*does not exist/),
     ])
     await writeFile(outside('slow.yml'), 'dependencies: [scikit-learn]\n')
     const run = cluster.attempt(['run', '--kernel', outside('slow.yml'), 'true'])
     await expect.poll(async () => (await builds())[0]?.state, { timeout: 60_000 }).toBe('Running')
     const [killed, failed] = await builds()
     await cluster.cli('stop', '--force', killed?.id ?? '')
-    expect((await run).stderr).toContain('The kernel was not built')
+    expect((await run).stderr).toContain('The packages were not installed')
     for (const build of [killed, failed])
       expect(await cluster.hosts.json('experiment', 'get', build?.id ?? '')).toMatchObject({
         tasks: [{ artifacts: null }],

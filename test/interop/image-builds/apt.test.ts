@@ -33,7 +33,7 @@ describe('system packages', { ...needs.engine, timeout: 600_000 }, () => {
     const second = await succeeded(
       site.ana([...run, '--apt', 'libglib2.0-0', '--apt', 'libgl1', ...script], files),
     )
-    expect(second.stderr).not.toContain('Building')
+    expect(second.stderr).not.toMatch(/Building|Installing packages/)
   })
 
   it("compiles a pip package against the headers of an environment's apt package", async () => {

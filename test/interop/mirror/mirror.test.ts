@@ -59,7 +59,7 @@ describe(
 
     it('names all missing requirements of a build at once, and builds after their import', async () => {
       const { output } = await site.job(projects.current, 'true')
-      expect(output).toMatch(/Failed: The kernel was not built.*mirror add/)
+      expect(output).toMatch(/Failed: The packages were not installed.*mirror add/)
       expect(output).toContain(`\`submarine mirror add ${clients.current.join(' ')} --python 3.11\``)
       expect(await site.misses()).toEqual(clients.current)
       await site.followAdvice(output)
