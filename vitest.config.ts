@@ -40,7 +40,7 @@ export default defineConfig({
           env,
           include: [
             'test/{cluster,docker,e2e,isolation,packaging}/**/*.test.ts',
-            '{raft,contract,agent,onboarding,cli,main,resources}/**/*.system.test.ts',
+            '{raft,contract,agent,client,onboarding,cli,main,resources}/**/*.system.test.ts',
           ],
           exclude: extended,
         },

@@ -8,8 +8,8 @@ import { sliceMs } from '../agent/scheduler/slices.ts'
 import { calm } from '../agent/scheduler/surroundings.ts'
 import { holdsResources } from '../contract/index.ts'
 import { Rng } from '../raft/testing/rng.ts'
-import { generate, hostsFor, specOf, usualMix } from '../test/simulate/jobs.ts'
-import { Lab } from '../test/simulate/lab.ts'
+import { generate, hostsFor, specOf, usualMix } from '../test/scheduler-simulation/jobs.ts'
+import { Lab } from '../test/scheduler-simulation/lab.ts'
 import { type Goals, type Row, row } from './report.ts'
 
 export interface ScheduleOptions {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Experiment } from '../contract/api/objects.ts'
 import { ProblemError } from '../contract/api/problem.ts'
 import { makeAuthority } from './testing/certificates.ts'
-import { formatFingerprint } from '../onboarding/connection/trust.ts'
+import { formatFingerprint } from '../client/trust.ts'
 import { followCli, runCli, signedInCluster, startCli } from './testing/run-cli.ts'
 
 const spec = { name: 'train', command: 'true' }

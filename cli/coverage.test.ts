@@ -46,7 +46,7 @@ it('every API route has a CLI command or is listed as an exception', async () =>
     '../contract/api/image-upload.ts',
   ].map((name) => readFile(path.join(import.meta.dirname, name), 'utf8'))
   const source = (await Promise.all(texts)).join('\n')
-  // Every kind of resource gets all verbs but `set` from verbs/resources.ts.
+  // Every kind of resource gets all verbs but `set` from commands/resources.ts.
   const isGeneric = (id: string) => id in resourceRoutes && !id.endsWith('.put')
   const without = Object.keys(routes).filter((id) => !isGeneric(id) && !source.includes(`'${id}'`))
   expect(without).toEqual(Object.keys(routes).filter((id) => id in forOthers))

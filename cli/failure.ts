@@ -1,5 +1,5 @@
 import { ProblemError, type ProblemCode, problems, failedWith } from '../contract/api/problem.ts'
-import { HostError, type HostErrorCode } from '../onboarding/host-error.ts'
+import { HostError, type HostErrorCode } from '../client/host-error.ts'
 import { fieldLine, fieldName } from './field.ts'
 
 /** An error in how the command was called. The exit code is 2. */

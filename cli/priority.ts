@@ -5,7 +5,7 @@ const agentPriority = os.constants.priority.PRIORITY_ABOVE_NORMAL
 
 /**
  * Raises the CPU priority of this process and its children, so that busy tasks cannot starve the agent until it
- * looks unreachable. Task commands do not inherit it (agent/node/process/shim.ts).
+ * looks unreachable. Task commands do not inherit it (agent/node/runtimes/process/shim.ts).
  */
 export function raiseCpuPriority(): void {
   try {

@@ -2,7 +2,7 @@ import { Command, Option } from 'commander'
 import { commandTable } from './command-table.ts'
 import { findSubcommand, pathOf } from './synonyms.ts'
 import type { Tool } from './tool.ts'
-import { overview, summaryOf } from './verbs/help.ts'
+import { overview, summaryOf } from './commands/help/help.ts'
 
 const entries = Object.entries(commandTable).flatMap(([section, loaders]) =>
   Object.entries(loaders).map(([path, load]) => ({ section, words: path.split(' '), load })),

@@ -16,7 +16,7 @@ export {
 } from './checks/check.ts'
 export { check, preflight } from './checks/preflight.ts'
 export { repair } from './checks/repair.ts'
-export { HostError, type HostErrorCode, type HostKey, messageOf } from './host-error.ts'
+export { HostError, type HostErrorCode, type HostKey, messageOf } from '../client/host-error.ts'
 export { type Bundles, findBundles, openBundles } from './install/bundle.ts'
 export { install } from './install/install.ts'
 export type { Installation } from './install/installation.ts'

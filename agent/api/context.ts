@@ -24,13 +24,13 @@ import type { TrackingStore } from '../tracking/store.ts'
 import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
 import type { Submitters } from '../submitters/processes.ts'
-import type { LiveEventFiles } from '../node/tfevents/live.ts'
+import type { LiveEventFiles } from '../node/outputs/tfevents/live.ts'
 import type { Sandboxes } from './data/sandboxes.ts'
 import type { ProbedHost } from './doctor/probes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
 import type { ReplicationStatus } from '../store/upkeep/replication-status.ts'
-import type { Upstream } from '../node/images/upstream.ts'
-import type { UnsavedAccess } from '../node/unsaved/access.ts'
+import type { Upstream } from '../node/runtimes/docker/images/upstream.ts'
+import type { UnsavedAccess } from '../node/outputs/unsaved/access.ts'
 
 /** One step of a submission. It returns the changed spec, or nothing if it only checks. Throws ProblemError. */
 export type SpecStep = (

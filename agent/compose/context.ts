@@ -3,7 +3,7 @@ import type { AddressWatch } from '../peers/address-watch.ts'
 import type { addressesOf } from '../net/listen-address.ts'
 import type { DataFolder } from '../store/data-directory/data-folder.ts'
 import type { RecentLog } from '../http/recent-log.ts'
-import type { Runtime } from '../node/runtime.ts'
+import type { Runtime } from '../node/attempt/runtime.ts'
 import type { AgentOptions } from '../daemon/options.ts'
 import type { Versions } from '../upgrade/versions.ts'
 

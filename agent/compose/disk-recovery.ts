@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import type { Logger } from 'pino'
 import { identityIn } from '../store/data-directory/data-folder.ts'
-import { recoverDisk } from '../node/disk/recovery.ts'
-import { DockerEngine } from '../node/docker/engine.ts'
-import { DockerRuntime } from '../node/docker/runtime.ts'
-import { ProcessRuntime } from '../node/process/runtime.ts'
+import { recoverDisk } from '../node/watch/disk-recovery.ts'
+import { DockerEngine } from '../node/host/docker-engine.ts'
+import { DockerRuntime } from '../node/runtimes/docker/runtime.ts'
+import { ProcessRuntime } from '../node/runtimes/process/runtime.ts'
 import type { AgentOptions } from '../daemon/options.ts'
 
 /** Resolves when the agent can write to its data directory. Runs before any other part, because they all write. */

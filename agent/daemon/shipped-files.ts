@@ -5,11 +5,11 @@ const here = (file: string): string => fileURLToPath(new URL(file, import.meta.u
 /** Paths of the files that ship with the agent. Packaging replaces this module. */
 export const shippedFiles = {
   console: here('../../renderer/dist'),
-  watchdog: here('../node/lease/watchdog.ts'),
+  watchdog: here('../node/watch/lease/watchdog.ts'),
   portHolder: here('../gateway/port-holder-process.ts'),
-  copier: here('../node/docker/copier.ts'),
-  shim: here('../node/process/shim.ts'),
-  pathWalker: here('../node/mounts/walker.ts'),
+  copier: here('../node/runtimes/docker/copier.ts'),
+  shim: here('../node/runtimes/process/shim.ts'),
+  pathWalker: here('../node/host/mounts/walker.ts'),
   shareChild: here('../store/shares/child.ts'),
   trackingWorker: here('../tracking/sqlite/worker.ts'),
   digestWorker: here('../store/trees/digest-worker.ts'),

@@ -2,10 +2,10 @@ import { beforeEach, expect, it } from 'vitest'
 import type { Sharing } from '../../contract/index.ts'
 import { openAiVariables } from '../../contract/serving/task-key.ts'
 import { admin } from '../api/testing/world.ts'
-import { newToken } from '../node/task/environment.ts'
 import { sha256Of } from '../pki/crypto/seal.ts'
 import type { WorkloadRow } from '../state/state.ts'
 import { Rig } from './testing/rig.ts'
+import { newToken } from '../node/attempt/records.ts'
 
 let rig: Rig
 let jobs = 0

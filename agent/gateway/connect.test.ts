@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { buffer, text } from 'node:stream/consumers'
 import { Map as Rows } from 'immutable'
 import { afterEach, expect, test, vi } from 'vitest'
-import { AttemptPorts, TaskPorts } from '../node/ports/task-ports.ts'
+import { AttemptPorts, TaskPorts } from '../node/attempt/task-ports.ts'
 import { taskRow } from '../node/testing/rows.ts'
 import { cleanUp, closed, Inbox, later, startAgent } from '../peers/testing/agent.ts'
 import { alpn } from '../peers/tls.ts'

@@ -1,7 +1,7 @@
 import type { TaskRow } from '../state/state.ts'
-import { attemptKey } from './key.ts'
-import type { Observed } from './runtime.ts'
-import type { AttemptRecord, AttemptRecords } from './task/records.ts'
+import { attemptKey } from './attempt/key.ts'
+import type { Observed } from './attempt/runtime.ts'
+import type { AttemptRecord, AttemptRecords } from './attempt/records.ts'
 
 type Wanted = (key: string) => boolean
 

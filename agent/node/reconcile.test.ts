@@ -15,7 +15,7 @@ import { DoubleRuntime } from './testing/runtime.ts'
 import { workloadRow, resources, taskRow } from './testing/rows.ts'
 import { entriesOf, manifestOf } from '../store/testing/trees.ts'
 import { NodeReconciler } from './reconcile.ts'
-import { type Exit, StartFailure } from './runtime.ts'
+import { type Exit, StartFailure } from './attempt/runtime.ts'
 import { because } from '../cluster/testing/reasons.ts'
 
 const task = 'exp-1-worker-0'

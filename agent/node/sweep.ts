@@ -1,7 +1,7 @@
 import type { Logger } from 'pino'
-import { attemptKey } from './key.ts'
-import type { Observed, Runtime } from './runtime.ts'
-import { cleanUp, type CleanUpContext, type EndedAttempt } from './unsaved/clean-up.ts'
+import { attemptKey } from './attempt/key.ts'
+import type { Observed, Runtime } from './attempt/runtime.ts'
+import { cleanUp, type CleanUpContext, type EndedAttempt } from './outputs/unsaved/clean-up.ts'
 
 export interface SweeperOptions extends CleanUpContext {
   readonly runtimes: readonly Runtime[]

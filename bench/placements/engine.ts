@@ -1,4 +1,4 @@
-import type { Exit, Found, Launch, Runtime } from '../../agent/node/runtime.ts'
+import type { Exit, Found, Launch, Runtime } from '../../agent/node/attempt/runtime.ts'
 
 /** A double of an engine: nothing runs, and every task ends well after so long. */
 export function pretendingEngine(taskMs: number): Runtime {

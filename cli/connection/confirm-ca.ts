@@ -4,14 +4,14 @@ import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { confirm } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
-import { isLoopback } from '../../onboarding/connection/address.ts'
+import { isLoopback } from '../../client/address.ts'
 import {
   type CaCertificate,
   discoverCa,
   formatFingerprint,
   readCa,
   readFingerprint,
-} from '../../onboarding/connection/trust.ts'
+} from '../../client/trust.ts'
 
 export interface TrustOptions {
   ca?: string

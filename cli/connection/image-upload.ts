@@ -14,7 +14,7 @@ import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { UsageError } from '../failure.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
-import type { Transport } from '../../onboarding/connection/transport.ts'
+import type { Transport } from '../../client/transport.ts'
 
 /** How long the agent that has the upload is waited for, in ms. */
 const uploadTimeoutMs = 60_000

@@ -4,10 +4,10 @@ import { formatDuration } from '../../contract/grammar/duration.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
-import { isLoopback, memberOrigins, originOf } from '../../onboarding/connection/address.ts'
+import { isLoopback, memberOrigins, originOf } from '../../client/address.ts'
 import { type Config, type Context, findContext, loadConfig } from './config.ts'
-import { Transport, type TransportOptions } from '../../onboarding/connection/transport.ts'
-import { readCa } from '../../onboarding/connection/trust.ts'
+import { Transport, type TransportOptions } from '../../client/transport.ts'
+import { readCa } from '../../client/trust.ts'
 
 export interface Connection {
   readonly client: Client

@@ -1,7 +1,7 @@
 import type { Terminal } from '../terminal.ts'
 import { loadConfig, saveConfig } from './config.ts'
 import type { Connection } from './open.ts'
-import { fetchRotatedCa, readCa } from '../../onboarding/connection/trust.ts'
+import { fetchRotatedCa, readCa } from '../../client/trust.ts'
 
 /**
  * Saves the cluster's new CA certificate after a rotation, in every context of that cluster. The new certificate

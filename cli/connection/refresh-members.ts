@@ -1,4 +1,4 @@
-import { memberOrigins } from '../../onboarding/connection/address.ts'
+import { memberOrigins } from '../../client/address.ts'
 import type { Terminal } from '../terminal.ts'
 import { loadConfig, saveConfig } from './config.ts'
 import type { Connection } from './open.ts'

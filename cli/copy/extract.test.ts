@@ -4,7 +4,7 @@ import path from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { tarEnd, tarHeader, tarPadding } from '../../contract/trees/tar-writer.ts'
-import { remoteOf } from '../verbs/cp.ts'
+import { remoteOf } from '../commands/connect/cp.ts'
 import { extract } from './extract.ts'
 import type { TarEntry } from './tar-format.ts'
 

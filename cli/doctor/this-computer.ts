@@ -3,8 +3,8 @@ import { connect } from 'node:net'
 import type { DoctorCheck, DoctorEvent } from '../../contract/cluster/doctor.ts'
 import { dialMs, failed, judgePorts, skipped } from '../../contract/cluster/doctor-results.ts'
 import { message } from '../../contract/messages/cluster.ts'
-import { isLoopback } from '../../onboarding/connection/address.ts'
-import type { Transport } from '../../onboarding/connection/transport.ts'
+import { isLoopback } from '../../client/address.ts'
+import type { Transport } from '../../client/transport.ts'
 
 /** Generous, because the event may have waited in a proxy. */
 const mostClockSeconds = 60

@@ -16,7 +16,7 @@ import {
 import { type Context, findContext, loadConfig } from '../connection/config.ts'
 import { connect, type Connection } from '../connection/open.ts'
 import { refreshMembers } from '../connection/refresh-members.ts'
-import { readCa } from '../../onboarding/connection/trust.ts'
+import { readCa } from '../../client/trust.ts'
 import { plain } from '../output/table.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'

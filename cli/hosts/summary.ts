@@ -1,6 +1,6 @@
 import { counted } from '../../contract/grammar/counted.ts'
-import { routeArguments } from '../../onboarding/ssh/target.ts'
-import { formatFingerprint } from '../../onboarding/connection/trust.ts'
+import { routeArguments } from '../../client/ssh-target.ts'
+import { formatFingerprint } from '../../client/trust.ts'
 import { plain } from '../output/table.ts'
 import type { CreateResult } from './host-batch.ts'
 

@@ -41,7 +41,7 @@ test('reads the requirements file that a conda file includes', async () => {
 })
 
 test('rejects pip requirements with a password, or that include .env or a file outside the project', async () => {
-  const outside = path.join(import.meta.dirname, '../../agent/node/detect/fixtures/topo-k80.txt')
+  const outside = path.join(import.meta.dirname, '../../agent/node/host/detect/fixtures/topo-k80.txt')
   await expect(kernelOf({ 'requirements.txt': `-r ${outside}` })).rejects.toThrow('is outside')
   await expect(kernelOf({ 'requirements.txt': '-r .env', '.env': 'KEY=1' })).rejects.toThrow('Cannot include')
   await expect(kernelOf({ 'requirements.txt': '-i https://ana:pw@index.lab\nsix' })).rejects.toThrow(

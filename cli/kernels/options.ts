@@ -5,9 +5,9 @@ import path from 'node:path'
 import type { Command } from 'commander'
 import { countPackages, type RunKernel } from '../../contract/kernels/kernel.ts'
 import { encodeName } from '../../contract/trees/path.ts'
-import type { Listing } from '../pack/listing.ts'
+import type { Listing } from '../code-upload/listing.ts'
 import type { Terminal } from '../terminal.ts'
-import { repeated } from '../verbs/options.ts'
+import { repeated } from '../commands/options.ts'
 
 export interface KernelOptions {
   kernel?: string | false

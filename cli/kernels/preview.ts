@@ -8,7 +8,7 @@ import { encodeName, nameOf, parentOf } from '../../contract/trees/path.ts'
 import { parseSpec } from '../../contract/workload/spec.ts'
 import { choicesText } from '../output/chosen-files.ts'
 import { plain } from '../output/table.ts'
-import type { Listing } from '../pack/listing.ts'
+import type { Listing } from '../code-upload/listing.ts'
 import type { Terminal } from '../terminal.ts'
 import { projectAbove, workspaceOf } from './project-requirements.ts'
 

@@ -13,7 +13,7 @@ import { type Column, plain, table } from '../output/table.ts'
 import { textOf } from '../spec/read.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool } from '../tool.ts'
-import { repeated } from '../verbs/options.ts'
+import { repeated } from '../commands/options.ts'
 import { callEndpoint, printResponse } from './gateway.ts'
 
 interface CallOptions extends CommonOptions {

@@ -2,8 +2,8 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { Deployment, type Endpoint, type EndpointInput } from '../../contract/kinds/endpoint.ts'
 import { parseHubSource } from '../../contract/serving/hub.ts'
 import { importFromHub } from '../connection/hub-import.ts'
-import { type RegisterContext, registerModel } from '../kinds/register-model.ts'
-import { nameFrom } from '../verbs/run.ts'
+import { type RegisterContext, registerModel } from '../commands/serving/register-model.ts'
+import { nameFrom } from '../commands/experiments/run.ts'
 import type { ModelSource } from './sources.ts'
 
 /** Returns a source's version, and registers it if needed. The agent refuses a download that `endpoint` could not serve. */

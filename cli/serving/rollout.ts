@@ -7,7 +7,7 @@ import { followBuilds } from '../kernels/follow.ts'
 import { ProgressLine } from '../output/progress.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
-import { orInterrupt } from '../verbs/follow.ts'
+import { orInterrupt } from '../commands/experiments/follow.ts'
 import { printReplicaLog } from './logs.ts'
 import { isActive } from './replicas.ts'
 

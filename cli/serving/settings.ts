@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import { defaultSettings, type EndpointPatch, maxReplicas } from '../../contract/kinds/endpoint.ts'
-import { durationOption, graceOption, integerOption } from '../verbs/options.ts'
+import { durationOption, graceOption, integerOption } from '../commands/options.ts'
 
 const replicas = integerOption(1, maxReplicas)
 

@@ -6,11 +6,11 @@ import { ModelRef, splitModelRef } from '../../contract/kinds/model.ts'
 import { parseHubSource } from '../../contract/serving/hub.ts'
 import { encodeName } from '../../contract/trees/path.ts'
 import { UsageError, ifMissing } from '../failure.ts'
-import { isLocalPath, loggedModelPrefix } from '../kinds/register-model.ts'
-import { listDirectory, type Listing } from '../pack/listing.ts'
-import { showListing } from '../pack/notices.ts'
+import { isLocalPath, loggedModelPrefix } from '../commands/serving/register-model.ts'
+import { listDirectory, type Listing } from '../code-upload/listing.ts'
+import { showListing } from '../code-upload/notices.ts'
 import type { Terminal } from '../terminal.ts'
-import { nameFrom } from '../verbs/run.ts'
+import { nameFrom } from '../commands/experiments/run.ts'
 
 /** A registered model (`ref`), or a source to register under `name` (`from`). A local source is an absolute path. */
 export type ModelSource = { name: string } & ({ ref: string; from?: never } | { from: string; ref?: never })

@@ -10,7 +10,7 @@ import { toolsPath } from '../../contract/kernels/kernel.ts'
 import type { ShellRequest } from '../../contract/workload/shells.ts'
 import type { Connection } from '../connection/open.ts'
 import { describeFailure } from '../failure.ts'
-import { connectToPort } from '../verbs/port-forward.ts'
+import { connectToPort } from '../commands/connect/port-forward.ts'
 
 interface Target {
   readonly connection: Connection

@@ -7,7 +7,7 @@ import { makeDirectory } from '../connection/directory.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
-import { orInterrupt } from '../verbs/follow.ts'
+import { orInterrupt } from '../commands/experiments/follow.ts'
 import { PartFile } from './part-file.ts'
 import { readBody, untilComplete } from './reconnect.ts'
 

@@ -10,7 +10,7 @@ import type { Connection } from '../connection/open.ts'
 import { ProgressLine } from '../output/progress.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
-import { orInterrupt } from '../verbs/follow.ts'
+import { orInterrupt } from '../commands/experiments/follow.ts'
 import { type LocalEntry, metadataOf, reading, stampOf } from './scan.ts'
 import { unchanged, type UploadCache } from './upload-cache.ts'
 

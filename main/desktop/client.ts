@@ -1,5 +1,5 @@
 import { type Client, createClient } from '../../contract/api/client.ts'
-import { Transport, type TransportOptions } from '../../onboarding/connection/transport.ts'
+import { Transport, type TransportOptions } from '../../client/transport.ts'
 
 const hints = { untrusted: 'If the cluster was recreated, add the connection again.' }
 

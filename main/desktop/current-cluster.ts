@@ -1,5 +1,5 @@
 import { ProblemError } from '../../contract/api/problem.ts'
-import type { Transport } from '../../onboarding/connection/transport.ts'
+import type { Transport } from '../../client/transport.ts'
 import { openTransport } from './client.ts'
 import type { Profile } from './profiles.ts'
 

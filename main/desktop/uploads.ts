@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
-import { readGitRules } from '../../cli/pack/git-rules.ts'
+import { readGitRules } from '../../cli/code-upload/git-rules.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
 
 /** Gives the page the ignore rules that are outside a chosen directory. */

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net'
 import { formatPorts, type PortRange, portRanges } from '../../contract/cluster/ports.ts'
 import { message } from '../../contract/messages/hosts.ts'
-import { isLoopback } from '../connection/address.ts'
+import { isLoopback } from '../../client/address.ts'
 import type { Finding, Probe } from './check.ts'
 import { factsOf } from './facts.ts'
 import { contains, covers, firewalldZones, type Rule, ufwRules } from './firewall-rules.ts'

@@ -1,6 +1,6 @@
 import { message, verbatim } from '../../contract/messages/hosts.ts'
 import type { Host } from '../ssh/host.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 import {
   type Check,
   type CheckId,

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { message } from '../../contract/messages/hosts.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 import { fixLog, quoted, undoFile } from '../install/on-host.ts'
 import type { Host } from '../ssh/host.ts'
 import type { Check, CheckId, CheckOptions } from './check.ts'

@@ -5,7 +5,7 @@ import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/hosts.ts'
 import { factsOf } from '../checks/facts.ts'
 import { platformOn } from '../checks/preflight.ts'
-import { HostError, messageOf } from '../host-error.ts'
+import { HostError, messageOf } from '../../client/host-error.ts'
 import type { Host } from '../ssh/host.ts'
 import { waitForNode, nodeOn, pauseAfter } from './member.ts'
 import {

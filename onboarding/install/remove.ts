@@ -1,6 +1,6 @@
 import type { Client } from '../../contract/api/client.ts'
 import { message, render } from '../../contract/messages/hosts.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 import type { Host } from '../ssh/host.ts'
 import { nodeOn } from './member.ts'
 import { uploadDirectoryScript, removeScript } from './on-host.ts'

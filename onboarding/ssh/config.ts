@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import os from 'node:os'
 import { promisify } from 'node:util'
 import { message, verbatim } from '../../contract/messages/hosts.ts'
-import { HostError } from '../host-error.ts'
-import { parseTarget, sshArguments } from './target.ts'
+import { HostError } from '../../client/host-error.ts'
+import { parseTarget, sshArguments } from '../../client/ssh-target.ts'
 
 /** A destination with the user's OpenSSH configuration applied. See ssh_config(5). */
 export interface Target {

@@ -9,14 +9,14 @@ import ssh2, {
 } from 'ssh2'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/hosts.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 import { resolveTarget, type Target } from './config.ts'
 import { type HostKeyVerifier, hostKeyVerifier } from './host-key.ts'
 import { type Host, type Link, type Rights, runOn, tryPassword } from './host.ts'
 import { keysOf } from './known-hosts.ts'
 import { authMethods, type Login } from './login.ts'
 import { openSshLink } from './openssh.ts'
-import { forward, streamOf } from './tunnel.ts'
+import { forward, streamOf } from '../../client/ssh-tunnel.ts'
 import { upload } from './upload.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { message } from '../../contract/messages/hosts.ts'
-import { HostError, type HostKey } from '../host-error.ts'
+import { HostError, type HostKey } from '../../client/host-error.ts'
 import { algorithmOf, fingerprintOf, type KnownKey, remember } from './known-hosts.ts'
 
 /** Verifies the key that a host presents. */

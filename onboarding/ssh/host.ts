@@ -1,6 +1,6 @@
 import type { Duplex, Readable } from 'node:stream'
 import { message } from '../../contract/messages/hosts.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 import type { File } from './upload.ts'
 
 /** A remote command's stdin and stdout. It emits `exit` with the exit code. */

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import type { AnyAuthMethod } from 'ssh2'
 import ssh2 from 'ssh2'
 import { message } from '../../contract/messages/hosts.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 import type { Target } from './config.ts'
 
 /** The credentials for a host. Passwords are sent only to that host, and are never stored. */

@@ -2,11 +2,11 @@ import { spawn } from 'node:child_process'
 import { createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { message } from '../../contract/messages/hosts.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 import type { Link } from './host.ts'
 import type { Login } from './login.ts'
-import { sshArguments } from './target.ts'
-import { streamOf } from './tunnel.ts'
+import { sshArguments } from '../../client/ssh-target.ts'
+import { streamOf } from '../../client/ssh-tunnel.ts'
 
 const settings = [
   'BatchMode=yes',

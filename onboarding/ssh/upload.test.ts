@@ -5,7 +5,7 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { startSshServer } from '../testing/ssh-server.ts'
 import { connect } from './connect.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 
 const mib = 1024 * 1024
 

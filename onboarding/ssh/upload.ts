@@ -1,7 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import type { Client, SFTPWrapper } from 'ssh2'
 import { message } from '../../contract/messages/hosts.ts'
-import { HostError } from '../host-error.ts'
+import { HostError } from '../../client/host-error.ts'
 
 const chunk = 32 * 1024
 /** The number of concurrent writes, which hides network latency. */

@@ -121,15 +121,15 @@ export function packagesIn(result: Awaited<ReturnType<typeof build>>): Set<strin
 /** Bundles the CLI with the agent, and each of the programs that the agent starts into one file. */
 export async function bundleCode(outDir: string, version: string): Promise<Set<string>> {
   const cli = await bundle('submarine', 'cli/index.ts', outDir, version, { codeSplitting: true })
-  const shim = await bundle('shim', 'agent/node/process/shim.ts', outDir, version)
-  const watchdog = await bundle('watchdog', 'agent/node/lease/watchdog.ts', outDir, version)
+  const shim = await bundle('shim', 'agent/node/runtimes/process/shim.ts', outDir, version)
+  const watchdog = await bundle('watchdog', 'agent/node/watch/lease/watchdog.ts', outDir, version)
   const holder = await bundle('port-holder', 'agent/gateway/port-holder-process.ts', outDir, version)
-  const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, version)
+  const walker = await bundle('path-walker', 'agent/node/host/mounts/walker.ts', outDir, version)
   const share = await bundle('share-child', 'agent/store/shares/child.ts', outDir, version)
   const tracking = await bundle('tracking-worker', 'agent/tracking/sqlite/worker.ts', outDir, version)
   const yaml = await bundle('yaml-worker', 'agent/http/yaml-worker.ts', outDir, version)
   const digest = await bundle('digest-worker', 'agent/store/trees/digest-worker.ts', outDir, version)
-  const copier = await bundle('copier', 'agent/node/docker/copier.ts', outDir, version)
+  const copier = await bundle('copier', 'agent/node/runtimes/docker/copier.ts', outDir, version)
   const sandbox = await bundle(
     'main',
     'agent/sandbox/program/main.ts',

@@ -40,7 +40,7 @@ fail() {
   exit 1
 }
 
-# say_missing pip|conda reads requirements, and prints them for agent/node/failure/mirror-misses.ts.
+# say_missing pip|conda reads requirements, and prints them for agent/node/outputs/failure/mirror-misses.ts.
 say_missing() { sed -n "s/^ *[A-Za-z0-9_].*/Needed from the mirror ($1${version:+, Python $version}): &/p"; }
 
 # Conda packages must be solved together, so all are listed. Without Python, the pip packages cannot be checked either.

@@ -1,6 +1,6 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { identify, isAlive, type ProcessId } from '../../agent/node/process/proc.ts'
+import { identify, isAlive, type ProcessId } from '../../agent/node/host/proc.ts'
 import { findNode } from '../../cli/node24.js'
 import type { Client } from '../../contract/index.ts'
 import { eventually } from '../cluster/lab.ts'

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { bootId } from '../../agent/node/process/proc.ts'
+import { bootId } from '../../agent/node/host/proc.ts'
 import { type Agent, endTasksIn, eventually, Lab } from './lab.ts'
 
 let lab: Lab

@@ -18,8 +18,8 @@ import {
   ProblemError,
 } from '../../contract/index.ts'
 import { findNode } from '../../cli/node24.js'
-import { filesIn, type Running } from '../../agent/node/process/folder.ts'
-import { isAlive, signalGroup } from '../../agent/node/process/proc.ts'
+import { filesIn, type Running } from '../../agent/node/runtimes/process/folder.ts'
+import { isAlive, signalGroup } from '../../agent/node/host/proc.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { isAlive, isStopped } from '../../agent/node/process/proc.ts'
+import { isAlive, isStopped } from '../../agent/node/host/proc.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import type { Experiment, ExperimentInput } from '../../contract/index.ts'
 import { type Agent, eventually, Lab } from './lab.ts'

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import { afterEach, describe, expect, it } from 'vitest'
 import { alpn } from '../../agent/peers/tls.ts'
-import { isAlive } from '../../agent/node/process/proc.ts'
+import { isAlive } from '../../agent/node/host/proc.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
 
 let lab: Lab | undefined

@@ -7,22 +7,22 @@ import net, { type AddressInfo } from 'node:net'
 import path from 'node:path'
 import pino from 'pino'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { claimFile } from '../../agent/node/docker/copier-process.ts'
-import { isAlive, type ProcessId } from '../../agent/node/process/proc.ts'
-import { DockerEngine, gone } from '../../agent/node/docker/engine.ts'
-import { networkName } from '../../agent/node/docker/network.ts'
-import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
-import { taskHost } from '../../agent/node/docker/spec.ts'
-import { detectInventory } from '../../agent/node/detect/inventory.ts'
+import { claimFile } from '../../agent/node/runtimes/docker/copier-process.ts'
+import { isAlive, type ProcessId } from '../../agent/node/host/proc.ts'
+import { DockerEngine, gone } from '../../agent/node/host/docker-engine.ts'
+import { networkName } from '../../agent/node/runtimes/docker/network.ts'
+import { DockerRuntime } from '../../agent/node/runtimes/docker/runtime.ts'
+import { taskHost } from '../../agent/node/runtimes/docker/spec.ts'
+import { detectInventory } from '../../agent/node/host/detect/inventory.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../../agent/node/testing/store.ts'
 import { DoubleCluster } from '../../agent/node/testing/cluster.ts'
 import { workloadRow, taskRow } from '../../agent/node/testing/rows.ts'
-import { sinceBoot, writeDeadlines } from '../../agent/node/lease/deadlines.ts'
-import { ensureWatchdog, watchdogOf } from '../../agent/node/lease/watchdog-process.ts'
-import { pauseMarkOf } from '../../agent/node/lease/pause-marks.ts'
+import { sinceBoot, writeDeadlines } from '../../agent/node/host/lease-deadlines.ts'
+import { ensureWatchdog, watchdogOf } from '../../agent/node/watch/lease/watchdog-process.ts'
+import { pauseMarkOf } from '../../agent/node/watch/lease/pause-marks.ts'
 import { logRecords } from '../../agent/node/testing/log.ts'
 import { NodeReconciler } from '../../agent/node/reconcile.ts'
-import type { Exit, Found, Launch } from '../../agent/node/runtime.ts'
+import type { Exit, Found, Launch } from '../../agent/node/attempt/runtime.ts'
 import type { LogRecord } from '../../agent/store/store.ts'
 import { isFinal } from '../../contract/index.ts'
 import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
@@ -173,7 +173,7 @@ describe('containers on a real engine', needs.engine, () => {
 
   test("runs a task as its owner instead of the image's USER, with a writable /output", async () => {
     // Create the directories in the same way as the reconciler.
-    const { AttemptFolders } = await import('../../agent/node/task/folders.ts')
+    const { AttemptFolders } = await import('../../agent/node/attempt/folders.ts')
     const directories = new AttemptFolders(directory)
     await directories.open()
     const created = await directories.make('t', 1, undefined)
@@ -266,7 +266,7 @@ describe('containers on a real engine', needs.engine, () => {
     expect(again).toEqual(first)
     await engine.docker.getContainer(first.handle).remove({ force: true })
 
-    const { containerSpec } = await import('../../agent/node/docker/spec.ts')
+    const { containerSpec } = await import('../../agent/node/runtimes/docker/spec.ts')
     const host = { cpus: 1, cpuQuota: true, network: 'bridge' } as const
     const { id } = await engine.docker.createContainer(
       containerSpec(launch(script), baseImageTag, owner, host),

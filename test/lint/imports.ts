@@ -64,7 +64,7 @@ function violationsIn(graph: Graph): Finding[] {
   return [...graph].flatMap(([file, imports]) => {
     const directory = directoryOf(file)
     if (!(directory in directories) || file.endsWith('.test.ts')) return []
-    if (directory in layers && !isTestCode(file) && !layerOf(file))
+    if (!isTestCode(file) && layeredParents(file).some((parent) => !layerOf(file, parent)))
       return [{ file, line: 1, message: 'This file belongs to no layer. Add it to test/lint/layers.ts.' }]
     return imports.flatMap(({ target, line }) => {
       const message = violation(file, target)
@@ -82,16 +82,22 @@ function violation(file: string, target: string): string | undefined {
       : `${directory} must not import ${target}.`
   }
   if (upwardImports[file] === target) return undefined
-  const from = layerOf(file)
-  const to = layerOf(target)
-  if (!from || from === to || (to && from.mayImport.includes(to.name))) return undefined
-  return `The ${from.name} layer must not import ${target} (${to ? `${to.name} layer` : 'no layer'}).`
+  for (const parent of layeredParents(file).filter((one) => target.startsWith(one))) {
+    const from = layerOf(file, parent)
+    const to = layerOf(target, parent)
+    if (!from || from === to || (to && from.mayImport.includes(to.name))) continue
+    return `The ${from.name} layer must not import ${target} (${to ? `${to.name} layer` : 'no layer'}).`
+  }
+  return undefined
 }
+
+const layeredParents = (file: string) => Object.keys(layers).filter((parent) => file.startsWith(parent))
 
 const directoryOf = (file: string) => file.slice(0, file.indexOf('/') + 1)
 
 const compiled = Object.entries(layers).flatMap(([directory, rows]) =>
   rows.map(([name, paths, mayImport]) => ({
+    directory,
     name,
     mayImport: mayImport.split(' '),
     pattern: new RegExp(
@@ -100,5 +106,7 @@ const compiled = Object.entries(layers).flatMap(([directory, rows]) =>
   })),
 )
 
-const layerOf = (file: string) =>
-  isTestCode(file) ? undefined : compiled.find(({ pattern }) => pattern.test(file))
+const layerOf = (file: string, parent: string) =>
+  isTestCode(file)
+    ? undefined
+    : compiled.find(({ directory, pattern }) => directory === parent && pattern.test(file))

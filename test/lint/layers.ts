@@ -5,10 +5,11 @@ export const directories: Readonly<Record<string, readonly string[]>> = {
   'raft/': [],
   'contract/': [],
   'agent/': ['raft/index.ts', 'contract/'],
-  'onboarding/': ['contract/'],
+  'client/': ['contract/'],
+  'onboarding/': ['contract/', 'client/'],
   'sdk/': ['contract/'],
-  'cli/': ['contract/', 'onboarding/'],
-  'main/': ['contract/', 'onboarding/', 'cli/pack/git-rules.ts'],
+  'cli/': ['contract/', 'client/', 'onboarding/'],
+  'main/': ['contract/', 'client/', 'onboarding/', 'cli/code-upload/git-rules.ts'],
   'renderer/': ['contract/', 'main/bridge/'],
 }
 
@@ -16,7 +17,7 @@ export const directories: Readonly<Record<string, readonly string[]>> = {
 export type Layer = readonly [name: string, paths: string, mayImport: string]
 
 /**
- * The layers inside a top-level directory. A file belongs to the first layer that matches it. Tests and `testing/`
+ * The layers inside a directory. A file belongs to the first layer that matches it. Tests and `testing/`
  * directories belong to no layer: they may import any, and no layer may import them.
  */
 // prettier-ignore
@@ -58,6 +59,22 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['gateway',     'gateway/',               'base crypto state interface peers monitoring node api kind-rules kinds'],
     ['http',        'http/',                  'base interface monitoring api kinds compat gateway'],
     ['compose',     'compose/',               'base crypto storages state interface store peers pki cluster recovery monitoring scheduler plan-loop submitters controllers upgrade node api kind-rules kinds compat gateway http'],
+  ],
+  'agent/node/': [
+    ['host',        'host/',                  ''],
+    ['attempt',     'attempt/',               'host'],
+    ['environment', 'environment/',           'host attempt'],
+    ['docker',      'runtimes/docker/',       'host attempt environment'],
+    ['process',     'runtimes/process/',      'host attempt environment'],
+    ['remote',      'runtimes/remote/',       'host attempt environment'],
+    ['runtimes',    'runtimes/*.ts',          'host attempt process'],
+    ['image-build', 'image-build/',           'host attempt docker'],
+    ['inputs',      'inputs/',                'host attempt'],
+    ['volumes',     'volumes/',               'host attempt environment inputs'],
+    ['outputs',     'outputs/',               'host attempt environment inputs'],
+    ['launch',      'launch/',                'host attempt environment docker remote image-build inputs'],
+    ['watch',       'watch/',                 'host attempt environment docker process launch'],
+    ['reconcile',   '*.ts',                   'host attempt environment runtimes inputs volumes outputs launch watch'],
   ],
 }
 

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import type { Edit } from '../model/load.ts'
-import type { Report } from '../model/search.ts'
+import type { Edit } from '../raft-model-check/load.ts'
+import type { Report } from '../raft-model-check/search.ts'
 
 interface Result {
   readonly states: number
@@ -11,7 +11,7 @@ interface Result {
 
 /** Runs the search in its own process, because it rewrites the core's private fields at load time. */
 function search(...args: string[]): Result {
-  const main = path.join(import.meta.dirname, '../model/main.ts')
+  const main = path.join(import.meta.dirname, '../raft-model-check/main.ts')
   const run = spawnSync(process.execPath, ['--max-old-space-size=2000', main, '--json', ...args], {
     encoding: 'utf8',
     maxBuffer: 1 << 24,

@@ -1,6 +1,6 @@
-// Plants each known Raft bug (test/sim/mutations) and checks that the simulation finds it.
+// Plants each known Raft bug (test/raft-simulation/mutations) and checks that the simulation finds it.
 import { expect, test } from 'vitest'
-import { hunt, readMutations } from '../sim/mutants.ts'
+import { hunt, readMutations } from '../raft-simulation/mutants.ts'
 
 /** These must be found within 50 seeds, and the others within 500. */
 const obvious = ['ack-before-sync', 'checksum-not-looked-at', 'even-quorum', 'leader-counts-itself']

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { expectSeedsToPass } from '../sim/expect-seeds.ts'
+import { expectSeedsToPass } from '../raft-simulation/expect-seeds.ts'
 
 /** Every one of these must happen in some seed. Otherwise the simulation no longer covers it. */
 const SOMETIMES = [

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { checks } from '../simulate/checks/all.ts'
-import { tryCases } from '../simulate/checks/check.ts'
+import { checks } from '../scheduler-simulation/checks/all.ts'
+import { tryCases } from '../scheduler-simulation/checks/check.ts'
 
 // A tenth of the cases of `npm run simulate -- --check`, which takes an hour.
 test.each(checks.map((check) => ({ ...check, count: check.many / 10 })))(

@@ -64,7 +64,7 @@ test.each(globSync(['README.md', '{docs/guide,docs/admin,examples}/**/*.md'], { 
 
 test('messages, scripts and documentation mention only CLI commands that exist', async () => {
   const files = globSync(
-    '{agent,cli,contract,docs,examples,main,onboarding,renderer,resources,sdk}/**/*.{ts,svelte,py,sh,md,yaml}',
+    '{agent,cli,client,contract,docs,examples,main,onboarding,renderer,resources,sdk}/**/*.{ts,svelte,py,sh,md,yaml}',
     { cwd: root },
   )
   const source = files

@@ -78,6 +78,10 @@ describe('layers', () => {
     ['agent/scheduler/a.ts', 'agent/scheduler/planner.ts'],
     ['agent/node/a.ts', 'agent/http/a.ts'],
     ['agent/node/a.ts', 'agent/cluster/member.ts'],
+    ['agent/node/host/a.ts', 'agent/node/attempt/a.ts'],
+    ['agent/node/host/a.ts', 'agent/api/a.ts'],
+    ['agent/node/runtimes/remote/a.ts', 'agent/node/runtimes/docker/a.ts'],
+    ['agent/node/launch/a.ts', 'agent/node/task-runner.ts'],
     ['agent/http/a.ts', 'agent/compose/a.ts'],
     ['agent/api/a.ts', 'agent/api/testing/a.ts'],
   ])('the linter forbids %s to import %s', (file, target) => {
@@ -88,12 +92,14 @@ describe('layers', () => {
     ['renderer/a.ts', 'main/bridge/a.ts'],
     ['agent/state/apply.ts', 'agent/kinds/rules.ts'],
     ['agent/node/a.ts', 'agent/cluster/cluster.ts'],
+    ['agent/node/launch/a.ts', 'agent/node/inputs/a.ts'],
     ['agent/main.ts', 'agent/compose/a.ts'],
     ['agent/state/a.test.ts', 'test/setup/a.ts'],
   ])('the linter allows %s to import %s', (file, target) => expect(check(file, target)).toEqual([]))
 
   it('the linter reports a source directory that is not assigned to an architecture layer', () => {
-    expect(check('agent/new/a.ts', 'contract/a.ts')).toEqual([expect.stringContaining('belongs to no layer')])
+    for (const file of ['agent/new/a.ts', 'agent/node/new/a.ts'])
+      expect(check(file, 'contract/a.ts')).toEqual([expect.stringContaining('belongs to no layer')])
   })
 })
 

@@ -5,7 +5,7 @@ import { serve, type Served } from '../../agent/http/testing/served.ts'
 import { replicaFamily, trafficFamilies } from '../../agent/monitoring/endpoints.ts'
 import { endpointOf, type EndpointRow } from '../../agent/state/endpoints.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
-import { createTrialKey } from '../../cli/verbs/api-key.ts'
+import { createTrialKey } from '../../cli/commands/serving/api-key.ts'
 import { createClient, ProblemError } from '../../contract/index.ts'
 
 let served: Served

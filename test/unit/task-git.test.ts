@@ -3,7 +3,7 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { runCli, signedInCluster } from '../../cli/testing/run-cli.ts'
-import { createRepository } from '../../agent/node/git/repository.ts'
+import { createRepository } from '../../agent/node/inputs/git/repository.ts'
 import { gitRecordPath } from '../../contract/workload/git-record.ts'
 import { needs } from '../setup/needs.ts'
 

@@ -8,8 +8,8 @@ import { defineConfig } from 'vitest/config'
 const root = path.join(import.meta.dirname, '../..')
 const files = globSync(
   [
-    '{raft,contract,agent,onboarding,cli,main,renderer,resources,bench}/**/*.test.ts',
-    'test/{unit,sim,model,simulate,history}/**/*.test.ts',
+    '{raft,contract,agent,client,onboarding,cli,main,renderer,resources,bench}/**/*.test.ts',
+    'test/{unit,raft-simulation,raft-model-check,scheduler-simulation,history}/**/*.test.ts',
   ],
   { cwd: root, exclude: ['**/*.system.test.ts'] },
 ).map((file) => file.replaceAll(path.sep, '/'))

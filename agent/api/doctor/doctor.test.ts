@@ -26,7 +26,7 @@ describe('the doctor', () => {
     const judge = (output: string, ok = true) => wrongGpus({ devices, smi: { ok, output } }, gpu)?.message
     expect(judge('GPU 0: L4 (UUID: GPU-aa)\n')).toBeUndefined()
     expect(judge('GPU 0: L4 (UUID: GPU-bb)\n')).toContain('GPU-bb')
-    const mig = readFileSync(new URL('../../node/detect/fixtures/a100-mig.txt', import.meta.url), 'utf8')
+    const mig = readFileSync(new URL('../../node/host/detect/fixtures/a100-mig.txt', import.meta.url), 'utf8')
     expect(judge(mig)).toContain('MIG-')
     expect(judge('Failed to initialize NVML: Unknown Error', false)).toContain('NVML: Unknown Error')
     expect(wrongGpus({ devices: [device('/dev/nvidia0', 'EPERM')], smi: null }, gpu)?.message).toContain(

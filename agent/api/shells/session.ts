@@ -1,6 +1,6 @@
 import type { Actor, Reason, ShellInput, ShellOutput, ShellRequest } from '../../../contract/index.ts'
 import type { Origin } from '../../state/audit/origin.ts'
-import type { Execution } from '../../node/runtime.ts'
+import type { Execution } from '../../node/attempt/runtime.ts'
 import { OutputBuffer } from './buffer.ts'
 
 /** A request to run a command in a task. It is sent to the task's node. */

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { Actor, Reason, ShellOutput } from '../../../contract/index.ts'
-import type { Execution } from '../../node/runtime.ts'
+import type { Execution } from '../../node/attempt/runtime.ts'
 import type { ShellOrder } from './session.ts'
 import { ShellSessions, type ShellTiming } from './sessions.ts'
 

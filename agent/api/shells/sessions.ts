@@ -8,7 +8,7 @@ import {
   type ShellOutput,
   takenOver,
 } from '../../../contract/index.ts'
-import type { ExecRequest, Execution } from '../../node/runtime.ts'
+import type { ExecRequest, Execution } from '../../node/attempt/runtime.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { type ShellOrder, ShellSession } from './session.ts'
 

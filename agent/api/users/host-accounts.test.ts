@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { hostAccount } from '../../node/mounts/host-account.ts'
+import { hostAccount } from '../../node/host/mounts/host-account.ts'
 import { offerFrom } from './host-accounts.ts'
 
 const group = (name: string, gid: number, is_system = false) => ({ name, gid, is_system })

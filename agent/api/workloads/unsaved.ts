@@ -8,7 +8,7 @@ import {
   ProblemError,
 } from '../../../contract/index.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
-import type { UnsavedTarget } from '../../node/unsaved/access.ts'
+import type { UnsavedTarget } from '../../node/outputs/unsaved/access.ts'
 import type { WorkloadRow } from '../../state/state.ts'
 import { hasUnsaved, unsavedOf } from '../../state/unsaved.ts'
 import { experimentFor, experimentToRead, taskOf, tasksOf } from '../access/authorize.ts'

@@ -1,7 +1,7 @@
 import { hkdfSync } from 'node:crypto'
 import type { ServiceDeps } from '../../api/context.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { within } from '../../node/deadline.ts'
+import { within } from '../../node/host/deadline.ts'
 import { open, seal } from '../../pki/crypto/seal.ts'
 
 type Keys = Pick<ServiceDeps, 'seal' | 'open'>

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import type { EventFile, EventFileQuery } from '../../../contract/tracking/tensorboard.ts'
-import { eventFilesPerTask, isEventFile } from '../../node/tfevents/files.ts'
+import { eventFilesPerTask } from '../../node/outputs/tfevents/files.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
@@ -10,6 +10,7 @@ import { TreeView } from '../../store/trees/view.ts'
 import { authorizeOwn, findExperiment, taskOf, tasksOf } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { started } from '../../api/tree-files.ts'
+import { isEventFile } from '../../node/attempt/output-rules.ts'
 
 type Sizes = [path: string, bytes: number][]
 

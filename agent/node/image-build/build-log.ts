@@ -1,7 +1,7 @@
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { stripVTControlCharacters } from 'node:util'
-import { messageOf } from '../docker/engine.ts'
+import { messageOf } from '../host/docker-engine.ts'
 
 const mostCharacters = 64 * 1024 ** 2
 const progressMs = 5000

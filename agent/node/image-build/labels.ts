@@ -1,9 +1,9 @@
 // Labels stay with an image under every name and ID, and also mark the intermediate images of a build.
 import { message } from '../../../contract/messages/cluster.ts'
-import { StartFailure } from '../runtime.ts'
+import { StartFailure } from '../attempt/runtime.ts'
 import { isAdminOrAmong } from '../../state/image-builds.ts'
 import { type State, theCluster } from '../../state/state.ts'
-import { labels as taskLabels } from '../docker/spec.ts'
+import { labels as taskLabels } from '../runtimes/docker/spec.ts'
 
 export type Labels = Readonly<Record<string, string>> | null | undefined
 

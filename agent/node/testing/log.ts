@@ -1,5 +1,5 @@
 import type { LogRecord } from '../../store/store.ts'
-import type { Found, Runtime } from '../runtime.ts'
+import type { Found, Runtime } from '../attempt/runtime.ts'
 
 /** Yields the finished lines of an attempt after number `after`, one at a time. */
 export async function* logRecords(

@@ -1,6 +1,6 @@
 import type { LogRecord } from '../../store/store.ts'
-import type { LogBatch } from '../log/spool.ts'
-import type { Exit, Found, Launch, Runtime } from '../runtime.ts'
+import type { LogBatch } from '../attempt/log/spool.ts'
+import type { Exit, Found, Launch, Runtime } from '../attempt/runtime.ts'
 
 /** A fake runtime whose attempts run until the test ends them. */
 export class DoubleRuntime implements Runtime {

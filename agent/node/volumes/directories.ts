@@ -2,11 +2,11 @@ import { lstat, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/
 import path from 'node:path'
 import { volumeKey, type VolumeRow } from '../../state/volumes.ts'
 import { Lane } from '../../store/disk.ts'
-import { ask } from '../detect/tool.ts'
-import { giveTo } from '../docker/workspace.ts'
-import { absent, readJson, removeFile, writeJson } from '../files.ts'
-import { flush, Flushes } from '../flushes.ts'
-import { bootId } from '../process/proc.ts'
+import { ask } from '../host/tool.ts'
+import { giveTo } from '../host/ownership.ts'
+import { absent, readJson, removeFile, writeJson } from '../host/files.ts'
+import { flush, Flushes } from '../host/flushes.ts'
+import { bootId } from '../host/proc.ts'
 
 const hourMs = 3_600_000
 

@@ -9,7 +9,7 @@ import type { Blobs, Space } from '../../store/store.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { saveTree } from '../../store/trees/save.ts'
-import type { RunnerTiming } from '../task/context.ts'
+import type { RunnerTiming } from '../attempt/context.ts'
 
 export interface SaveContext {
   readonly cluster: { state(): State }

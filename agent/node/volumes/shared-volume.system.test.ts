@@ -9,7 +9,7 @@ import { World } from '../../api/testing/world.ts'
 import { cluster } from '../../cluster/testing/replica.ts'
 import { StorageCheck } from '../../kinds/volume/storage-check.ts'
 import { theCluster } from '../../state/state.ts'
-import { PathResolver } from '../mounts/resolver.ts'
+import { PathResolver } from '../host/mounts/resolver.ts'
 import { SharedVolume } from './shared-volume.ts'
 import { VolumeTrash } from './trash.ts'
 

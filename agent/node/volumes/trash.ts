@@ -4,7 +4,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { theCluster } from '../../state/state.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { ownerOfTrash } from '../../state/volumes.ts'
-import type { PathResolver } from '../mounts/resolver.ts'
+import type { PathResolver } from '../host/mounts/resolver.ts'
 import { SharedVolume } from './shared-volume.ts'
 
 export interface TrashContext {

@@ -1,5 +1,5 @@
-import { ask, failureOf } from '../detect/tool.ts'
-import { type DiskUsage, measureUsage } from '../disk/usage.ts'
+import { ask, failureOf } from '../host/tool.ts'
+import { type DiskUsage, measureUsage } from '../host/disk/usage.ts'
 
 /** Access to the files of a volume, on this node's disk or on shared storage. */
 export interface VolumeFiles {

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { realmOf } from '../../../contract/index.ts'
-import { kerberosConfig } from '../../node/kerberos/config.ts'
-import { getTicket } from '../../node/kerberos/kinit.ts'
+import { kerberosConfig } from '../../node/inputs/secrets/kerberos/config.ts'
+import { getTicket } from '../../node/inputs/secrets/kerberos/kinit.ts'
 import type { Connection } from '../interface.ts'
 
 /** Logs in to a Hadoop server by SPNEGO (RFC 4559) with the host's kinit and curl, and returns its login cookie. */

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'no
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { listDirectory } from '../../../cli/pack/listing.ts'
+import { listDirectory } from '../../../cli/code-upload/listing.ts'
 import type { Terminal } from '../../../cli/terminal.ts'
 import { makeDesktopApi } from '../../../main/bridge/preload.ts'
 import type { In } from '../../../main/bridge/contract.ts'

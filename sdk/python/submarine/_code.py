@@ -101,7 +101,7 @@ def _read_record(root: Path, commit: str, may_show: Callable[[str], bool]) -> by
 
 
 def _read_diff(root: Path, commit: str, may_show: Callable[[str], bool]) -> bytes:
-    """Returns the uncommitted changes like `readGitDiff` in cli/pack/git.ts, without files that are left out or held a key."""
+    """Returns the uncommitted changes like `readGitDiff` in cli/code-upload/git.ts, without files that are left out or held a key."""
     if (names := run_git(root, *_DIFF, "--name-only", "-z", commit, "--")) is None:
         return _DIFF_FAILED
     changed = names.split("\0")[:-1]

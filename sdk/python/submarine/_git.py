@@ -1,4 +1,4 @@
-"""Reads and matches git's ignore rules, as gitignore(5) describes them. See also cli/pack/git-rules.ts."""
+"""Reads and matches git's ignore rules, as gitignore(5) describes them. See also cli/code-upload/git-rules.ts."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { kerberosConfig } from '../../../agent/node/kerberos/config.ts'
+import { kerberosConfig } from '../../../agent/node/inputs/secrets/kerberos/config.ts'
 import type { Host } from '../../docker/lan.ts'
 import type { TestRealm } from '../../setup/realm.ts'
 import { exec } from '../storage/daemons.ts'

@@ -1,7 +1,7 @@
 import { promises as dns } from 'node:dns'
 import { Map as Table } from 'immutable'
 import { afterEach, expect, test, vi } from 'vitest'
-import { EngineImages, type ImagesOptions } from '../../../agent/node/docker/image.ts'
+import { EngineImages, type ImagesOptions } from '../../../agent/node/runtimes/docker/image.ts'
 import { checkOut } from '../../../agent/sandbox/program/git.ts'
 import { connect } from '../../../agent/sandbox/program/postgres.ts'
 import { refuseLinkLocal } from '../../../agent/external-storage/network.ts'

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { createProgram } from '../../../cli/program.ts'
 import { processTerminal } from '../../../cli/terminal.ts'
-import { scriptingHelp } from '../../../cli/verbs/help.ts'
+import { scriptingHelp } from '../../../cli/commands/help/help.ts'
 import { code, escaped, page, table } from './markdown.ts'
 
 const commonFlags = ['-h, --help', '-o, --output <format>', '--context <name>']

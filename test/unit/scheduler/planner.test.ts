@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest'
 import { finish } from '../../../agent/scheduler/cluster-index.ts'
 import { plan, planSteps } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
-import { checkHeld } from '../../simulate/checks/few-hosts.ts'
-import { generate, hostsFor, type Job, usualMix } from '../../simulate/jobs.ts'
-import { fifo, planner } from '../../simulate/policies.ts'
-import { Simulation } from '../../simulate/simulation.ts'
+import { checkHeld } from '../../scheduler-simulation/checks/few-hosts.ts'
+import { generate, hostsFor, type Job, usualMix } from '../../scheduler-simulation/jobs.ts'
+import { fifo, planner } from '../../scheduler-simulation/policies.ts'
+import { Simulation } from '../../scheduler-simulation/simulation.ts'
 
 const mix = (seed: number): Job[] => generate({ seed, days: 1, gpus: 24, ...usualMix, limited: 0.5 })
 

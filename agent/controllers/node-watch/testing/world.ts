@@ -8,7 +8,7 @@ import {
   isFinal,
   type LossPolicy,
 } from '../../../../contract/index.ts'
-import { isOver } from '../../../node/lease/deadlines.ts'
+import { isOver } from '../../../node/host/lease-deadlines.ts'
 import { apply } from '../../../state/apply.ts'
 import type { NodeLiveness } from '../../../cluster/cluster.ts'
 import type { Command, CommandOf } from '../../../state/commands.ts'

@@ -1,0 +1,57 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { failedWith, type ProblemError, type TreeEntry } from '../../../../contract/index.ts'
+import type { Blobs, Space } from '../../../store/store.ts'
+import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
+import { restoreTree } from '../../../store/trees/restore.ts'
+
+export interface TreeSource {
+  readonly blobs: Pick<Blobs, 'open'>
+  readonly space: Pick<Space, 'check'>
+  /** How long a download may make no progress, in ms. */
+  readonly patienceMs?: number
+  readonly retryMs?: number
+  /** Called with the bytes that have been written of a tree. */
+  readonly onProgress?: (bytes: number) => void
+}
+
+/**
+ * Writes a tree into a directory, and waits for unreachable replicas. After an interruption it continues with the file
+ * that failed. Throws ProblemError `disk_low`, or the last error when it gives up.
+ */
+export async function fetchTree(
+  tree: TreeRef & { readonly entries?: () => AsyncIterable<TreeEntry> },
+  directory: string,
+  { blobs, space, patienceMs = 120_000, retryMs = 2000, onProgress }: TreeSource,
+  signal: AbortSignal,
+): Promise<void> {
+  const { holders, entries = () => readManifest(blobs, tree) } = tree
+  let [furthest, since] = [0, performance.now()]
+  for (let resumes = false; ; resumes = true) {
+    let bytes = 0
+    const count = (more: number) => {
+      bytes += more
+      if (bytes > furthest) [furthest, since] = [bytes, performance.now()]
+      onProgress?.(bytes)
+    }
+    try {
+      return await restoreTree(entries(), directory, {
+        blobs,
+        holders,
+        space,
+        signal,
+        resumes,
+        onProgress: count,
+      })
+    } catch (error) {
+      signal.throwIfAborted()
+      if (isHopeless(error) || performance.now() - since > patienceMs) throw error
+    }
+    await delay(retryMs, undefined, { signal })
+  }
+}
+
+/** Whether waiting cannot help: the disk is full, or every node has answered that it lacks an intact blob. */
+export const isHopeless = (error: unknown): boolean =>
+  failedWith(error, 'disk_low', 'not_found', 'data_damaged')
+
+export const isDiskLow = (error: unknown): error is ProblemError => failedWith(error, 'disk_low')

@@ -1,0 +1,133 @@
+import type { Logger } from 'pino'
+import { isFinal, isWithin } from '../../../../contract/index.ts'
+import { limits } from '../../../../contract/api/limits.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { isStorageKey, parsePathKey, pathKey, pathKeysOf, storageKey } from '../../../state/host-paths.ts'
+import type { PathStatus } from '../../../state/rows/cluster.ts'
+import { policyOf } from '../../../state/rules/policy.ts'
+import { supportsLevel } from '../../../state/rules/upgrade.ts'
+import type { State } from '../../../state/state.ts'
+import { uidOf } from '../../../state/user-ids.ts'
+import { storageRoots } from '../../../state/volumes.ts'
+import { period } from '../../../time/time-scale.ts'
+import { groupsOf } from './groups.ts'
+import type { PathResolver } from './resolver.ts'
+import { statusOf } from './statuses.ts'
+import type { PathRequest } from './walker.ts'
+
+export interface PathReporterOptions {
+  readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'onApplied'>
+  readonly resolver: Pick<PathResolver, 'resolve'>
+  readonly log: Pick<Logger, 'debug'>
+}
+
+/** Keeps one log entry small. */
+const changesPerEntry = 256
+
+/** Reports which host paths this node has: new ones at once, and all of them every 15 seconds. */
+export class PathReporter {
+  readonly #options: PathReporterOptions
+  readonly #stop = new AbortController()
+  /** Whether a check of the unreported paths, or of all paths, is waiting to run. */
+  #due: 'new' | 'all' | undefined
+  #running: Promise<void> | undefined
+
+  constructor(options: PathReporterOptions) {
+    this.#options = options
+  }
+
+  start(): void {
+    const { cluster } = this.#options
+    const timer = setInterval(() => this.#wake('all'), period(15_000))
+    const unsubscribe = cluster.onApplied(({ changed }) => {
+      const { workloads } = cluster.state()
+      const hasMounts = [...(changed.get('workloads') ?? [])].some((id) => workloads.get(id)?.spec.mounts)
+      if (hasMounts || changed.has('policy') || changed.get('nodes')?.has(cluster.self.node))
+        this.#wake('new')
+    })
+    this.#stop.signal.addEventListener('abort', () => {
+      clearInterval(timer)
+      unsubscribe()
+    })
+    this.#wake('all')
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await this.#running
+  }
+
+  #wake(which: 'new' | 'all'): void {
+    if (this.#due !== 'all') this.#due = which
+    this.#running ??= this.#run()
+  }
+
+  async #run(): Promise<void> {
+    for (let which; (which = this.#due) && !this.#stop.signal.aborted;) {
+      this.#due = undefined
+      await this.#check(which).catch((err: unknown) =>
+        this.#options.log.debug({ err }, "failed to report the node's host paths"),
+      )
+    }
+    this.#running = undefined
+  }
+
+  async #check(which: 'new' | 'all'): Promise<void> {
+    const { cluster } = this.#options
+    const { node } = cluster.self
+    const state = cluster.state()
+    const known = state.nodes.get(node)?.paths ?? {}
+    const wanted = wantedPaths(state)
+    const keys = [...wanted].filter((key) => which === 'all' || !known[key])
+    const found = await this.#statuses(state, keys)
+    const unwanted = which === 'all' ? Object.keys(known).filter((key) => !wanted.has(key)) : []
+    const changes = [
+      ...[...found].filter(([key, status]) => known[key] !== status),
+      ...unwanted.map((key) => [key, null] as const),
+    ]
+    for (let at = 0; at < changes.length; at += changesPerEntry) {
+      const some = Object.fromEntries<PathStatus | null>(changes.slice(at, at + changesPerEntry))
+      await cluster.propose({ type: 'node.paths', node, changes: some }, { kind: 'node', node })
+    }
+  }
+
+  async #statuses(state: State, keys: readonly string[]): Promise<Map<string, PathStatus>> {
+    const allowed = policyOf(state).mounts
+    const requests = new Map<string, PathRequest>()
+    for (const key of keys) {
+      const { user: name, path } = parsePathKey(key)
+      if (isStorageKey(key)) {
+        requests.set(key, { root: path, path })
+        continue
+      }
+      const root = allowed.find((rule) => isWithin(path, rule.path))?.path
+      const user = name
+        ? { uid: uidOf(state, name), groups: (await groupsOf(state, name)).groups }
+        : undefined
+      if (root) requests.set(key, { root, path, user })
+    }
+    // A path that the policy no longer allows counts as found, so that its task is placed and fails with that reason.
+    const statuses = new Map<string, PathStatus>(keys.map((key) => [key, 'found']))
+    if (!requests.size) return statuses
+    const results = await this.#options.resolver.resolve([...requests.values()], this.#stop.signal)
+    for (const [at, [key, request]] of [...requests].entries()) {
+      const status = statusOf(state, request, results[at] ?? { status: 'missing' })
+      // Only the volumes are mounted, so their storage may contain the agent's data directory.
+      if (status !== 'forbidden' || !isStorageKey(key)) statuses.set(key, status)
+    }
+    return statuses
+  }
+}
+
+/** Returns the keys of the allowed directories, of the storage of volumes, and of the paths that the oldest active workloads of each user mount. */
+function wantedPaths(state: State): Set<string> {
+  const allowed = policyOf(state).mounts.map(({ path }) => pathKey(path))
+  const active = [...state.workloads.values()]
+    .filter((row) => row.spec.mounts && !isFinal(row.state))
+    .toSorted((a, b) => (a.created_at + a.id < b.created_at + b.id ? -1 : 1))
+  const mounted = [...Map.groupBy(active, ({ owner }) => owner).values()].flatMap((rows) =>
+    [...new Set(rows.flatMap(pathKeysOf))].slice(0, limits.hostPathsPerUser),
+  )
+  const storages = supportsLevel(state, 2) ? storageRoots(state).map(storageKey) : []
+  return new Set([...allowed, ...storages, ...mounted])
+}

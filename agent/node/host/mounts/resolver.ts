@@ -1,0 +1,103 @@
+import { spawn } from 'node:child_process'
+import { realpath } from 'node:fs/promises'
+import { createInterface } from 'node:readline'
+import pLimit, { type LimitFunction } from 'p-limit'
+import { isWithin, systemDirectories } from '../../../../contract/index.ts'
+import { shippedFiles } from '../../../daemon/shipped-files.ts'
+import { unlessAborted } from '../../../store/peer-io.ts'
+import type { PathRequest, PathResult, WalkerInput, WalkerLine } from './walker.ts'
+
+/** How long a path that did not respond is not tried again, in multiples of the timeout. */
+const restTimeouts = 3
+
+/** Resolves host paths in a child process, so that a dead network file system never blocks the agent. */
+export class PathResolver {
+  readonly #dataDir: string | undefined
+  readonly #timeoutMs: number
+  /** Paths at which a child process got stuck. */
+  readonly #stuck = new Set<string>()
+  /** Commands on volumes can take long, so they have processes of their own. */
+  readonly #slots = { walks: pLimit(4), commands: pLimit(8) }
+  /** By UID. Users can suspend the commands that run as them, so each gets only some of the slots. */
+  readonly #ownerSlots = new Map<number, LimitFunction>()
+
+  /** No path may overlap `dataDir`. `timeoutMs` applies to each component of a path. */
+  constructor(dataDir?: string, timeoutMs = 10_000) {
+    this.#dataDir = dataDir
+    this.#timeoutMs = timeoutMs
+  }
+
+  /** Returns a result for each request, in order. Throws if the child process fails or `signal` aborts. */
+  async resolve(requests: readonly PathRequest[], signal: AbortSignal): Promise<PathResult[]> {
+    const forbidden = [...systemDirectories, ...(this.#dataDir ? [await realpath(this.#dataDir)] : [])]
+    const results = new Map<PathRequest, PathResult>()
+    const isOpen = (one: PathRequest) =>
+      !results.has(one) && ![...this.#stuck].some((stuck) => isWithin(one.path, stuck))
+    const walk = async () => {
+      for (let open = requests.filter(isOpen); open.length; open = open.filter(isOpen)) {
+        signal.throwIfAborted()
+        const answers = await this.#run({ requests: open, forbidden }, signal)
+        for (const [at, request] of open.entries()) if (answers[at]) results.set(request, answers[at])
+      }
+    }
+    if (requests.some(isOpen)) await unlessAborted(this.#inSlot(requests, walk), signal)
+    signal.throwIfAborted()
+    return requests.map((request) => results.get(request) ?? { status: 'unresponsive' })
+  }
+
+  #inSlot(requests: readonly PathRequest[], walk: () => Promise<void>): Promise<void> {
+    const owner = requests.find(({ volume }) => volume?.command)?.volume?.owner
+    if (owner === undefined) return this.#slots.walks(walk)
+    const own = this.#ownerSlots.get(owner) ?? pLimit(2)
+    this.#ownerSlots.set(owner, own)
+    return own(() => this.#slots.commands(walk))
+  }
+
+  /** Returns the results up to the first request that gets stuck. */
+  #run(input: WalkerInput, signal: AbortSignal): Promise<PathResult[]> {
+    const child = spawn(process.execPath, [shippedFiles.pathWalker], {
+      env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin' },
+      stdio: ['pipe', 'pipe', 'ignore'],
+      // A process group of its own lets its commands be killed with it.
+      detached: true,
+    })
+    const kill = () => {
+      try {
+        if (child.pid) process.kill(-child.pid, 'SIGKILL')
+      } catch {
+        // It has ended already.
+      }
+    }
+    signal.addEventListener('abort', kill)
+    child.stdin.on('error', () => undefined).end(JSON.stringify(input))
+    const { promise, resolve, reject } = Promise.withResolvers<PathResult[]>()
+    const results: PathResult[] = []
+    let timer: NodeJS.Timeout | undefined
+    let hasGivenUp = false
+    const giveUp = (at: string) => {
+      hasGivenUp = true
+      this.#stuck.add(at)
+      // A process that cannot be killed keeps its path blocked, so such processes do not pile up.
+      const unblock = () => this.#stuck.delete(at)
+      child.once('close', () => setTimeout(unblock, restTimeouts * this.#timeoutMs).unref())
+      kill()
+      resolve(results)
+    }
+    createInterface(child.stdout).on('line', (text) => {
+      // A process that was killed may leave half a line.
+      if (signal.aborted || hasGivenUp) return
+      const line = JSON.parse(text) as WalkerLine
+      clearTimeout(timer)
+      if ('at' in line) timer = setTimeout(giveUp, this.#timeoutMs, line.at)
+      else results.push(line)
+    })
+    child.on('error', reject).on('close', (code) => {
+      if (code === 0) resolve(results)
+      else reject(new Error(`the check of host paths failed with exit code ${code}`))
+    })
+    return promise.finally(() => {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', kill)
+    })
+  }
+}

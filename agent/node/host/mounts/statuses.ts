@@ -1,0 +1,19 @@
+import type { PathStatus } from '../../../state/rows/cluster.ts'
+import { supportsLevel } from '../../../state/rules/upgrade.ts'
+import type { State } from '../../../state/state.ts'
+import { isSystemId } from './host-account.ts'
+import type { PathRequest, PathResult } from './walker.ts'
+
+/** Returns the status to store. A denial gets the UID and the groups that would give the user access, unless they are the system's or another user's. */
+export function statusOf(state: State, { user }: PathRequest, { status, owner }: PathResult): PathStatus {
+  if (!user || !owner || !supportsLevel(state, 2)) return status
+  const { uid, gid, mode, isDirectory } = owner
+  const groups = user.groups ?? []
+  const isForeign = (id: number) =>
+    id !== user.uid && [...state.users.values(), ...state.formerNames.values()].some((row) => row.uid === id)
+  const isOffered = (id: number) => !isSystemId(id) && id !== user.uid && !isForeign(id)
+  // A GID that equals a user's UID is that user's private group.
+  const groupHelps = isOffered(gid) && mode & (isDirectory ? 0o010 : 0o040) && !groups.includes(gid)
+  const withGroup = groupHelps ? [...groups, gid].join() : ''
+  return `denied:${isOffered(uid) ? uid : ''}:${withGroup}${isForeign(uid) ? ':foreign' : ''}`
+}

@@ -1,0 +1,121 @@
+import { hash } from 'node:crypto'
+import { lstat, rename } from 'node:fs/promises'
+import { formatBytes, limits, permits, ProblemError } from '../../../contract/index.ts'
+import type { DatasetMount } from '../../../contract/kinds/dataset.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { sourceOf } from '../../sandbox/sources.ts'
+import { cacheKeyOf } from '../../state/datasets.ts'
+import { resourceOf, resourceTarget } from '../../state/references.ts'
+import { readableStorage } from '../../state/storages.ts'
+import { uploadedTree } from '../../state/uploads.ts'
+import { uidOf, userActorOf } from '../../state/user-ids.ts'
+import { TreeView } from '../../store/trees/view.ts'
+import { StartFailure } from '../attempt/runtime.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { RunnerContext } from '../attempt/context.ts'
+import { mount, mountCached, patiently } from './inputs.ts'
+import { secretReader } from './secrets/opened.ts'
+import { localizedName } from '../../sandbox/protocol.ts'
+import { timeLimited } from '../../time/time-limit.ts'
+import type { TreeSource } from '../host/cache/fetch-tree.ts'
+
+interface Step {
+  readonly attempt: Attempt
+  readonly context: RunnerContext
+  readonly source: TreeSource
+  readonly signal: AbortSignal
+}
+
+/** Caches the datasets and `localize_artifacts` of an attempt, and records their mounts. Throws StartFailure. */
+export async function provideData(
+  step: Step,
+  reportProgress: (progress: () => Message) => void,
+): Promise<void> {
+  const { datasets = [], localize_artifacts = [] } = step.attempt.workload.spec
+  for (const one of [...datasets, ...localize_artifacts]) {
+    const name = 'dataset' in one ? one.dataset : one.url
+    const onProgress = (bytes: number) =>
+      reportProgress(() => message('start.fetching_data', { name, done: formatBytes(bytes) }))
+    const reporting = { ...step, source: { ...step.source, onProgress } }
+    try {
+      if ('dataset' in one) await provideDataset(reporting, one)
+      else await mountUpload(reporting, one, localizedName)
+    } catch (error) {
+      step.signal.throwIfAborted()
+      const cause = (error as Error).message + (error instanceof ProblemError ? ` ${error.hint}` : '')
+      throw new StartFailure('dataset_failed', message('start.data', { name, cause }), error)
+    }
+  }
+}
+
+async function provideDataset(step: Step, dataset: DatasetMount): Promise<void> {
+  const [state, { owner }] = [step.context.cluster.state(), step.attempt.workload]
+  const [row, actor] = [
+    resourceOf(state, 'dataset', dataset.dataset.replace(/@.*/, '')),
+    userActorOf(state, owner),
+  ]
+  // Access may have been revoked while the task was pending.
+  if (!row || !actor || !permits(actor, 'dataset:read', resourceTarget(row)))
+    throw new Error(`The dataset was deleted, or ${owner} can no longer read it.`)
+  if (dataset.upload) await mountUpload(step, dataset, '', cacheKeyOf(dataset))
+  else if (dataset.url) await mountRemote(step, dataset, dataset.url)
+}
+
+async function mountUpload(
+  { attempt, context, source, signal }: Step,
+  { upload = '', target }: Pick<DatasetMount, 'upload' | 'target'>,
+  path: string,
+  dataset?: string,
+) {
+  const view = await patiently(
+    () => TreeView.open(context.blobs, uploadedTree(context.cluster.state(), upload)),
+    context,
+    signal,
+  )
+  await mount(attempt, context, { view, path, target, dataset }, source, signal)
+}
+
+/**
+ * Every start lists the data, so that a change or a revoked key takes effect. A storage may let a user list files that
+ * they cannot read, so a copy is shared only by those with the same credentials.
+ */
+async function mountRemote(
+  { attempt, context, source: { onProgress }, signal }: Step,
+  dataset: DatasetMount,
+  url: string,
+) {
+  const { sandbox, trees, space } = context
+  if (!sandbox) throw new Error('A dataset on a storage needs a node with Docker.')
+  const reader = secretReader(attempt, context)
+  const storage = dataset.storage ? readableStorage(reader.state, reader.user, dataset.storage) : undefined
+  const source = await sourceOf(reader, url, storage)
+  const user = { uid: uidOf(reader.state, reader.user), groups: [] }
+  const { digest, bytes } = await sandbox.run(
+    { operation: 'scan', input: { source }, user },
+    { signal: limited(signal, 0), take: (found) => found },
+  )
+  const entry = trees.datasetPath(cacheKeyOf(dataset), hash('sha256', JSON.stringify([source, digest])))
+  const download = async (destination: string) => {
+    await trees.evict(bytes)
+    space.check(1, bytes)
+    const input = { source, maxBytes: bytes || limits.fetchBytes, maxFiles: limits.datasetFiles }
+    await sandbox.run(
+      { operation: 'download', input, user },
+      {
+        ...{ signal: limited(signal, bytes), onBytes: onProgress },
+        async take(copied, content) {
+          // Docker would follow a symlink.
+          if (copied.digest !== digest || !(await lstat(content)).isDirectory())
+            throw new Error('The files changed during the download. Try again when they are complete.')
+          await rename(content, destination)
+        },
+      },
+    )
+  }
+  await mountCached(attempt, context, entry, dataset.target, () => trees.produce(entry, download, signal))
+}
+
+/** The task holds its GPUs meanwhile, so a server gets an hour, and a second more for each MB. */
+const limited = (signal: AbortSignal, bytes: number): AbortSignal =>
+  timeLimited(signal, Math.min(3600_000 + Math.ceil(bytes / 1000), 2 ** 31 - 1))

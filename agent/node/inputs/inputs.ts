@@ -1,0 +1,181 @@
+import { stat } from 'node:fs/promises'
+import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { isWithin, formatBytes } from '../../../contract/index.ts'
+import { kernelPath } from '../../../contract/kernels/kernel.ts'
+import type { ModelMount } from '../../../contract/kinds/model.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { formatInput } from '../../../contract/workload/inputs.ts'
+import { kernelTreeOf } from '../../state/kernels.ts'
+import { readableVersion } from '../../state/models.ts'
+import type { TaskRow } from '../../state/state.ts'
+import { locateInput } from '../../store/trees/inputs.ts'
+import { TreeView } from '../../store/trees/view.ts'
+import { cacheKernel } from './kernels/cache.ts'
+import { makeMountPoint } from './mount-points.ts'
+import { StartFailure } from '../attempt/runtime.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { RunnerContext } from '../attempt/context.ts'
+import { inputsPath } from '../../../contract/flows/pipeline.ts'
+import type { TreeSource } from '../host/cache/fetch-tree.ts'
+
+/** Caches the inputs of an attempt and records their mounts. Throws StartFailure. */
+export async function provideInputs(
+  attempt: Attempt,
+  context: RunnerContext,
+  source: TreeSource,
+  signal: AbortSignal,
+) {
+  const { cluster, blobs } = context
+  for (const input of attempt.workload.spec.inputs ?? [])
+    try {
+      const locate = async () => locateInput(blobs, await tasksOf(cluster, input.experiment), input)
+      const found = await patiently(locate, context, signal)
+      if (!found) throw new Error('The experiment or these outputs were deleted.')
+      const target = context.runtime.name !== 'process' ? input.target : linkTarget(input.target)
+      await mount(attempt, context, { ...found, target }, source, signal)
+    } catch (error) {
+      signal.throwIfAborted()
+      const text = message('start.input', { input: formatInput(input), cause: (error as Error).message })
+      throw new StartFailure('input_missing', text, error)
+    }
+}
+
+/** Like `provideInputs`, for models. `reportProgress` receives the progress of a download. */
+export async function provideModels(
+  attempt: Attempt,
+  context: RunnerContext,
+  source: TreeSource,
+  reportProgress: (progress: () => Message) => void,
+  signal: AbortSignal,
+) {
+  const { owner, spec } = attempt.workload
+  for (const { model, target } of spec.models ?? [])
+    try {
+      // Access may have been revoked while the task was pending.
+      const { tree } = readableVersion(context.cluster.state(), owner, model) ?? {}
+      if (!tree) throw new Error(`The model was deleted, or ${owner} can no longer read it.`)
+      const view = await patiently(() => TreeView.open(context.blobs, tree), context, signal)
+      const onProgress = (bytes: number) =>
+        reportProgress(() => message('start.fetching_model', { model, bytes, total: tree.bytes }))
+      const at = context.runtime.name !== 'process' ? target : linkTarget(target)
+      await mount(attempt, context, { view, path: '', target: at }, { ...source, onProgress }, signal)
+    } catch (error) {
+      signal.throwIfAborted()
+      const text = message('start.model', { model, cause: (error as Error).message })
+      throw new StartFailure('model_missing', text, error)
+    }
+}
+
+/** Like `provideModels`, for kernels. */
+export async function provideKernels(
+  attempt: Attempt,
+  context: RunnerContext,
+  source: TreeSource,
+  reportProgress: (progress: () => Message) => void,
+  signal: AbortSignal,
+) {
+  for (const { name, build } of attempt.workload.spec.roles[attempt.task.role]?.kernels ?? []) {
+    if (!build) continue
+    try {
+      const tree = kernelTreeOf(context.cluster.state(), build)
+      if (!tree) throw new Error('Its files were lost with their nodes.')
+      const onProgress = (bytes: number) =>
+        reportProgress(() => message('start.fetching_kernel', { name, done: formatBytes(bytes) }))
+      await mountCached(attempt, context, context.trees.kernelPath(build, tree), kernelPath(name), () =>
+        cacheKernel({ build, tree }, context, { ...source, onProgress }, signal),
+      )
+    } catch (error) {
+      signal.throwIfAborted()
+      throw new StartFailure(
+        'kernel_missing',
+        message('start.kernel', { build, cause: (error as Error).message }),
+        error,
+      )
+    }
+  }
+}
+
+/** Without a container there is no /models or /inputs, so their content is linked below /code. */
+const linkTarget = (target: string): string =>
+  isWithin(target, '/models') || isWithin(target, inputsPath) ? `/code${target}` : target
+
+/** Returns the directory in which the step of a pipeline sees the outputs of earlier steps. */
+export const inputsDirectory = (runtime: string, codeDirectory: string): string =>
+  runtime !== 'process' ? inputsPath : path.join(codeDirectory, inputsPath)
+
+/** Returns SUBMARINE_MODEL: the directory of the first model, as the task sees it. */
+export function modelEnvironment(
+  [first]: readonly ModelMount[] = [],
+  runtime: string,
+  codeDirectory: string,
+): Record<string, string> {
+  if (!first) return {}
+  const linked = path.join(codeDirectory, linkTarget(first.target).slice('/code'.length))
+  return { SUBMARINE_MODEL: runtime !== 'process' ? first.target : linked }
+}
+
+/** Caches a part of a tree, and records its mount. `dataset` is the cache key of a dataset. */
+export function mount(
+  attempt: Attempt,
+  context: RunnerContext,
+  {
+    view,
+    path: inside,
+    target,
+    dataset,
+  }: { view: TreeView; path: string; target: string; dataset?: string | undefined },
+  source: TreeSource,
+  signal: AbortSignal,
+): Promise<void> {
+  const { trees } = context
+  const cached = dataset ? trees.datasetPath(dataset, view.tree.sha256) : trees.pathOf(view, inside)
+  return mountCached(attempt, context, cached, target, () => trees.fill(view, inside, source, signal, cached))
+}
+
+/** Records the mount of a cache entry, which protects the entry, and then calls `fill`. */
+export async function mountCached(
+  attempt: Attempt,
+  { runtime, folders }: RunnerContext,
+  cached: string,
+  target: string,
+  fill: () => Promise<void>,
+): Promise<void> {
+  if (runtime.name === 'process' && !isWithin(target, '/code'))
+    throw new Error('Without Docker, the target must be a relative path such as "model".')
+  const { code, output } = folders.of(attempt.task.id, attempt.task.attempt)
+  const others = (attempt.record.inputs ?? []).filter((bind) => bind.target !== target)
+  await attempt.save({ inputs: [...others, { source: cached, target, readOnly: true }] })
+  await fill()
+  const kind = (await stat(cached)).isDirectory() ? 'directory' : 'file'
+  await makeMountPoint(
+    { codeFolder: code, outputFolder: output },
+    target,
+    runtime.name !== 'process' ? kind : { linkTo: cached },
+  )
+}
+
+/** Repeats a read while the nodes that store a tree are unreachable. */
+export async function patiently<T>(
+  read: () => Promise<T>,
+  { timing }: RunnerContext,
+  signal: AbortSignal,
+): Promise<T> {
+  for (
+    const deadline = performance.now() + timing.startPatience;
+    ;
+    await delay(timing.retry, undefined, { signal })
+  )
+    try {
+      return await read()
+    } catch (error) {
+      if (performance.now() > deadline) throw error
+    }
+}
+
+async function tasksOf(cluster: RunnerContext['cluster'], id: string): Promise<readonly TaskRow[]> {
+  const { workloads, tasks } = cluster.state()
+  const live = workloads.get(id)?.tasks.flatMap((task) => tasks.get(task) ?? [])
+  return live ?? (await cluster.archive?.().find('id', id))?.[0]?.tasks ?? []
+}

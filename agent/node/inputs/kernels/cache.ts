@@ -1,0 +1,91 @@
+import { existsSync } from 'node:fs'
+import { chmod, mkdir } from 'node:fs/promises'
+import type { TreeEntry } from '../../../../contract/index.ts'
+import { isBelow } from '../../../../contract/trees/path.ts'
+import { kernelTreeOf } from '../../../state/kernels.ts'
+import { uidOf } from '../../../state/user-ids.ts'
+import { diffTrees } from '../../../store/trees/diff.ts'
+import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
+import { removeTree } from '../../host/files.ts'
+import type { Attempt } from '../../attempt/attempt.ts'
+import type { RunnerContext } from '../../attempt/context.ts'
+import { linkTree } from './links.ts'
+import { type TreeSource, fetchTree } from '../../host/cache/fetch-tree.ts'
+
+type Context = Pick<RunnerContext, 'cluster' | 'trees' | 'folders' | 'log'>
+
+/**
+ * Writes the kernel of a build to `trees.kernelPath`, unless it is there. The files that a cached ancestor has are linked
+ * instead of downloaded. Throws like `fetchTree`.
+ */
+export function cacheKernel(
+  { build, tree }: { build: string; tree: TreeRef },
+  context: Context,
+  source: TreeSource,
+  signal: AbortSignal,
+): Promise<void> {
+  const write = async (content: string) => {
+    const entries = () => kernelEntries(source, tree)
+    const ancestor = cachedAncestor(build, context)
+    if (ancestor)
+      try {
+        await linkTree(ancestor.directory, content, signal)
+        const changes = () => diffTrees(kernelEntries(source, ancestor.tree), entries())
+        return await fetchTree({ ...tree, entries: changes }, content, { ...source, patienceMs: 0 }, signal)
+      } catch (err) {
+        signal.throwIfAborted()
+        context.log.warn({ err, build }, 'failed to reuse cached packages; downloading all files')
+        await removeTree(content)
+      }
+    await mkdir(content)
+    await chmod(content, 0o755)
+    await fetchTree({ ...tree, entries }, content, source, signal)
+  }
+  return context.trees.produce(context.trees.kernelPath(build, tree), write, signal)
+}
+
+function cachedAncestor(build: string, context: Context): { tree: TreeRef; directory: string } | undefined {
+  const state = context.cluster.state()
+  const base = state.workloads.get(build)?.build?.base
+  const tree = base && kernelTreeOf(state, base)
+  if (!tree) return undefined
+  const directory = context.trees.kernelPath(base, tree)
+  return existsSync(directory) ? { tree, directory } : cachedAncestor(base, context)
+}
+
+/** Yields the entries below `output`, with the modes that `makeReadOnly` gives. */
+async function* kernelEntries({ blobs }: TreeSource, tree: TreeRef): AsyncGenerator<TreeEntry> {
+  for await (const entry of readManifest(blobs, tree)) {
+    if (!isBelow(entry.path, 'output')) continue
+    const mode = (entry.mode & 0o200) | (entry.type === 'directory' || entry.mode & 0o111 ? 0o555 : 0o444)
+    yield { ...entry, path: entry.path.slice('output/'.length), mode }
+  }
+}
+
+/** Fills a build's output directory with links to the files of its base. If that fails, the directory is left empty. */
+export async function linkBase(
+  attempt: Attempt,
+  context: Context,
+  source: TreeSource,
+  signal: AbortSignal,
+): Promise<void> {
+  const [{ task, workload }, state] = [attempt, context.cluster.state()]
+  const build = workload.build?.base
+  const tree = build && kernelTreeOf(state, build)
+  // The cached files belong to the agent, and a build that could write to them would change other kernels.
+  if (!tree || workload.spec.user === 'root' || uidOf(state, workload.owner) === process.getuid?.()) return
+  const directory = context.trees.kernelPath(build, tree)
+  if (tree.holders.every((node) => state.nodes.get(node)?.unreachable_since) && !existsSync(directory)) return
+  const { output } = context.folders.of(task.id, task.attempt)
+  try {
+    await attempt.save({ base: { source: directory, bytes: tree.bytes } })
+    await cacheKernel({ build, tree }, context, { ...source, patienceMs: 0 }, signal)
+    await linkTree(directory, output, signal)
+  } catch (err) {
+    signal.throwIfAborted()
+    context.log.warn({ err, base: build }, 'failed to reuse an earlier package build; building from scratch')
+    await removeTree(output)
+    await mkdir(output)
+    await attempt.save({ base: undefined })
+  }
+}

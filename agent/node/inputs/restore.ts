@@ -1,0 +1,47 @@
+import type { ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { continuedFrom } from '../../state/rules/attempts.ts'
+import { withoutPrevious } from '../../state/rules/outputs.ts'
+import type { StoredTree, TaskRow } from '../../state/state.ts'
+import { StartFailure } from '../attempt/runtime.ts'
+import { type TreeSource, fetchTree, isDiskLow } from '../host/cache/fetch-tree.ts'
+
+/** Returns the failure for a disk that is too full for the outputs of an earlier `attempt`, or for the code if it is null. */
+export const noRoom = (attempt: number | null, cause: ProblemError): StartFailure =>
+  new StartFailure(cause.code, message('start.disk_low', { attempt, cause: cause.message }), cause)
+
+/** The outputs that an attempt starts with, and the attempt that saved them. */
+export interface Inheritance {
+  readonly attempt: number
+  readonly tree: StoredTree
+}
+
+/** Returns the outputs to restore, best first: the newest ones, then the sync before them. */
+export function inheritanceOf({ past }: TaskRow): Inheritance[] {
+  const before = continuedFrom(past)
+  return [before?.artifacts, before?.artifacts?.previous].flatMap((tree) =>
+    before && tree
+      ? [
+          {
+            attempt: before.attempt,
+            tree: { stored: 0, as_of: before.finished_at, ...withoutPrevious(tree) },
+          },
+        ]
+      : [],
+  )
+}
+
+/** Applies earlier outputs to /code and /output in the attempt's directory. Throws StartFailure. */
+export async function restoreOutputs(
+  { attempt, tree }: Inheritance,
+  root: string,
+  source: TreeSource,
+  signal: AbortSignal,
+): Promise<void> {
+  await fetchTree(tree, root, source, signal).catch((error: unknown) => {
+    signal.throwIfAborted()
+    if (isDiskLow(error)) throw noRoom(attempt, error)
+    const text = message('start.output_missing', { attempt, cause: (error as Error).message })
+    throw new StartFailure('output_missing', text, error)
+  })
+}

@@ -1,0 +1,93 @@
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import path from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { ProblemError, type SecretUse } from '../../../../contract/index.ts'
+import type { Attempt } from '../../attempt/attempt.ts'
+import type { RunnerContext } from '../../attempt/context.ts'
+import { secretsOf } from './secrets.ts'
+
+const needsMemory = { skip: process.platform !== 'linux' }
+let root: string
+beforeEach(async () => {
+  root = await mkdtemp('/dev/shm/secrets-test-')
+})
+afterEach(() => rm(root, { recursive: true, force: true }))
+
+type SecretRequest = Parameters<NonNullable<RunnerContext['secretFor']>>[0]
+
+/** Writes the secrets of an attempt to a directory. `answer` fakes the cluster's response. */
+function openSecrets(
+  secrets: readonly SecretUse[],
+  answer: (request: SecretRequest) => Promise<string>,
+  directory = root,
+) {
+  const attempt = {
+    task: { id: 'exp-1-worker-0', attempt: 2 },
+    workload: { owner: 'ana', spec: { secrets } },
+  }
+  const folders = {
+    of: () => ({ secrets: path.join(directory, 'node', 'attempt'), masked: path.join(directory, 'masked') }),
+  }
+  return secretsOf(attempt as unknown as Attempt, { folders, secretFor: answer } as unknown as RunnerContext)
+}
+
+const base64 = async (text: string) => Buffer.from(text).toString('base64')
+
+it('provides secrets to a task as in-memory files and environment variables', needsMemory, async () => {
+  const requests: SecretRequest[] = []
+  const uses = [
+    { name: 's3', file: 'key' },
+    { name: 'ben/git', env: 'GIT' },
+  ]
+  const found = await openSecrets(uses, (one) => (requests.push(one), base64(`of ${one.id}`)))
+  expect(found?.env).toEqual({ GIT: 'of ben/git' })
+  expect(await readFile(path.join(found?.folder ?? '', 'key'), 'utf8')).toBe('of ana/s3')
+  expect(requests).toEqual(['ana/s3', 'ben/git'].map((id) => ({ task: 'exp-1-worker-0', attempt: 2, id })))
+})
+
+it(
+  'fails a task with secret_refused when its owner has lost access to a secret it uses',
+  needsMemory,
+  async () => {
+    const refuse = () => Promise.reject(new ProblemError('forbidden', 'the secret ana/s3: it is gone'))
+    await expect(openSecrets([{ name: 's3', file: 's3' }], refuse)).rejects.toMatchObject({
+      code: 'secret_refused',
+      message: 'the secret ana/s3: it is gone',
+    })
+  },
+)
+
+it(
+  "does not report access to a task's secret as denied when the cluster is unreachable",
+  needsMemory,
+  async () => {
+    const unreachable = () => Promise.reject(new ProblemError('node_unreachable'))
+    await expect(openSecrets([{ name: 's3', file: 's3' }], unreachable)).rejects.toMatchObject({
+      code: 'node_unreachable',
+    })
+  },
+)
+
+it('accepts a binary secret as a file but not as an environment variable', needsMemory, async () => {
+  const bytes = async () => Buffer.from([0, 255, 1]).toString('base64')
+  await expect(openSecrets([{ name: 'k', env: 'K' }], bytes)).rejects.toMatchObject({
+    code: 'secret_refused',
+  })
+  const found = await openSecrets([{ name: 'k', file: 'k' }], bytes)
+  expect([...(await readFile(path.join(found?.folder ?? '', 'k')))]).toEqual([0, 255, 1])
+})
+
+it(
+  "refuses to write a task's secrets to a directory that is on disk instead of in memory",
+  needsMemory,
+  async () => {
+    const disk = await mkdtemp('/var/tmp/secrets-test-')
+    try {
+      const opening = openSecrets([{ name: 's3', file: 's3' }], () => base64('hunter2'), disk)
+      await expect(opening).rejects.toMatchObject({ code: 'secret_refused' })
+      expect(await readdir(path.join(disk, 'node'))).toEqual([])
+    } finally {
+      await rm(disk, { recursive: true, force: true })
+    }
+  },
+)

@@ -1,0 +1,36 @@
+import { sandboxImage, type SqlJob } from '../../../contract/data/sql.ts'
+import { datasetName } from '../../../contract/kinds/dataset.ts'
+import { resourceOf } from '../../state/references.ts'
+import { sandboxBinds, sandboxCommand } from '../runtimes/docker/sandbox.ts'
+import type { Launch } from '../attempt/runtime.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { RunnerContext } from '../attempt/context.ts'
+
+/** Makes the task of a query run the sandbox's program, which includes the database engine. */
+export async function withQuery(
+  launch: Launch,
+  { workload: { spec } }: Attempt,
+  { cluster }: RunnerContext,
+): Promise<Launch> {
+  if (spec.type !== 'sql') return launch
+  const job: SqlJob = {
+    ...launch.resources,
+    database: spec.storages?.find(
+      ({ storage }) => resourceOf(cluster.state(), 'storage', storage)?.spec.type === 'postgres',
+    )?.storage,
+    tables: (spec.datasets ?? []).map(({ dataset, target, path }) => ({
+      name: datasetName(dataset),
+      target,
+      path,
+    })),
+  }
+  return {
+    ...launch,
+    image: sandboxImage,
+    sandboxBinds: await sandboxBinds(),
+    entrypoint: [],
+    command: [...sandboxCommand, 'sql'],
+    workdir: '/output',
+    env: { ...launch.env, SUBMARINE_SQL: JSON.stringify(job), SUBMARINE_QUERY: spec.query ?? '' },
+  }
+}

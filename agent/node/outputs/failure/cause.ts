@@ -1,0 +1,92 @@
+import type { Message } from '../../../../contract/messages/catalog.ts'
+import type { LogRecord } from '../../../store/store.ts'
+import { timeSlices } from '../../../time/time-slices.ts'
+import type { Attempt } from '../../attempt/attempt.ts'
+import type { RunnerContext } from '../../attempt/context.ts'
+import type { Cause } from '../../attempt/outcome.ts'
+import { givenSecrets } from '../../inputs/secrets/secrets.ts'
+import { codeFiles } from './code-files.ts'
+import { finalError, likelyError, type Line, linesOf } from './final-error.ts'
+import { hintFor } from './hints.ts'
+import { credentialsIn, mask } from '../../inputs/secrets/mask.ts'
+import { mirrorHint } from './mirror-misses.ts'
+
+/** This is enough for the tracebacks of eight ranks and their launcher. */
+const tail = 1000
+/** In characters. Every failed attempt adds its line to the replicated state. */
+const longest = { task: 300, build: 600, searched: 2000 }
+
+/** Returns the cause of an ended attempt's failure, with secrets masked. Throws if the log or the secrets are unreadable. */
+export async function causeOf(attempt: Attempt, context: RunnerContext, signal: AbortSignal): Promise<Cause> {
+  const { task, workload, record } = attempt
+  const kind = kindOf(attempt, context)
+  if (!kind || !record.exit) return {}
+  const lines = await lastLines(attempt, context)
+  const { exitCode, finishedAt } = record.exit
+  const final = kind === 'build' ? undefined : finalError(lines, exitCode, Date.parse(finishedAt))
+  const found =
+    kind === 'task' ? final : kind === 'start' && exitCode === 1 && final ? final : likelyError(lines)
+  const env = workload.spec.roles[task.role]?.env ?? {}
+  const secrets = [record.token, ...credentialsIn(env), ...(await givenSecrets(attempt, context))]
+  const error = await mask(found?.slice(0, longest.searched) ?? '', secrets)
+  const missed = await mirrorHint(
+    attempt,
+    context,
+    lines.map(({ text }) => text),
+  )
+  if (kind === 'build') return { line: shortened(error, longest.build), hint: missed }
+  const hint = await hintOf(attempt, context, { error, lines }, signal).catch((err: unknown) => {
+    context.log.warn({ err, task: task.id }, 'failed to search the code of a failed task')
+    return undefined
+  })
+  return {
+    line: shortened(error, longest.task),
+    hint: missed && /No module named/.test(error) ? missed : (hint ?? missed),
+  }
+}
+
+/** Returns what has failed, or undefined if the log has nothing to add. `start` is a server that was never ready. */
+function kindOf(attempt: Attempt, { reports }: RunnerContext): 'build' | 'start' | 'task' | undefined {
+  const { task, workload } = attempt
+  const { exit, stopped, startedAt, oomKilled } = attempt.record
+  if (stopped || !startedAt) return undefined
+  if (workload.build) return attempt.savesOutputs ? undefined : 'build'
+  if (attempt.server && !reports.current(task.id, task.attempt)?.server) return 'start'
+  const isExplained = [exit?.failure, exit?.oomKilled, oomKilled].some(Boolean)
+  return exit?.exitCode && !isExplained && !workload.session ? 'task' : undefined
+}
+
+async function lastLines({ task, server }: Attempt, { streams }: RunnerContext): Promise<Line[]> {
+  const key = { task: task.id, attempt: task.attempt, kind: 'log' } as const
+  const lines: Line[] = []
+  if (!(await streams.size(key))) return lines
+  // A line of unfinished escape sequences takes over a millisecond.
+  const pause = timeSlices()
+  for await (const { value } of streams.read(key, { from: 0, tail, follow: false, nodes: [] })) {
+    lines.push(...linesOf([value as LogRecord]))
+    await pause()
+  }
+  return lines.filter(({ text }) => !server || !text.includes(`GET ${server.health_path} `))
+}
+
+function hintOf(
+  { task, workload, record }: Attempt,
+  { folders }: RunnerContext,
+  { error, lines }: { error: string; lines: readonly Line[] },
+  signal: AbortSignal,
+): Promise<Message | undefined> {
+  const log = lines.map(({ text }) => text)
+  const { command = [], entrypoint = [] } = workload.spec.roles[task.role] ?? {}
+  const names = new Set([...entrypoint, ...command, ...log.slice(-3)].join(' ').split(/[\s/:;&|'"]+/))
+  const code = () => codeFiles(folders.of(task.id, task.attempt).code, names, signal)
+  return hintFor({
+    error,
+    log,
+    code,
+    exitCode: record.exit?.exitCode ?? null,
+    hasGpu: task.gpus.length > 0 || task.resources.gpu > 0,
+  })
+}
+
+const shortened = (text: string, most: number) =>
+  (text.length > most ? `${text.slice(0, most - 1)}…` : text).toWellFormed()

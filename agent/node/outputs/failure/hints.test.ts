@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest'
+import { render } from '../../../../contract/messages/cluster.ts'
+import { type Failure, hintFor } from './hints.ts'
+
+const python = ['src/mingpt/model.py', 'loggers/__init__.py', 'loggers/wandb.py']
+const hint = (error: string, more: Partial<Failure> = {}, crlf: string[] = []) =>
+  hintFor({ error, log: [], exitCode: 1, hasGpu: true, code: async () => ({ python, crlf }), ...more })
+const noModule = (name: string) => `ModuleNotFoundError: No module named '${name}'`
+const noLibrary = (name: string) =>
+  `ImportError: ${name}: cannot open shared object file: No such file or directory`
+const oldDriver = 'The NVIDIA driver on your system is too old (found version 11040).'
+const insufficient = 'RuntimeError: CUDA error: CUDA driver version is insufficient for CUDA runtime version'
+
+// The GPU errors are from public bug reports: pytorch/xla 6971, alphafold 1023, Fooocus 1313 and nunif 702.
+test.each([
+  [noModule('hydra'), '--with hydra-core'],
+  [noModule('wandb'), '--with wandb'],
+  ['/usr/bin/python3: No module named pytest', '--with pytest'],
+  [noModule('mingpt'), '--env PYTHONPATH=/code/src`'],
+  [noLibrary('libGL.so.1'), '--apt libgl1'],
+  [noLibrary('libvips.so.42'), '--apt PACKAGE'],
+  [
+    'RuntimeError: unable to allocate shared memory(shm) for file </torch_4200_1283104461_0>: No space left on device (28)',
+    '--memory',
+  ],
+  ['RuntimeError: DataLoader worker (pid 325) is killed by signal: Bus error.', '--memory'],
+  ['torch.OutOfMemoryError: CUDA out of memory. Tried to allocate 158.00 MiB.', '--gpu-memory'],
+  [
+    'XlaRuntimeError: RESOURCE_EXHAUSTED: Out of memory while trying to allocate 7406166528 bytes.',
+    '--gpu-memory',
+  ],
+  [`RuntimeError: ${oldDriver}`, 'node get'],
+  [insufficient, 'node get'],
+  ['/usr/bin/env: ‘bash\\r’: No such file or directory', 'CRLF'],
+])('gives a hint in English and Chinese for %s', async (error, advice) => {
+  const text = (await hint(error)) ?? { key: 'none' }
+  expect(render(text)).toContain(advice)
+  expect(render(text, 'zh')).toContain(advice)
+  expect(render(text, 'zh')).toMatch(/\p{Script=Han}/u)
+})
+
+test.each([
+  ...['torch._six', '_lzma', 'clip'].map(noModule),
+  noLibrary('libcudnn.so.8'),
+  'OSError: [Errno 28] No space left on device',
+  "KeyError: 'label\\r'",
+  'RuntimeError: No CUDA GPUs are available',
+])('gives no hint for %s', async (error) => {
+  expect(await hint(error)).toBeUndefined()
+})
+
+test.each(['utils', 'mingpt.data'])(
+  "suggests no public package for the project's module %s",
+  async (name) => {
+    expect((await hint(noModule(name)))?.key).toBe('hint.own_module')
+  },
+)
+
+test('blames an old driver that PyTorch warned about only if the error is about CUDA', async () => {
+  const log = [`UserWarning: CUDA initialization: ${oldDriver}`]
+  expect((await hint('RuntimeError: No CUDA GPUs are available', { log }))?.key).toBe('hint.old_driver')
+  expect(await hint("KeyError: 'lr'", { log })).toBeUndefined()
+})
+
+test('suggests a GPU instead of a newer driver to a task without a GPU', async () => {
+  expect((await hint(insufficient, { hasGpu: false }))?.key).toBe('hint.no_gpu')
+})
+
+test('blames CRLF in a Python file only if the file itself could not be started', async () => {
+  expect((await hint('sh: 1: ./a.py: not found', { exitCode: 127 }, ['a.py']))?.args).toEqual({
+    file: 'a.py',
+  })
+  expect(await hint('sh: 1: python: not found', { exitCode: 127 }, ['a.py'])).toBeUndefined()
+})

@@ -1,0 +1,83 @@
+import type { Message } from '../../../../contract/messages/catalog.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
+import type { CodeFiles } from './code-files.ts'
+import { aptPackages, notFromApt, notOnPypi, ownModules, pythonPackages } from './package-names.ts'
+
+export interface Failure {
+  /** The final error with secrets masked, or "" if there is none. */
+  readonly error: string
+  /** The last lines of the log. They are not masked, so a hint must not quote them. */
+  readonly log: readonly string[]
+  readonly exitCode: number | null
+  readonly hasGpu: boolean
+  /** Lists the task's code. Most failures do not need it. */
+  readonly code: () => Promise<CodeFiles>
+}
+
+const fullSharedMemory =
+  /(?:out of|insufficient) shared memory|worker .* signal: Bus error|(?:write to|for) file <\/torch_|creating shared memory segment|No space left on device: '\/dev\/shm/
+const cudaOutOfMemory =
+  /CUDA (?:error: )?out of memory|CUDA_ERROR_OUT_OF_MEMORY|cudaErrorMemoryAllocation|cudaMalloc failed|CU(?:BLAS|DNN)_STATUS_ALLOC_FAILED/
+/** TensorFlow and JAX use the same words for the host's memory. */
+const deviceOutOfMemory = /OOM when allocating tensor.*GPU|RESOURCE.EXHAUSTED: Out of memory/i
+const oldDriver =
+  /NVIDIA driver on your system is too old|driver version is insufficient|PTX was compiled with an unsupported toolchain/
+const noCuda = /No CUDA GPUs|is_available\(\) is False|no GPUs found|No supported gpu backend/
+
+/** Returns advice for a failure, or undefined unless its cause is one of the known ones. */
+export async function hintFor(failure: Failure): Promise<Message | undefined> {
+  const { error, log, hasGpu } = failure
+  const module = /No module named '?([\w.]{1,100})(?:'|$)/.exec(error)?.[1]
+  if (module) return moduleHint(module, (await failure.code()).python)
+  const library = /(?<![\w/])(lib[\w.+-]{1,100}): cannot open shared object file: No such/.exec(error)?.[1]
+  if (library) return libraryHint(library, hasGpu)
+  if (fullSharedMemory.test(error)) return message('hint.shared_memory')
+  if (cudaOutOfMemory.test(error) || (hasGpu && deviceOutOfMemory.test(error)))
+    return message('hint.gpu_memory')
+  // PyTorch may only warn about the driver. CUDA also calls a driver insufficient if the task has none.
+  if (oldDriver.test(error) || (noCuda.test(error) && log.some((line) => oldDriver.test(line))))
+    return !hasGpu && error.includes('insufficient') ? message('hint.no_gpu') : message('hint.old_driver')
+  return crlfHint(failure)
+}
+
+function moduleHint(module: string, files: readonly string[]): Message | undefined {
+  const [top = ''] = module.split('.')
+  const name = pythonPackages.get(module)
+  if (name) return message('hint.package', { name })
+  const directory = importRoot(module, files)
+  if (directory) return message('hint.python_path', { module, directory })
+  if (ownModules.test(top) || importRoot(top, files)) return message('hint.own_module', { module })
+  // With a dot, the package is installed, but in a version without this part.
+  return module !== top || notOnPypi.test(top) ? undefined : message('hint.module', { module })
+}
+
+/** Returns the directory from which a module of the code can be imported. A part of another package does not count. */
+function importRoot(module: string, files: readonly string[]): string | undefined {
+  const all = new Set(files.map((file) => `/code/${file}`))
+  const pattern = new RegExp(`^(/code.*?)/${module.replaceAll('.', '/')}(?:/\\w+)?\\.py$`)
+  return [...all]
+    .flatMap((file) => pattern.exec(file)?.[1] ?? [])
+    .filter((root) => /^\/code(\/src)?$/.test(root) || (root.length < 200 && !all.has(`${root}/__init__.py`)))
+    .sort((a, b) => a.length - b.length)[0]
+}
+
+function libraryHint(library: string, hasGpu: boolean): Message | undefined {
+  if (/^lib(cuda|nvidia-ml)\.so/.test(library) && !hasGpu) return message('hint.no_gpu')
+  const name = aptPackages.get(library)
+  if (name) return message('hint.apt', { name })
+  return notFromApt.test(library) ? undefined : message('hint.library', { library })
+}
+
+/** The kernel reports a `#!` line with CRLF as a missing file, so only the script itself shows the cause. */
+async function crlfHint({ error, exitCode, code }: Failure): Promise<Message | undefined> {
+  if (/^[\w.]+(Error|Exception)\b/.test(error)) return undefined
+  const isShown = /\\r['’]|\^M: /.test(error)
+  const isNotStarted = exitCode === 126 || exitCode === 127
+  if (!isShown && !isNotStarted && exitCode !== 2) return undefined
+  // Python reads CRLF without trouble, unless the file is run through its `#!` line.
+  const isCause = (file: string) =>
+    !file.endsWith('.py') ||
+    (isNotStarted && (isShown || error.includes(file.slice(file.lastIndexOf('/') + 1))))
+  const file = (await code()).crlf.find(isCause)
+  return file || isShown ? message('hint.crlf', { file: file?.slice(0, 200) ?? null }) : undefined
+}

@@ -1,0 +1,77 @@
+// Finds what a failed attempt has missed in the offline mirror.
+import type { Message } from '../../../../contract/messages/catalog.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
+import { fillCommand, MirrorMissInput } from '../../../../contract/mirror/mirror.ts'
+import { environmentSettingsOf } from '../../../state/kernels.ts'
+import type { Attempt } from '../../attempt/attempt.ts'
+import type { RunnerContext } from '../../attempt/context.ts'
+import { appendNotes } from '../../attempt/notes.ts'
+
+/** In characters. A hint is part of the replicated state. */
+const longestCommand = 500
+const mostMisses = 500
+
+/**
+ * Returns advice with the command that fills the attempt's misses, if it has any, and adds the command to its log. A
+ * build lists its misses in `log`, because it may have no program that can call the API.
+ */
+export async function mirrorHint(
+  { task, workload }: Attempt,
+  context: RunnerContext,
+  log: readonly string[],
+): Promise<Message | undefined> {
+  const state = context.cluster.state()
+  if (!environmentSettingsOf(state).offline) return undefined
+  const misses = workload.build
+    ? missesIn(log, process.arch === 'arm64' ? 'arm64' : 'x64')
+    : [...state.mirrorMisses.values()].filter((miss) => miss.workload === workload.id)
+  if (!misses.length) return undefined
+  if (workload.build) await context.recordMisses?.(task, misses)
+  // The index records only the name of a package, and the installer then reports its versions.
+  const isRepeated = ({ name }: MirrorMissInput) =>
+    misses.some((other) => other.name.startsWith(name) && /^[[<>=!~]/.test(other.name.slice(name.length)))
+  const command = fillCommand(misses.filter((miss) => !isRepeated(miss)))
+  await appendNotes(context, task.id, task.attempt, [
+    `To add the missing content to the mirror, run this on a computer with internet access: ${command}`,
+  ])
+  return command.length > longestCommand ? message('hint.mirror_many') : message('hint.mirror', { command })
+}
+
+/** Reads the lines of `say_missing` in resources/tools/build-kernel.sh, which quote requirements as users write them. */
+export function missesIn(log: readonly string[], arch: MirrorMissInput['arch']): MirrorMissInput[] {
+  const misses = new Map<string, MirrorMissInput>()
+  for (const line of log) {
+    const [, type, python, text] =
+      /^Needed from the mirror \((pip|conda)(?:, Python (.+?))?\): (.*)/.exec(line) ?? []
+    const [requirement = '', marker] = text?.replace(/(^|\s)(#|--hash|\\$).*/, '').split(';') ?? []
+    // Conda also writes `CHANNEL::NAME VERSION BUILD`.
+    const words = requirement.trim().replace(/^.*::/, '')
+    const name = (type === 'conda' ? words.replace(/(?<=[\w*]) +(?=[\w*])/g, '=') : words).replace(
+      /[\s()]/g,
+      '',
+    )
+    const { data } = MirrorMissInput.safeParse({ type, name, ...(python && { python }), arch })
+    if (data && (!marker || mayApply(marker, data))) misses.set(`${type} ${name}`, data)
+  }
+  return [...misses.values()].slice(0, mostMisses)
+}
+
+/** Evaluates an environment marker (PEP 508) for Linux. Parentheses are ignored, and unknown terms count as true. */
+function mayApply(marker: string, { python, arch }: MirrorMissInput): boolean {
+  const values: Record<string, string | undefined> = {
+    ...{ os_name: 'posix', sys_platform: 'linux', platform_system: 'Linux' },
+    ...{ implementation_name: 'cpython', platform_python_implementation: 'CPython' },
+    ...{ python_version: python, python_full_version: python && `${python}.99` },
+    platform_machine: arch === 'arm64' ? 'aarch64' : 'x86_64',
+  }
+  const holds = (term: string) => {
+    const [, name = '', operator = '', wanted = ''] = /\b(\w+) *([<>=!]=?) *['"](.*?)['"]/.exec(term) ?? []
+    const value = Object.hasOwn(values, name) && values[name]
+    if (!value) return true
+    const order = (wanted.endsWith('*') ? value.replace(/\.99$/, '.*') : value).localeCompare(wanted, 'en', {
+      numeric: true,
+    })
+    return operator === '!=' ? order !== 0 : operator.includes(order < 0 ? '<' : order > 0 ? '>' : '=')
+  }
+  return marker.split(' or ').some((all) => all.split(' and ').every(holds))
+}

@@ -1,0 +1,121 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import type { StoredOutput } from '../../state/state.ts'
+import type { StreamKey } from '../../store/store.ts'
+import { timeLimited } from '../../time/time-limit.ts'
+import { breaksKernel } from './kernel.ts'
+import type { Attempt, Finished } from '../attempt/attempt.ts'
+import type { RunnerContext } from '../attempt/context.ts'
+import { appendNotes } from '../attempt/notes.ts'
+import { collectOutputs, lastSync, type SavedOutputs } from './outputs.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { Flushes } from '../host/flushes.ts'
+import { countUnsaved } from './unsaved/survey.ts'
+import { taskPath } from '../attempt/output-rules.ts'
+import { hasUserFiles, outputSource } from './output-source.ts'
+import { bootOf } from '../attempt/records.ts'
+
+export interface FinishOptions {
+  /** Shortens the retries to a thirtieth when it returns true. */
+  readonly isUrgent: () => boolean
+  /** Further lines for the end of the log. */
+  readonly notes: readonly string[]
+  /** Other work that may still add lines to the log. */
+  readonly pending?: Promise<void> | undefined
+}
+
+/** Saves the files, log and metrics of an ended attempt, on two nodes if possible. */
+export async function finish(
+  attempt: Attempt,
+  context: RunnerContext,
+  { isUrgent, notes, pending }: FinishOptions,
+  signal: AbortSignal,
+): Promise<Finished> {
+  const key = { task: attempt.task.id, attempt: attempt.task.attempt }
+  await appendNotes(context, key.task, key.attempt, notes)
+  // The attempt holds its resources until everything is saved, so these run concurrently.
+  const [outputs, metrics] = await Promise.all([
+    saveOutputs(attempt, context, isUrgent, signal),
+    seal({ ...key, kind: 'metrics' }, context, signal),
+    pending,
+  ])
+  signal.throwIfAborted()
+  const results = await context.resultsOf?.(attempt.task)
+  return { ...outputs, metrics, results, log: await seal({ ...key, kind: 'log' }, context, signal) }
+}
+
+async function saveOutputs(
+  attempt: Attempt,
+  context: RunnerContext,
+  isUrgent: () => boolean,
+  signal: AbortSignal,
+): Promise<Pick<Finished, 'artifacts' | 'unsaved'>> {
+  const { log, timing, space } = context
+  const { task, workload } = attempt
+  if (attempt.record.startedAt === null || !attempt.savesOutputs || workload.spec.image_recipe)
+    return { artifacts: null }
+  const began = performance.now()
+  // Another user's task may have filled the disk for a moment.
+  const mayWait = () => performance.now() - began <= timing.keepPatience / (isUrgent() ? 30 : 1)
+  for (; ; await delay(timing.retry, undefined, { signal })) {
+    const isLastTry = !mayWait()
+    const saved = await collectOutputs(attempt, context, signal, () => !isLastTry).catch(
+      (error: Error) => error,
+    )
+    signal.throwIfAborted()
+    if (saved instanceof Error) {
+      const unsaved = await findUnsaved(attempt, context, saved.message, undefined, signal)
+      // With nothing to save, a full disk must not keep the task from ending.
+      if (!unsaved || isLastTry) return { artifacts: null, unsaved }
+      log.warn({ err: saved, task: task.id }, 'failed to save the outputs; retrying')
+      // The scheduler must know of a low disk before this attempt's resources are free.
+      space.noteFailedSave?.()
+      continue
+    }
+    const { tree, notes, firstMissing, isRolledBack } = saved
+    if (isRolledBack) await attempt.revokeSuccess()
+    await appendNotes(context, task.id, task.attempt, notes)
+    if (workload.build) return { artifacts: notes.some(breaksKernel) ? null : tree }
+    if (!firstMissing) return { artifacts: tree }
+    return {
+      artifacts: tree,
+      unsaved: await findUnsaved(attempt, context, taskPath(firstMissing), saved, signal),
+    }
+  }
+}
+
+/** Returns undefined if the store has all files after all: in `saved`, or else in the last sync. */
+async function findUnsaved(
+  attempt: Attempt,
+  context: RunnerContext,
+  cause: string,
+  saved: SavedOutputs | undefined,
+  signal: AbortSignal,
+): Promise<Finished['unsaved']> {
+  const { task, workload, record } = attempt
+  const { blobs, folders, cluster } = context
+  const source = outputSource(workload, record, folders.of(task.id, task.attempt))
+  const torn = await new Flushes(folders.root).hasCrashed(bootOf(task, record))
+  const proof = { blobs, tree: saved?.tree ?? lastSync(attempt, context), isFinal: !!saved && !torn }
+  const totals = await countUnsaved(source, proof, signal)
+  // An agent of version 0.3 would ignore the list. The node reports it when the upgrade has finished.
+  const isListed = hasUserFiles(workload) && supportsLevel(cluster.state(), 3)
+  return totals.files
+    ? { cause: cause.slice(0, 400), ...(isListed && { listed: { ...totals, torn } }) }
+    : undefined
+}
+
+async function seal(
+  key: StreamKey,
+  { streams, log, timing }: RunnerContext,
+  signal: AbortSignal,
+): Promise<StoredOutput | null> {
+  if ((await streams.size(key)) === undefined) return null
+  try {
+    const { sha256, bytes, holders } = await streams.seal(key, timeLimited(signal, timing.copyPatience))
+    return { files: 1, bytes, sha256, holders }
+  } catch (error) {
+    signal.throwIfAborted()
+    log.warn({ err: error, task: key.task, kind: key.kind }, 'failed to seal a stream')
+    return null
+  }
+}

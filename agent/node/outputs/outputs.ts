@@ -1,0 +1,220 @@
+import { chmod, lchown, lstat, mkdir, readdir } from 'node:fs/promises'
+import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { failedWith, ProblemError } from '../../../contract/index.ts'
+import { withFiles } from '../../state/rules/attempts.ts'
+import { storageOf } from '../../state/rules/storage.ts'
+import type { StoredTree } from '../../state/state.ts'
+import { unlessAborted } from '../../store/peer-io.ts'
+import { Provisional } from '../../store/blobs/provisional.ts'
+import { replicateTree } from '../../store/trees/replicate.ts'
+import { rollBack } from '../../store/trees/roll-back.ts'
+import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
+import type { Blobs } from '../../store/store.ts'
+import { absent, readJson, removeTree, writeJson } from '../host/files.ts'
+import { Flushes } from '../host/flushes.ts'
+import { breaksKernel, KernelSaver, type KernelSaveOptions } from './kernel.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { RunnerContext } from '../attempt/context.ts'
+import { hasUserFiles, outputSource, preparedAt } from './output-source.ts'
+import { taskPath, unsyncedPrefix, quotaOverdraft } from '../attempt/output-rules.ts'
+import { bootOf } from '../attempt/records.ts'
+
+export interface SavedOutputs extends Pick<
+  Saved,
+  'tree' | 'blobs' | 'changing' | 'unstable' | 'firstMissing' | 'isDiskLow'
+> {
+  /** Sentences for the task's log about files that were not saved. */
+  readonly notes: readonly string[]
+  /** Whether the host crashed, and newer files than those of the last sync were set aside. */
+  readonly isRolledBack?: boolean
+}
+
+/** Records where an attempt's container has its files. Throws if the engine does not respond. */
+export async function locateLayer(attempt: Attempt, { runtime }: RunnerContext): Promise<void> {
+  if (attempt.record.layer || !attempt.found || !hasUserFiles(attempt.workload)) return
+  const layer = await runtime.layerOf?.(attempt.found)
+  if (layer) await attempt.remember({ layer })
+}
+
+/** Saves and replicates the outputs of a running attempt. */
+export async function syncOutputs(
+  attempt: Attempt,
+  context: RunnerContext,
+  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'signal'>,
+): Promise<SavedOutputs> {
+  await locateLayer(attempt, context)
+  const pulling = attempt.found && context.runtime.pullOutputs?.(attempt.found, options)
+  const notes = pulling && (await unlessAborted(pulling, options.signal))
+  // Pulled files are new on this host, but have settled where they were written.
+  if (pulling) await delay(20, undefined, { signal: options.signal })
+  const saved = await save(attempt, context, pulling ? { ...options, stableMs: 1, fillMs: 0 } : options)
+  return replicated({ ...saved, notes: [...(notes ?? []), ...saved.notes] }, attempt, context, options.signal)
+}
+
+/**
+ * Saves and replicates the outputs of an ended attempt. Large files enter the store without a copy. It can be repeated
+ * after a crash at any point. While `mayWait` returns true, a file that does not fit throws ProblemError `disk_low`.
+ */
+export async function collectOutputs(
+  attempt: Attempt,
+  context: RunnerContext,
+  signal: AbortSignal,
+  mayWait = () => false,
+): Promise<SavedOutputs> {
+  const { blobs, folders } = context
+  const staging = path.join(folders.of(attempt.task.id, attempt.task.attempt).root, 'staging')
+  const result = path.join(staging, 'saved.json')
+  const mayBeOpen = await mayStillBeOpen(attempt, context)
+  const { build, spec } = attempt.workload
+  const kernel =
+    build && !spec.image_recipe ? new KernelSaver(attempt, context, mayBeOpen, signal) : undefined
+  const stageWith = (options: KernelSaveOptions) =>
+    stage(attempt, context, { ...options, linkInto: staging, mayBeOpen, mayWait, signal })
+  // A file that enters the store gets a new owner and time, so the result is recorded first.
+  const saved =
+    ((await readJson(result)) as SavedOutputs | undefined) ??
+    (await (kernel ? kernel.save(stageWith) : stageWith({})))
+  const linked = await linksIn(staging)
+  if (linked.length || kernel) await writeJson(result, saved)
+  await adoptLinks(linked, blobs, { mayBeOpen, isKernel: !!kernel })
+  const publishing = kernel ? kernel.publish(saved) : replicated(saved, attempt, context, signal)
+  const published = await publishing.catch(async (error: unknown) => {
+    // A blob was collected meanwhile. The files are still in the attempt's directory.
+    if (failedWith(error, 'not_found')) await removeTree(staging)
+    throw error
+  })
+  if (!saved.notes.some(breaksKernel)) await kernel?.cache(saved)
+  return published
+}
+
+/** Returns the paths of the large files that a save has linked into a directory. */
+export async function linksIn(staging: string): Promise<string[]> {
+  const names = (await readdir(staging).catch(absent)) ?? []
+  return names.filter((name) => /^[0-9a-f]{64}$/.test(name)).map((name) => path.join(staging, name))
+}
+
+/** Moves linked files into the store, which changes their owner, mode and time. */
+export async function adoptLinks(
+  files: readonly string[],
+  blobs: Blobs,
+  { mayBeOpen, isKernel }: { mayBeOpen: boolean; isKernel?: boolean },
+): Promise<void> {
+  for (const file of files) {
+    const sha256 = path.basename(file)
+    // Other users' trees and images may depend on the stored blob.
+    if (mayBeOpen && (await blobs.size(sha256)) !== undefined) continue
+    if (process.getuid?.() === 0) await lchown(file, 0, 0)
+    // The blob of a kernel is also the file that tasks run.
+    await chmod(file, isKernel ? (await lstat(file)).mode & 0o755 : 0o600)
+    await blobs.adopt?.(file, sha256)
+  }
+}
+
+/**
+ * Whether a process may still have the files of an ended attempt open. A task can pass descriptors through a Unix socket
+ * in its owner's cache or volumes, in a host directory, or in the host's network.
+ */
+async function mayStillBeOpen({ workload: { owner, spec, build } }: Attempt, { records }: RunnerContext) {
+  if (spec.mounts?.length || spec.network) return true
+  // A build has no cache and no volumes.
+  if (build) return false
+  return (await records.all()).some(
+    (one) => one.owner === owner && ['starting', 'running'].includes(one.phase),
+  )
+}
+
+async function stage(
+  attempt: Attempt,
+  context: RunnerContext,
+  options: KernelSaveOptions & {
+    linkInto: string
+    mayBeOpen: boolean
+    mayWait: () => boolean
+    signal: AbortSignal
+  },
+): Promise<SavedOutputs> {
+  const { task, record, workload } = attempt
+  const { folders } = context
+  const { roots, rules } = outputSource(workload, record, folders.of(task.id, task.attempt))
+  const isTorn = await new Flushes(folders.root).mayBeTorn(roots, bootOf(task, record), {
+    skip: rules.skip,
+    signal: options.signal,
+  })
+  await removeTree(options.linkInto)
+  await mkdir(options.linkInto, { mode: 0o700 })
+  // The disk guard may have deleted files that were synced earlier.
+  const retainMs = attempt.record.violation?.code === 'disk_exceeded' ? Infinity : 0
+  const saved = await save(attempt, context, { ...options, stableMs: 0, retainMs })
+  if (!isTorn) return saved
+  const aside = unsyncedPrefix + task.attempt
+  const readme = `The host crashed, so the outputs were reset to their last sync. Newer files may be incomplete, and are in /${aside}/files.`
+  const tree = await rollBack(saved.tree, lastSync(attempt, context), { ...context, aside, readme })
+  return tree ? { ...saved, tree, notes: [...saved.notes, readme], isRolledBack: true } : saved
+}
+
+/** Before its first sync, an attempt has the outputs that it started with. */
+export function lastSync(
+  attempt: Attempt,
+  { cluster }: Pick<RunnerContext, 'cluster'>,
+): StoredTree | undefined {
+  const [{ task, record }, as_of] = [attempt, preparedAt(attempt.record)]
+  const row = cluster.state().tasks.get(task.id)
+  const synced = row?.attempt === task.attempt ? row.artifacts : undefined
+  return synced ? { as_of, stored: 0, ...synced } : record.restored && { ...record.restored, as_of }
+}
+
+async function save(
+  attempt: Attempt,
+  { blobs, cluster, folders, space, scratch }: RunnerContext,
+  options: KernelSaveOptions &
+    Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'> & {
+      mayWait?: () => boolean
+    },
+): Promise<SavedOutputs> {
+  const { task, workload } = attempt
+  const directory = folders.of(task.id, task.attempt)
+  const row = cluster.state().tasks.get(task.id)
+  const { used, limit } = storageOf(cluster.state(), workload.owner)
+  const { roots, rules, baseline } = outputSource(workload, attempt.record, directory)
+  // Without space for the manifest, reading the files would only waste time.
+  space.check()
+  const added = new Provisional(blobs)
+  try {
+    const { notes, unsaved, ...saved } = await saveTree(roots, {
+      ...options,
+      blobs: added,
+      space,
+      scratch,
+      previous: lastSync(attempt, { cluster }),
+      baseline,
+      budget: quotaOverdraft * limit - used + (withFiles(row ?? task).artifacts?.bytes ?? 0),
+      skip: rules.skip,
+      skipContent: rules.skipContent,
+      isImplied: rules.isImplied,
+    })
+    if (saved.isDiskLow && options.mayWait?.()) throw new ProblemError('disk_low')
+    const lines = [...notes.map(taskPath), ...rules.skipped].map((note) => `Not saved: ${note}`)
+    if (unsaved > notes.length) lines.push(`Not saved: ${unsaved - notes.length} more files`)
+    return { ...saved, notes: lines }
+  } catch (error) {
+    added.undo()
+    throw error
+  }
+}
+
+async function replicated(
+  saved: SavedOutputs,
+  { task }: Attempt,
+  { blobs, timing }: RunnerContext,
+  signal: AbortSignal,
+) {
+  const holders = await replicateTree(saved.tree, {
+    blobs,
+    key: task.workload,
+    patienceMs: timing.copyPatience,
+    signal,
+  })
+  const tree: StoredTree = { ...saved.tree, holders }
+  return { ...saved, tree }
+}

@@ -1,0 +1,136 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { defaultSyncSeconds } from '../../../contract/workload/inputs.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { RunnerContext } from '../attempt/context.ts'
+import { appendNotes } from '../attempt/notes.ts'
+import { type SavedOutputs, syncOutputs } from './outputs.ts'
+import { taskPath } from '../attempt/output-rules.ts'
+
+/** A file is synced when it has not changed for this many ms, or for a quarter of a short interval. */
+const longestStableMs = 5000
+/** A new directory waits for its last file for up to this many ms. */
+const longestFillMs = 120_000
+/** Files that were still changing get a second try after this many ms. */
+const followUpMs = 30_000
+/** Syncs that users ask for by listing the files take at most a fifth of the time. */
+const restAfter = (tookMs: number) => Math.max(1000, 4 * tookMs)
+
+/** Syncs a running attempt's outputs to a second node, at its interval and on request, until `signal` aborts. */
+export async function keepSynced(
+  attempt: Attempt,
+  context: RunnerContext,
+  signal: AbortSignal,
+): Promise<void> {
+  const intervalMs = (attempt.workload.spec.sync_interval_seconds ?? defaultSyncSeconds) * 1000
+  const syncer = new Syncer(attempt, context, intervalMs, signal)
+  const request = () => syncer.request()
+  context.syncRequests?.set(attempt.task.id, request)
+  try {
+    for (let due = performance.now() + intervalMs; ;) {
+      await delay(Math.max(intervalMs / 10, due - performance.now()), undefined, { signal })
+      due = performance.now() + intervalMs
+      const first = await syncer.syncOnSchedule()
+      if (!first?.unstable || intervalMs <= 2 * followUpMs) continue
+      await delay(followUpMs, undefined, { signal })
+      await syncer.syncOnSchedule()
+    }
+  } finally {
+    if (context.syncRequests?.get(attempt.task.id) === request) context.syncRequests.delete(attempt.task.id)
+    await syncer.running
+  }
+}
+
+class Syncer {
+  running: Promise<SavedOutputs | undefined> | undefined
+  readonly #attempt: Attempt
+  readonly #context: RunnerContext
+  readonly #intervalMs: number
+  readonly #signal: AbortSignal
+  readonly #noted = new Set<string>()
+  #restUntil = 0
+  /** The time since which every scheduled sync has found a file changing, by path. */
+  #changingSince = new Map<string, number>()
+
+  constructor(attempt: Attempt, context: RunnerContext, intervalMs: number, signal: AbortSignal) {
+    this.#attempt = attempt
+    this.#context = context
+    this.#intervalMs = intervalMs
+    this.#signal = signal
+  }
+
+  async request(): Promise<void> {
+    await (performance.now() < this.#restUntil ? this.running : this.sync())
+  }
+
+  /** Syncs, and names in the task's log the files that several syncs in a row could not take. */
+  async syncOnSchedule(): Promise<SavedOutputs | undefined> {
+    const saved = await this.sync()
+    const [changing, now] = [saved?.changing ?? [], performance.now()]
+    const since = (path: string) => this.#changingSince.get(path) ?? now
+    const busy = changing.filter((path) => now - since(path) >= Math.min(followUpMs, 5 * this.#intervalMs))
+    this.#changingSince = new Map(changing.map((path) => [path, since(path)]))
+    await this.note(
+      busy.map((path) => `${taskPath(path)} changes constantly, so it is saved only when the task ends`),
+    )
+    return saved
+  }
+
+  /** Starts a sync, or joins the one in progress. Resolves to undefined if it failed. */
+  sync(): Promise<SavedOutputs | undefined> {
+    const began = performance.now()
+    return (this.running ??= this.#sync()
+      .catch(async (error: unknown) => {
+        if (this.#signal.aborted) return undefined
+        this.#context.log.warn({ err: error }, 'failed to sync the outputs')
+        await this.note([`Failed to sync the outputs, and will try again: ${(error as Error).message}`])
+        return undefined
+      })
+      .finally(() => {
+        this.running = undefined
+        this.#restUntil = performance.now() + restAfter(performance.now() - began)
+      }))
+  }
+
+  /** Logs each sentence once, and only so many. */
+  async note(notes: readonly string[]): Promise<void> {
+    const fresh = notes.filter(
+      (note) => this.#noted.size < 50 && !this.#noted.has(note) && this.#noted.add(note),
+    )
+    await appendNotes(this.#context, this.#attempt.task.id, this.#attempt.task.attempt, fresh)
+  }
+
+  async #sync(): Promise<SavedOutputs | undefined> {
+    const { cluster, reports, node } = this.#context
+    const { id: task, attempt } = this.#attempt.task
+    if (reports.current(task, attempt)?.state !== 'Running') return undefined
+    const stableMs = Math.min(longestStableMs, this.#intervalMs / 4)
+    const options = {
+      stableMs,
+      fillMs: Math.min(longestFillMs, this.#intervalMs),
+      retainMs: Math.max(this.#intervalMs, 2 * followUpMs),
+      signal: this.#signal,
+    }
+    const saved = await syncOutputs(this.#attempt, this.#context, options)
+    const [{ tree }, known] = [saved, reports.current(task, attempt)?.artifacts]
+    await this.note(saved.notes)
+    if (
+      known?.sha256 === tree.sha256
+        ? known.holders.length >= tree.holders.length
+        : !known && !this.#attempt.record.restored && isEmpty(tree)
+    )
+      return saved
+    const command = {
+      type: 'task.synced',
+      task,
+      attempt,
+      node,
+      outputs: tree,
+      replaces: known?.sha256 ?? null,
+    } as const
+    await cluster.propose(command, { kind: 'node', node })
+    return saved
+  }
+}
+
+/** An empty manifest takes no space. */
+const isEmpty = ({ stored }: SavedOutputs['tree']) => stored === 0

@@ -1,0 +1,37 @@
+import type { ContainerStats } from 'dockerode'
+import type { TaskCounters } from '../../attempt/runtime.ts'
+
+type Stats = Partial<Pick<ContainerStats, 'cpu_stats' | 'memory_stats' | 'networks' | 'blkio_stats'>>
+
+/** Returns the resource counters of a container, with cgroup v1 or v2. Returns undefined if it has exited. */
+export function countersOf({
+  cpu_stats,
+  memory_stats,
+  networks,
+  blkio_stats,
+}: Stats): TaskCounters | undefined {
+  const cpu = cpu_stats?.cpu_usage?.total_usage
+  const memory = memory_stats?.usage
+  if (!cpu || !memory) return undefined
+  // Inactive page cache is reclaimable, so it does not count as used memory.
+  const files = memory_stats.stats as { inactive_file?: number; total_inactive_file?: number } | undefined
+  const cached = files?.total_inactive_file ?? files?.inactive_file ?? 0
+  const links = networks ? Object.values(networks) : undefined
+  const io = blkio_stats?.io_service_bytes_recursive as
+    readonly { readonly op: string; readonly value: number }[] | null | undefined
+  const bytes = (op: string) =>
+    io?.filter((one) => one.op.toLowerCase() === op).reduce((sum, { value }) => sum + value, 0)
+  const [read, written] = [bytes('read'), bytes('write')]
+  return {
+    cpuSeconds: cpu / 1e9,
+    memory: Math.max(0, memory - cached),
+    ...(links
+      ? {
+          received: links.reduce((sum, { rx_bytes }) => sum + rx_bytes, 0),
+          sent: links.reduce((sum, { tx_bytes }) => sum + tx_bytes, 0),
+        }
+      : {}),
+    ...(read === undefined ? {} : { read }),
+    ...(written === undefined ? {} : { written }),
+  }
+}

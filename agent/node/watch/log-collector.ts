@@ -1,0 +1,110 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Logger } from 'pino'
+import { formatBytes } from '../../../contract/grammar/bytes.ts'
+import { limits } from '../../../contract/index.ts'
+import type { LogRecord, StreamKey, Streams } from '../../store/store.ts'
+import type { Found, Runtime } from '../attempt/runtime.ts'
+import { noteRecord } from '../attempt/notes.ts'
+
+export interface LogCollectorOptions {
+  readonly runtime: Pick<Runtime, 'log'>
+  readonly streams: Pick<Streams, 'append' | 'read' | 'size' | 'setLive'>
+  readonly node: string
+  readonly log: Pick<Logger, 'warn'>
+  /** The limit of one attempt's stored log. */
+  readonly maxBytes?: number
+  readonly retryMs?: number
+  /** Changes the text of a line before it is stored. */
+  readonly rewrite?: (line: string) => string
+  /** Called whenever output was read. */
+  readonly onProgress?: () => void
+}
+
+/** The lines at the end that are saved even beyond the limit, because they say why a task failed. */
+const lastLines = 100
+
+/** Copies an attempt's log from its runtime to the cluster's store. Each line is stored once, despite interruptions. */
+export class LogCollector {
+  readonly #options: LogCollectorOptions
+
+  constructor(options: LogCollectorOptions) {
+    this.#options = options
+  }
+
+  /** Resolves when the attempt has ended and its whole log is stored. */
+  async follow(found: Found, signal: AbortSignal): Promise<void> {
+    const { log, retryMs = 2000 } = this.#options
+    for (;;)
+      try {
+        signal.throwIfAborted()
+        return await this.#copy(found, signal)
+      } catch (error) {
+        signal.throwIfAborted()
+        // Most likely the disk is full; the runtime holds the log meanwhile.
+        log.warn({ err: error, task: found.task }, 'failed to save the log; retrying')
+        await delay(retryMs, undefined, { signal })
+      }
+  }
+
+  async #copy(found: Found, signal: AbortSignal): Promise<void> {
+    const { runtime, streams, onProgress, rewrite, maxBytes = limits.logBytes } = this.#options
+    const key: StreamKey = { task: found.task, attempt: found.attempt, kind: 'log' }
+    const limit = `the log reached its limit of ${formatBytes(maxBytes)}`
+    let stored = await this.#lastStored(key)
+    let size = (await streams.size(key)) ?? 0
+    let count = stored
+    let last: LogRecord[] = []
+    for await (const batch of runtime.log(found, stored, signal)) {
+      count = batch.count
+      const records = rewrite ? batch.records.map((one) => ({ ...one, l: rewrite(one.l) })) : batch.records
+      if (size >= maxBytes) last = [...last, ...records].slice(-lastLines)
+      else if (records.length > 0) {
+        size = (await streams.append(key, withGaps(records, stored, backlog), 1)).size
+        stored = records.findLast(({ n }) => n)?.n ?? stored
+        const warning = `Only the last ${lastLines} lines of further output are saved, because ${limit}.`
+        if (size >= maxBytes) await streams.append(key, [noteRecord(warning)], 1)
+      }
+      await streams.setLive(key, batch.live)
+      onProgress?.()
+    }
+    const cause = size >= maxBytes ? limit : backlog
+    const missing = count - (last.at(-1)?.n ?? stored)
+    const rest = [...withGaps(last, stored, cause), ...(missing > 0 ? [gapNote(missing, cause, count)] : [])]
+    if (rest.length > 0) await streams.append(key, rest, 1)
+  }
+
+  /** Reads the position from the stored log, so that a killed agent needs no other record of it. Notes have none. */
+  async #lastStored(key: StreamKey): Promise<number> {
+    const { streams, node } = this.#options
+    if (!(await streams.size(key))) return 0
+    for (let tail = 16; ; tail *= 16) {
+      let [last, read] = [0, 0]
+      for await (const { value } of streams.read(key, { from: 0, tail, follow: false, nodes: [node] })) {
+        last = (value as LogRecord).n ?? last
+        read++
+      }
+      if (last > 0 || read < tail) return last
+    }
+  }
+}
+
+const backlog = "the node's log buffer or disk was full"
+
+/** Adds a note wherever line numbers are missing. */
+function withGaps(records: readonly LogRecord[], after: number, cause: string): LogRecord[] {
+  const all: LogRecord[] = []
+  let previous = after
+  for (const record of records) {
+    const n = record.n ?? previous + 1
+    if (n > previous + 1) all.push({ ...gapNote(n - previous - 1, cause, n - 1), t: record.t })
+    all.push(record)
+    previous = n
+  }
+  return all
+}
+
+/** The note has the number of the last dropped line, so that it is not written again after a restart. */
+function gapNote(lines: number, cause: string, n: number): LogRecord {
+  const dropped = lines === 1 ? '1 line was' : `${lines.toLocaleString('en-US')} lines were`
+  return { ...noteRecord(`${dropped} dropped here, because ${cause}.`), n }
+}

@@ -1,0 +1,217 @@
+import type { Command } from 'commander'
+import type { Client } from '../../../contract/api/client.ts'
+import { counted } from '../../../contract/grammar/counted.ts'
+import type { Authority } from '../../../contract/api/objects.ts'
+import type { Reservation } from '../../../contract/workload/scheduling.ts'
+import { eventSearch } from '../../../contract/grammar/word-search.ts'
+import { UsageError } from '../../failure.ts'
+import { refreshMembers } from '../../connection/refresh-members.ts'
+import { formatFingerprint } from '../../../client/trust.ts'
+import { clusterDetails, eventLine, nodeDetails, nodeTable } from '../../output/describe.ts'
+import { print, printItem } from '../../output/print.ts'
+import { plain, properties } from '../../output/table.ts'
+import { requireConfirmation, confirm, yesOption } from '../../prompt.ts'
+import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../../tool.ts'
+import { watchEvents } from '../../connection/watch.ts'
+import { learnMembers } from '../../connection/open.ts'
+import { describeArguments } from '../help/help.ts'
+import { integerOption } from '../options.ts'
+import { nodeLogVerb } from './node-log.ts'
+import { loadVerb, nodeOperationVerbs } from './node-operations.ts'
+import { backupVerbs } from './backup.ts'
+import { hostVerbs } from './hosts.ts'
+import { monitoringVerbs } from './monitoring.ts'
+import { publicAccessVerb } from './public-access.ts'
+import { recoveryVerbs } from './recovery.ts'
+import { listVerb } from '../standard.ts'
+import { listAll } from '../pages.ts'
+import { checkDataSafety } from '../../output/replication.ts'
+
+export function clusterVerbs(program: Command, tool: Tool): void {
+  const cluster = program.command('cluster').description('Manage the cluster, queues, quotas and upgrades')
+  readVerb(cluster, 'status', "Show the cluster's members, leader and health").action(
+    (options: CommonOptions) =>
+      connected(tool, options, async (connection) => {
+        const status = await connection.client.call('cluster.get', { query: consistencyOf(options) })
+        const replication = await connection.client
+          .call('cluster.replication', { query: consistencyOf(options) })
+          .catch(() => null)
+        await refreshMembers(tool.terminal, connection)
+        print(tool.terminal, options.output, { ...status, replication }, () =>
+          clusterDetails(tool.terminal, status, replication),
+        )
+      }),
+  )
+  verb(cluster, 'token', 'Create a single-use join token for a new node').action((options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const created = await client.call('joinTokens.create', {})
+      print(tool.terminal, options.output, created, () =>
+        properties([
+          ['token', created.token],
+          ['expires', created.expires_at],
+        ]),
+      )
+      tool.terminal.err(
+        `On the new host, run:\n  submarine agent start --data /var/lib/submarine --join ${created.token}\n`,
+      )
+    }),
+  )
+  verb(
+    cluster,
+    'voters',
+    'Set the maximum number of voters\n\nVoters are the nodes that elect the leader and commit changes. A majority of them must be running.',
+  )
+    .argument('<count>', '3, 5 or 7 (a new cluster has a maximum of 5)')
+    .action((text: string, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const most = ([3, 5, 7] as const).find((count) => String(count) === text)
+        if (!most) throw new UsageError('The number of voters must be 3, 5 or 7.')
+        const limit = await client.call('cluster.set_voters', { body: { most } })
+        print(tool.terminal, options.output, limit, () => `Maximum number of voters set to ${limit.most}.\n`)
+      }),
+    )
+  verb(
+    cluster,
+    'rotate-key',
+    'Rotate the cluster key, which encrypts secrets\n\nAll voters must be running.',
+  ).action((options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      await client.call('cluster.rotate_key', {})
+      const done = 'Cluster key rotated. Secrets and other credentials are now encrypted with the new key.\n'
+      print(tool.terminal, options.output, { rotated: true }, () => done)
+    }),
+  )
+  hostVerbs(cluster, tool)
+  rotateCaVerb(cluster, tool)
+  publicAccessVerb(cluster, tool)
+  monitoringVerbs(cluster, tool)
+  backupVerbs(cluster, tool)
+  recoveryVerbs(cluster, tool)
+}
+
+export function nodeVerbs(program: Command, tool: Tool): void {
+  const node = program.command('node').description('Manage nodes')
+  listVerb(
+    node,
+    tool,
+    'List nodes with their load, their free GPUs and the users of the others',
+    'nodes.list',
+    (page) => nodeTable(tool.terminal, page.items),
+  )
+  readVerb(node, 'get <name>', 'Show details of a node').action((name: string, options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const found = await client.call('nodes.get', { params: { node: name }, query: consistencyOf(options) })
+      const its = await reservationsOn(client, found.id, options)
+      print(tool.terminal, options.output, found, () => nodeDetails(tool.terminal, found, its))
+    }),
+  )
+  loadVerb(node, tool)
+  nodeLogVerb(node, tool)
+  nodeOperationVerbs(node, tool)
+  verb(
+    node,
+    'remove <name>',
+    'Remove a node from the cluster permanently\n\nIts agent stops, and the host can only join again as a new node.',
+  )
+    .option(
+      '--force',
+      'Remove the node even if it has running tasks (they fail), holds the only replica of any data, or is reserved',
+    )
+    .option(...yesOption)
+    .action((name: string, options: CommonOptions & { force?: boolean; yes?: boolean }) =>
+      connected(tool, options, async ({ client }) => {
+        // Look the node up first: after a lost response, a retry would no longer find it.
+        const found = await client.call('nodes.get', { params: { node: name } })
+        await checkDataSafety(tool.terminal, client, found.id, 'remove')
+        const ends = found.tasks ? ` and fail its ${counted(found.tasks, 'task')}` : ''
+        const question = () =>
+          confirm(tool.terminal, `Permanently remove ${plain(found.name)} (${found.id})${ends}?`)
+        await requireConfirmation(tool.terminal, 'node remove', { yes: options.yes, question })
+        const left = (await client.call('cluster.get', {})).members.length - 1
+        const reserved = options.force ? await reservationsOn(client, found.id, options) : []
+        const query = { force: options.force ? ('1' as const) : ('0' as const) }
+        await client.call('nodes.remove', { params: { node: found.name }, query })
+        const removed = { id: found.id, name: found.name, removed: true }
+        print(tool.terminal, options.output, removed, () => `${plain(found.name)} (${found.id}) removed\n`)
+        for (const { name: of, nodes } of reserved)
+          tool.terminal.err(
+            `Reservation ${plain(of)} ${nodes.length > 1 ? 'continues on its other nodes' : 'was deleted with the node'}.\n`,
+          )
+        if (left === 2) tool.terminal.err(twoNodesWarning)
+        if (found.role === 'voter') tool.terminal.err(rotateKeysAdvice(found.name))
+      }),
+    )
+  describeArguments(node, {
+    name: 'Node name or ID',
+    labels: 'KEY=VALUE to set a label, or KEY= to remove it',
+  })
+}
+
+/** Returns a node's current and future reservations, or none if the token may not list them. */
+async function reservationsOn(client: Client, node: string, options: CommonOptions): Promise<Reservation[]> {
+  const all = await listAll(client, 'reservations.list', options).catch(() => undefined)
+  return (
+    all?.items.filter(({ nodes, ends_at }) => nodes.includes(node) && Date.parse(ends_at) > Date.now()) ?? []
+  )
+}
+
+function rotateCaVerb(cluster: Command, tool: Tool): void {
+  verb(cluster, 'rotate-ca', 'Rotate the certificate authority (CA) that signs node certificates')
+    .option('--finish', 'Stop trusting the old CA now, even if some nodes have no new certificate yet')
+    .option(
+      '--status',
+      'Show the current CA and the nodes that still need a new certificate, without rotating',
+    )
+    .action((options: CommonOptions & { finish?: boolean; status?: boolean }) =>
+      connected(tool, options, async ({ client }) => {
+        if (options.finish && options.status)
+          throw new UsageError('--finish and --status cannot be used together.')
+        const changing = options.finish ? 'cluster.finish_ca' : 'cluster.rotate_ca'
+        const route = options.status ? 'cluster.authority' : changing
+        const ca = await client.call(route, {})
+        print(tool.terminal, options.output, ca, () => caText(ca))
+      }),
+    )
+}
+
+function caText({ ca_sha256, former_sha256, waiting }: Authority): string {
+  const known = `SHA-256 fingerprint of the cluster's CA certificate:\n  ${formatFingerprint(ca_sha256)}\n`
+  if (former_sha256 === null) return `${known}No other CA is trusted.\n`
+  const names = plain(waiting.join(', '))
+  return `${known}The old CA stays trusted until all nodes have new certificates. Running agents renew theirs shortly. Waiting for: ${names}.\n`
+}
+
+const twoNodesWarning =
+  'Two nodes remain, and only one is a voter. The cluster is unavailable if that node fails (see `submarine cluster status`). To tolerate 1 node failure, add a third node or a tie-breaker.\n'
+
+/** A voter's disk holds the keys that decrypt secrets and sign certificates. */
+const rotateKeysAdvice = (name: string) =>
+  `${plain(name)} was a voter, so its disk holds the cluster key and the CA's private key. If others could get access\n` +
+  'to that disk, run `submarine cluster rotate-key` and `submarine cluster rotate-ca`, and change the values\n' +
+  'of your secrets (see /docs/guide/secrets in the console).\n'
+
+export function eventVerbs(parent: Command, tool: Tool): void {
+  const event = parent.command('event').description('View cluster events')
+  readVerb(event, 'list', 'List recent cluster events, oldest first')
+    .option('-f, --follow', 'Keep printing new events')
+    .option('--limit <n>', 'Maximum number of recent events', integerOption(1, 10_000), 50)
+    .option('--search <words>', 'Filter by words, such as "gpu-2 unreachable" or node.drained')
+    .action((options: CommonOptions & { follow?: boolean; limit: number; search?: string }) =>
+      connected(tool, options, async (connection) => {
+        const { client } = connection
+        const { terminal } = tool
+        const page = await listAll(client, 'events.list', options, { search: options.search })
+        const items = page.items.toReversed()
+        if (!options.follow)
+          return print(terminal, options.output, { ...page, items }, () => items.map(eventLine).join(''))
+        await learnMembers(connection)
+        const show = (item: (typeof items)[number]) =>
+          printItem(terminal, options.output, item, () => eventLine(item))
+        items.forEach(show)
+        const seen = new Set(items.map((item) => item.id))
+        const matches = eventSearch(options.search ?? '')
+        for await (const item of watchEvents(client, page.resource_version, seen))
+          if (matches(item)) show(item)
+      }),
+    )
+}

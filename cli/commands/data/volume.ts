@@ -1,0 +1,172 @@
+import type { Command } from 'commander'
+import { formatBytes } from '../../../contract/grammar/bytes.ts'
+import type { Volume } from '../../../contract/kinds/volume.ts'
+import type { Connection } from '../../connection/open.ts'
+import { UsageError } from '../../failure.ts'
+import { print } from '../../output/print.ts'
+import { type Column, plain, table } from '../../output/table.ts'
+import { localTime } from '../../output/time.ts'
+import { confirmIfInteractive, yesOption } from '../../prompt.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
+import { bytesOption, integerOption } from '../options.ts'
+import { collect } from '../pages.ts'
+import type { KindCommand } from '../kind-command.ts'
+import { downloadTo, fileColumns, trimmed } from './tree-files.ts'
+
+const volumeArgument = ['<name>', 'Name of the volume (NAME or OWNER/NAME)'] as const
+const conflictId = integerOption(1, Number.MAX_SAFE_INTEGER)
+const conflictOption = [
+  '--conflict <id>',
+  'Read this conflict copy instead of the last sync',
+  conflictId,
+] as const
+
+interface FileOptions extends CommonOptions {
+  conflict?: number
+  recursive?: boolean
+  to?: string
+}
+
+export const volumeCommand: KindCommand<'volume'> = {
+  summary: 'Manage volumes (directories that outlive experiments)',
+  columns: [
+    { title: 'USED', cell: ({ used_bytes, size }) => `${formatBytes(used_bytes)} / ${formatBytes(size)}` },
+    { title: 'STATE', cell: ({ state }) => state.replace('_', ' ') },
+    { title: 'NODE', cell: ({ node, shared_path }) => (shared_path ? 'shared' : plain(node ?? '-')) },
+    { title: 'SYNCED', cell: ({ synced_at }) => (synced_at ? localTime(synced_at) : '-') },
+    { title: 'CONFLICTS', cell: ({ conflicts }) => conflicts.map(({ id }) => id).join(', ') || '-' },
+  ],
+  details: ({ shared_path }) =>
+    shared_path ? `\nStored in ${plain(shared_path)} on shared storage. The cluster keeps no copy.\n` : '',
+  addVerbs(group, tool, show) {
+    verb(
+      group,
+      'set',
+      'Create a volume, or change its size\n\nMount it with `submarine run --volume NAME:TARGET`.',
+    )
+      .argument(...volumeArgument)
+      .option('--size <size>', 'Size limit, such as 50Gi (default for a new volume: 10Gi)', bytesOption)
+      .option('--team <name>', 'Let the members of a team read the new volume')
+      .option('--description <text>', 'Description')
+      .action(
+        (volume: string, options: CommonOptions & { size?: number; team?: string; description?: string }) =>
+          connected(tool, options, async ({ client }) => {
+            const body = { size: options.size, team: options.team, description: options.description }
+            show(await client.call('volumes.put', { params: { volume }, body }), options)
+          }),
+      )
+    filesVerb(group, tool)
+    downloadVerb(group, tool)
+    conflictVerbs(group, tool)
+    storageVerb(group, tool)
+  },
+}
+
+/** Says so if the volume may have newer files than the ones that can be read. */
+async function noteAge({ terminal }: Tool, { client }: Connection, volume: string): Promise<void> {
+  const { state, synced_at, warning } = await client.call('volumes.get', { params: { volume } })
+  const age = synced_at
+    ? `These are the files as of ${localTime(synced_at)}.`
+    : 'The volume has not been synced yet.'
+  if (state !== 'idle') terminal.err(`${age}${warning ? ` ${plain(warning.message)}` : ''}\n`)
+}
+
+function filesVerb(group: Command, tool: Tool): void {
+  verb(group, 'files', 'List the files of a volume, as of its last sync')
+    .argument(...volumeArgument)
+    .argument('[path]', 'Directory or file (default: the top level)')
+    .option('-r, --recursive', 'Include the contents of subdirectories')
+    .option(...conflictOption)
+    .action((volume: string, at: string | undefined, options: FileOptions) =>
+      connected(tool, options, async (connection) => {
+        const { conflict, recursive } = options
+        const selection = { path: trimmed(at), conflict, list: recursive ? 'all' : 'children' } as const
+        const files = await collect((page) =>
+          connection.client.call('volumes.files', { params: { volume }, query: { ...page, ...selection } }),
+        )
+        if (conflict === undefined) await noteAge(tool, connection, volume)
+        print(tool.terminal, options.output, files, () => table(fileColumns, files.items))
+      }),
+    )
+}
+
+function downloadVerb(group: Command, tool: Tool): void {
+  verb(group, 'download', 'Download a file of a volume, or a directory as a tar file')
+    .argument(...volumeArgument)
+    .argument('[path]', 'File or directory (default: the whole volume)')
+    .option('--to <file>', 'Local file to create (default: the same name in the working directory)')
+    .option(...conflictOption)
+    .action((volume: string, given: string | undefined, options: FileOptions) =>
+      connected(tool, options, async (connection) => {
+        const at = trimmed(given)
+        const request = { params: { volume }, query: { path: at, conflict: options.conflict } }
+        const { client } = connection
+        const { items } = await client.call('volumes.files', {
+          ...request,
+          query: { ...request.query, page_size: 1 },
+        })
+        const what = { name: at ?? volume, isFile: !!at && items[0]?.path === at }
+        await downloadTo(tool, options, what, () => client.raw('volumes.download', request))
+        if (options.conflict === undefined) await noteAge(tool, connection, volume)
+      }),
+    )
+}
+
+const conflictColumns: Column<Volume['conflicts'][number]>[] = [
+  { title: 'ID', cell: ({ id }) => String(id) },
+  { title: 'NODE', cell: ({ node }) => plain(node) },
+  { title: 'CREATED', cell: ({ created_at }) => localTime(created_at) },
+  { title: 'SIZE', cell: ({ bytes }) => (bytes === null ? '-' : formatBytes(bytes)) },
+  {
+    title: 'STATE',
+    cell: ({ bytes, warning }) =>
+      bytes === null ? 'waiting for the node' : plain(warning?.message ?? 'saved'),
+  },
+]
+
+function conflictVerbs(group: Command, tool: Tool): void {
+  verb(group, 'conflicts', 'List the conflict copies of a volume: files that a lost node had not synced')
+    .argument(...volumeArgument)
+    .action((volume: string, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const { conflicts: items } = await client.call('volumes.get', { params: { volume } })
+        print(tool.terminal, options.output, { items }, () => table(conflictColumns, items))
+      }),
+    )
+  verb(group, 'delete-conflict', 'Delete a conflict copy')
+    .argument(...volumeArgument)
+    .argument('<id>', 'ID of the conflict copy', conflictId)
+    .option(...yesOption)
+    .action((volume: string, id: number, options: CommonOptions & { yes?: boolean }) =>
+      connected(tool, options, async ({ client }) => {
+        const what = `conflict copy ${id} of volume ${plain(volume)}`
+        await confirmIfInteractive(tool.terminal, `Delete ${what}? This cannot be undone.`, options.yes)
+        await client.call('volumes.delete_conflict', { params: { volume, conflict: String(id) } })
+        print(
+          tool.terminal,
+          options.output,
+          { volume, conflict: id, deleted: true },
+          () => `Deleted ${what}.\n`,
+        )
+      }),
+    )
+}
+
+function storageVerb(group: Command, tool: Tool): void {
+  verb(group, 'storage', 'Show or set where new volumes are stored (only admins can set it)')
+    .argument('[path]', 'Directory that all nodes share, such as /nfs/submarine/volumes')
+    .option('--unset', "Store new volumes on the nodes' disks")
+    .action((shared: string | undefined, options: CommonOptions & { unset?: boolean }) => {
+      if (shared !== undefined && options.unset)
+        throw new UsageError('A path and --unset cannot be used together.')
+      return connected(tool, options, async ({ client }) => {
+        const storage = await (shared === undefined && !options.unset
+          ? client.call('volumeStorage.get', {})
+          : client.call('volumeStorage.set', {
+              body: { shared_path: shared?.replace(/(?<=.)\/$/, '') ?? null },
+            }))
+        const where = storage.shared_path ? `in ${plain(storage.shared_path)}` : "on the nodes' disks"
+        print(tool.terminal, options.output, storage, () => `New volumes are stored ${where}.\n`)
+      })
+    })
+}

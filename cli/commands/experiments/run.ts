@@ -1,0 +1,283 @@
+import path from 'node:path'
+import { type Command, Option } from 'commander'
+import type { Experiment } from '../../../contract/api/objects.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
+import { limits } from '../../../contract/api/limits.ts'
+import { type DistributedType, distributedTypes } from '../../../contract/workload/distributed.ts'
+import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
+import type { Connection } from '../../connection/open.ts'
+import { Exit } from '../../failure.ts'
+import { kernelField, type KernelOptions, kernelOptions } from '../../kernels/options.ts'
+import { previewProject } from '../../kernels/preview.ts'
+import { chosenFilesText } from '../../output/chosen-files.ts'
+import { experimentDetails } from '../../output/describe.ts'
+import { explanationText } from '../../output/explain.ts'
+import { defaultsNote } from '../../output/defaults.ts'
+import { print } from '../../output/print.ts'
+import { listDirectory } from '../../code-upload/listing.ts'
+import { showListing } from '../../code-upload/notices.ts'
+import { beforeUpload } from '../../code-upload/dry-run.ts'
+import { uploadDirectory } from '../../code-upload/upload.ts'
+import type { Terminal } from '../../terminal.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
+import { attachToEnd } from '../connect/attach.ts'
+import { exitOf, followToEnd } from './follow.ts'
+import { durationOption, integerOption, repeated } from '../options.ts'
+import { nameOption, modelOption, volumeOption } from '../schema-options.ts'
+import { schedulingOf, type SchedulingOptions, schedulingOptions } from './scheduling-options.ts'
+import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
+import { codeOptions, dataFieldsOf, type DataOptions, dataOptions, withDownloads } from './data-options.ts'
+import { formOf } from '../../../contract/flows/document.ts'
+
+export interface RunOptions
+  extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
+  localize?: string[]
+  name?: string
+  nodes?: number
+  type?: DistributedType | 'script'
+  entrypoint?: string
+  workdir?: string
+  user?: 'root'
+  input?: string[]
+  model?: string[]
+  syncInterval?: number
+  tensorboard?: boolean
+  volume?: string[]
+  home?: boolean
+  timeout?: number
+  tag?: string[]
+  upload: boolean
+  forceUpload?: boolean
+  detach?: boolean
+  interactive?: boolean
+  tty?: boolean
+  dryRun?: boolean
+}
+
+const examples = `
+Examples:
+  submarine run --image python:3.12 -- python train.py
+  submarine run --image pytorch/pytorch --gpu 2 --memory 32Gi -- python train.py
+  submarine run --image pytorch/pytorch --nodes 2 --gpu 4 -- torchrun train.py
+  submarine run --image pytorch/pytorch --gpu 1 -it -- bash
+  submarine run --git https://git.lab/vision.git#v2 --dataset imagenet:/data -- python train.py
+  submarine run --image python:3.12 --array 1-100%4 --detach -- python sweep.py`
+
+export function runVerb(program: Command, tool: Tool): void {
+  const command = verb(
+    program,
+    'run',
+    'Run a command on the cluster\n\nUploads the working directory, submits the command as an experiment, and streams its logs. Ctrl-C asks whether to stop the experiment or to detach from it.',
+  )
+    .argument('[command...]', "Command to run, with its arguments (default: the image's CMD)")
+    .usage('[options] [-- CMD [ARG…]]')
+  distributedOptions(runOptions(command))
+    .addHelpText('after', examples)
+    .passThroughOptions()
+    .action((command: string[], options: RunOptions) => run(tool, command, options))
+}
+
+export const distributedOptions = (command: Command): Command =>
+  command
+    .optionsGroup('Distributed options:')
+    .option(
+      '--nodes <n>',
+      'Run this many workers (Spark: executors) across the nodes, each with the given CPUs, memory and GPUs',
+      integerOption(1, limits.replicasPerRole),
+    )
+    .addOption(
+      new Option(
+        '--type <type>',
+        'Framework to set up (default with --nodes: mpi for mpirun, spark for spark-submit, otherwise distributed-pytorch)',
+      ).choices([...distributedTypes, 'script']),
+    )
+    .optionsGroup('Options:')
+
+export function runOptions(command: Command): Command {
+  command.option('--name <name>', 'Experiment name (default: the name of the working directory)', nameOption)
+  taskOptions(command, {
+    image: 'that of your default environment, or else a Python image',
+    memory: "1Gi, or the GPUs' share of a node",
+  })
+  dataOptions(codeOptions(command)).option(
+    '--localize <url>',
+    'Download a file or directory once, and mount it at /code/NAME (repeatable)',
+    repeated,
+  )
+  kernelOptions(command)
+    .option('--entrypoint <program>', 'Replace the ENTRYPOINT of the image; "" removes it')
+    .option(
+      '-w, --workdir <dir>',
+      "Working directory (default: /code, or the image's WORKDIR with --no-upload)",
+    )
+    .addOption(
+      new Option('--user <user>', 'Run as root, if the container policy allows it').choices(['root']),
+    )
+    .option('--volume <name:target[:ro]>', 'Mount one of your volumes (repeatable)', volumeOption)
+    .option('--home', 'Mount your home volume at the home directory (default with --interactive)')
+    .option('--no-home', 'Use a temporary home directory')
+    .option(
+      '--input <experiment[/path]:target>',
+      "Mount an earlier experiment's outputs read-only; a relative target is below /code (repeatable)",
+      repeated,
+    )
+    .option(
+      '--model <name[@version][:target]>',
+      'Mount a model read-only, by default at /models/NAME; an alias can replace the version (repeatable)',
+      modelOption,
+    )
+    .option('--tensorboard', 'Start TensorBoard when the experiment starts to run')
+    .option(
+      '--sync-interval <duration>',
+      'How often to copy the outputs to a second node while the task runs (default: 10m)',
+      durationOption,
+    )
+    .option(
+      '--timeout <duration>',
+      'Time limit, such as 30m or 12h (default: set by the queue)',
+      durationOption,
+    )
+    .option('--tag <text>', 'Add a tag (repeatable)', repeated)
+    .option('--no-upload', 'Do not upload the working directory')
+    .option('--force-upload', 'Upload the working directory even if it is your home directory or /')
+    .option('-d, --detach', 'Print the experiment ID and exit without streaming logs')
+    .addOption(
+      new Option('-i, --interactive', 'Run the command on your terminal; Ctrl-P Ctrl-Q detaches').conflicts(
+        'detach',
+      ),
+    )
+    .addOption(new Option('-t, --tty', 'Same as --interactive, so that -it works').conflicts('detach'))
+    .option('--dry-run', 'List the files to upload and show the placement, without running anything')
+  return schedulingOptions(command.optionsGroup('Scheduling options:')).optionsGroup('Options:')
+}
+
+/** Submits a command, with further spec fields in `more`, and follows it. */
+export async function run(
+  tool: Tool,
+  command: string[],
+  options: RunOptions,
+  more: Partial<ExperimentInput> & { sweep?: object } = {},
+): Promise<void> {
+  const { terminal } = tool
+  const spec = { ...specOf(terminal, command, options), ...more }
+  if (formOf(spec) === 'spec') refuseBadSpec(spec)
+  const listing =
+    options.upload && !spec.code
+      ? await listDirectory(terminal, terminal.cwd, options.forceUpload)
+      : undefined
+  if (listing) showListing(terminal, listing, options)
+  Object.assign(spec, await kernelField(terminal, options, { listing }))
+  if (listing) await previewProject(terminal, listing, spec, { print: options.dryRun })
+  if (options.dryRun) return dryRun(tool, await beforeUpload(spec, listing), options)
+  await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
+    if (listing?.entries.length) {
+      // Validate first, so that an invalid spec does not cost an upload.
+      await connection.client.call('experiments.create', {
+        query: { dry_run: '1' },
+        body: await beforeUpload(spec, listing),
+      })
+      spec.code = await uploadDirectory(terminal, connection, listing)
+    }
+    const body = await withDownloads(terminal, connection.client, spec)
+    const experiment = await connection.client.call('experiments.create', { body })
+    await follow(terminal, connection, experiment, options)
+  })
+}
+
+/**
+ * Streams an experiment's logs until it finishes, and throws Exit if it did not succeed. With `detach`, prints
+ * only its ID.
+ */
+export async function follow(
+  terminal: Terminal,
+  connection: Connection,
+  experiment: Experiment,
+  { detach, output }: Pick<RunOptions, 'detach' | 'output'>,
+): Promise<void> {
+  terminal.err(defaultsNote(experiment.spec.roles))
+  terminal.err(chosenFilesText(experiment.spec))
+  if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
+  terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
+  terminal.err(`Console: ${connection.transport.answering ?? ''}/experiments/${experiment.id}\n`)
+  // When stdout carries JSON or YAML, the logs go to stderr.
+  const logTerminal = output === 'table' ? terminal : { ...terminal, out: terminal.err }
+  const final = experiment.spec.interactive
+    ? await attachToEnd(logTerminal, connection, experiment)
+    : await followToEnd(logTerminal, connection, experiment, true)
+  if (output !== 'table') print(terminal, output, final, () => experimentDetails(terminal, final))
+  const code = exitOf(final)
+  if (code !== 0) throw new Exit(code)
+}
+
+export function demoVerb(program: Command, tool: Tool): void {
+  verb(
+    program,
+    'demo',
+    'Run a demo experiment\n\nTrains a penguin classifier. No internet access is required.',
+  )
+    .option('-d, --detach', 'Print the experiment ID and exit without streaming logs')
+    .action((options: Pick<RunOptions, 'detach' | keyof CommonOptions>) =>
+      connected(tool, { ...options, wait: !options.detach }, async (connection) => {
+        tool.terminal.err('Preparing the demo image and code (up to a minute the first time) …\n')
+        await follow(tool.terminal, connection, await connection.client.call('demo.run', {}), options)
+      }),
+    )
+}
+
+/** Shows the placement. Uploads nothing, because the placement does not depend on the files. */
+async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): Promise<void> {
+  const { terminal } = tool
+  await connected(tool, options, async ({ client }) => {
+    const preview = await client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
+    terminal.err(defaultsNote(preview.spec.roles))
+    print(terminal, options.output, preview, () =>
+      preview.plan
+        ? explanationText(terminal, preview.plan, preview.tasks.length)
+        : `${preview.name} is valid.\n`,
+    )
+  })
+}
+
+export function specOf(terminal: Terminal, command: string[], options: RunOptions): ExperimentInput {
+  // A line in quotes is meant for a shell, as in a spec.
+  const isLine = command.length === 1 && /\s/.test(command[0] ?? '') && !options.entrypoint
+  return {
+    name: options.name ?? nameFrom(terminal.cwd),
+    ...(command.length ? { command: isLine ? (command[0] ?? '') : command } : {}),
+    ...(options.nodes ? { nodes: options.nodes } : {}),
+    ...(options.type ? { type: options.type } : {}),
+    ...(options.entrypoint === undefined ? {} : { entrypoint: options.entrypoint }),
+    ...(options.workdir === undefined ? {} : { workdir: options.workdir }),
+    ...(options.user ? { user: options.user } : {}),
+    ...taskFieldsOf(terminal, options),
+    ...(options.volume ? { volumes: options.volume } : {}),
+    ...(options.home === undefined ? {} : { home: options.home }),
+    ...(options.timeout ? { timeout: options.timeout } : {}),
+    ...(options.model ? { models: options.model } : {}),
+    ...dataFieldsOf(options),
+    ...(options.localize ? { localize_artifacts: options.localize } : {}),
+    ...(options.input ? { inputs: options.input } : {}),
+    ...(options.tensorboard ? { tensorboard: true } : {}),
+    ...(options.syncInterval ? { sync_interval: options.syncInterval } : {}),
+    ...(options.tag ? { tags: options.tag } : {}),
+    ...(options.interactive || options.tty ? { interactive: true } : {}),
+    ...schedulingOf(options),
+  }
+}
+
+/** Derives a name from the last part of a path, replacing invalid characters with "-". */
+export function nameFrom(directory: string): string {
+  const name = path
+    .basename(directory)
+    .replaceAll(/[^A-Za-z0-9._-]+/g, '-')
+    .slice(0, 63)
+    .replaceAll(/^[._-]+|[._-]+$/g, '')
+  return name || 'run'
+}
+
+/** Validates the spec locally, before the directory is packed and uploaded. */
+function refuseBadSpec(spec: ExperimentInput): void {
+  const parsed = parseSpec(spec)
+  if (!('errors' in parsed)) return
+  throw new ProblemError('invalid_spec', 'The options are not valid.', { errors: parsed.errors })
+}

@@ -1,0 +1,35 @@
+import type { Client } from '../../../contract/api/client.ts'
+import { counted } from '../../../contract/grammar/counted.ts'
+import type { Session } from '../../../contract/notebooks/session.ts'
+import { ProgressLine } from '../../output/progress.ts'
+import { plain } from '../../output/table.ts'
+import type { Terminal } from '../../terminal.ts'
+
+/** Returns lines about the files that sessions left behind when they moved, and how to get them back. */
+export const conflictNotes = (sessions: readonly Session[]): string =>
+  sessions
+    .flatMap(({ name, conflicts = [] }) =>
+      conflicts.map(({ volume, id, node, saved }) =>
+        saved
+          ? `warning: Session ${name} may lack files that were saved on ${plain(node)}. They are in conflict copy ${id} of volume ${volume}.\n` +
+            `To restore them, without losing newer files: submarine notebook open ${name} --restore\n`
+          : `warning: Session ${name} lacks any files that ${plain(node)} had not synced when it was lost. You can restore them when that node returns.\n`,
+      ),
+    )
+    .join('')
+
+export async function restoreConflicts(terminal: Terminal, client: Client, { id }: Session): Promise<void> {
+  const progress = new ProgressLine(terminal, 'Restoring')
+  for await (const { data } of client.events('sessions.restore', { params: { session: id } })) {
+    const { volume, conflict, bytes, result } = data
+    progress.update(bytes)
+    if (!result) continue
+    progress.clear()
+    if (result.warning) terminal.err(`warning: ${plain(result.warning.message)}\n`)
+    const aside = `The older versions of ${counted(result.set_aside, 'file')} are in ${plain(result.directory)}.`
+    terminal.err(
+      `Restored ${counted(result.restored, 'file')} to volume ${volume}.${result.set_aside ? ` ${aside}` : ''}\n` +
+        `When you have checked your files, delete the copy: submarine volume delete-conflict ${volume} ${conflict}\n`,
+    )
+  }
+}

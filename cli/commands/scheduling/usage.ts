@@ -1,0 +1,145 @@
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { usageGroups, type UsageReport, type UsageRow } from '../../../contract/cluster/queues.ts'
+import { UsageError } from '../../failure.ts'
+import { print } from '../../output/print.ts'
+import { plain, properties, table } from '../../output/table.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
+import { definedFields } from '../partial-update.ts'
+
+type Group = (typeof usageGroups)[number]
+interface UsageOptions extends CommonOptions {
+  by: Group
+  from?: string
+  to?: string
+  csv?: boolean
+}
+
+const dayOption = (text: string): string => {
+  if (/^\d{4}-\d\d-\d\d$/.test(text)) return text
+  throw new InvalidArgumentError('expected a date such as 2026-01-31.')
+}
+
+export function usageVerbs(parent: Command, tool: Tool): void {
+  const { terminal } = tool
+  const usage = verb(
+    parent,
+    'usage',
+    'Report resource usage, cost, requests and tokens\n\nWASTED is the GPU-hours of attempts that failed, were preempted or were lost. IDLE is the GPU-hours in which allocated GPUs were not used. GIB-HOURS measures memory.',
+  )
+    .addOption(
+      new Option('--by <group>', 'Group the report by this field; "detail" groups by all of them')
+        .choices(usageGroups)
+        .default('user'),
+    )
+    .option(
+      '--from <date>',
+      'First day as YYYY-MM-DD, in UTC (default: the first day of this month)',
+      dayOption,
+    )
+    .option('--to <date>', 'Last day as YYYY-MM-DD, in UTC (default: today)', dayOption)
+    .option('--csv', 'Print the report as CSV')
+    .action((options: UsageOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const { by, from, to } = options
+        if (options.csv && options.output !== 'table')
+          throw new UsageError('--csv and --output cannot be used together.', 'Use only one of them.')
+        const query = { by, ...(from === undefined ? {} : { from }), ...(to === undefined ? {} : { to }) }
+        if (options.csv) return terminal.out(await (await client.raw('usage.csv', { query })).text())
+        const report = await client.call('usage.get', { query })
+        print(terminal, options.output, report, () => usageTable(report, by))
+      }),
+    )
+  priceVerbs(usage, tool)
+}
+
+const columnsBy: Record<Group, readonly ('day' | 'user' | 'team' | 'workload' | 'endpoint')[]> = {
+  user: ['user'],
+  team: ['team'],
+  workload: ['user', 'workload'],
+  endpoint: ['endpoint', 'user'],
+  day: ['day'],
+  detail: ['day', 'user', 'team', 'workload', 'endpoint'],
+}
+
+function usageTable({ rows, total, currency, from, to }: UsageReport, by: Group): string {
+  const hours = (value: number) => value.toFixed(2)
+  const [first = 'user'] = columnsBy[by]
+  const keys = columnsBy[by].map((key) => ({
+    title: key.toUpperCase(),
+    cell: (row: UsageRow) => plain(row[key] ?? '-'),
+  }))
+  const serving = [
+    { title: 'REQUESTS', cell: (row: UsageRow) => String(row.requests) },
+    { title: 'PROMPT-TOKENS', cell: (row: UsageRow) => String(row.prompt_tokens) },
+    { title: 'COMPLETION-TOKENS', cell: (row: UsageRow) => String(row.completion_tokens) },
+  ]
+  const resources = [
+    { title: 'ATTEMPTS', cell: (row: UsageRow) => String(row.attempts) },
+    { title: 'GPU-HOURS', cell: (row: UsageRow) => hours(row.gpu_hours) },
+    { title: 'WASTED', cell: (row: UsageRow) => hours(row.wasted_gpu_hours) },
+    { title: 'IDLE', cell: (row: UsageRow) => hours(row.idle_gpu_hours) },
+    { title: 'CPU-HOURS', cell: (row: UsageRow) => hours(row.cpu_hours) },
+    { title: 'GIB-HOURS', cell: (row: UsageRow) => hours(row.memory_gib_hours) },
+    { title: currency.toUpperCase(), cell: (row: UsageRow) => row.money.toFixed(2) },
+  ]
+  const columns =
+    by === 'endpoint' ? [...keys, ...serving] : [...keys, ...resources, ...(total.requests ? serving : [])]
+  return `${from} to ${to}\n${table(columns, [...rows, { ...total, [first]: 'total' }])}`
+}
+
+interface PriceOptions extends CommonOptions {
+  currency?: string
+  gpu?: number
+  gpuModel?: [string, number][]
+  cpu?: number
+  memoryGib?: number
+}
+
+const priceOption = (text: string): number => {
+  if (/^\d+(\.\d+)?$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('expected a price such as 1.50.')
+}
+const modelOption = (text: string, before: [string, number][] | undefined): [string, number][] => {
+  const at = text.lastIndexOf('=')
+  if (at < 1) throw new InvalidArgumentError('expected MODEL=PRICE, such as A100=1.50.')
+  return [...(before ?? []), [text.slice(0, at).trim(), priceOption(text.slice(at + 1).trim())]]
+}
+
+function priceVerbs(usage: Command, tool: Tool): void {
+  const { terminal } = tool
+  verb(
+    usage,
+    'prices',
+    'Show or set the hourly prices of resources\n\nNew prices also apply to the whole runtime of tasks that are running now.',
+  )
+    .option('--currency <name>', 'Currency or unit, such as EUR or points')
+    .option('--gpu <price>', 'Price per GPU-hour for models without their own price', priceOption)
+    .option(
+      '--gpu-model <model=price>',
+      'Price per GPU-hour for models whose name contains MODEL, such as A100=1.50 (repeatable)',
+      modelOption,
+    )
+    .option('--cpu <price>', 'Price per CPU-hour', priceOption)
+    .option('--memory-gib <price>', 'Price per GiB-hour of memory', priceOption)
+    .action((options: PriceOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const { currency, gpu, gpuModel, cpu, memoryGib } = options
+        const known = await client.call('prices.get', {})
+        const models = gpuModel && { ...known.gpu_models, ...Object.fromEntries(gpuModel) }
+        const body = definedFields({ currency, gpu, gpu_models: models, cpu, memory_gib: memoryGib })
+        if (currency === '') throw new UsageError('--currency requires a value such as EUR.')
+        const prices = Object.keys(body).length ? await client.call('prices.put', { body }) : known
+        print(terminal, options.output, prices, () =>
+          properties([
+            ['currency', plain(prices.currency)],
+            ['GPU', String(prices.gpu)],
+            ...Object.entries(prices.gpu_models).map(
+              ([model, price]) => [plain(model), String(price)] as const,
+            ),
+            ['CPU', String(prices.cpu)],
+            ['GiB of memory', String(prices.memory_gib)],
+          ]),
+        )
+      }),
+    )
+}

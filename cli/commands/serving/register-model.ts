@@ -1,0 +1,70 @@
+import { existsSync } from 'node:fs'
+import path from 'node:path'
+import { ProblemError } from '../../../contract/api/problem.ts'
+import { fieldErrors } from '../../../contract/api/problem-schema.ts'
+import { refPattern } from '../../../contract/kinds/define.ts'
+import { type ModelVersion, ModelVersionFields } from '../../../contract/kinds/model.ts'
+import { importFromHub } from '../../connection/hub-import.ts'
+import type { Connection } from '../../connection/open.ts'
+import { UsageError } from '../../failure.ts'
+import { plain } from '../../output/table.ts'
+import type { Terminal } from '../../terminal.ts'
+import { scanModel } from '../../transfer/model-files.ts'
+import { UploadCache } from '../../transfer/upload-cache.ts'
+import { uploadEntries } from '../../transfer/upload.ts'
+
+export interface RegisterContext {
+  readonly terminal: Terminal
+  readonly connection: Connection
+}
+
+/** Whether a source names local files: it is absolute, or starts with `./` or `../`. */
+export const isLocalPath = (from: string): boolean => path.isAbsolute(from) || /^\.\.?([/\\]|$)/.test(from)
+
+/** Matches the start of MLflow's URIs `runs:/RUN/PATH` and `models:/MODEL_ID`. */
+export const loggedModelPrefix = /^(runs:\/|models:\/(?=m-[0-9a-f]{32}))/
+
+/** Registers a version from a local path, `hf://…`, `runs:/…` or `EXPERIMENT[/PATH]`. Unchanged files return the latest version. */
+export async function registerModel(
+  context: RegisterContext,
+  name: string,
+  from: string,
+  fields: ModelVersionFields = {},
+): Promise<ModelVersion> {
+  // Validate first, so that a typing error does not cost an upload.
+  if (!refPattern.test(name))
+    throw new UsageError(
+      `Invalid model name ${plain(name)}.`,
+      'Use at most 63 letters, digits, ".", "_" and "-".',
+    )
+  const { error } = ModelVersionFields.safeParse(fields)
+  if (error) throw new ProblemError('invalid_request', undefined, { errors: fieldErrors(error, []) })
+  const { terminal, connection } = context
+  if (from.startsWith('hf://'))
+    return importFromHub(terminal, connection.client, name, { ...fields, source: from })
+  const local = path.resolve(terminal.cwd, from)
+  const source = isLocalPath(from) ? await uploaded(context, local) : outputOf(from)
+  return connection.client
+    .call('models.register', { params: { model: name }, body: { ...fields, from: source } })
+    .catch((problem: unknown) => {
+      const isMissing = problem instanceof ProblemError && problem.code === 'not_found'
+      if (!isMissing || isLocalPath(from) || !existsSync(local)) throw problem
+      throw new ProblemError('not_found', problem.message, { hint: `For the local path, use ./${from}.` })
+    })
+}
+
+async function uploaded({ terminal, connection }: RegisterContext, local: string) {
+  const cache = new UploadCache(terminal.env, `model ${local}`)
+  return { upload: (await uploadEntries(terminal, connection, scanModel(local), cache)).sha256 }
+}
+
+function outputOf(from: string) {
+  const [id = '', ...parts] = from
+    .replace(loggedModelPrefix, '')
+    .split('/')
+    .filter((part) => part !== '' && part !== '.')
+  return {
+    ...(loggedModelPrefix.test(from) ? { run: id } : { experiment: id }),
+    ...(parts.length ? { path: parts.join('/') } : {}),
+  }
+}

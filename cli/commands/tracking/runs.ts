@@ -1,0 +1,160 @@
+import { mkdir, rename, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import type { Command } from 'commander'
+import type { Client } from '../../../contract/api/client.ts'
+import { failedWith } from '../../../contract/api/problem.ts'
+import { formatBytes } from '../../../contract/grammar/bytes.ts'
+import { isInside } from '../../../contract/grammar/text.ts'
+import type { RunFile } from '../../../contract/tracking/run.ts'
+import { print, printItem } from '../../output/print.ts'
+import { describeRun, keyOf, runTable } from '../../output/runs.ts'
+import { type Column, plain, table } from '../../output/table.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
+import { windowsName } from '../../transfer/destination.ts'
+import { describeArguments } from '../help/help.ts'
+import { integerOption, repeated } from '../options.ts'
+import { collect } from '../pages.ts'
+import { deleteVerb } from '../standard.ts'
+import { counted } from '../../../contract/grammar/counted.ts'
+
+interface ListOptions extends CommonOptions {
+  project?: string[]
+  filter?: string
+  sort?: string[]
+  column?: string[]
+  deleted?: boolean
+  limit: number
+}
+
+export function runsVerbs(program: Command, tool: Tool): void {
+  const runs = program.command('runs').description('Search and manage tracked runs')
+  addList(runs, tool)
+  verb(runs, 'get <run>', 'Show a run with its parameters, metrics and media keys').action(
+    (run: string, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const found = await client.call('runs.get', { params: { run } })
+        // An agent of version 0.2 lacks this route.
+        const keys = await client
+          .call('runs.mediaKeys', { body: { runs: [found.id] } })
+          .catch((error: unknown) => {
+            if (failedWith(error, 'not_found')) return { items: [] }
+            throw error
+          })
+        const media = keys.items.map(({ key, type }) => ({ key, type }))
+        print(tool.terminal, options.output, { ...found, media }, () => describeRun(found, media))
+      }),
+  )
+  verb(runs, 'export <run> [metric]', 'Print every point of a run as CSV').action(
+    (run: string, key: string | undefined, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const { body } = await client.raw('runs.export', { params: { run }, query: { key } })
+        for await (const text of body?.pipeThrough(new TextDecoderStream()) ?? []) tool.terminal.out(text)
+      }),
+  )
+  addFiles(runs, tool)
+  deleteVerb(runs, tool, {
+    noun: 'run',
+    names: 'IDs of the runs',
+    note: 'Without --permanent, a run can be restored for 30 days.',
+    remove: (client, run, { permanent }: { permanent?: true }) =>
+      permanent
+        ? client.call('runs.purge', { params: { run } })
+        : client.call('runs.edit', { params: { run }, body: { deleted: true } }),
+  }).option('--permanent', 'Delete their metrics, files and logged models now')
+  verb(runs, 'restore <runs...>', 'Restore deleted runs').action((ids: string[], options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      for (const run of ids) {
+        await client.call('runs.edit', { params: { run }, body: { deleted: false } })
+        printItem(
+          tool.terminal,
+          options.output,
+          { name: run, deleted: false },
+          () => `Restored run ${plain(run)}.\n`,
+        )
+      }
+    }),
+  )
+  addMove(runs, tool)
+  describeArguments(runs, { run: 'ID of the run', runs: 'IDs of the runs', metric: 'Metric (default: all)' })
+}
+
+function addMove(runs: Command, tool: Tool): void {
+  verb(runs, 'move <runs...>', 'Move runs to another project, with their nested runs and logged models')
+    .requiredOption('--project <name>', 'Project, as NAME or OWNER/NAME; your own is created if needed')
+    .action((ids: string[], { project, ...options }: CommonOptions & { project: string }) =>
+      connected(tool, options, async ({ client }) => {
+        for (const run of ids) {
+          const moved = await client.call('runs.edit', { params: { run }, body: { project } })
+          printItem(
+            tool.terminal,
+            options.output,
+            moved,
+            () => `Moved run ${moved.id} to ${moved.project}.\n`,
+          )
+        }
+      }),
+    )
+}
+
+function addList(runs: Command, tool: Tool): void {
+  verb(runs, 'list', 'List runs, newest first')
+    .option('--project <name>', 'Project, as NAME or OWNER/NAME (repeatable; default: all)', repeated)
+    .option('--filter <text>', 'Conditions, such as "metrics.loss < 0.1 AND params.lr > 0.01"')
+    .option('--sort <column>', 'Order, such as "metrics.accuracy DESC" or "min.loss" (repeatable)', repeated)
+    .option('--column <key>', 'Parameter, metric or tag to show (repeatable)', repeated)
+    .option('--deleted', 'List the deleted runs')
+    .option('--limit <n>', 'Maximum number of runs', integerOption(1, 100_000), 50)
+    .action((options: ListOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const { project: projects, filter, sort: order_by, deleted } = options
+        const keys = options.column?.map(keyOf)
+        const body = { projects, filter, order_by, keys, deleted }
+        const page = await collect(
+          (next) => client.call('runs.search', { body: { ...body, ...next } }),
+          options.limit,
+        )
+        print(tool.terminal, options.output, page, () => runTable(page.items, options.column, order_by))
+        if (page.next_page_token) tool.terminal.err('There are more runs. Use --limit to see them.\n')
+      }),
+    )
+}
+
+const fileColumns: Column<RunFile>[] = [
+  { title: 'PATH', cell: (file) => plain(file.path) },
+  { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
+]
+
+function addFiles(runs: Command, tool: Tool): void {
+  const { terminal } = tool
+  const list = (client: Client, run: string) =>
+    collect((next) => client.call('runs.files', { params: { run }, query: { ...next, list: 'files' } }))
+  verb(runs, 'files <run>', 'List the files of a run').action((run: string, options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const page = await list(client, run)
+      print(terminal, options.output, page, () => table(fileColumns, page.items))
+    }),
+  )
+  verb(runs, 'download <run>', 'Download the files of a run')
+    .option('--to <dir>', 'Local directory (default: the ID of the run)')
+    .action((run: string, { to = run, ...options }: CommonOptions & { to?: string }) =>
+      connected(tool, options, async ({ client }) => {
+        const page = await list(client, run)
+        for (const [at, file] of page.items.entries()) {
+          terminal.err(`Downloading ${plain(file.path)} (${at + 1} of ${page.items.length})\n`)
+          await saveFile(client, run, file.path, path.resolve(terminal.cwd, to))
+        }
+        print(terminal, options.output, page, () => `Saved ${counted(page.items.length, 'file')} in ${to}.\n`)
+      }),
+    )
+}
+
+async function saveFile(client: Client, run: string, file: string, directory: string): Promise<void> {
+  if (!isInside(file)) throw new Error(`Cannot save ${plain(file)}: the path leaves the directory.`)
+  const names = file.split('/').map((name) => (process.platform === 'win32' ? windowsName(name) : name))
+  const target = path.join(directory, ...names)
+  const partial = path.join(path.dirname(target), `.${crypto.randomUUID()}.part`)
+  const { body } = await client.raw('runs.download', { params: { run }, query: { path: file } })
+  await mkdir(path.dirname(target), { recursive: true })
+  await writeFile(partial, body ?? '')
+  await rename(partial, target)
+}
