@@ -106,14 +106,25 @@ test("a server task's port stays reachable after an agent restart, even without 
   expect(await vi.waitFor(() => get('/'), 10_000)).toContain(port)
 })
 
-test('fails a server task whose health check keeps returning errors, but not one that is busy', async () => {
-  const { cluster, get, until, ended } = await serve({ timing: { probeTimeout: 200, unready: 1500 } })
+test('a server task that is too busy for its health check stays ready', async () => {
+  const { cluster, get, until } = await serve({ timing: { probeTimeout: 200 } })
   await until(true)
   await get('/busy')
   expect(cluster.proposed.filter(({ type }) => type === 'task.server')).toHaveLength(1)
+})
+
+test('a server task becomes ready again when its health check recovers', async () => {
+  const { cluster, get, until } = await serve()
+  await until(true)
   await get('/status/503')
   await until(false)
   await get('/status/200')
+  await until(true)
+  expect(cluster.task()).toMatchObject({ state: 'Running', attempt: 1 })
+})
+
+test('fails a server task whose health check keeps returning errors', async () => {
+  const { get, until, ended } = await serve({ timing: { unready: 100 } })
   await until(true)
   await get('/status/500')
   expect(await ended()).toMatchObject({
