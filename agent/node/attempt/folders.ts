@@ -6,6 +6,8 @@ import { absent, removeTree } from '../host/files.ts'
 import { attemptKey, parseKey, taskKey } from './key.ts'
 import { pinsRoot, unpin } from '../host/mounts/pins.ts'
 import { outputRoots } from '../../store/trees/output-names.ts'
+import { isWithin } from '../../../contract/index.ts'
+import { inputsPath } from '../../../contract/flows/pipeline.ts'
 
 export interface AttemptFolder {
   readonly root: string
@@ -115,3 +117,7 @@ export class AttemptFolders {
     return found
   }
 }
+
+/** Without a container there is no /models or /inputs, so their content is linked below /code. */
+export const linkTarget = (target: string): string =>
+  isWithin(target, '/models') || isWithin(target, inputsPath) ? `/code${target}` : target

@@ -147,7 +147,7 @@ export interface Launch {
   readonly withoutCode?: boolean
   /** Called before the command starts, with warnings for the beginning of its log. */
   readonly onNotes?: (notes: readonly string[]) => Promise<void>
-  /** SUBMARINE_OUTPUT and SUBMARINE_CA are added by the runtime: it knows where the task sees them. */
+  /** The variables of the spec and of the launch steps. `taskVariables` adds those that depend on the runtime. */
   readonly env: Readonly<Record<string, string>>
   readonly resources: Resources
   readonly gpus: readonly string[]

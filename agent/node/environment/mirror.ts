@@ -12,8 +12,8 @@ type Variables = Readonly<Record<string, string>>
 
 /** Where a task sees `mirrorSettingsOf` and `caBundleOf`. */
 interface Paths {
-  readonly settings: string
-  readonly bundle: string
+  readonly settings?: string
+  readonly bundle?: string
 }
 
 /** Returns the mirrors of an attempt, or undefined if it uses the public services. `siteHub` is the agent's HF_ENDPOINT. */
@@ -68,7 +68,7 @@ export function mirrorVariables(
   return {
     ...Object.fromEntries(Object.entries(defaults).filter(([name]) => !(name in given))),
     ...trustVariables(given, paths.bundle),
-    ...(index && withOurs('XDG_CONFIG_DIRS', paths.settings, ':', '/etc/xdg')),
+    ...(index && paths.settings && withOurs('XDG_CONFIG_DIRS', paths.settings, ':', '/etc/xdg')),
     ...(cluster && { SUBMARINE_MIRROR: cluster }),
     // With a proxy index, uv reads and writes locks that name PyPI, and downloads from the mirror.
     ...(cluster &&

@@ -1,51 +1,114 @@
+// Assembles the variables of a task for every runtime. docs/guide/task-environment.md lists them for users.
 import path from 'node:path'
-import type { WorkloadRow, TaskRow } from '../../state/state.ts'
-import { taskGateway } from './openai.ts'
+import { inputsPath } from '../../../contract/flows/pipeline.ts'
 import { ticketFiles } from '../../../contract/index.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { RunnerContext } from '../attempt/context.ts'
+import { linkTarget } from '../attempt/folders.ts'
+import type { Launch } from '../attempt/runtime.ts'
+import { cacheEnvironment } from '../host/cache/task-view.ts'
+import { withoutDeviceVariables } from './gpus.ts'
+import { graceEnvironment } from './grace.ts'
+import { mirrorVariables } from './mirror.ts'
+import { taskGateway } from './openai.ts'
+import { proxyVariables } from './proxy.ts'
+import { threadEnvironment } from './threads.ts'
+import { consoleAddress, consoleUrlOf, withTracking } from './tracking.ts'
 
-/** Returns the environment variables that every task gets in addition to those of its spec. */
-export function taskEnvironment(
-  task: TaskRow,
-  workload: WorkloadRow,
-  api: { readonly url: string; readonly token: string },
-): Record<string, string> {
+type Variables = Readonly<Record<string, string>>
+
+/** The facts about a task's surroundings that only its runtime knows. */
+export interface TaskView {
+  /** Paths as the task sees them. `bundle` and `settings` come from `writeCaBundle` and `writeMirrorSettings`. */
+  readonly paths: {
+    readonly output: string
+    readonly sdk: string
+    readonly secrets?: string
+    readonly cache?: string
+    readonly ca?: string | null
+    readonly bundle?: string
+    readonly settings?: string
+  }
+  /** The user's HOME, PATH and similar variables. */
+  readonly user: Variables
+  /** The image's own variables, if they are known before the start. */
+  readonly image?: Variables
+  /** The variables that make this image work. They override those of `user` and of the cache. */
+  readonly forImage?: Variables
+  /** The variables that neither the image nor the spec may change, such as the visible GPUs. */
+  readonly enforced: Variables
+  /** The source of the proxy settings. Default: the agent's variables. */
+  readonly site?: Variables
+}
+
+/** Returns the first value of `Launch.env`: the variables of the spec, and those that tell a task which one it is. */
+export function specVariables({ task, workload, record }: Attempt, context: RunnerContext): Variables {
+  const { api, cluster, folders, node, runtime } = context
+  const { array, call_endpoints, code, models: [model] = [], roles } = workload.spec
+  const seen = (target: string) =>
+    runtime.name === 'process'
+      ? path.join(folders.of(task.id, task.attempt).code, linkTarget(target).slice('/code'.length))
+      : target
   return {
-    ...gitEnvironment(workload.spec.code),
-    ...workload.spec.roles[task.role]?.env,
+    // Git refuses a repository that the task's user does not own.
+    ...(code?.git && {
+      GIT_CONFIG_COUNT: '1',
+      GIT_CONFIG_KEY_0: 'safe.directory',
+      GIT_CONFIG_VALUE_0: path.posix.join('/code', code.directory ?? ''),
+    }),
+    ...roles[task.role]?.env,
     SUBMARINE_API: api.url,
-    SUBMARINE_TOKEN: api.token,
-    ...(workload.spec.call_endpoints && { SUBMARINE_GATEWAY: taskGateway(api.url) }),
+    SUBMARINE_TOKEN: record.token,
+    SUBMARINE_CONSOLE: consoleUrlOf(api.url, consoleAddress(cluster.state(), node)),
+    ...(call_endpoints && { SUBMARINE_GATEWAY: taskGateway(api.url) }),
     SUBMARINE_EXPERIMENT_ID: workload.id,
     SUBMARINE_TASK: task.id,
     SUBMARINE_ROLE: task.role,
     SUBMARINE_INDEX: String(task.index),
-    SUBMARINE_REPLICAS: String(workload.spec.roles[task.role]?.replicas ?? 1),
+    SUBMARINE_REPLICAS: String(roles[task.role]?.replicas ?? 1),
     SUBMARINE_ATTEMPT: String(task.attempt),
-    ...arrayEnvironment(task, workload),
+    ...(array &&
+      task.array_index !== undefined && {
+        SUBMARINE_ARRAY_INDEX: String(task.array_index),
+        SUBMARINE_ARRAY_COUNT: String(array.indices.length),
+      }),
+    ...(workload.child && { SUBMARINE_INPUTS: seen(inputsPath) }),
+    ...(model && { SUBMARINE_MODEL: seen(model.target) }),
   }
 }
 
-/** Returns the variables that tell a task of an array which part of the work is its own. */
-function arrayEnvironment({ array_index }: TaskRow, { spec }: WorkloadRow): Record<string, string> {
-  if (array_index === undefined || !spec.array) return {}
+/** Returns all variables of a task, apart from those that it inherits from its image. Call it right before the start. */
+export function taskVariables(launch: Launch, view: TaskView): Variables {
+  const { limits, own, clients, proxy } = variableGroups(launch, view)
+  return { ...limits, ...own, ...clients, ...proxy }
+}
+
+/** Like `taskVariables`, in groups of rising precedence, for a runtime that learns the image's variables only later. */
+export function variableGroups(
+  launch: Launch,
+  { paths, user, image, forImage, enforced, site }: TaskView,
+): Record<'limits' | 'own' | 'clients' | 'proxy', Variables> {
+  const own = {
+    PYTHONUNBUFFERED: '1',
+    ...user,
+    ...(paths.cache && cacheEnvironment(paths.cache)),
+    ...forImage,
+    ...withoutDeviceVariables({ ...launch.env, ...launch.secrets?.env }),
+    ...enforced,
+    SUBMARINE_OUTPUT: paths.output,
+    ...(paths.ca && { SUBMARINE_CA: paths.ca }),
+    ...(paths.secrets && { SUBMARINE_SECRETS: paths.secrets }),
+    ...(launch.secrets?.ticket && {
+      KRB5CCNAME: `FILE:${paths.secrets}/${ticketFiles.cache}`,
+      KRB5_CONFIG: `${paths.secrets}/${ticketFiles.config}`,
+    }),
+  }
+  const given = { ...image, ...own }
+  const cpuPerProcess = launch.resources.cpu / (launch.processes ?? 1)
   return {
-    SUBMARINE_ARRAY_INDEX: String(array_index),
-    SUBMARINE_ARRAY_COUNT: String(spec.array.indices.length),
+    limits: { ...graceEnvironment(launch), ...threadEnvironment(cpuPerProcess, { ...image, ...launch.env }) },
+    own,
+    clients: { ...withTracking(own, paths, image), ...mirrorVariables(launch, given, paths) },
+    proxy: proxyVariables(launch, given, site),
   }
 }
-
-/** Returns the variables that make git accept the repository in a container whose user does not own /code. */
-export const gitEnvironment = (code: WorkloadRow['spec']['code']): Record<string, string> =>
-  code?.git
-    ? {
-        GIT_CONFIG_COUNT: '1',
-        GIT_CONFIG_KEY_0: 'safe.directory',
-        GIT_CONFIG_VALUE_0: path.posix.join('/code', code.directory ?? ''),
-      }
-    : {}
-
-/** Returns the variables with which programs find the ticket. `directory` is the path as the task sees it. */
-export const ticketEnvironment = (directory: string): Record<string, string> => ({
-  KRB5CCNAME: `FILE:${directory}/${ticketFiles.cache}`,
-  KRB5_CONFIG: `${directory}/${ticketFiles.config}`,
-})

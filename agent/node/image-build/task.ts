@@ -6,8 +6,9 @@ import { getCACertificates } from 'node:tls'
 import { sandboxImage } from '../../../contract/data/sql.ts'
 import { sandboxBinds } from '../runtimes/docker/sandbox.ts'
 import type { Launch } from '../attempt/runtime.ts'
-import type { State, WorkloadRow } from '../../state/state.ts'
 import { isTrustedBase } from '../../state/trusted-images.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { RunnerContext } from '../attempt/context.ts'
 
 const mount = '/run/submarine/build'
 const relay = `until [ -s status ]; do sleep 0.2; done & tail -c +1 -f -s 0.2 --pid $! log & wait; exit "$(cat status)"`
@@ -21,8 +22,8 @@ export function relayFiles(ownDirectory: string) {
 /** Makes the task of an image build run the relay, in the sandbox's empty image. */
 export async function withImageBuild(
   launch: Launch,
-  { spec, owner }: WorkloadRow,
-  state: State,
+  { workload: { spec, owner } }: Attempt,
+  { cluster }: RunnerContext,
 ): Promise<Launch> {
   const [recipe, role] = [spec.image_recipe, spec.roles['build']]
   if (!recipe || !role) return launch
@@ -38,6 +39,7 @@ export async function withImageBuild(
     await writeFile(file, text)
     await chmod(file, 0o644)
   }
+  const state = cluster.state()
   const { kernels: _, ...rest } = launch
   return {
     ...rest,

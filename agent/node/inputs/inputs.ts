@@ -1,9 +1,7 @@
 import { stat } from 'node:fs/promises'
-import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isWithin, formatBytes } from '../../../contract/index.ts'
 import { kernelPath } from '../../../contract/kernels/kernel.ts'
-import type { ModelMount } from '../../../contract/kinds/model.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { formatInput } from '../../../contract/workload/inputs.ts'
@@ -17,8 +15,8 @@ import { makeMountPoint } from './mount-points.ts'
 import { StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
-import { inputsPath } from '../../../contract/flows/pipeline.ts'
 import type { TreeSource } from '../host/cache/fetch-tree.ts'
+import { linkTarget } from '../attempt/folders.ts'
 
 /** Caches the inputs of an attempt and records their mounts. Throws StartFailure. */
 export async function provideInputs(
@@ -95,25 +93,6 @@ export async function provideKernels(
       )
     }
   }
-}
-
-/** Without a container there is no /models or /inputs, so their content is linked below /code. */
-const linkTarget = (target: string): string =>
-  isWithin(target, '/models') || isWithin(target, inputsPath) ? `/code${target}` : target
-
-/** Returns the directory in which the step of a pipeline sees the outputs of earlier steps. */
-export const inputsDirectory = (runtime: string, codeDirectory: string): string =>
-  runtime !== 'process' ? inputsPath : path.join(codeDirectory, inputsPath)
-
-/** Returns SUBMARINE_MODEL: the directory of the first model, as the task sees it. */
-export function modelEnvironment(
-  [first]: readonly ModelMount[] = [],
-  runtime: string,
-  codeDirectory: string,
-): Record<string, string> {
-  if (!first) return {}
-  const linked = path.join(codeDirectory, linkTarget(first.target).slice('/code'.length))
-  return { SUBMARINE_MODEL: runtime !== 'process' ? first.target : linked }
 }
 
 /** Caches a part of a tree, and records its mount. `dataset` is the cache key of a dataset. */

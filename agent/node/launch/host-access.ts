@@ -10,6 +10,7 @@ import type { PathRequest, PathResult } from '../host/mounts/walker.ts'
 import { type Bind, type Launch, StartFailure } from '../attempt/runtime.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { appendNotes } from '../attempt/notes.ts'
+import type { Attempt } from '../attempt/attempt.ts'
 
 /**
  * Adds the owner's groups and the host paths of the spec to a launch. The task must not have started. Throws
@@ -17,6 +18,7 @@ import { appendNotes } from '../attempt/notes.ts'
  */
 export async function withHostAccess(
   given: Launch,
+  _attempt: Attempt,
   context: RunnerContext,
   signal: AbortSignal,
 ): Promise<Launch> {

@@ -1,49 +1,25 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import {
-  containerAsks,
-  type WorkloadSpec,
-  pinnedImage,
-  ProblemError,
-  type StoredReason,
-  type RoleSpec,
-} from '../../../contract/index.ts'
+import { ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { checkReader } from '../image-build/labels.ts'
-import { withImageBuild } from '../image-build/task.ts'
-import { digestToRun } from '../../state/image-builds.ts'
-import type { State } from '../../state/state.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import { uidOf } from '../../state/user-ids.ts'
-import { checkContainer } from '../../state/rules/policy.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { cacheName } from '../host/cache/caches.ts'
 import { within } from '../host/deadline.ts'
 import { baselineOf } from '../host/disk/usage.ts'
-import { withGang } from './gang.ts'
 import { NoTicket } from '../inputs/secrets/kerberos/failure.ts'
 import { bootId } from '../host/proc.ts'
 import { serverPortOf } from '../runtimes/remote/jobs.ts'
 import { resume } from './resume-remote.ts'
 import { type Found, type Launch, type Runtime, StartFailure } from '../attempt/runtime.ts'
-import { type Attempt, graceOf } from '../attempt/attempt.ts'
-import { withCheck } from './check.ts'
+import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
-import { taskEnvironment } from '../environment/variables.ts'
 import { prepareFiles } from '../inputs/files.ts'
-import { inputsDirectory, modelEnvironment } from '../inputs/inputs.ts'
-import { withKernels } from './kernels.ts'
-import { mirrorsOf } from '../environment/mirror.ts'
-import { withPythonServer } from './python-server.ts'
-import { appendNotes } from '../attempt/notes.ts'
-import { withHostAccess } from './host-access.ts'
-import { secretsOf } from '../inputs/secrets/secrets.ts'
-import { withServer } from './server.ts'
-import { clusterHosts } from '../environment/proxy.ts'
 import { pullProgressReporter } from './pull-progress.ts'
-import { withQuery } from './sql.ts'
-import { consoleAddress, consoleUrlOf } from '../environment/tracking.ts'
+import { launchOf } from './from-spec.ts'
+import { launchSteps, retriedSteps } from './steps.ts'
 
 /** Thrown when the cluster no longer wants an attempt. */
 export class Unwanted extends Error {}
@@ -169,37 +145,20 @@ async function start(
     deadline = performance.now() + timing.startPatience
     reportPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
-  const note = (notes: string[]) => appendNotes(context, attempt.task.id, attempt.task.attempt, notes)
-  const cache = attempt.record.cache && (await context.caches.open(attempt.record.cache, either, note))
-  const withPeers = (launch: Launch, addresses?: ReadonlyMap<string, string>) =>
-    withGang(launch, attempt, context, either, addresses)
   const claimInstance = (instance: string) => claim(instance, attempt, context, either)
-  const alone = await withCheck(launchOf(attempt, context), attempt.workload)
-  const member =
-    runtime.name === 'remote'
-      ? { ...alone, withPeers, claimInstance, onPending: reportReason }
-      : await withPeers(alone)
-  const planned = await withPythonServer(
-    await withKernels(await withQuery(member, attempt, context), attempt),
-    attempt,
-  )
-  const complete = await withImageBuild(planned, attempt.workload, context.cluster.state())
-  const { pins } = context.folders.of(attempt.task.id, attempt.task.attempt)
-  const mounted = await context.volumes.mount(complete, attempt, runtime, pins, either)
-  const launch = {
-    ...(await withHostAccess(mounted, context, either)),
-    cache,
-    onPull,
-  }
-  let secrets: Launch['secrets']
+  let launch: Launch = { ...launchOf(attempt, context), onPull, onPending: reportReason, claimInstance }
+  for (const step of launchSteps) launch = await step(launch, attempt, context, either)
+  const remaining = new Set(retriedSteps)
   let awaited: string | undefined
   for (;;) {
     try {
-      // Prepare the secrets only once, because a container may already have their directory mounted.
-      secrets ??= await secretsOf(attempt, context)
-      const whole = await withServer(secrets ? { ...launch, secrets } : launch, attempt, context)
+      for (const step of remaining) {
+        launch = await step(launch, attempt, context, either)
+        // A step succeeds only once, because a container may already have its files mounted.
+        remaining.delete(step)
+      }
       leases?.begin(attempt.task)
-      attempt.found = await unlessStuck(runtime.start(whole, either), either)
+      attempt.found = await unlessStuck(runtime.start(launch, either), either)
       return attempt.found
     } catch (error) {
       signal.throwIfAborted()
@@ -233,75 +192,4 @@ async function whatStarted(attempt: Attempt, { runtime }: RunnerContext): Promis
   attempt.found = (await runtime.list()).find((one) => one.task === id && one.attempt === number)
   if (attempt.found && attempt.found.startedAt !== null) return attempt.found
   throw new Error('cancelled before it started')
-}
-
-/** Pins the image to its digest at submission, if known, so that all tasks and attempts run the same image. */
-function imageOf(state: State, role: RoleSpec | undefined): string | null {
-  if (role?.image === undefined) return null
-  const digest = digestToRun(state, role)
-  if (role.image_build && !digest) throw new StartFailure('image_missing', message('image_build.incomplete'))
-  return digest === undefined ? role.image : pinnedImage(role.image, digest)
-}
-
-/** Checks the container policy again, because it may have changed since submission. */
-function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
-  try {
-    checkContainer(cluster.state(), workload.spec, workload.owner)
-  } catch (error) {
-    if (!(error instanceof ProblemError)) throw error
-    throw new StartFailure('policy_forbids', message('start.policy', { cause: error.message }), error)
-  }
-}
-
-/** Whether the tasks form a gang. The tasks of an array are independent. */
-const worksTogether = ({ roles, array }: WorkloadSpec): boolean =>
-  !array && Object.values(roles).reduce((sum, { replicas }) => sum + replicas, 0) > 1
-
-/** A start is repeated after an error or a restart of the agent. */
-async function noteOnce(attempt: Attempt, context: RunnerContext, notes: readonly string[]): Promise<void> {
-  if (!notes.length || attempt.record.hasStartNotes) return
-  await attempt.remember({ hasStartNotes: true })
-  await appendNotes(context, attempt.task.id, attempt.task.attempt, notes)
-}
-
-function launchOf(attempt: Attempt, context: RunnerContext): Launch {
-  const { task, workload, record } = attempt
-  const { api, folders, cluster } = context
-  checkPolicy(attempt, context)
-  const role = workload.spec.roles[task.role]
-  const directory = folders.of(task.id, task.attempt)
-  return {
-    task: task.id,
-    attempt: task.attempt,
-    workload: task.workload,
-    image: imageOf(cluster.state(), role),
-    checkImage: (labels) => checkReader(cluster.state(), workload.owner, role?.image ?? '', labels),
-    command: role?.command ?? [],
-    entrypoint: role?.entrypoint,
-    workdir: role?.workdir ?? workload.spec.code?.directory,
-    withoutCode: !(workload.spec.code ?? workload.spec.notebook_content ?? workload.session),
-    onNotes: (notes) => noteOnce(attempt, context, notes),
-    env: {
-      ...taskEnvironment(task, workload, { url: api.url, token: record.token }),
-      SUBMARINE_CONSOLE: consoleUrlOf(api.url, consoleAddress(cluster.state(), context.node)),
-      ...(workload.child && { SUBMARINE_INPUTS: inputsDirectory(context.runtime.name, directory.code) }),
-      ...modelEnvironment(workload.spec.models, context.runtime.name, directory.code),
-    },
-    graceSeconds: graceOf(workload, context.timing),
-    limitSeconds: attempt.limitSeconds(),
-    resources: task.resources,
-    gpus: task.gpus,
-    person: { name: workload.owner, uid: uidOf(cluster.state(), workload.owner) },
-    clusterHosts: clusterHosts(cluster.state(), api.url),
-    mirrors: mirrorsOf(cluster.state(), attempt, { url: api.url, token: record.token }),
-    gang: worksTogether(workload.spec),
-    interactive: workload.spec.interactive,
-    asks: containerAsks(workload.spec),
-    binds: record.inputs ?? [],
-    codeFolder: directory.code,
-    outputFolder: directory.output,
-    ...(record.base && { sharesOutputFiles: true }),
-    ownFolder: directory.own,
-    caFile: api.caFile ? directory.ca : null,
-  }
 }

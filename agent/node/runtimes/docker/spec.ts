@@ -1,23 +1,20 @@
 import type { ContainerCreateOptions, HostConfig } from 'dockerode'
 import type { Gpu } from '../../../../contract/index.ts'
 import { toolsPath } from '../../../../contract/kernels/kernel.ts'
-import { cacheEnvironment, cacheTarget } from '../../host/cache/task-view.ts'
+import { cacheTarget } from '../../host/cache/task-view.ts'
 import type { Launch } from '../../attempt/runtime.ts'
 import { firstBootstrap } from '../../environment/bootstrap.ts'
 import { homeOf, personEnvironment, personFiles } from '../../environment/task-user.ts'
-import { mirrorSettingsOf, mirrorVariables } from '../../environment/mirror.ts'
-import { graceEnvironment } from '../../environment/grace.ts'
+import { mirrorSettingsOf } from '../../environment/mirror.ts'
 import { taskCommand } from '../../environment/script.ts'
-import { threadEnvironment } from '../../environment/threads.ts'
-import { caBundleOf, withTracking } from '../../environment/tracking.ts'
-import { visibleDevices, withoutDeviceVariables } from '../../environment/gpus.ts'
+import { caBundleOf } from '../../environment/tracking.ts'
+import { visibleDevices } from '../../environment/gpus.ts'
 import { enteredByUser } from './enter-workdir.ts'
 import { deviceOf, type GpuRequest } from './gpu-request.ts'
 import type { ImageSetup } from './image-setup.ts'
 import { lowPortsClosed, lowPortsOpen, servesLowPort } from './low-ports.ts'
 import type { Owner } from './owner.ts'
-import { proxyVariables } from '../../environment/proxy.ts'
-import { ticketEnvironment } from '../../environment/variables.ts'
+import { type TaskView, taskVariables } from '../../environment/variables.ts'
 
 /** The capabilities of the engine's host that affect containers. */
 export interface Host {
@@ -108,11 +105,7 @@ export function containerSpec(
 ): ContainerCreateOptions & { name: string } {
   const command = host.setup?.command ?? taskCommand(launch.command)
   const [program, ...words] = [...firstBootstrap(launch, !host.setup?.ownCode), ...command]
-  const own = environment(launch, host)
-  const env = {
-    ...own,
-    ...proxyVariables(launch, { ...host.setup?.imageEnv, ...own }),
-  }
+  const env = taskVariables(launch, viewOf(launch, host))
   const spec = {
     name: containerName(launch.task, launch.attempt),
     Image: image,
@@ -231,38 +224,29 @@ function mounts(launch: Launch) {
   ]
 }
 
-function environment(launch: Launch, host: Host): Record<string, string> {
-  const { CUDA_VISIBLE_DEVICES, ROCR_VISIBLE_DEVICES, ...visible } = visibleDevices(
-    launch.gpus,
-    vendorOf(host),
-  )
-  const env = {
-    PYTHONUNBUFFERED: '1',
-    ...graceEnvironment(launch),
-    ...threadEnvironment(launch.resources.cpu / (launch.processes ?? 1), {
-      ...host.setup?.imageEnv,
-      ...launch.env,
-    }),
-    // Many entrypoints start a tini of their own, which warns unless it is process 1 or has this variable.
-    ...(host.setup?.command.some((word) => /(^|\/)tini$/.test(word)) && { TINI_SUBREAPER: '1' }),
-    ...(launch.asks.user === 'root'
-      ? { HOME: '/root', USER: 'root' }
-      : personEnvironment(launch.person, host.setup?.imageEnv['PATH'])),
-    ...(launch.cache ? cacheEnvironment(cacheTarget(launch.asks.user === 'root')) : {}),
-    ...host.setup?.env,
-    ...withoutDeviceVariables({ ...launch.env, ...launch.secrets?.env }),
-    // These come later, so that neither the image nor the workload can select another task's GPUs.
-    ...visible,
-    // A container with GPUs sees only its own, numbered from 0, so it does not need these variables.
-    ...(launch.gpus.length ? {} : { CUDA_VISIBLE_DEVICES, ROCR_VISIBLE_DEVICES }),
-    ...(launch.secrets ? { SUBMARINE_SECRETS: secretsMount } : {}),
-    ...(launch.secrets?.ticket ? ticketEnvironment(secretsMount) : {}),
-    SUBMARINE_OUTPUT: outputMount,
-    ...(launch.caFile ? { SUBMARINE_CA: caMount } : {}),
-  }
-  const paths = { sdk: `${toolsPath}/python`, bundle: caBundleMount, settings: mirrorMount }
+function viewOf({ asks, cache, caFile, gpus, person, secrets }: Launch, host: Host): TaskView {
+  const { setup } = host
+  const isRoot = asks.user === 'root'
+  const visible = visibleDevices(gpus, vendorOf(host))
+  const { CUDA_VISIBLE_DEVICES: _cuda, ROCR_VISIBLE_DEVICES: _rocr, ...forEngine } = visible
   return {
-    ...withTracking(env, paths, host.setup?.imageEnv),
-    ...mirrorVariables(launch, { ...host.setup?.imageEnv, ...env }, paths),
+    paths: {
+      output: outputMount,
+      sdk: `${toolsPath}/python`,
+      secrets: secrets && secretsMount,
+      cache: cache && cacheTarget(isRoot),
+      ca: caFile && caMount,
+      bundle: caBundleMount,
+      settings: mirrorMount,
+    },
+    user: isRoot ? { HOME: '/root', USER: 'root' } : personEnvironment(person, setup?.imageEnv['PATH']),
+    image: setup?.imageEnv,
+    forImage: {
+      // Many entrypoints start a tini of their own, which warns unless it is process 1 or has this variable.
+      ...(setup?.command.some((word) => /(^|\/)tini$/.test(word)) && { TINI_SUBREAPER: '1' }),
+      ...setup?.env,
+    },
+    // A container with GPUs sees only its own, numbered from 0, so its programs need no selection.
+    enforced: gpus.length ? forEngine : visible,
   }
 }

@@ -8,7 +8,7 @@ import { type Gpu, ticketFiles } from '../../../../contract/index.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { shippedFiles } from '../../../daemon/shipped-files.ts'
-import { cacheEnvironment, linkCache } from '../../host/cache/task-view.ts'
+import { linkCache } from '../../host/cache/task-view.ts'
 import { absent, readJson, writeJson } from '../../host/files.ts'
 import { attemptKey } from '../../attempt/key.ts'
 import { readSpool } from '../../attempt/log/spool-reader.ts'
@@ -22,21 +22,19 @@ import {
   type TaskCounters,
 } from '../../attempt/runtime.ts'
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
-import { graceEnvironment, supervisorArguments } from '../../environment/grace.ts'
+import { supervisorArguments } from '../../environment/grace.ts'
 import { taskCommand } from '../../environment/script.ts'
-import { threadEnvironment } from '../../environment/threads.ts'
-import { mirrorSettingsOf, mirrorVariables, writeMirrorSettings } from '../../environment/mirror.ts'
-import { caBundleOf, withTracking, writeCaBundle } from '../../environment/tracking.ts'
-import { type Vendor, visibleDevices, withoutDeviceVariables } from '../../environment/gpus.ts'
+import { mirrorSettingsOf, writeMirrorSettings } from '../../environment/mirror.ts'
+import { caBundleOf, writeCaBundle } from '../../environment/tracking.ts'
+import { type Vendor, visibleDevices } from '../../environment/gpus.ts'
 import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../../environment/workdir.ts'
 import { groupCounters, groupPids } from './counters.ts'
 import { bootId, isAlive, isStopped, signalGroup, signalProcess } from '../../host/proc.ts'
-import { proxyVariables } from '../../environment/proxy.ts'
 import { Directory } from '../../../store/trees/directory.ts'
 import { reservedNames, restoredRoots } from '../../attempt/folders.ts'
 import type { Footprint } from '../../host/disk/usage.ts'
 import type { TaskNetwork } from '../../host/sockets.ts'
-import { ticketEnvironment } from '../../environment/variables.ts'
+import { taskVariables } from '../../environment/variables.ts'
 
 export interface ProcessOptions {
   /** Holds a folder for each attempt. */
@@ -212,38 +210,22 @@ async function cwdOf(launch: Launch): Promise<string> {
 }
 
 function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaunch {
-  const { task, attempt, command, outputFolder, caFile, gpus, secrets } = launch
-  const env = {
-    PATH: searchPath(),
-    HOME: homeOf(launch),
-    ...(launch.cache ? cacheEnvironment(launch.cache) : {}),
-    LANG: 'C.UTF-8',
-    PYTHONUNBUFFERED: '1',
-    ...graceEnvironment(launch),
-    ...threadEnvironment(launch.resources.cpu / (launch.processes ?? 1), launch.env),
-    ...withoutDeviceVariables(launch.env),
-    // Nothing enforces GPU isolation here, but well-behaved programs respect these variables.
-    ...visibleDevices(gpus, vendor),
-    SUBMARINE_OUTPUT: outputFolder,
-    ...(secrets ? { SUBMARINE_SECRETS: secrets.folder } : {}),
-    ...(secrets?.ticket ? ticketEnvironment(secrets.folder) : {}),
-    ...(caFile ? { SUBMARINE_CA: caFile } : {}),
-  }
-  const paths = {
-    sdk: shippedFiles.pythonSdk,
-    bundle: caBundleOf(launch),
-    settings: mirrorSettingsOf(launch),
-  }
-  return {
-    task,
-    attempt,
-    command: [...(launch.entrypoint ?? []), ...taskCommand(command, launch.entrypoint)],
-    cwd,
-    env: {
-      ...withTracking({ ...env, ...proxyVariables(launch, env) }, paths),
-      ...mirrorVariables(launch, env, paths),
+  const { task, attempt, command, entrypoint } = launch
+  const env = taskVariables(launch, {
+    paths: {
+      output: launch.outputFolder,
+      sdk: shippedFiles.pythonSdk,
+      secrets: launch.secrets?.folder,
+      cache: launch.cache,
+      ca: launch.caFile,
+      bundle: caBundleOf(launch),
+      settings: mirrorSettingsOf(launch),
     },
-  }
+    user: { PATH: searchPath(), HOME: homeOf(launch), LANG: 'C.UTF-8' },
+    // Nothing enforces GPU isolation here, but well-behaved programs respect these variables.
+    enforced: visibleDevices(launch.gpus, vendor),
+  })
+  return { task, attempt, command: [...(entrypoint ?? []), ...taskCommand(command, entrypoint)], cwd, env }
 }
 
 /** Adds the supervisor, unless the program cannot be run. The shim then reports why it failed to start. */

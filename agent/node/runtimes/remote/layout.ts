@@ -7,14 +7,12 @@ import { shippedFiles } from '../../../daemon/shipped-files.ts'
 import { firstBootstrap } from '../../environment/bootstrap.ts'
 import { homeOf, personEnvironment } from '../../environment/task-user.ts'
 import type { Bind, Launch } from '../../attempt/runtime.ts'
-import { proxyVariables } from '../../environment/proxy.ts'
-import { graceEnvironment, supervisorArguments } from '../../environment/grace.ts'
+import { supervisorArguments } from '../../environment/grace.ts'
 import { taskCommand } from '../../environment/script.ts'
-import { threadEnvironment } from '../../environment/threads.ts'
-import { withTracking } from '../../environment/tracking.ts'
-import { visibleDevices, withoutDeviceVariables } from '../../environment/gpus.ts'
+import { visibleDevices } from '../../environment/gpus.ts'
 import { workdirOf } from '../../environment/workdir.ts'
 import { latin1 } from './files.ts'
+import { variableGroups } from '../../environment/variables.ts'
 
 export const secretsPath = '/run/secrets'
 const caPath = '/run/submarine/ca.pem'
@@ -52,50 +50,53 @@ export interface Site {
 }
 
 /** Returns the input of the helper's `start`. The image's own variables take precedence over `defaults`. */
-export function commandOf(launch: Launch, { root, directories, apiPort, token }: Site): object {
+export function commandOf(launch: Launch, site: Site): object {
+  const { root, directories } = site
   const isOurs = (path: string) => path === '/inputs' || directories.some((one) => isWithin(path, one))
   const moved = (text: string) =>
     text.replace(/(?<=^|[\s=:,<>('"])\/[\w./-]+/g, (path) => (isOurs(path) ? root + path : path))
-  const movedAll = (all: Record<string, string>) =>
-    Object.fromEntries(Object.entries(all).map(([name, value]) => [name, moved(value)]))
-  const { PATH: _path, ...userEnv } = personEnvironment(launch.person)
-  const { secrets, resources } = launch
-  const env = {
-    ...movedAll({ PYTHONUNBUFFERED: '1', ...userEnv, ...withoutDeviceVariables(launch.env) }),
-    ...Object.fromEntries(
-      Object.entries(withoutDeviceVariables(secrets?.env ?? {})).map(([name, value]) => [
-        name,
-        value.startsWith(secretsPath) ? root + value : value,
-      ]),
-    ),
-    ...(!resources.gpu && visibleDevices([], 'nvidia')),
-    ...(secrets && { SUBMARINE_SECRETS: root + secretsPath }),
-    SUBMARINE_OUTPUT: `${root}/output`,
-    SUBMARINE_CA: root + caPath,
-    SUBMARINE_API: `https://127.0.0.1:${apiPort}`,
-    SUBMARINE_TOKEN: token,
-  }
-  const tracked = Object.entries(withTracking(env, { sdk: '' }))
-  // The image's own key or address for wandb or OpenAI must not be replaced, and only the task's shell knows them.
-  const isDefault = ([name]: [string, string]) => /^(WANDB|OPENAI|NODE)_/.test(name) && !(name in env)
   const command = taskCommand(launch.command, launch.entrypoint)
   const cwd = workdirOf(launch) ?? (launch.withoutCode && !root ? '' : '/code')
   return {
     command: [...firstBootstrap(launch, true), ...(launch.entrypoint ?? []), ...command].map(moved),
     supervisor: supervisorArguments(root + toolsPath, 'host'),
     cwd: moved(cwd),
-    // The helper adds the SDK, because only the task's shell knows the image's PYTHONPATH.
-    env: {
-      ...Object.fromEntries(tracked.filter((one) => !isDefault(one))),
-      ...(!launch.env['PYTHONPATH'] && { PYTHONPATH: undefined }),
-    },
+    ...variablesOf(launch, site, moved),
     sdk: root + sdkPath,
-    defaults: {
-      ...graceEnvironment(launch),
-      ...Object.fromEntries(tracked.filter(isDefault)),
-      ...threadEnvironment(resources.cpu / (launch.processes ?? 1), launch.env),
-      ...proxyVariables(launch, env, {}),
-    },
     inputs: (launch.binds ?? []).map(({ target }) => latin1(target)),
   }
 }
+
+/** `moved` puts the site's root before the paths in a text. */
+function variablesOf(launch: Launch, { root, apiPort, token }: Site, moved: (text: string) => string) {
+  const { PATH: _path, ...user } = personEnvironment(launch.person)
+  const secrets = launch.secrets && {
+    ...launch.secrets,
+    env: mapValues(launch.secrets.env, (value) => (value.startsWith(secretsPath) ? root + value : value)),
+  }
+  const { limits, own, clients, proxy } = variableGroups(
+    { ...launch, env: mapValues(launch.env, moved), secrets },
+    {
+      // The helper adds the SDK, because only the task's shell knows the image's PYTHONPATH.
+      paths: { output: `${root}/output`, sdk: '', secrets: secrets && root + secretsPath, ca: root + caPath },
+      user: mapValues(user, moved),
+      enforced: {
+        ...(!launch.resources.gpu && visibleDevices([], 'nvidia')),
+        SUBMARINE_API: `https://127.0.0.1:${apiPort}`,
+        SUBMARINE_TOKEN: token,
+      },
+      site: {},
+    },
+  )
+  // The image's own key or address for wandb or OpenAI must not be replaced, and only the task's shell knows them.
+  const { defaults = [], env = [] } = Object.groupBy(Object.entries(clients), ([name]) =>
+    /^(WANDB|OPENAI|NODE)_/.test(name) && !(name in own) ? 'defaults' : 'env',
+  )
+  return {
+    env: { ...Object.fromEntries(env), ...(!launch.env['PYTHONPATH'] && { PYTHONPATH: undefined }) },
+    defaults: { ...limits, ...Object.fromEntries(defaults), ...proxy },
+  }
+}
+
+const mapValues = (variables: Launch['env'], change: (value: string) => string) =>
+  Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, change(value)]))
