@@ -10,6 +10,7 @@ export const directories: Readonly<Record<string, readonly string[]>> = {
   'sdk/': ['contract/'],
   'cli/': ['contract/', 'client/', 'onboarding/'],
   'main/': ['contract/', 'client/', 'onboarding/', 'cli/code-upload/git-rules.ts'],
+  'resources/': ['agent/', 'cli/', 'contract/', 'main/'],
   'renderer/': ['contract/', 'main/bridge/'],
 }
 

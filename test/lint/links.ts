@@ -21,8 +21,9 @@ export function checkLinks(sources: Sources, exists: (path: string) => boolean):
         message: `Broken link ${link}: ${path} ${why}.`,
       })
     }
+    if (pages.has(file)) findings.push(...missingDeclarations(file, text, sources))
     const { dir, name } = posix.parse(file)
-    if (!/^docs\/(?!decisions\/).*\.md$/.test(file) || name === 'README') continue
+    if (!/^docs\/.*\.md$/.test(file) || name === 'README') continue
     const index = `${dir}/README.md`
     if (
       !pages
@@ -33,6 +34,16 @@ export function checkLinks(sources: Sources, exists: (path: string) => boolean):
       findings.push({ file, line: 1, message: `Add this page to a table in ${index}.` })
   }
   return findings
+}
+
+/** A link whose text is a name in backticks must lead to the TypeScript file that declares that name. */
+function missingDeclarations(file: string, text: string, sources: Sources): Finding[] {
+  return [...text.matchAll(/\[`(\w+)`\]\(([\w./-]+\.ts)\)/g)].flatMap(({ 1: name, 2: link = '', index }) => {
+    const path = posix.join(posix.dirname(file), link)
+    const declaration = new RegExp(`\\b(function\\*?|class|const|interface|type) ${name}\\b`)
+    if (declaration.test(sources.get(path) ?? '')) return []
+    return [{ file, line: lineAt(text, index), message: `${path} does not declare ${name}.` }]
+  })
 }
 
 function linksOf(file: string, text: string) {

@@ -24,6 +24,13 @@ it('the documentation linter finds broken links and pages that no index lists', 
   ])
 })
 
+it('the linter reports a link to a function that its file no longer declares', () => {
+  const files = { 'a.md': '[`start`](a.ts)\n[`stop`](a.ts)', 'a.ts': 'const start = () => stop()' }
+  expect(run((sources) => checkLinks(sources, () => true), files)).toEqual([
+    'a.md:2: a.ts does not declare stop.',
+  ])
+})
+
 describe('import cycles', () => {
   it.each([
     "import { a } from './a.ts'",
