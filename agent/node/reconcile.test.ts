@@ -216,7 +216,7 @@ test('does not start a task when the disk is nearly full', async () => {
 })
 
 test('fails a task with disk_low when unpacking its code fills the disk', async () => {
-  const { sha256 } = await blobs.put(Readable.from(create({ cwd: import.meta.dirname }, ['runtime.ts'])))
+  const { sha256 } = await blobs.put(Readable.from(create({ cwd: import.meta.dirname }, ['reconcile.ts'])))
   const experiment = workloadRow()
   cluster = new DoubleCluster({ ...experiment, spec: { ...experiment.spec, code: { upload: sha256 } } })
   const open = blobs.open.bind(blobs)
