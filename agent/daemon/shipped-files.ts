@@ -18,7 +18,7 @@ export const shippedFiles = {
   /** One directory for each built-in submitter. */
   submitters: here('../submitters'),
   /** The program that runs beside each task on a compute cluster. */
-  remoteHelper: here('../../resources/remote'),
+  remoteHelper: here('../../container/remote'),
   /** The program for untrusted data: the parts of `root` that its container mounts, and its entry point in them. */
   sandbox: {
     root: here('../..'),
@@ -26,11 +26,19 @@ export const shippedFiles = {
     entry: 'agent/sandbox/program/main.ts',
   },
   /** The model servers of the runtimes `python` and `transformers`. */
-  servers: here('../../resources/serving'),
-  /** The scripts that every container gets. */
-  tools: here('../../resources/tools'),
+  servers: here('../../container/serving'),
+  /** The scripts that every container gets, by subject. Containers and packages have them all in one directory. */
+  tools: {
+    task: here('../../container/task'),
+    distributed: here('../../container/distributed'),
+    builds: here('../../container/builds'),
+    notebooks: here('../../container/notebooks'),
+    sweeps: here('../../container/sweeps'),
+  },
   /** The directory that contains the Python package `submarine`. */
   pythonSdk: here('../../sdk/python'),
+  /** The directories with the hooks and the SDK, which every task has on its PYTHONPATH. */
+  pythonPath: [here('../../container/hooks'), here('../../sdk/python')],
   /** Only a packaged agent has it. Otherwise builds use the micromamba on the host's PATH. */
   micromamba: here('../../dist/micromamba'),
   /** resources/agent-package/uv.ts downloads it. Without it, builds use the uv on the host's PATH. */

@@ -22,7 +22,7 @@ export interface GangPlacement {
   readonly rank: number
   /** The command of the task's role. */
   readonly command: readonly string[]
-  /** Where the task sees the scripts of `resources/tools`. */
+  /** Where the task sees the scripts of `container/distributed`. */
   readonly tools: string
   /** Where the task sees the file that `MemberSetup.hostfile` fills. */
   readonly hostfilePath: string

@@ -104,7 +104,7 @@ save("b.ipynb", 3)
 save("b.ipynb", 4)
 os.environ["SUBMARINE_API"] = agent
 print(here.sync(), pathlib.Path("b.ipynb").read_text())`
-    const PYTHONPATH = join(import.meta.dirname, '../../resources/tools')
+    const PYTHONPATH = join(import.meta.dirname, '../../container/notebooks')
     const env = { PATH: process.env.PATH, PYTHONPATH, SUBMARINE_API: origin, SUBMARINE_TOKEN: ofTask }
     const { stdout } = await promisify(execFile)('python3', ['-B', '-c', script], { cwd, env })
     expect(stdout).toBe('held 2\nheld 3\nheld 4\n[] {"n": 4}\n')

@@ -138,7 +138,7 @@ export async function addProjectFile(
   if (/\.(toml|lock)$/.test(name)) await add({ lines: buildRequirements(directory) })
 }
 
-/** resources/tools/kernel_build/installers.py installs this. */
+/** container/builds/kernel_build/installers.py installs this. */
 const poetryRequirement = 'poetry<=2.5.3'
 
 /** Lets uv find exactly the locked versions in the lock's indexes. `field` names a package's index. */

@@ -6,7 +6,7 @@ const preset = (name: string, description: string, dependencies: Kernel['depende
   kernel: { name, channels: ['conda-forge'], dependencies } as Kernel,
 })
 
-/** resources/serving/transformers_runtime/chat.py extends classes of this version of Transformers. */
+/** container/serving/transformers_runtime/chat.py extends classes of this version of Transformers. */
 const modelLibraries = [
   'transformers[serving]==5.27.1',
   'sentence-transformers==6.3.0',

@@ -25,7 +25,7 @@ export interface ProjectRequest {
   readonly workdir?: string | undefined
 }
 
-/** How to install a project. Paths are relative to /code. resources/tools/kernel_build reads it. */
+/** How to install a project. Paths are relative to /code. container/builds/kernel_build reads it. */
 export interface Project {
   /** The files that are used, with the main one first. */
   readonly files: string[]

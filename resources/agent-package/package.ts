@@ -4,6 +4,7 @@ import { chmod, copyFile, cp, mkdir, readdir, readFile, rm, stat, symlink, write
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { demoFiles } from '../../agent/api/workloads/demo.ts'
+import { shippedFiles } from '../../agent/daemon/shipped-files.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { downloadMicromamba } from '../../cli/mirror/conda.ts'
 import { namesBelow, writeAr, writeTar } from './archive.ts'
@@ -99,9 +100,15 @@ async function stageCommon(
   for (const name of ['install.sh', 'install.ps1'])
     await copyFile(path.join(root, 'resources/cli-installer', name), path.join(lib, 'cli', name))
   const sources = { recursive: true, filter: (from: string) => !from.endsWith('__pycache__') }
-  for (const name of ['tools', 'templates', 'remote', 'serving'])
-    await cp(path.join(root, 'resources', name), path.join(lib, name), sources)
-  await cp(path.join(root, 'sdk/python'), path.join(lib, 'python'), sources)
+  const directories = {
+    tools: Object.values(shippedFiles.tools),
+    python: shippedFiles.pythonPath,
+    remote: [shippedFiles.remoteHelper],
+    serving: [shippedFiles.servers],
+    templates: [shippedFiles.templates],
+  }
+  for (const [name, parts] of Object.entries(directories))
+    for (const part of parts) await cp(part, path.join(lib, name), sources)
   await mkdir(path.join(lib, 'demo'))
   for (const name of demoFiles)
     await copyFile(path.join(root, 'resources/demo', name), path.join(lib, 'demo', name))

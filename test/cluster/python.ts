@@ -22,7 +22,7 @@ export class PythonScript {
   constructor(script: string, { cwd, env, program = 'python3' }: PythonOptions) {
     this.process = spawn(program, ['-uc', pythonSource(script)], {
       cwd,
-      env: { PATH: process.env['PATH'], HOME: cwd, PYTHONPATH: shippedFiles.pythonSdk, ...env },
+      env: { PATH: process.env['PATH'], HOME: cwd, PYTHONPATH: shippedFiles.pythonPath.join(':'), ...env },
     })
     this.process.stdout.on('data', (data) => (this.stdout += String(data)))
     this.process.stderr.on('data', (data) => (this.stderr += String(data)))

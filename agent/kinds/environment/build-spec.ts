@@ -78,7 +78,7 @@ function dependenciesKey(layer: Layer, { role, below }: Base): string {
   return hash('sha256', JSON.stringify([...parts, ...own, ...Object.entries(variables)]))
 }
 
-/** Returns the `project` of resources/tools/kernel_build/build_plan.py. */
+/** Returns the `project` of container/builds/kernel_build/build_plan.py. */
 function instructionsOf({ kernel, project }: Layer): object {
   if (!project) return { indexes: packagesOf(kernel).pip.filter((line) => indexOption.test(line)) }
   const { pinnedToIndex } = project.inputs
@@ -112,7 +112,7 @@ function projectVariables(layer: Layer, base: Base): Record<string, string | und
   }
 }
 
-/** Returns the workload that runs resources/tools/build-kernel.sh. */
+/** Returns the workload that runs container/builds/build-kernel.sh. */
 export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec {
   const { role, below, queue: requestedQueue, constraints: placement = [] } = base
   const queue = queueOf(

@@ -74,7 +74,7 @@ export function samplerDocument({ nodes }: State, document: Document): Document 
     ...(hasDocker && { kernel: usesConda ? { dependencies: packages } : { pip: packages }, entrypoint: '' }),
     command: [
       'python3',
-      `${hasDocker ? toolsPath : shippedFiles.tools}/sweep_sampler.py`,
+      `${hasDocker ? toolsPath : shippedFiles.tools.sweeps}/sweep_sampler.py`,
       JSON.stringify(sweep),
     ],
     resources: { cpu: 0.25, memory: '256Mi' },

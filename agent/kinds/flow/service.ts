@@ -126,7 +126,7 @@ export class FlowService {
     return viewOf(cluster.state(), id)
   }
 
-  /** Serves resources/tools/sweep_sampler.py. A repeated suggestion has no effect. */
+  /** Serves container/sweeps/sweep_sampler.py. A repeated suggestion has no effect. */
   async sample(actor: Actor, suggestion: FlowOf['suggestion']): Promise<SamplerState> {
     const { cluster } = this.#deps
     if (actor.kind === 'task') await cluster.barrier()

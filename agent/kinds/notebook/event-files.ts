@@ -18,7 +18,7 @@ const mostTasks = 1000
 const mostFiles = 5000
 const mostCached = 50_000
 
-/** The API for resources/tools/submarine_tensorboard.py. Each request checks the access of the session's owner again. */
+/** The API for container/notebooks/submarine_tensorboard.py. Each request checks the access of the session's owner again. */
 export class EventFileService {
   readonly #deps: ServiceDeps
   /** The event files in saved outputs, by the digest of the tree. */

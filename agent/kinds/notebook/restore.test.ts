@@ -14,7 +14,7 @@ import { type VolumeRow, volumeOf } from '../../state/volumes.ts'
 import { saveTree } from '../../store/trees/save.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
-const script = path.join(import.meta.dirname, '../../../resources/tools/restore_conflict.py')
+const script = path.join(import.meta.dirname, '../../../container/notebooks/restore_conflict.py')
 
 /** Writes files. Each content ends with its modification time, in seconds. */
 async function write(root: string, files: Record<string, string>): Promise<void> {

@@ -20,7 +20,7 @@ const chunkBytes = 512 * 1024
 const Counts = RestoreProgress.shape.result.unwrap().omit({ directory: true, warning: true })
 
 /**
- * Restores conflict copies into a running session. resources/tools/restore_conflict.py merges them there, because the
+ * Restores conflict copies into a running session. container/notebooks/restore_conflict.py merges them there, because the
  * agent must not write as root to a directory that a task can change meanwhile.
  */
 export class ConflictRestores {

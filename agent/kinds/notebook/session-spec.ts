@@ -61,7 +61,7 @@ export async function sessionSpec(
 }
 
 /**
- * Names the directory of resources/tools/session_packages.py. As on a plain server, installed packages belong to one
+ * Names the directory of container/notebooks/session_packages.py. As on a plain server, installed packages belong to one
  * environment or project, so that they never replace the PyTorch of another.
  */
 function packagesName({ environment, image }: RoleSpec, project: string | undefined): string {

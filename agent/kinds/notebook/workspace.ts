@@ -9,7 +9,7 @@ import type { ServiceDeps } from '../../api/context.ts'
 import type { Download } from '../../api/tree-files.ts'
 import { notebooksIn, type SessionRow } from './state.ts'
 
-/** The API for resources/tools/submarine_lab.py. A task's token reaches only the notebooks of its workspace. */
+/** The API for container/notebooks/submarine_lab.py. A task's token reaches only the notebooks of its workspace. */
 export function createWorkspace(deps: ServiceDeps, blobs: BlobService) {
   const { cluster } = deps
 

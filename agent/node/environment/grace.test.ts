@@ -14,7 +14,7 @@ import { supervisorArguments } from './grace.ts'
 async function run(command: string[], count = 1, signal: NodeJS.Signals = 'SIGTERM') {
   await using directory = await mkdtempDisposable(path.join(os.tmpdir(), 'grace-'))
   await writeFile(path.join(directory.path, 't.py'), trainer)
-  const child = spawn('bash', [...supervisorArguments(shippedFiles.tools, 'host'), ...command], {
+  const child = spawn('bash', [...supervisorArguments(shippedFiles.tools.task, 'host'), ...command], {
     cwd: directory.path,
     env: {
       PATH: `/usr/bin:${process.env['PATH']}`,

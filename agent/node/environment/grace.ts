@@ -3,7 +3,7 @@ import { formatDuration } from '../../../contract/index.ts'
 import type { Launch } from '../attempt/runtime.ts'
 import type { AttemptRecord } from '../attempt/records.ts'
 
-/** Which processes belong to a task. resources/tools/supervise.bash describes the values. */
+/** Which processes belong to a task. container/task/supervise.bash describes the values. */
 export type Scope = 'container' | 'interactive' | 'host'
 
 /** Returns the arguments with which Bash supervises the command that follows them. With -p, it skips BASH_ENV. */

@@ -103,7 +103,7 @@ export async function writeMirrorSettings(
     ...(index.startsWith('http:') ? [`trusted-host = ${URL.parse(index)?.host}`] : []),
     ...(cluster ? ['disable-pip-version-check = true'] : []),
   ]
-  // A build chooses its index itself (resources/tools/kernel_build/indexes.py).
+  // A build chooses its index itself (container/builds/kernel_build/indexes.py).
   const files = {
     ...(!isBuild && { 'pip/pip.conf': pip }),
     ...(cluster && { 'uv/uv.toml': uvSettings(cluster, index, isBuild, imageUvSettings) }),

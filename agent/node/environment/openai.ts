@@ -16,7 +16,7 @@ export const taskGateway = (api: string): string => `${api}/gateway`
 
 /**
  * Returns the variables to add to `given`, which has those of the user and the image. `bundle` is the task's path of a
- * file with all trusted CAs. sdk/python/submarine_openai.py handles the settings that a script makes later.
+ * file with all trusted CAs. container/hooks/submarine_openai.py handles the settings that a script makes later.
  */
 export function forOpenAi(given: Variables, bundle: string | undefined): Variables {
   const { SUBMARINE_API: api, SUBMARINE_TOKEN: token, SUBMARINE_CA: ca } = given

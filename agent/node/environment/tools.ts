@@ -34,17 +34,9 @@ export async function installTools(
   directory: string,
   onMissing: (program: string, error: unknown) => void,
 ): Promise<Bind> {
-  const shipped = ['', 'kernel_build', 'session-page']
-  for (const one of [...shipped, 'host', 'python', 'python/submarine'].map((name) =>
-    path.join(directory, name),
-  )) {
-    await mkdir(one, { recursive: true, mode: 0o700 })
-    await chmod(one, 0o755)
-  }
-  for (const name of shipped)
-    await installFiles(path.join(shippedFiles.tools, name), path.join(directory, name))
-  for (const name of ['', 'submarine'])
-    await installFiles(path.join(shippedFiles.pythonSdk, name), path.join(directory, 'python', name))
+  for (const source of new Set(Object.values(shippedFiles.tools))) await installFiles(source, directory)
+  for (const source of shippedFiles.pythonPath) await installFiles(source, path.join(directory, 'python'))
+  await createDirectory(path.join(directory, 'host'))
   for (const program of hostPrograms)
     await installProgram(directory, program).catch((error: unknown) => onMissing(program, error))
   // MPI's remote shell runs on this Node.js, which is too large to copy and is mounted instead.
@@ -52,10 +44,19 @@ export async function installTools(
   return { source: directory, target: toolsPath, readOnly: true }
 }
 
+async function createDirectory(directory: string): Promise<void> {
+  await mkdir(directory, { recursive: true, mode: 0o700 })
+  await chmod(directory, 0o755)
+}
+
 async function installFiles(source: string, directory: string): Promise<void> {
-  for (const entry of await readdir(source, { withFileTypes: true }))
-    if (entry.isFile())
-      await install(path.join(directory, entry.name), (to) => copyFile(path.join(source, entry.name), to))
+  await createDirectory(directory)
+  for (const entry of await readdir(source, { withFileTypes: true })) {
+    const from = path.join(source, entry.name)
+    const target = path.join(directory, entry.name)
+    if (entry.isFile()) await install(target, (to) => copyFile(from, to))
+    else if (entry.isDirectory() && entry.name !== '__pycache__') await installFiles(from, target)
+  }
 }
 
 async function installLibraries(directory: string, found: string): Promise<void> {

@@ -33,7 +33,7 @@ export function withTracking(
   }
 }
 
-/** sdk/python/submarine_wandb.py removes the address and the key if the script has its own. */
+/** container/hooks/submarine_wandb.py removes the address and the key if the script has its own. */
 function forWandb(given: Variables, bundle: string | undefined): Variables {
   const { SUBMARINE_API: api, SUBMARINE_TOKEN: token, SUBMARINE_CONSOLE: consoleUrl } = given
   if (!api || !token) return {}

@@ -44,7 +44,7 @@ export async function withGang(
   if (!remote && !(await context.runtime.hasOwnNetwork?.(launch.asks)) && !(await isFree(port, '0.0.0.0')))
     throw new StartFailure('rank_port_taken', message('gang.port_taken', { port }))
   const onHost = {
-    tools: shippedFiles.tools,
+    tools: shippedFiles.tools.distributed,
     hostfile: path.join(launch.ownFolder, 'hostfile'),
     node: process.execPath,
   }

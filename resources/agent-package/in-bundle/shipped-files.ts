@@ -1,6 +1,7 @@
 import path from 'node:path'
 
 const lib = import.meta.dirname
+const tools = path.join(lib, 'tools')
 
 /** Replaces agent/daemon/shipped-files.ts in the bundle, where all code is in one directory. */
 export const shippedFiles = {
@@ -19,8 +20,9 @@ export const shippedFiles = {
   remoteHelper: path.join(lib, 'remote'),
   sandbox: { root: lib, parts: ['sandbox', 'package.json'], entry: 'sandbox/main.js' },
   servers: path.join(lib, 'serving'),
-  tools: path.join(lib, 'tools'),
+  tools: { task: tools, distributed: tools, builds: tools, notebooks: tools, sweeps: tools },
   pythonSdk: path.join(lib, 'python'),
+  pythonPath: [path.join(lib, 'python')],
   micromamba: path.join(lib, 'micromamba'),
   uv: path.join(lib, 'uv'),
   templates: path.join(lib, 'templates'),

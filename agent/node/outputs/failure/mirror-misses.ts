@@ -37,7 +37,7 @@ export async function mirrorHint(
   return command.length > longestCommand ? message('hint.mirror_many') : message('hint.mirror', { command })
 }
 
-/** Reads the lines of `say_missing` in resources/tools/build-kernel.sh, which quote requirements as users write them. */
+/** Reads the lines of `say_missing` in container/builds/build-kernel.sh, which quote requirements as users write them. */
 export function missesIn(log: readonly string[], arch: MirrorMissInput['arch']): MirrorMissInput[] {
   const misses = new Map<string, MirrorMissInput>()
   for (const line of log) {

@@ -214,7 +214,7 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
   const env = taskVariables(launch, {
     paths: {
       output: launch.outputFolder,
-      sdk: shippedFiles.pythonSdk,
+      sdk: shippedFiles.pythonPath.join(':'),
       secrets: launch.secrets?.folder,
       cache: launch.cache,
       ca: launch.caFile,
@@ -233,7 +233,7 @@ async function supervised(launch: ProcessLaunch): Promise<ProcessLaunch> {
   const { command, cwd, env } = launch
   const bash = await findExecutable('bash', searchPath(), '/')
   if (!bash || !(await findExecutable(command[0] ?? '', env['PATH'] ?? '', cwd))) return launch
-  const supervisor = supervisorArguments(shippedFiles.tools, 'host')
+  const supervisor = supervisorArguments(shippedFiles.tools.task, 'host')
   return { ...launch, command: [bash, ...supervisor, ...command], isSupervised: true }
 }
 

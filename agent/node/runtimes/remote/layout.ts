@@ -24,8 +24,8 @@ const systemPath = /^\/(etc|bin|lib|run|var|usr(\/.*)?)?$/
 export const copiesOf = (launch: Launch): Omit<Bind, 'readOnly'>[] => [
   { source: launch.codeFolder, target: '/code' },
   { source: launch.outputFolder, target: '/output' },
-  { source: shippedFiles.tools, target: toolsPath },
-  { source: shippedFiles.pythonSdk, target: sdkPath },
+  ...[...new Set(Object.values(shippedFiles.tools))].map((source) => ({ source, target: toolsPath })),
+  ...shippedFiles.pythonPath.map((source) => ({ source, target: sdkPath })),
   ...(launch.caFile ? [{ source: launch.caFile, target: caPath }] : []),
   ...(launch.secrets ? [{ source: launch.secrets.folder, target: secretsPath }] : []),
   ...(launch.binds ?? []),
