@@ -1,7 +1,9 @@
 # Functions shared by .ci/run and .ci/full. Time limits are whole minutes, such as 15m.
+# shellcheck shell=bash
 set -uo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 
+# shellcheck disable=SC2034 # The script that sources this one uses it.
 install=(node --input-type=module -e 'import("./cli/install.js").then(({ ensureInstalled }) => ensureInstalled())')
 
 # deadline LIMIT: sets the time limit for all steps together.

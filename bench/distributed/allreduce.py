@@ -1,4 +1,5 @@
 """Prints the throughput of all-reducing 16 MB, in MB of the tensor per second. The argument is the number of rounds."""
+
 import sys
 import time
 

@@ -15,9 +15,9 @@ trap 'rm -rf "$work" 2>/dev/null || { chmod -R u+w "$work" && rm -rf "$work"; }'
 certificates=/run/submarine/certificates.pem
 export SSL_CERT_FILE=$certificates PIP_CERT=$certificates GIT_SSL_CAINFO=$certificates MAMBA_SSL_VERIFY=$certificates
 export REQUESTS_CA_BUNDLE=$certificates GIT_TERMINAL_PROMPT=0 NO_COLOR=1 UV_NO_WRAP=1 UV_PYTHON_DOWNLOADS=never
-export MAMBA_ROOT_PREFIX=$work/mamba CONDA_PKGS_DIRS=$work/packages XDG_CACHE_HOME=$work/cache UV_CACHE_DIR=$work/uv
+export MAMBA_ROOT_PREFIX="$work/mamba" CONDA_PKGS_DIRS="$work/packages" XDG_CACHE_HOME="$work/cache" UV_CACHE_DIR="$work/uv"
 export PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 PIP_PROGRESS_BAR=off PIP_RETRIES=2 PIP_USER=0
-export KERNEL_PREFIX=$prefix
+export KERNEL_PREFIX="$prefix"
 # An image can set these for its own environment.
 unset UV_PYTHON UV_SYSTEM_PYTHON UV_FROZEN UV_LOCKED UV_NO_SYNC UV_NO_CACHE UV_LINK_MODE UV_COMPILE_BYTECODE
 if [ -f /run/secrets/netrc ]; then
@@ -27,7 +27,7 @@ if [ -f /run/secrets/netrc ]; then
 fi
 if [ -n "$SUBMARINE_MIRROR" ] && [ -z "$KERNEL_MIRROR" ]; then
   uses_cluster_mirror=1
-  export NETRC=$work/netrc
+  export NETRC="$work/netrc"
   printf '%s\n' "$SUBMARINE_MIRROR" | sed 's/.*:\(.*\)@\(.*\):.*/machine \2 login task password \1/' >"$NETRC"
   cat /run/secrets/netrc >>"$NETRC" 2>/dev/null || true
 fi
@@ -120,6 +120,7 @@ conda_install() {
   fi
   start_empty
   mkdir -p "$target/conda-meta"
+  # shellcheck disable=SC2086 # The variable holds the first words of the command.
   logged $without_dns "$micromamba" install --prefix "$target" "$@"
 }
 
@@ -159,6 +160,7 @@ else
   conda_install "$prefix" "$(printf '%s\n' "$KERNEL_CONDA" ${has_pip:+pip} ${KERNEL_PYTHON:+"$conda_python"})"
   {
     echo "name: $1" && echo channels: && printf '%s\n' "$KERNEL_CHANNELS" | quoted
+    # shellcheck disable=SC2012 # Conda packages have plain names.
     echo dependencies: && ls "$prefix/conda-meta" | sed -n 's/^\(.*\)-\([^-]*\)-\([^-]*\)\.json$/  - \1=\2=\3/p'
   } >"$lock"
   python=$prefix/bin/python3

@@ -48,6 +48,7 @@ def _connect(name, package):
     from importlib.util import module_from_spec, spec_from_file_location
 
     spec = spec_from_file_location(_hooks[name], os.path.join(_directory, _hooks[name] + ".py"))
+    assert spec and spec.loader
     module = module_from_spec(spec)
     spec.loader.exec_module(module)
     module.connect(package, _patch)

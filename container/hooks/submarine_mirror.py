@@ -9,6 +9,8 @@ import functools
 import os
 import re
 import sys
+from collections.abc import Callable
+from types import ModuleType
 
 _MIRROR = os.environ.get("SUBMARINE_MIRROR", "")
 _INDEX = _MIRROR + "/pypi/simple/"
@@ -24,7 +26,7 @@ _LACKS = [
 ]
 
 
-def missing_in(output):
+def missing_in(output: str) -> "str | None":
     """Returns the requirement that uv could not find in an index, or None. `output` has uv's error."""
     text = " ".join(re.sub(r"\x1b\[[\d;]*m", "", output).split())
     locked = re.search(r"Failed to download[^`]*`([\w.-]+==[^`]+)`.*\(404 ", text)
@@ -55,13 +57,18 @@ def _report(requirement, python="%d.%d" % sys.version_info[:2]):
     is_arm = os.uname().machine == "aarch64"
     miss = {"type": "pip", "name": requirement, "python": python, "arch": "arm64" if is_arm else "x64"}
     headers = {"authorization": "Bearer " + os.environ.get("SUBMARINE_TOKEN", ""), "content-type": "application/json"}
-    request = Request(os.environ["SUBMARINE_API"] + "/api/v2/mirror/misses", json.dumps({"misses": [miss]}).encode(), headers)
+    request = Request(
+        os.environ["SUBMARINE_API"] + "/api/v2/mirror/misses", json.dumps({"misses": [miss]}).encode(), headers
+    )
     try:
         urlopen(request, timeout=2, context=ssl.create_default_context(cafile=os.environ.get("SUBMARINE_CA"))).close()
     except OSError:
         pass  # The command also helps while the cluster has no leader.
     command = "submarine mirror add %s --python %s%s" % (shlex.quote(requirement), python, " --arch arm64" * is_arm)
-    return "%s is not in the cluster's offline mirror. On a computer with internet access, run `%s`." % (requirement, command)
+    return "%s is not in the cluster's offline mirror. On a computer with internet access, run `%s`." % (
+        requirement,
+        command,
+    )
 
 
 @functools.lru_cache(maxsize=None)
@@ -71,7 +78,7 @@ def _tell(text):
 
 def _patch_ssl(ssl, patch):
     """Trusts the cluster's CA for the agent, whatever CAs the image, the user or the library has chosen."""
-    host, ca = re.search(r"@\[?(.*?)\]?:\d+/", _MIRROR).group(1), os.environ.get("SUBMARINE_CA")
+    host, ca = re.findall(r"@\[?(.*?)\]?:\d+/", _MIRROR)[0], os.environ.get("SUBMARINE_CA")
 
     def trust(args, options):
         if ca and options.get("server_hostname") in (host, host.encode()):
@@ -130,7 +137,7 @@ def _run_uv(command, env=None):
     import subprocess
 
     process, output = subprocess.Popen(command, env=env, stderr=subprocess.PIPE), b""
-    for line in process.stderr:
+    for line in process.stderr or ():
         sys.stderr.buffer.write(line)
         sys.stderr.flush()
         output = output[-65536:] + line
@@ -143,9 +150,15 @@ def _run_uv(command, env=None):
     return process.returncode
 
 
-def connect(module, patch):
+def connect(module: ModuleType, patch: "Callable[..., None]") -> None:
     """Patches a module that sitecustomize.py names, and that has just been imported."""
-    patches = {"ssl": _patch_ssl, "huggingface_hub": _patch_hub, "datasets": _patch_datasets, "pip": _patch_pip, "uv": _patch_uv}
+    patches = {
+        "ssl": _patch_ssl,
+        "huggingface_hub": _patch_hub,
+        "datasets": _patch_datasets,
+        "pip": _patch_pip,
+        "uv": _patch_uv,
+    }
     if _MIRROR:
         patches[module.__name__.split(".")[0]](module, patch)
 

@@ -7,6 +7,8 @@ for minutes without a word. This file must run on Python 3.6.
 import os
 import socket
 import sys
+from collections.abc import Callable
+from types import ModuleType
 from urllib.parse import urlsplit
 
 _SERVER = os.environ.get("SUBMARINE_API", "") + "/mlflow"
@@ -15,7 +17,7 @@ _CLUSTER = _SERVER + "/~" + os.environ.get("SUBMARINE_TOKEN", "")[-22:]
 _told = set()
 
 
-def connect(mlflow, patch):
+def connect(mlflow: ModuleType, patch: "Callable[..., None]") -> None:
     """Patches `mlflow`, which has just been imported, unless the user gave the task another server."""
     if os.environ.get("MLFLOW_TRACKING_URI") != _CLUSTER or not hasattr(mlflow, "MlflowClient"):
         return

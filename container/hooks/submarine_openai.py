@@ -6,6 +6,8 @@ This file must run on Python 3.6.
 import os
 import re
 import sys
+from collections.abc import Callable
+from types import ModuleType
 
 _URLS = ("OPENAI_BASE_URL", "OPENAI_API_BASE")
 _VARIABLES = _URLS + ("OPENAI_API_KEY",)
@@ -14,7 +16,7 @@ _TOKEN = os.environ.get("SUBMARINE_TOKEN", "")
 _told = set()
 
 
-def connect(module, patch):
+def connect(module: ModuleType, patch: "Callable[..., None]") -> None:
     """Patches `openai` or python-dotenv, which has just been imported."""
     if not _GATEWAY:
         return
@@ -35,7 +37,9 @@ def _is_ours(value):
 def _tell(reason):
     if reason not in _told:
         _told.add(reason)
-        print("submarine: openai uses your own settings instead of the cluster, because of %s." % reason, file=sys.stderr)
+        print(
+            "submarine: openai uses your own settings instead of the cluster, because of %s." % reason, file=sys.stderr
+        )
 
 
 def _prefer_file(values, args, options):

@@ -6,13 +6,15 @@ import netrc
 import os
 import subprocess
 import sys
+from collections.abc import Callable
+from types import ModuleType
 
 #: The default server of older and of newer clients.
 _HOSTED = ("api.wandb.ai", "api.forge.coreweave.com")
 _VARIABLES = ("WANDB_BASE_URL", "WANDB_API_KEY", "WANDB_APP_URL")
 
 
-def connect(wandb, patch):
+def connect(wandb: ModuleType, patch: "Callable[..., None]") -> None:
     """Makes wandb trust the cluster's CA, and use the user's own account or server as soon as one is named."""
     if not any(_is_ours(os.environ.get(name)) for name in _VARIABLES) or not hasattr(wandb, "teardown"):
         return

@@ -1,5 +1,7 @@
 """Makes the task's own Python and R the kernels that Jupyter offers."""
 
+from __future__ import annotations
+
 import json
 import os
 import shutil
@@ -8,12 +10,12 @@ from contextlib import suppress
 from pathlib import Path
 
 
-def task_prefixes():
+def task_prefixes() -> list[Path]:
     """Returns the installations that the task's programs come from. An earlier one hides the later ones."""
     return list(dict.fromkeys(Path(programs).parent for programs in os.get_exec_path()))
 
 
-def install_kernelspecs():
+def install_kernelspecs() -> Path:
     """Sets JUPYTER_PATH and returns a temporary directory. If the task has no Python, JupyterLab's own is the kernel."""
     directory = Path(tempfile.mkdtemp(prefix="jupyter-"))
     kernels = directory / "kernels"
@@ -24,7 +26,12 @@ def install_kernelspecs():
                 shutil.copytree(spec.parent, kernels / spec.parent.name, dirs_exist_ok=True)
     if python := shutil.which("python3"):
         argv = [python, "-m", "ipykernel_launcher", "-f", "{connection_file}"]
-        spec = {"argv": argv, "display_name": "Python 3 (ipykernel)", "language": "python", "metadata": {"debugger": True}}
+        spec = {
+            "argv": argv,
+            "display_name": "Python 3 (ipykernel)",
+            "language": "python",
+            "metadata": {"debugger": True},
+        }
         (kernels / "python3").mkdir(parents=True, exist_ok=True)
         (kernels / "python3/kernel.json").write_text(json.dumps(spec))
     os.environ.update(JUPYTER_PATH=str(directory), JUPYTER_RUNTIME_DIR=str(directory / "runtime"))

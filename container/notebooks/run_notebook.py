@@ -13,6 +13,7 @@ import nbformat
 import papermill
 from jupyter_client import AsyncKernelManager
 from jupyter_client.kernelspec import KernelSpecManager
+
 from kernelspecs import install_kernelspecs
 
 
@@ -66,8 +67,16 @@ def main():
     name, language = choose_kernel(notebook.metadata.get("kernelspec", {}))
     logging.basicConfig(level=logging.WARNING, format="%(message)s")
     if parameters and not any("parameters" in cell.metadata.get("tags", []) for cell in notebook.cells):
-        logging.warning('No cell has the tag "parameters", so the values are set before the first cell, which may override them.')
-    options = dict(progress_bar=False, stdout_file=sys.stdout, stderr_file=sys.stderr, cwd=source.parent, kernel_manager_class=Kernel)
+        logging.warning(
+            'No cell has the tag "parameters", so the values are set before the first cell, which may override them.'
+        )
+    options = dict(
+        progress_bar=False,
+        stdout_file=sys.stdout,
+        stderr_file=sys.stderr,
+        cwd=source.parent,
+        kernel_manager_class=Kernel,
+    )
     try:
         papermill.execute_notebook(source, output, parameters, kernel_name=name, language=language, **options)
     except papermill.PapermillExecutionError as error:

@@ -3,6 +3,8 @@
 An editor's program gets these arguments: HOST PORT IDLE_SECONDS home|code|shared
 """
 
+from __future__ import annotations
+
 import asyncio
 import hmac
 import itertools
@@ -10,11 +12,14 @@ import os
 import re
 import sys
 import time
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import psutil
+
 from workspace import Workspace, call, digest
 
 host, port, idle_seconds, mode = sys.argv[1], int(sys.argv[2]), int(sys.argv[3]), sys.argv[4]
@@ -31,12 +36,12 @@ _syncer = ThreadPoolExecutor(1)
 os.environ.setdefault("SHELL", "/bin/bash" if os.path.exists("/bin/bash") else "/bin/sh")
 
 
-def is_from_gateway(key):
+def is_from_gateway(key: str) -> bool:
     """Checks the Submarine-Key header of a request. The gateway sends it after it has checked the user and the origin."""
     return hmac.compare_digest(key.encode(), _key)
 
 
-def page_status(is_used):
+def page_status(is_used: bool) -> dict[str, Any]:
     """Returns the JSON for session-page/notices.js. `is_used` tells that the user has typed or clicked."""
     if is_used:
         activity.last = time.time()
@@ -53,7 +58,7 @@ def _sync(scans):
         notices["sync"] = f"Notebooks are saved only on this node for now: {error}"
 
 
-async def sync(timeout=10, scans=False):
+async def sync(timeout: float | None = 10, scans: bool = False) -> None:
     """Continues in the background after the timeout, so that an agent that hangs never blocks a local save."""
     if timeout and not scans and notices.get("sync"):
         # The page already says that notebooks are not synced, so a save need not wait to find out.
@@ -63,7 +68,7 @@ async def sync(timeout=10, scans=False):
         notices["sync"] = "Notebooks are saved only on this node for now: the cluster is slow to respond."
 
 
-def sync_before_exit():
+def sync_before_exit() -> None:
     """A file that is missing now must not come back in the next session."""
     workspace.missing_seconds = 0
     _syncer.submit(_sync, scans=True).result()
@@ -72,11 +77,11 @@ def sync_before_exit():
 class Activity:
     """Work is a busy kernel, output, input in the page, an open SSH or exec shell, or a process that uses a CPU."""
 
-    def __init__(self):
+    def __init__(self) -> None:
         self.last = self.observed = time.time()
         self.is_warned = False
 
-    def observe(self, times):
+    def observe(self, times: Iterable[float]) -> None:
         # The user could not work while the node had paused the session.
         if time.time() - self.observed > 60:
             self.last = time.time()
@@ -90,7 +95,7 @@ class Activity:
             times = [*times, *(terminal.stat().st_mtime for terminal in Path("/dev/pts").glob("[0-9]*"))]
         self.last = max([self.last, *times])
 
-    async def check(self):
+    async def check(self) -> None:
         left = max(0 if self.is_warned else 1, round(self.last + idle_seconds - time.time()))
         is_due = left <= min(600, idle_seconds / 2)
         notices["idle"] = is_due and f"This session is idle and stops in {left} s. Click anywhere to keep it running."
@@ -110,12 +115,12 @@ def _cgroup_number(pattern, *names):
     return 0
 
 
-def memory_limit():
+def memory_limit() -> int:
     """Returns the container's limit in bytes, or 0 if it has none."""
     return _cgroup_number(r"^(\d{1,15})$", "memory.max", "memory/memory.limit_in_bytes")
 
 
-def check_memory():
+def check_memory() -> None:
     kills = _cgroup_number(r"^oom_kill (\d+)", "memory.events", "memory/memory.oom_control")
     if not kills or f"memory-{kills}" in notices:
         return
@@ -144,6 +149,6 @@ async def _observe(activity_times):
             await activity.check()
 
 
-async def watch(activity_times=list):
+async def watch(activity_times: Callable[[], Iterable[float]] = list) -> None:
     """Runs until it is cancelled. `activity_times` returns the times of the editor's own activity, in seconds since 1970."""
     await asyncio.gather(_keep_synced(), _observe(activity_times))

@@ -35,7 +35,9 @@ def main():
     # The file sorts last, so that editable packages come before the kernels.
     link = Path(sysconfig.get_path("purelib", "posix_prefix", {"base": str(prefix)}), "~session.pth")
     if not has_content(link):
-        link.write_text("import site; site.addsitedir(%r) if __import__('os').path.isdir(%r) else None\n" % ((str(local),) * 2))
+        link.write_text(
+            "import site; site.addsitedir(%r) if __import__('os').path.isdir(%r) else None\n" % ((str(local),) * 2)
+        )
     below = [path for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
     (local / "kernels.pth").write_text("".join("import site; site.addsitedir(%r)\n" % path for path in below))
     adopt_scripts(local / "bin", prefix / "bin/python3")
@@ -43,7 +45,8 @@ def main():
     for directory in site.getusersitepackages(), str(root / "R"):
         os.makedirs(directory, exist_ok=True)
     lines = [
-        'export VIRTUAL_ENV=%s PATH=%s:"$PATH"' % (shlex.quote(str(prefix)), shlex.quote("%s/bin:%s/bin" % (prefix, local))),
+        'export VIRTUAL_ENV=%s PATH=%s:"$PATH"'
+        % (shlex.quote(str(prefix)), shlex.quote("%s/bin:%s/bin" % (prefix, local))),
         # The cache is on another mount.
         "export UV_LINK_MODE=${UV_LINK_MODE:-copy}",
         "export R_LIBS_USER=${R_LIBS_USER:-%s}" % shlex.quote(str(root / "R")),

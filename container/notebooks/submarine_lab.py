@@ -8,17 +8,21 @@ import sys
 import time
 from pathlib import Path
 
+# The session watches for changed notebooks from this import on, and the next ones are slow.
 import session
+
+# isort: split
 from jupyter_server.auth import IdentityProvider, User
 from jupyter_server.base.handlers import APIHandler
 from jupyter_server.services.contents.largefilemanager import AsyncLargeFileManager
 from jupyter_server.services.kernels.kernelmanager import AsyncMappingKernelManager
 from jupyterlab.labapp import LabApp
 from jupyterlab_server.handlers import LabHandler
+from tornado import web
+
 from kernelspecs import install_kernelspecs
 from lab_extensions import LabExtensions
 from session import workspace
-from tornado import web
 
 is_shared = session.mode == "shared"
 temporary = install_kernelspecs()
@@ -170,7 +174,10 @@ def main():
         "BaseFileIdManager.db_path": temporary / "files.db",
     }
     server = LabApp.initialize_server(["--no-browser", *(f"--{name}={value}" for name, value in options.items())])
-    server.web_app.settings["page_config_hook"] = lambda _, config: {**config, "userExtensions": list(extensions.of_user)}
+    server.web_app.settings["page_config_hook"] = lambda _, config: {
+        **config,
+        "userExtensions": list(extensions.of_user),
+    }
     routes = {"submarine/status": Status, "submarine/broken-extensions": BrokenExtensions}
     server.web_app.add_handlers(".*", [(session.base_url + route, handler) for route, handler in routes.items()])
     server.io_loop.add_callback(serve, server)

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from tensorboard import program
 from werkzeug import Request, Response
+
 from workspace import call, digest, request
 
 MAX_BYTES = 10 * 1024**3

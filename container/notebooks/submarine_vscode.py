@@ -26,7 +26,9 @@ NOTICES_SCRIPT = b'<script src="submarine/notices.js"></script>'
 
 
 def respond(writer, status, body=b"", content_type="text/plain"):
-    head = f"HTTP/1.1 {status}\r\ncontent-type: {content_type}\r\ncontent-length: {len(body)}\r\nconnection: close\r\n\r\n"
+    head = (
+        f"HTTP/1.1 {status}\r\ncontent-type: {content_type}\r\ncontent-length: {len(body)}\r\nconnection: close\r\n\r\n"
+    )
     writer.write(head.encode() + body)
 
 
@@ -103,14 +105,23 @@ def start_editor():
         with (data / "User/settings.json").open("x") as settings:
             json.dump(FIRST_SETTINGS, settings, indent=2)
     options = ["--config", config, "--socket", socket, "--session-socket", temporary / "cli", "--user-data-dir", data]
-    options += ["--extensions-dir", data / "extensions", "--disable-telemetry", "--disable-update-check", "--log", "warn"]
+    options += [
+        "--extensions-dir",
+        data / "extensions",
+        "--disable-telemetry",
+        "--disable-update-check",
+        "--log",
+        "warn",
+    ]
     options += ["--disable-workspace-trust", "--disable-getting-started-override", "--ignore-last-opened"]
     # On the host's network, the proxy would show the servers of other users on the session's origin.
     options += [] if session.host == "0.0.0.0" else ["--disable-proxy"]
     # Without VSCODE_CLI, it takes its environment from a login shell, which resets PATH and loses the kernels.
     env = {name: value for name, value in os.environ.items() if name != "PORT"} | {"VSCODE_CLI": "1"}
     program = [Path(sys.prefix, "bin/node"), Path(sys.prefix, "share/code-server")]
-    return asyncio.create_subprocess_exec(*program, *options, session.workspace.root, env=env, cwd=session.workspace.root)
+    return asyncio.create_subprocess_exec(
+        *program, *options, session.workspace.root, env=env, cwd=session.workspace.root
+    )
 
 
 async def main():

@@ -1,5 +1,7 @@
 """Keeps the notebook files of a session and the cluster's notebooks the same (agent/kinds/notebook/workspace.ts)."""
 
+from __future__ import annotations
+
 import hashlib
 import json
 import os
@@ -11,6 +13,8 @@ import urllib.parse
 import urllib.request
 from contextlib import suppress
 from datetime import datetime
+from http.client import HTTPResponse
+from pathlib import Path
 
 MAX_BYTES = 64 * 1024**2  # limits.notebookBytes
 # Limits of the versions that wait in memory during an outage. The file itself is always synced.
@@ -25,10 +29,12 @@ class Refused(OSError):
     """The same request would fail again."""
 
 
-def request(method, route, body=None, **query):
+def request(method: str, route: str, body: bytes | dict | None = None, **query: object) -> HTTPResponse:
     """Sends bytes or JSON to the agent, and returns the open response. Raises OSError."""
     is_json = isinstance(body, dict)
-    url = urllib.parse.urljoin(os.environ["SUBMARINE_API"], f"/api/v2/workspace/{route}?{urllib.parse.urlencode(query)}")
+    url = urllib.parse.urljoin(
+        os.environ["SUBMARINE_API"], f"/api/v2/workspace/{route}?{urllib.parse.urlencode(query)}"
+    )
     headers = {"authorization": "Bearer " + os.environ["SUBMARINE_TOKEN"]}
     headers["content-type"] = "application/json" if is_json else "application/octet-stream"
     outgoing = urllib.request.Request(url, json.dumps(body).encode() if is_json else body, headers, method=method)
@@ -40,16 +46,16 @@ def request(method, route, body=None, **query):
         raise kind(f"{problem.get('detail') or problem['title']} {problem.get('hint', '')}") from None
 
 
-def call(method, route, body=None, **query):
+def call(method: str, route: str, body: bytes | dict | None = None, **query: object) -> bytes:
     with request(method, route, body, **query) as response:
         return response.read()
 
 
-def digest(content):
+def digest(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 
 
-def stamp_of(file):
+def stamp_of(file: Path) -> int | None:
     try:
         return file.stat().st_mtime_ns
     except FileNotFoundError:
@@ -59,7 +65,7 @@ def stamp_of(file):
 class Workspace:
     """One thread calls `sync` and `scan`, which block. JupyterLab's own thread adds to `saved` and calls `move` meanwhile."""
 
-    def __init__(self, root):
+    def __init__(self, root: Path) -> None:
         self.root = root
         self.scanned_at = time.time()
         # By path: the digest and the modification time of the file when both sides were last the same.
@@ -76,14 +82,16 @@ class Workspace:
         # By path: how often a version from the cluster has replaced the file.
         self.replaced = {}
 
-    def move(self, old, new):
+    def move(self, old: str, new: str | None) -> None:
         """Records the rename of a file or directory, or with None its deletion."""
         if all(path.isprintable() and "\\" not in path and len(path) < 500 for path in (old, new or "")):
             self.moves.append({"from": old, "to": new})
         if new:
-            self.saved.update([new + path[len(old) :] for path in {*self.saved, old} if f"{path}/".startswith(f"{old}/")])
+            self.saved.update(
+                [new + path[len(old) :] for path in {*self.saved, old} if f"{path}/".startswith(f"{old}/")]
+            )
 
-    def scan(self):
+    def scan(self) -> None:
         """Finds the notebooks that other programs than JupyterLab have created, changed or renamed."""
         since, self.scanned_at = self.scanned_at, time.time()
         for directory, children, names in self.root.walk():
@@ -92,7 +100,7 @@ class Workspace:
                 if file.lstat().st_ctime > since:
                     self.saved.add(str(file.relative_to(self.root)))
 
-    def sync(self):
+    def sync(self) -> list[str]:
         """Returns a sentence for each notebook that could not be synced. Raises OSError if the cluster does not answer."""
         try:
             return self._sync()
@@ -191,7 +199,8 @@ class Workspace:
         draft.write_bytes(content)
         if path not in self.synced:
             # After a move, the file must not look newer than a later save in the conflict copy.
-            os.utime(draft, (datetime.fromisoformat(stored["updated_at"]).timestamp(),) * 2)
+            saved_at = datetime.fromisoformat(stored["updated_at"]).timestamp()
+            os.utime(draft, (saved_at, saved_at))
         written = stamp_of(draft)
         # A write during the download wins. The stored version stays in the history.
         if stamp_of(file) != stamp:

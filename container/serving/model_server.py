@@ -3,9 +3,29 @@
 It speaks MLflow's scoring protocol and Open Inference Protocol V2 with Triton's binary tensor extension.
 See docs/guide/serving-runtimes.md.
 """
-import argparse, contextlib, csv, importlib.machinery, inspect, io, json, math, os, re, signal
-import socketserver, struct, sys, threading, time, traceback, types
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import csv
+import importlib.machinery
+import inspect
+import io
+import json
+import math
+import os
+import re
+import signal
+import socketserver
+import struct
+import sys
+import threading
+import time
+import traceback
+import types
 from http.server import BaseHTTPRequestHandler
+from typing import Any, Callable
 
 MAX_BODY = 64 * 1024**2
 # Each datatype of the protocol, with its struct code and its name in NumPy and PyTorch.
@@ -20,7 +40,7 @@ PACKAGES = {"sklearn": "scikit-learn", "cv2": "opencv-python-headless", "PIL": "
 class Refusal(Exception):
     """An error whose message is complete, and is sent as it is."""
 
-    def __init__(self, message, status=400):
+    def __init__(self, message: str, status: int = 400) -> None:
         super().__init__(message)
         self.status = status
 
@@ -28,11 +48,13 @@ class Refusal(Exception):
 class Tensor(list):
     """Nested lists that remember the dtype that the client sent."""
 
+    dtype: str
+
 
 # Each loader returns predict(inputs, params), and can add to the model's metadata.
 
 
-def load_script(script, path, metadata):
+def load_script(script: str, path: str | None, metadata: dict) -> Callable:
     if not os.path.isfile(script):
         raise Refusal(f"{script} is not in the uploaded code. Check --script and the ignore files.")
     sys.path.insert(0, os.path.dirname(os.path.abspath(script)))
@@ -48,8 +70,9 @@ def load_script(script, path, metadata):
     return lambda inputs, params: module.predict(model, inputs, **({"params": params} if takes_params else {}))
 
 
-def load_sklearn(path, metadata):
-    import sklearn, joblib
+def load_sklearn(path: str, metadata: dict) -> Callable:
+    import sklearn  # noqa: F401, I001 (If both are missing, the error must name scikit-learn.)
+    import joblib
 
     if path.lower().endswith(".skops"):
         import skops.io
@@ -75,8 +98,9 @@ def load_sklearn(path, metadata):
     return predict
 
 
-def load_onnx(path, metadata):
-    import onnxruntime, numpy
+def load_onnx(path: str, metadata: dict) -> Callable:
+    import onnxruntime  # noqa: I001 (If both are missing, the error must name this one.)
+    import numpy
 
     options = onnxruntime.SessionOptions()
     # By default it counts the host's CPUs, not the replica's.
@@ -102,7 +126,7 @@ def load_onnx(path, metadata):
     return predict
 
 
-def load_torchscript(path, metadata):
+def load_torchscript(path: str, metadata: dict) -> Callable:
     import torch
 
     device = "cuda" if torch.cuda.is_available() else "cpu"
@@ -125,8 +149,9 @@ def load_torchscript(path, metadata):
     return predict
 
 
-def load_keras(path, metadata):
-    import keras, numpy
+def load_keras(path: str, metadata: dict) -> Callable:
+    import keras
+    import numpy
 
     model = keras.saving.load_model(path, compile=False)
     wanted = [(one.name, str(one.dtype), one.shape) for one in model.inputs]
@@ -138,15 +163,17 @@ def load_keras(path, metadata):
     def predict(inputs, _):
         values = arguments(inputs, [name for name, _, _ in wanted])
         arrays = [numpy.asarray(value, dtype) for value, (_, dtype, _) in zip(values, wanted)]
-        return model.predict_on_batch(keras.tree.pack_sequence_as(model.input, arrays) if len(arrays) > 1 else arrays[0])
+        return model.predict_on_batch(
+            keras.tree.pack_sequence_as(model.input, arrays) if len(arrays) > 1 else arrays[0]
+        )
 
     return predict
 
 
-def load(script, path, metadata):
+def load(script: str, path: str | None, metadata: dict) -> Callable:
     if script:
         return load_script(script, path, metadata)
-    if not os.path.isfile(path or ""):
+    if not path or not os.path.isfile(path):
         raise Refusal("The model has no scikit-learn, ONNX, Keras or TorchScript file. Use --script to load it.")
     if re.search(r"\.(pkl|pickle|joblib|skops)$", path.lower()):
         return load_sklearn(path, metadata)
@@ -155,11 +182,11 @@ def load(script, path, metadata):
     return (load_onnx if path.lower().endswith(".onnx") else load_torchscript)(path, metadata)
 
 
-def is_table(inputs):
+def is_table(inputs: Any) -> bool:
     return isinstance(inputs, list) and bool(inputs) and isinstance(inputs[0], dict)
 
 
-def arguments(inputs, names):
+def arguments(inputs: Any, names: list[str]) -> list:
     """Returns the value of each of a model's inputs. The columns of a table can be the features of a single input."""
     if is_table(inputs):
         inputs = {key: [row[key] for row in inputs] for key in inputs[0]}
@@ -170,7 +197,7 @@ def arguments(inputs, names):
     return [list(zip(*inputs.values())) if isinstance(inputs, dict) else inputs]
 
 
-def plain(value):
+def plain(value: Any) -> Any:
     """Converts a pandas, NumPy or PyTorch value for JSON."""
     if hasattr(value, "columns"):
         return value.to_dict(orient="records")
@@ -183,7 +210,7 @@ def plain(value):
     raise TypeError(f"a result of type {type(value).__name__} cannot be sent as JSON")
 
 
-def parse_object(body):
+def parse_object(body: bytes | bytearray) -> dict[str, Any]:
     try:
         request = json.loads(body)
     except (ValueError, RecursionError) as error:
@@ -193,20 +220,20 @@ def parse_object(body):
     return request
 
 
-def parse_cell(text):
+def parse_cell(text: str) -> float | str | None:
     for number in (int, float):
         with contextlib.suppress(ValueError):
             return number(text)
     return text or None
 
 
-def table(columns, rows):
+def table(columns: list[str], rows: list[list]) -> list[dict]:
     if any(len(row) != len(columns) for row in rows):
         raise Refusal(f"Each row must have {len(columns)} values, one for each column.")
     return [dict(zip(columns, row)) for row in rows]
 
 
-def invocations(predict, body, content_type):
+def invocations(predict: Callable, body: bytearray, content_type: str) -> Any:
     """Answers a request of MLflow's scoring protocol."""
     if content_type == "text/csv":
         columns, *rows = list(filter(None, csv.reader(io.StringIO(body.decode("utf-8-sig"))))) or [[]]
@@ -228,7 +255,7 @@ def invocations(predict, body, content_type):
     return {"predictions": predict(inputs, request.get("params") or {})}
 
 
-def flatten(value):
+def flatten(value: Any) -> tuple[list, list[int]]:
     """Returns the elements of nested lists, and their shape. Lists of unequal length are elements."""
     flat, shape = [value], []
     while flat and all(isinstance(one, (list, tuple)) and len(one) == len(flat[0]) for one in flat):
@@ -237,7 +264,7 @@ def flatten(value):
     return flat, shape
 
 
-def decode_tensor(spec, binary):
+def decode_tensor(spec: dict, binary: io.BytesIO) -> Tensor:
     name, shape, datatype = spec["name"], spec["shape"], spec["datatype"]
     if datatype not in TYPES or len(shape) > 8 or not all(type(size) is int and size > 0 for size in shape):
         raise Refusal(f"Input {name} needs a shape of positive integers, and one of {', '.join(TYPES)} as datatype.")
@@ -262,7 +289,7 @@ def decode_tensor(spec, binary):
     return tensor if shape else data[0]
 
 
-def encode_tensor(name, value, as_binary):
+def encode_tensor(name: str, value: Any, as_binary: bool) -> tuple[dict, bytes]:
     """Returns the description of an output, and its binary data."""
     data, shape = flatten(value.tolist() if hasattr(value, "tolist") else value)
     if any(hasattr(one, "tolist") for one in data):
@@ -283,7 +310,7 @@ def encode_tensor(name, value, as_binary):
     return {**spec, "parameters": {"binary_data_size": len(binary)}}, binary
 
 
-def infer(predict, name, body, json_length):
+def infer(predict: Callable, name: str, body: bytearray, json_length: int) -> tuple[dict, bytes]:
     """Answers a request of Open Inference Protocol V2. Returns the JSON part and the binary part."""
     request, binary = parse_object(body[:json_length]), io.BytesIO(body[json_length:])
     inputs = {spec["name"]: decode_tensor(spec, binary) for spec in request["inputs"]}
@@ -294,7 +321,8 @@ def infer(predict, name, body, json_length):
         result = {f"output_{at}": value for at, value in enumerate(result)}
     outputs = dict(result.items()) if isinstance(result, dict) or hasattr(result, "columns") else {"output": result}
     parts = []
-    for wanted in request.get("outputs") or [{"name": key} for key in outputs]:
+    requested: list[dict] = request.get("outputs") or [{"name": key} for key in outputs]
+    for wanted in requested:
         if wanted["name"] not in outputs:
             raise Refusal(f"Output {wanted['name']} not found. The outputs are: {', '.join(map(str, outputs))}.")
         as_binary = wanted.get("parameters", {}).get("binary_data", all_binary)
@@ -304,13 +332,14 @@ def infer(predict, name, body, json_length):
 
 
 class Handler(BaseHTTPRequestHandler):
+    server: Server  # ty: ignore[incompatible-mutable-override]
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 
-    def log_request(self, *_):
+    def log_request(self, code: object = None, size: object = None) -> None:
         pass
 
-    def do_POST(self):
+    def do_POST(self) -> None:
         self.server.busy.add(self)
         try:
             self.respond()
@@ -321,7 +350,7 @@ class Handler(BaseHTTPRequestHandler):
 
     do_GET = do_POST
 
-    def respond(self):
+    def respond(self) -> None:
         status, binary, body = 200, b"", None
         try:
             body = self.read_body()
@@ -336,15 +365,15 @@ class Handler(BaseHTTPRequestHandler):
             text = json.dumps(reply).encode()
         self.send_response(status)
         self.send_header("Content-Type", "application/octet-stream" if binary else "application/json")
-        self.send_header("Content-Length", len(text) + len(binary))
+        self.send_header("Content-Length", str(len(text) + len(binary)))
         if binary:
-            self.send_header("Inference-Header-Content-Length", len(text))
+            self.send_header("Inference-Header-Content-Length", str(len(text)))
         if body is None:
             self.send_header("Connection", "close")
         self.end_headers()
         self.wfile.write(text + binary)
 
-    def read_body(self):
+    def read_body(self) -> bytearray:
         body, chunked = bytearray(), "chunked" in self.headers.get("Transfer-Encoding", "").lower()
         length = self.headers["Content-Length"] or 0
         while True:
@@ -358,10 +387,10 @@ class Handler(BaseHTTPRequestHandler):
             if not chunked or not size:
                 return body
 
-    def route(self, path, body):
+    def route(self, path: str, body: bytearray) -> Any:
         predict, metadata = self.server.predict, self.server.metadata
-        name, action = re.match(r"(?:/v2/models/([^/]+)(?:/versions/[^/]+)?)?(.*)", path).groups()
-        if name not in (None, metadata["name"]):
+        name, action = re.findall(r"(?:/v2/models/([^/]+)(?:/versions/[^/]+)?)?(.*)", path)[0]
+        if name not in ("", metadata["name"]):
             raise Refusal(f"Model {name} not found. This endpoint serves {metadata['name']}.", 404)
         if self.command == "POST" and path == "/invocations":
             return invocations(predict, body, self.headers.get_content_type()), b""
@@ -380,12 +409,12 @@ class Server(socketserver.ThreadingTCPServer):
     allow_reuse_address = daemon_threads = True
     request_queue_size = 1024
 
-    def __init__(self, address, model, metadata):
+    def __init__(self, address: tuple[str, int], model: Any, metadata: dict) -> None:
         super().__init__(address, Handler)
         self.model, self.metadata, self.busy = model, metadata, set()
         self.lock = contextlib.nullcontext() if metadata.pop("thread_safe", False) else threading.Lock()
 
-    def predict(self, inputs, params):
+    def predict(self, inputs: Any, params: dict) -> Any:
         try:
             with self.lock:
                 return self.model(inputs, params)
@@ -396,11 +425,11 @@ class Server(socketserver.ThreadingTCPServer):
             raise Refusal(f"The model failed on this input. {summary(error, 1000)}")
 
 
-def summary(error, most):
+def summary(error: BaseException, most: int) -> str:
     return f"{type(error).__name__}: {' '.join(str(error).split())[-most:]}"
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(allow_abbrev=False)
     for option in ("--host", "--port", "--name", "--model", "--script"):
         parser.add_argument(option, default="")

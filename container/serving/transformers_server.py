@@ -3,7 +3,12 @@
 The variables MODEL_TASK, MODEL_BASE, MODEL_CONTEXT and MODEL_TRUST_REMOTE_CODE describe the model.
 See docs/guide/serving-runtimes.md.
 """
-import argparse, os, signal, sys, traceback
+
+import argparse
+import os
+import signal
+import sys
+import traceback
 
 from model_server import PACKAGES, Refusal
 

@@ -5,6 +5,7 @@
 
 # Conda's activation scripts are written for bash.
 if [ -z "$BASH_VERSION" ] && [ -x /bin/bash ]; then exec /bin/bash --posix "$0" "$@"; fi
+# shellcheck disable=SC3040
 if [ -n "$BASH_VERSION" ]; then set +o posix; fi
 
 _roots="/opt/conda /opt/miniconda3 /opt/miniforge3 /opt/anaconda3 ${CONDA_EXE%/bin/*} $MAMBA_ROOT_PREFIX"
@@ -76,6 +77,7 @@ shift
 _warnings=/opt/submarine/kernels/project/.submarine/warnings
 [ -n "$_saved" ] && [ -f $_warnings ] && while IFS= read -r _line; do printf '%s\n' "$_line" >&2; done <$_warnings
 # A shell in a session sees the packages that were installed there (session_packages.py).
+# shellcheck disable=SC3067 # Dash and BusyBox also have -O.
 [ -O /tmp/submarine-session/activate.sh ] && [ -n "$SUBMARINE_PACKAGES" ] && . /tmp/submarine-session/activate.sh
 export PATH="$PATH:${0%/*}"
 exec "$@"

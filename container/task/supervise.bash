@@ -9,6 +9,7 @@
 #
 # The script uses only built-ins of Bash 4.2, because an image may have no other programs. Times are in 1/100 s.
 # Every `return` needs its status, because in a trap the default is that of the interrupted command.
+# shellcheck disable=SC2004,SC2015,SC2329 # ShellCheck does not see that the traps call the functions.
 
 # The command inherits variables, so only those with an underscore are set before it has started.
 initialize() {
@@ -36,6 +37,7 @@ scan() {
     pid=${path#/proc/} stat=''
     ((pid == 1 || pid == $$ || foreign[pid])) && continue
     read -r -d '' stat <"$path/stat"
+    # shellcheck disable=SC2086 # This splits the fields.
     set -- ${stat##*) }
     [[ $# = 0 || $1 = [ZX] ]] && continue
     parent[pid]=$2 group[pid]=$3 blocked[pid]=${30} ignored[pid]=${31} caught[pid]=${32}
@@ -72,6 +74,7 @@ is_running() { [[ ${parent[$1]} ]]; }
 
 has_variable() {
   local entry
+  # shellcheck disable=SC2053 # The argument is a pattern.
   while read -r -d '' entry; do [[ $entry = $2 ]] && return 0; done <"/proc/$1/environ"
   return 1
 }
@@ -177,7 +180,7 @@ terminate() {
 stop_each() {
   local pid status=0
   for pid; do ! is_running "$pid" || stop_process "$pid" || status=1; done
-  return $status
+  return "$status"
 }
 
 stop_process() {
@@ -203,6 +206,7 @@ stop_program() {
     for child in ${children[$1]}; do ! is_background "$1" && ignores_keyboard "$child" && jobs_of[$1]+=" $child"; done
     terminate "$1"
   fi
+  # shellcheck disable=SC2086 # This is a list of process IDs.
   stop_each ${jobs_of[$1]}
   return 1
 }
@@ -212,6 +216,7 @@ stop_launcher() {
   ((signalled[$1])) && return 1
   # This is repeated, because resuming a paused task continues all of its processes.
   kill -STOP "$1"
+  # shellcheck disable=SC2086 # This is a list of process IDs.
   stop_each ${children[$1]} || return 1
   if ((ignored[$1] & TTOU)) && is_shell "$1"; then terminate "$1" HUP; else terminate "$1"; fi
   return 1
@@ -219,6 +224,7 @@ stop_launcher() {
 
 # A launcher that its programs depend on keeps running until they have ended.
 stop_relay() {
+  # shellcheck disable=SC2086 # This is a list of process IDs.
   stop_each ${awaited[$1]} || return 1
   # One more round lets it pass on the last lines.
   ((due[$1])) && terminate "$1"
@@ -247,6 +253,7 @@ stop_trapping_script() {
   fi
   if ((has_exit_trap && !signalled[$1])); then kill -STOP "$1"; else terminate "$1"; fi
   for child in ${awaited[$1]}; do is_running "$child" && ((now < due[$1])) && return 1; done
+  # shellcheck disable=SC2086 # This is a list of process IDs.
   stop_each ${awaited[$1]} && terminate "$1"
   return 1
 }
@@ -316,6 +323,7 @@ fi
 [[ $1 = host ]] && export SUBMARINE_SUPERVISOR=$$-$RANDOM$RANDOM
 [[ /proc/self/fd/0 -ef /dev/null ]] && exec <>/dev/null
 trap '_is_stopping=1' TERM
+# shellcheck disable=SC2064 # The signal's name must expand now.
 for _signal in HUP USR1 USR2 INT QUIT WINCH ALRM PWR; do trap "kill -$_signal \${_command:-\$!}" $_signal; done
 # The command must not ignore SIGINT or lose its input, as a background job would.
 (

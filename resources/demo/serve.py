@@ -1,4 +1,5 @@
 """Serves the model that train.py saved: python3 serve.py MODEL HOST PORT. Needs only the standard library."""
+
 import json
 import math
 import sys

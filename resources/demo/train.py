@@ -24,8 +24,12 @@ def settings():
     env = os.environ.get
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--epochs", type=int, default=int(env("EPOCHS", "50")))
-    parser.add_argument("--epoch-seconds", type=float, default=float(env("EPOCH_SECONDS", "0.2")),
-                        help="minimum duration of an epoch in seconds, so that you can watch the training")
+    parser.add_argument(
+        "--epoch-seconds",
+        type=float,
+        default=float(env("EPOCH_SECONDS", "0.2")),
+        help="minimum duration of an epoch in seconds, so that you can watch the training",
+    )
     parser.add_argument("--learning-rate", type=float, default=float(env("LEARNING_RATE", "0.0006")))
     parser.add_argument("--seed", type=int, default=int(env("SEED", "3")))
     parser.add_argument("--output", type=Path, default=Path(env("SUBMARINE_OUTPUT", "/output")))
@@ -168,8 +172,14 @@ def main():
     reporter.send()
 
     options.output.mkdir(parents=True, exist_ok=True)
-    model = {"species": species, "features": FEATURES, "mean": mean, "deviation": deviation,
-             "first": network.first, "second": network.second}
+    model = {
+        "species": species,
+        "features": FEATURES,
+        "mean": mean,
+        "deviation": deviation,
+        "first": network.first,
+        "second": network.second,
+    }
     metrics = {"epochs": options.epochs, "loss": loss, "accuracy": accuracy}
     (options.output / "model.json").write_text(json.dumps(model, indent=2) + "\n")
     (options.output / "metrics.json").write_text(json.dumps(metrics, indent=2) + "\n")

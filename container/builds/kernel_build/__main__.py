@@ -23,7 +23,9 @@ from tool_output import NETWORK_ERROR, Failure, say
 
 # build-kernel.sh then repeats the build in an empty directory.
 START_AGAIN = 75
-PIP_ONLY = r"Unsupported editable|Ignoring unsupported option|Expected `--hash`|Unexpected '-'|Couldn't parse requirement"
+PIP_ONLY = (
+    r"Unsupported editable|Ignoring unsupported option|Expected `--hash`|Unexpected '-'|Couldn't parse requirement"
+)
 NOT_A_PACKAGE = r"Multiple top-level|Unable to determine which files|No file/folder found|Expected a Python module"
 OFFLINE = {"UV_OFFLINE": "1", "UV_NO_BUILD_ISOLATION": "1"}
 
@@ -49,8 +51,9 @@ class Build:
         # The names of the local packages that need no new build.
         self.compiled = set()
         # The newest torchvision, for one, would otherwise replace the image's PyTorch.
-        self.prefers_torch = "torch" in self.provided and isinstance(self.installer, UvPip) and not is_locked
-        if self.prefers_torch:
+        self.prefers_torch = False
+        if "torch" in self.provided and isinstance(self.installer, UvPip) and not is_locked:
+            self.prefers_torch = True
             self.installer.constraints.append("torch==" + self.provided["torch"].version)
 
     def own(self):
@@ -117,7 +120,9 @@ class Build:
         unwanted = {name for name, package in installed.items() if not is_wanted(name, package)}
         local = {name for name, package in installed.items() if compiled_packages.is_local(package)}
         if any(before.get(name) != self.wanted.get(name) for name in LINKED):
-            unwanted |= {name for name in self.pins if name in installed and compiled_packages.is_compiled(installed[name])}
+            unwanted |= {
+                name for name in self.pins if name in installed and compiled_packages.is_compiled(installed[name])
+            }
         elif self.wanted and compiled_packages.are_current(self.earlier, self.wanted):
             unwanted -= local
         kept = set(self.pins) & set(installed) - uninstall(unwanted, installed)
@@ -147,7 +152,7 @@ class Build:
             self.tries_offline = False
             for name in OFFLINE:
                 del os.environ[name]
-        elif self.prefers_torch and failure.find("No solution found|" + PIP_ONLY):
+        elif self.prefers_torch and isinstance(installer, UvPip) and failure.find("No solution found|" + PIP_ONLY):
             self.prefers_torch = False
             installer.constraints.pop()
         elif failure.find(PIP_ONLY) and isinstance(installer, UvPip) and is_readable_by_pip():
@@ -200,7 +205,9 @@ def write_programs(build):
     if not build.below and not (site / "pip").exists():
         programs.update(pip="project-pip", pip3="project-pip")
     tools = Path(__file__).parents[1]
-    files = [write(prefix / "bin" / name, '#!/bin/sh\nexec %s "$@"\n' % (tools / tool)) for name, tool in programs.items()]
+    files = [
+        write(prefix / "bin" / name, '#!/bin/sh\nexec %s "$@"\n' % (tools / tool)) for name, tool in programs.items()
+    ]
     for file in files:
         os.chmod(file, 0o755)
     return files
@@ -209,7 +216,9 @@ def write_programs(build):
 def finish(build):
     own = build.own()
     write_lock(build, own)
-    is_image_python = os.path.realpath(shutil.which("python3") or "") == interpreter[0] and not (prefix / "python").exists()
+    is_image_python = (
+        os.path.realpath(shutil.which("python3") or "") == interpreter[0] and not (prefix / "python").exists()
+    )
     if is_image_python and not (own or is_conda or is_locked or build.warnings or "uvOptions" in project):
         say("All requirements are already satisfied. Nothing was installed.")
         for path in set(prefix.iterdir()) - {work, prefix / "kernel.lock.yml"}:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import indexes
 from build_plan import prefix, project, read, work, write
-from installers import Pip, install_aside, uv_pip
+from installers import Installer, Pip, install_aside, uv_pip
 from site_packages import packages_in, site_of
 from tool_output import Failure, run, say
 
@@ -25,13 +25,15 @@ FAILED_PACKAGE = r"Failed to (?:download and )?build `([\w.-]+)(?:==| @)"
 
 
 class BuildImports:
-    def __init__(self, below):
+    def __init__(self, below: "list[str]") -> None:
         self.below = below
         self.seen, self.deferred = set(), set()
 
-    def supply(self, failure, installer):
+    def supply(self, failure: Failure, installer: Installer) -> bool:
         """Returns whether the failure is a missing module that the next attempt may find."""
-        found = failure.find(r"No module named '?(\w+)") or failure.find(r"(?i)(?:unable to import|install) (?:py)?(torch)\b")
+        found = failure.find(r"No module named '?(\w+)") or failure.find(
+            r"(?i)(?:unable to import|install) (?:py)?(torch)\b"
+        )
         if not found or found.group(1) in self.seen or project["tool"] == "poetry":
             return False
         module = found.group(1)
@@ -53,7 +55,7 @@ class BuildImports:
         os.environ["PYTHONPATH"] = "%s:%s" % (work / "imports", os.environ.get("PYTHONPATH", work / "imports"))
         return True
 
-    def install_first(self, installer, wanted):
+    def install_first(self, installer: Installer, wanted: "dict[str, str]") -> None:
         """Installs the packages that others need to build. `wanted` has their pins, once they are known."""
         if not self.seen - set(TOOLS):
             return
@@ -78,18 +80,23 @@ class BuildImports:
         return [name for name in LINKED if name in self.seen and name not in available]
 
 
-def requirement_of(name):
+def requirement_of(name: str) -> str:
     """Returns the project's own pin, if it is easy to see. Any other version is replaced once the right one is known."""
-    texts = project["with"] + [os.environ.get("KERNEL_PIP", "")] + [read(Path("/code", file)) for file in project["files"]]
+    texts = (
+        project["with"] + [os.environ.get("KERNEL_PIP", "")] + [read(Path("/code", file)) for file in project["files"]]
+    )
     found = re.search(r"""(?m)(?:^|["'])(%s *[=<>~]=? *[\w.*+,<>=!]+)""" % name, "\n".join(texts))
     return found.group(1) if found else name
 
 
-def target_gpus():
+def target_gpus() -> None:
     """A build has no GPU, so PyTorch's extensions would leave out CUDA, or not know which GPUs to compile for."""
     if not shutil.which("nvcc"):
         return
-    flags = run([prefix / "bin/python3", "-c", "import torch; print(torch.version.cuda and torch._C._cuda_getArchFlags())"], True)
+    flags = run(
+        [prefix / "bin/python3", "-c", "import torch; print(torch.version.cuda and torch._C._cuda_getArchFlags())"],
+        True,
+    )
     versions = ["%s.%s" % version for version in re.findall(r"sm_(\d+)(\d)\b", flags) if int(version[0]) >= 6]
     if versions:
         os.environ.setdefault("FORCE_CUDA", "1")

@@ -3,24 +3,26 @@
 import os
 import shutil
 from pathlib import Path
+from typing import Any, Iterable
 
 from build_plan import prefix, project, work, write
+from site_packages import Package
 
 # Holds the files that the editable installs wrote to /code, for later builds.
 saved = prefix / ".built-code"
 started = os.stat(write(work / "started", "")).st_ctime_ns
 
 
-def is_local(package):
+def is_local(package: Package) -> bool:
     return "dir_info" in package.origin
 
 
-def is_compiled(package):
+def is_compiled(package: Package) -> bool:
     """A wheel from an index has a manylinux tag instead."""
     return "-linux_" in package.text("WHEEL")
 
 
-def are_current(earlier, wanted):
+def are_current(earlier: "dict[str, Any]", wanted: "dict[str, str]") -> bool:
     """Returns whether the earlier build has the same local packages, built from the same sources and metadata."""
     before, now = ({pin for pin in pins.values() if " @ file:" in pin} for pins in (earlier.get("wanted", {}), wanted))
     # Their dependencies are then installed by name, which would lose the index that one is pinned to.
@@ -28,7 +30,7 @@ def are_current(earlier, wanted):
     return is_possible and saved.exists() and before == now and earlier.get("sources") == project.get("sources")
 
 
-def copy_files(source, target, since=0):
+def copy_files(source: Path, target: Path, since: int = 0) -> None:
     for directory, children, names in os.walk(str(source)):
         children[:] = [name for name in children if name not in (".git", "__pycache__")]
         for file in (Path(directory, name) for name in names if not name.startswith(".submarine-")):
@@ -38,11 +40,11 @@ def copy_files(source, target, since=0):
                 shutil.copy2(str(file), str(copy), follow_symlinks=False)
 
 
-def restore():
+def restore() -> None:
     copy_files(saved, Path("/code"))
 
 
-def save(packages):
+def save(packages: Iterable[Package]) -> None:
     shutil.rmtree(str(saved), ignore_errors=True)
     if any(is_local(package) and is_compiled(package) for package in packages):
         saved.mkdir()

@@ -37,7 +37,9 @@ def main(micromamba, *options):
     # Pip may have replaced a conda package. That one comes back, because the pip packages are chosen again.
     from_pip = {name: one for name, one in packages_in(site_of(prefix)).items() if name in earlier.get("packages", {})}
     replaced = set(earlier.get("replaced", []))
-    stale |= {name for name in installed if any(file in replaced or os.path.dirname(file) in replaced for file in files[name])}
+    stale |= {
+        name for name in installed if any(file in replaced or os.path.dirname(file) in replaced for file in files[name])
+    }
     stale = with_overlapping(stale, files)
     if "python" in stale or not earlier:
         sys.exit(1)

@@ -14,7 +14,7 @@ PUBLIC_INDEX = r"https://(download\.pytorch\.org|pypi\.nvidia\.com|pypi\.org|pyp
 CLUSTER_INDEX = os.environ.get("SUBMARINE_MIRROR", "") + "/pypi/simple/"
 
 
-def pip_setting(name):
+def pip_setting(name: str) -> "list[str]":
     """Returns the words of a setting of the image's pip, which uv does not read."""
     settings = configparser.RawConfigParser(strict=False)
     settings.read(["/etc/xdg/pip/pip.conf", "/etc/pip.conf", sys.base_prefix + "/pip.conf"])
@@ -23,7 +23,7 @@ def pip_setting(name):
     return [word for word in value.split() if "pypi.ngc.nvidia.com" not in word]
 
 
-def find_mirror():
+def find_mirror() -> "str | None":
     if pack:
         return "file://%s/wheels" % pack
     own = [line for line in project["indexes"] if re.match("-i|--index-url|--no-index", line)]
@@ -39,12 +39,14 @@ mirror = find_mirror()
 is_cluster_mirror = mirror == CLUSTER_INDEX
 
 
-def is_replaced(line):
+def is_replaced(line: str) -> bool:
     """Returns whether a line names a public index, for which the cluster's mirror stands in."""
-    return is_cluster_mirror and bool(re.match(r"""\s*(-i|--(extra-)?index-url|-f|--find-links)[ ="']*""" + PUBLIC_INDEX, line))
+    return is_cluster_mirror and bool(
+        re.match(r"""\s*(-i|--(extra-)?index-url|-f|--find-links)[ ="']*""" + PUBLIC_INDEX, line)
+    )
 
 
-def configure():
+def configure() -> None:
     """Passes the mirror to pip and uv. For uv it is a user's setting, so the project's own settings come first."""
     os.environ["XDG_CONFIG_HOME"] = str(work / "config")
     if not mirror:
@@ -59,7 +61,7 @@ def configure():
         os.environ["PIP_TRUSTED_HOST"] = mirror.split("/")[2].split("@")[-1]
 
 
-def pip_options():
+def pip_options() -> "list[str]":
     """Returns the options that make `uv pip install` search where pip would."""
     names = ["constraint"] if pack else ["constraint", "extra-index-url", "find-links", "trusted-host"]
     options = ["--%s=%s" % (name, word) for name in names for word in pip_setting(name) if word != mirror]
@@ -70,14 +72,18 @@ def pip_options():
     return options
 
 
-def mirrored_requirements(wanted):
+def mirrored_requirements(wanted: "dict[str, str]") -> "list[str]":
     """Returns the wanted packages that the lock takes from PyPI, with the lock's hashes, as lines of a requirements file."""
     lines = []
     for entry in re.split(r"^\[\[packages?\]\]", read(main_file), flags=re.M)[1:]:
         fields = dict(reversed(re.findall(r"""^(name|version) = ["'](.*)["']""", entry, re.M)))
         name = normalize(fields["name"])
-        is_public = "[package.source]" not in entry if project["tool"] == "poetry" else "//files.pythonhosted.org/" in entry
-        is_public = is_public or (is_cluster_mirror and re.search(r"(?m)^(source = . registry|index|url) = ." + PUBLIC_INDEX, entry))
+        is_public = (
+            "[package.source]" not in entry if project["tool"] == "poetry" else "//files.pythonhosted.org/" in entry
+        )
+        is_public = is_public or (
+            is_cluster_mirror and re.search(r"(?m)^(source = . registry|index|url) = ." + PUBLIC_INDEX, entry)
+        )
         if is_public and wanted.get(name) == "%s==%s" % (name, fields.get("version")):
             hashes = re.findall(r"sha256\W+([0-9a-f]{64})", entry)
             lines.append(wanted[name] + "".join(" --hash=sha256:" + digest for digest in hashes))

@@ -11,6 +11,7 @@ import os
 import re
 import sys
 from pathlib import Path
+from typing import Sequence, Union
 
 import indexes
 from build_plan import UV, directory, main_file, prefix, project, read, work, write
@@ -22,21 +23,23 @@ CONDA_BUILD_PATH = r" @ file:\S*(/work(?!\S)|_\d{10,13}/work/|/(conda-bld|feedst
 POETRY = "poetry<=2.5.3"
 
 
-def uv_pip(args, environment=prefix, quiet=False):
+def uv_pip(args: "list[str]", environment: Path = prefix, quiet: bool = False) -> str:
     return run([UV, "pip", "install", "--python", environment / "bin/python3", "--compile-bytecode"] + args, quiet)
 
 
-def install_aside(name, packages):
+def install_aside(name: str, packages: "list[str]") -> Path:
     """Installs packages that only the build needs. Returns their directory."""
-    run([UV, "pip", "install", "--directory", "/", "--python", sys.executable, "--target", work / name] + packages, True)
+    run(
+        [UV, "pip", "install", "--directory", "/", "--python", sys.executable, "--target", work / name] + packages, True
+    )
     return work / name
 
 
-def pins_in(output):
+def pins_in(output: str) -> "dict[str, str]":
     return {normalize(name): normalize(name) + rest for name, rest in re.findall(r"^ \+ ([\w.-]+)(.*)", output, re.M)}
 
 
-def temporary_file(file, text):
+def temporary_file(file: Path, text: str) -> str:
     atexit.register(file.unlink)
     return write(file, text)
 
@@ -44,7 +47,7 @@ def temporary_file(file, text):
 class UvPip:
     """Installs requirements files, scripts, pylock.toml, and projects that have no lock."""
 
-    def __init__(self):
+    def __init__(self) -> None:
         self.args = list(project["args"])
         self.constraints = []
         if project["tool"] != "pip":
@@ -67,7 +70,7 @@ class UvPip:
         self.args += project["with"]
         self.constraints = os.environ.get("KERNEL_CONSTRAINTS", "").splitlines()
 
-    def arguments(self):
+    def arguments(self) -> "list[str]":
         constraints = ["-c", write(work / "constraints.txt", "\n".join(self.constraints))] if self.constraints else []
         return self.args + constraints
 
@@ -75,27 +78,29 @@ class UvPip:
         options = indexes.pip_options() if project["tool"] == "pip" else []
         return uv_pip(self.arguments() + options + more, environment, quiet) if self.args else ""
 
-    def resolve(self, empty):
+    def resolve(self, empty: Path) -> "dict[str, str]":
         output = self._run(["--dry-run"], empty, True)
         # Like pip, uv only warns about these.
-        ignored = re.search(r"Ignoring unsupported option.*|The package `\S+ @ file:\S+` does not have an extra.*", output)
+        ignored = re.search(
+            r"Ignoring unsupported option.*|The package `\S+ @ file:\S+` does not have an extra.*", output
+        )
         if ignored:
             raise Failure("error: " + ignored.group())
         return pins_in(output)
 
-    def install(self, without=(), pins=()):
+    def install(self, without: Sequence[str] = (), pins: Sequence[str] = ()) -> None:
         self._run(["--excludes", write(work / "excludes.txt", "\n".join(without)), *pins] if without else [])
 
 
 class UvSync:
-    def __init__(self):
+    def __init__(self) -> None:
         self.args = [arg for arg in project["args"] if arg != "--frozen"]
 
     def _run(self, more, environment, quiet=False, **variables):
         command = [UV, "sync", "--active", "--inexact", "--python", environment / "bin/python3"]
         return run(command + self.args + more, quiet, VIRTUAL_ENV=environment, **variables)
 
-    def resolve(self, empty):
+    def resolve(self, empty: Path) -> "dict[str, str]":
         if main_file.suffix != ".lock":
             run([UV, "lock", "--python", sys.executable], True)
         check = ["--dry-run", "--frozen" if "--frozen" in project["args"] else "--locked"]
@@ -107,7 +112,7 @@ class UvSync:
                 say("Checking the lock against the cluster's package index")
         return pins_in(self._run(check, empty, True))
 
-    def install(self, without=(), pins=()):
+    def install(self, without: Sequence[str] = (), pins: Sequence[str] = ()) -> None:
         before = set(site_of(prefix).glob("*.dist-info"))
         self._run(["--frozen"] + ["--no-install-package=" + name for name in without], prefix)
         # With --compile-bytecode, `uv sync` would also check each file of the packages that were already there.
@@ -115,10 +120,16 @@ class UvSync:
 
 
 class Poetry:
-    def __init__(self):
+    def __init__(self) -> None:
         # Poetry can resolve only with an index that has the packages of all platforms.
-        if indexes.is_cluster_mirror and main_file.suffix != ".lock" and "poetry.source" not in read(directory / "pyproject.toml"):
-            raise Failure("An offline cluster needs a poetry.lock. Run `poetry lock` on a computer with internet access")
+        if (
+            indexes.is_cluster_mirror
+            and main_file.suffix != ".lock"
+            and "poetry.source" not in read(directory / "pyproject.toml")
+        ):
+            raise Failure(
+                "An offline cluster needs a poetry.lock. Run `poetry lock` on a computer with internet access"
+            )
         say("Installing Poetry")
         # The newest version that supports the project's Python is chosen.
         run([UV, "venv", "--directory", "/", "--python", sys.executable, work / "poetry"], True)
@@ -128,42 +139,48 @@ class Poetry:
     def _run(self, words, environment, quiet=False):
         command = [work / "poetry/bin/poetry", "--no-interaction", "--no-ansi"] + words
         path = "%s/bin:%s" % (environment, os.environ["PATH"])
-        return run(command, quiet, VIRTUAL_ENV=environment, PATH=path, CONDA_DEFAULT_ENV="", POETRY_KEYRING_ENABLED="false")
+        return run(
+            command, quiet, VIRTUAL_ENV=environment, PATH=path, CONDA_DEFAULT_ENV="", POETRY_KEYRING_ENABLED="false"
+        )
 
-    def resolve(self, empty):
+    def resolve(self, empty: Path) -> "dict[str, str]":
         if not (directory / "poetry.lock").exists():
             self._run(["lock"], empty, True)
         output = self._run(["install", "--dry-run", "--no-root"] + self.args, empty, True)
         found = re.findall(r"^  \S Installing (\S+) \((.*)\)$", output, re.M)
         return {normalize(name): "%s==%s" % (normalize(name), version) for name, version in found}
 
-    def install(self, without=(), pins=()):
+    def install(self, without: Sequence[str] = (), pins: Sequence[str] = ()) -> None:
         self._run(["install", "--compile"] + self.args, prefix)
 
 
 class Pip:
     """Installs the requirements that uv does not support, such as an editable git repository. It reuses no packages."""
 
-    def __init__(self, args):
+    def __init__(self, args: "list[str]") -> None:
         self.args = args
 
-    def resolve(self, empty):
+    def resolve(self, empty: Path) -> "dict[str, str]":
         return {}
 
-    def install(self, without=(), pins=()):
+    def install(self, without: Sequence[str] = (), pins: Sequence[str] = ()) -> None:
         if not self.args:
             return
-        found = importlib.util.find_spec("pip")
+        # A directory named pip, such as one that an uninstall has left, is found without an origin.
+        found = getattr(importlib.util.find_spec("pip"), "origin", None)
         if not found and not os.path.exists(UV):
             raise Failure("The image has no pip, and the node has no uv. Ask your admin to install uv on the nodes")
-        location = Path(found.origin).parents[1] if found else install_aside("pip", ["pip"])
+        location = Path(found).parents[1] if found else install_aside("pip", ["pip"])
         # The location leaves the path again, or pip would consider its packages installed.
         code = "import runpy, sys; sys.path[0] = sys.argv.pop(1); import pip; del sys.path[0]; runpy.run_module('pip', run_name='__main__')"
         options = ["install", "--no-warn-script-location", "--src", prefix / "src"]
         run([prefix / "bin/python3", "-c", code, location] + options + self.args)
 
 
-def choose_installer():
+Installer = Union[UvPip, UvSync, Poetry, Pip]
+
+
+def choose_installer() -> Installer:
     if os.path.exists(UV) and sys.version_info >= (3, 8):
         return {"uv": UvSync, "poetry": Poetry}.get(project["tool"], UvPip)()
     if not is_readable_by_pip():
@@ -171,7 +188,7 @@ def choose_installer():
     return Pip(UvPip().arguments())
 
 
-def is_readable_by_pip():
+def is_readable_by_pip() -> bool:
     """Pip would ignore uv's sources, and install the public packages of the same names."""
     pyproject = directory / "pyproject.toml"
     uses_uv = project["args"] and pyproject.exists() and "tool.uv" in read(pyproject)

@@ -2,6 +2,7 @@
 
 import re
 import sys
+from typing import Any
 
 import indexes
 from build_plan import directory, main_file, project, read, work, write
@@ -13,20 +14,22 @@ if indexes.is_cluster_mirror:
     from submarine_mirror import missing_in
 
 
-def is_miss(failure):
+def is_miss(failure: Failure) -> bool:
     return indexes.is_cluster_mirror and bool(missing_in(failure.output))
 
 
-def name_of(requirement):
-    return normalize(re.match(r"[\w.-]*", requirement).group())
+def name_of(requirement: str) -> str:
+    return normalize(re.findall(r"[\w.-]*", requirement)[0])
 
 
-def find_missing(args):
+def find_missing(args: "list[str]") -> "list[str]":
     """Returns the requirements that the mirror lacks for `uv pip install ARGS`."""
     found = {}
     while len(found) < 500:
         try:
-            uv_pip(args + ["--dry-run", "--excludes", write(work / "absent.txt", "\n".join(found))], work / "empty", True)
+            uv_pip(
+                args + ["--dry-run", "--excludes", write(work / "absent.txt", "\n".join(found))], work / "empty", True
+            )
             break
         except Failure as failure:
             requirement = missing_in(failure.output)
@@ -36,7 +39,7 @@ def find_missing(args):
     return list(found.values())
 
 
-def build_tools(installer_args):
+def build_tools(installer_args: "list[str]") -> "list[str]":
     """Returns the packages that install the project itself (PEP 518 and PEP 660)."""
     if project["tool"] == "poetry":
         return [POETRY]
@@ -50,7 +53,7 @@ def build_tools(installer_args):
     return [one for one in tools if name_of(one) != "uv-build"] + ["editables"] * ("hatchling" in map(name_of, tools))
 
 
-def poetry_pins():
+def poetry_pins() -> "list[str]":
     """Reads the lock without Poetry. Older locks have no markers, but a package for Windows has no files for Linux."""
     pins = []
     for entry in read(main_file).split("[[package]]")[1:]:
@@ -62,11 +65,11 @@ def poetry_pins():
     return pins
 
 
-def say_missing(failure, build):
+def say_missing(failure: Failure, build: Any) -> None:
     """Prints the lines of `say_missing` in build-kernel.sh. `build` is None if Poetry could not be installed."""
     say("Checking which packages the mirror lacks")
     create_environment(work / "empty", [])
-    found = [missing_in(failure.output)]
+    found = list(filter(None, [missing_in(failure.output)]))
     found += [one for tool in build_tools(build.installer.args if build else []) for one in find_missing([tool])]
     with advertised(work / "empty", build.provided.values() if build else []):
         if project["tool"] == "pip":
@@ -76,6 +79,8 @@ def say_missing(failure, build):
             found += [one for pin in pins for one in find_missing(["--directory", "/", "--no-deps", pin])]
             found += find_missing(project["with"]) if project["with"] else []
     if any("+" in one for one in found):
-        say("PyPI has no versions with a +. To get them from their index, add the project's file: submarine mirror add -f FILE")
+        say(
+            "PyPI has no versions with a +. To get them from their index, add the project's file: submarine mirror add -f FILE"
+        )
     for requirement in sorted(set(found)):
         say("Needed from the mirror (pip, Python %d.%d): %s" % (sys.version_info[:2] + (requirement,)))

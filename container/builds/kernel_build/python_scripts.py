@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 
-def adopt_scripts(target, python):
+def adopt_scripts(target: Path, python: Path) -> "list[str]":
     """Copies programs such as torchrun into the directory `target`, to run on `python`. Returns the paths of the copies."""
     own, copies, seen = os.path.realpath(sys.executable), [], set(os.listdir(str(target)))
     for directory in filter(os.path.isdir, dict.fromkeys(map(os.path.realpath, os.get_exec_path()))):

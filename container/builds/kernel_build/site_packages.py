@@ -10,32 +10,33 @@ import subprocess
 import sys
 import venv
 from pathlib import Path
+from typing import Generator, Iterable
 
 from build_plan import prefix, read, work, write
 
 
-def normalize(name):
+def normalize(name: str) -> str:
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
 class Package:
-    def __init__(self, info):
+    def __init__(self, info: Path) -> None:
         self.info = info
         self.metadata = read(info) if info.is_file() else self.text("METADATA") or self.text("PKG-INFO")
         fields = dict(reversed(re.findall(r"^(Name|Version): *(\S+)", self.metadata, re.M)))
         self.name, self.version = normalize(fields.get("Name", "")), fields.get("Version", "0")
         self.origin = json.loads(self.text("direct_url.json") or "{}")
 
-    def text(self, name):
+    def text(self, name: str) -> str:
         file = self.info / name
         return read(file) if os.access(str(file), os.R_OK) else ""
 
-    def files(self):
+    def files(self) -> "set[str]":
         rows, parent = csv.reader(self.text("RECORD").splitlines()), str(self.info.parent)
         # Poetry records absolute paths for an editable project.
         return {os.path.normpath(os.path.join(parent, row[0])) for row in rows if row}
 
-    def pin(self):
+    def pin(self) -> str:
         """Returns the line of a requirements file that installs exactly this package."""
         url, git = self.origin.get("url"), self.origin.get("vcs_info")
         if not url:
@@ -47,32 +48,32 @@ class Package:
         return "-e " + url if self.origin.get("dir_info", {}).get("editable") else "%s @ %s" % (self.name, url)
 
 
-def packages_in(*directories):
+def packages_in(*directories: "str | Path") -> "dict[str, Package]":
     """Returns packages by name. As for imports, the first directory wins."""
     found = [Package(info) for directory in reversed(directories) for info in sorted(Path(directory).glob("*.*-info"))]
     return {package.name: package for package in found if package.name}
 
 
-def site_of(environment):
+def site_of(environment: Path) -> Path:
     threading = "t" if "t" in sys.abiflags else ""
     return environment / ("lib/python%d.%d%s/site-packages" % (sys.version_info[:2] + (threading,)))
 
 
-def delete(files):
+def delete(files: Iterable[str]) -> None:
     """Deletes files of the kernel, their bytecode, and the empty directories, which Python could still import."""
-    files = [Path(file) for file in files if file.startswith(str(prefix) + "/")]
-    for file in files:
+    paths = [Path(file) for file in files if file.startswith(str(prefix) + "/")]
+    for file in paths:
         bytecode = file.parent / "__pycache__" / ("%s.%s.pyc" % (file.stem, sys.implementation.cache_tag))
         for one in [file, bytecode] if file.suffix == ".py" else [file]:
             with contextlib.suppress(FileNotFoundError):
                 one.unlink()
-    for directory in sorted({file.parent for file in files}, reverse=True):
+    for directory in sorted({file.parent for file in paths}, reverse=True):
         for one in directory / "__pycache__", directory:
             with contextlib.suppress(OSError):
                 os.removedirs(str(one))
 
 
-def with_overlapping(names, files):
+def with_overlapping(names: "set[str]", files: "dict[str, set[str]]") -> "set[str]":
     """Adds the packages that share a file with one of `names`, as OpenCV's variants do. `files` has a set for each name."""
     while True:
         gone = set().union(*(files[name] for name in names))
@@ -82,7 +83,7 @@ def with_overlapping(names, files):
         names = names | more
 
 
-def uninstall(names, installed):
+def uninstall(names: "set[str]", installed: "dict[str, Package]") -> "set[str]":
     """Deletes these packages and those that this would damage. Returns the names of all of them."""
     files = {name: package.files() for name, package in installed.items()} if names else {}
     # NVIDIA's wheels all have the same empty file, which can stay.
@@ -96,7 +97,7 @@ def uninstall(names, installed):
     return names
 
 
-def compile_bytecode(packages):
+def compile_bytecode(packages: Iterable[Package]) -> None:
     """Like pip, this ignores files with syntax errors, because packages also ship templates and examples."""
     files = sorted(file for package in packages for file in package.files() if file.endswith(".py"))
     count = min(len(files), len(os.sched_getaffinity(0)), 4)
@@ -106,7 +107,7 @@ def compile_bytecode(packages):
         process.wait()
 
 
-def create_environment(environment, below):
+def create_environment(environment: Path, below: "list[str]") -> None:
     """Creates a virtual environment that also sees the packages in the directories `below`."""
     site = site_of(environment)
     for file in [environment / "pyvenv.cfg", site / "~image.pth", *environment.glob("bin/[aA]ctivate*")]:
@@ -121,7 +122,7 @@ def create_environment(environment, below):
 
 
 @contextlib.contextmanager
-def advertised(environment, packages):
+def advertised(environment: Path, packages: Iterable[Package]) -> Generator[None, None, None]:
     """Makes uv count packages of the image as installed. It reads only the environment's own directory."""
     site = site_of(environment)
     own = packages_in(site)

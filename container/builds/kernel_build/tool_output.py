@@ -6,6 +6,8 @@ import re
 import subprocess
 import sys
 import threading
+from pathlib import Path
+from typing import Sequence
 
 from build_plan import directory, pack
 
@@ -13,20 +15,21 @@ NETWORK_ERROR = r"error sending request|(NewConnection|ConnectTimeout|Proxy|SSL)
 
 
 class Failure(Exception):
-    def __init__(self, output, is_printed=True):
+    def __init__(self, output: str, is_printed: bool = True) -> None:
         super().__init__(output)
         self.output, self.is_printed = output, is_printed
 
-    def find(self, pattern):
+    def find(self, pattern: str) -> "re.Match[str] | None":
         return re.search(pattern, self.output, re.M)
 
-    def summary(self):
+    def summary(self) -> str:
         """Returns the tool's own message in one line."""
         text = self.output
         if self.find(NETWORK_ERROR):
             host = self.find(r"for url \(\w+://(?:[^/@\s]*@)?([^/)]+)")
             return (
-                "Cannot reach %s. Check the address, ask your admin for a mirror or a proxy, " % (host.group(1) if host else "the package index")
+                "Cannot reach %s. Check the address, ask your admin for a mirror or a proxy, "
+                % (host.group(1) if host else "the package index")
                 + "or use `submarine environment pack` on a connected machine."
             )
         # A cause of uv continues on indented lines. Pip starts with "ERROR:", and Poetry has no prefix.
@@ -53,12 +56,12 @@ class Failure(Exception):
         return ""
 
 
-def say(text):
+def say(text: str) -> None:
     sys.stdout.buffer.write(text.encode("utf-8", "replace") + b"\n")
     sys.stdout.flush()
 
 
-def report_progress(finished):
+def report_progress(finished: threading.Event) -> None:
     """The tools print nothing while they compile a package."""
     minutes = 0
     while not finished.wait(60):
@@ -66,7 +69,7 @@ def report_progress(finished):
         say("Still working (%d min)" % minutes)
 
 
-def run(command, quiet=False, **variables):
+def run(command: "Sequence[str | Path]", quiet: bool = False, **variables: "str | Path") -> str:
     """Runs a command in the project's directory, and returns the end of its output. Raises Failure."""
     process = subprocess.Popen(
         [str(word) for word in command],
@@ -79,7 +82,7 @@ def run(command, quiet=False, **variables):
     finished = threading.Event()
     threading.Thread(target=report_progress, args=[finished], daemon=True).start()
     lines = collections.deque(maxlen=20000)
-    for line in process.stdout:
+    for line in process.stdout or ():
         lines.append(line.decode("utf-8", "replace").rstrip())
         if not quiet:
             say(lines[-1])

@@ -1,6 +1,14 @@
 """Runs the inputs of concurrent requests together."""
-import collections, itertools, math, queue, threading
+
+from __future__ import annotations
+
+import collections
+import itertools
+import math
+import queue
+import threading
 from concurrent.futures import Future
+from typing import Callable, Sequence
 
 # A request queues this many inputs at a time, so that a large one does not block the others.
 SLICE = 128
@@ -15,13 +23,13 @@ class Batcher:
     `run(inputs, option)` returns one result for each input.
     """
 
-    def __init__(self, run, has_gpu):
+    def __init__(self, run: Callable[[list, str], Sequence], has_gpu: bool) -> None:
         self.run, self.queue = run, queue.SimpleQueue()
         # Starting a batch takes about as long as this many tokens.
         self.batch_cost = 4096 if has_gpu else 32
         threading.Thread(target=self.work, daemon=True).start()
 
-    def __call__(self, inputs, tokens, option=""):
+    def __call__(self, inputs: Sequence, tokens: Sequence[int], option: str = "") -> list:
         """Returns the results in the order of the inputs. Raises what `run` raises."""
         items = [Item(option, count, one, Future()) for one, count in zip(inputs, tokens)]
         by_length = sorted(items, key=lambda item: item.tokens)
@@ -31,7 +39,7 @@ class Batcher:
                 item.result.result()
         return [item.result.result() for item in items]
 
-    def work(self):
+    def work(self) -> None:
         waiting = []
         while True:
             while not waiting or not self.queue.empty():
@@ -48,7 +56,7 @@ class Batcher:
             taken = {item.result for item in batch}
             waiting = [item for item in waiting if item.result not in taken]
 
-    def next_batch(self, waiting):
+    def next_batch(self, waiting: list[Item]) -> list[Item]:
         """Returns the oldest input, and those of similar length. Each is padded to the longest of its batch."""
         oldest = waiting[0]
         items = sorted((item for item in waiting if item.option == oldest.option), key=lambda item: item.tokens)

@@ -2,17 +2,26 @@
 
 Its own application also lets a caller load and unload models, so this module has the routes.
 """
+
+from __future__ import annotations
+
 import json
+from argparse import Namespace
+from typing import Any, AsyncGenerator, Callable, Sequence
 
 import transformers
 
 from model_server import MAX_BODY, Refusal
 
+from .model import Model
+
 try:
-    import fastapi, openai, uvicorn
+    import fastapi
+    import openai  # noqa: F401
+    import uvicorn
     from transformers.cli.serving import chat_completion, completion, model_manager, response, utils
 
-    model_manager.ModelLoader, utils.CancelOnDisconnect
+    _required = model_manager.ModelLoader, utils.CancelOnDisconnect
 except (ImportError, AttributeError):
     raise Refusal("Language models need the server of Transformers 5.27. Add --with 'transformers[serving]==5.27.1'.")
 
@@ -24,11 +33,11 @@ from .http_server import error_body, exit_if_gpu_failed, model_list
 class Loader(model_manager.ModelLoader):
     """Adds adapters and remote code. The engine's process gets a copy."""
 
-    def __init__(self, model):
+    def __init__(self, model: Model) -> None:
         super().__init__(**model.trust)
         self.model = model
 
-    def load_processor(self, model_id):
+    def load_processor(self, model_id: str) -> Any:
         self.model.check_tokenizer()
         processor = super().load_processor(model_id)
         tokenizer, template = getattr(processor, "tokenizer", processor), str(processor.chat_template)
@@ -43,13 +52,17 @@ class Loader(model_manager.ModelLoader):
         return self.model.load(*(["ForImageTextToText", "ForMultimodalLM"] if has_images else []), "ForCausalLM")
 
 
-class Limits:
+# HANDLERS adds the real base class.
+_Handler: Any = object
+
+
+class Limits(_Handler):
     """Extends a handler of the library. An instance handles one request."""
 
-    stop = ()
+    stop: Sequence[str] = ()
     held = ""
 
-    def render_messages(self, engine, messages, body):
+    def render_messages(self, engine: Any, messages: list[dict], body: dict) -> Any:
         takes_images = engine.modality != utils.Modality.LLM
         check_content(messages, body.get("tools"), takes_images, self.generation_state.max_model_len)
         if not engine.processor.chat_template:
@@ -73,11 +86,11 @@ class Limits:
             raise Refusal(f"The prompt has {length} tokens, but it must have 1 to {context - 1}. Shorten it.")
         self.generation["max_new_tokens"] = min(self.generation["max_new_tokens"], context - length)
 
-    def before_stop(self, text):
+    def before_stop(self, text: str) -> str:
         """The library includes the stop string in the answer, and OpenAI does not."""
         return text[: min((text.find(one) for one in self.stop if one in text), default=len(text))]
 
-    async def read_queue_outputs(self, queue):
+    async def read_queue_outputs(self, queue: Any) -> list:
         """Holds back the end of a streamed text for as long as it may be the start of a stop string."""
         outputs = []
         for item in await super().read_queue_outputs(queue):
@@ -99,7 +112,7 @@ HANDLERS = {
 }
 
 
-async def generate(manager, request):
+async def generate(manager: model_manager.ModelManager, request: fastapi.Request) -> Any:
     data = bytearray()
     async for chunk in request.stream():
         data += chunk
@@ -121,7 +134,7 @@ async def generate(manager, request):
     return answer
 
 
-async def with_end(events, wants_usage):
+async def with_end(events: AsyncGenerator[str, None], wants_usage: bool | None) -> AsyncGenerator[str, None]:
     """The gateway always needs the usage. Clients that did not ask for it get it as a comment, which they ignore."""
     try:
         async for event in events:
@@ -131,7 +144,7 @@ async def with_end(events, wants_usage):
         await events.aclose()
 
 
-def create_app(manager, name):
+def create_app(manager: model_manager.ModelManager, name: str) -> fastapi.FastAPI:
     app = fastapi.FastAPI(openapi_url=None)
     app.add_middleware(utils.RequestIdMiddleware)
     app.add_middleware(utils.CancelOnDisconnect)
@@ -161,7 +174,7 @@ def create_app(manager, name):
     return app
 
 
-def chat_server(model, options):
+def chat_server(model: Model, options: Namespace) -> Callable[[], None]:
     """Loads the model in the engine's process, and returns a function that serves it."""
     own = getattr(model.config().get_text_config(), "max_position_embeddings", None)
     state = utils.GenerationState(max_model_len=min(filter(None, (options.context, own)), default=4096))

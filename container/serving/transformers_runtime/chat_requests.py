@@ -1,5 +1,9 @@
 """Checks a request to a language model before `transformers serve` gets it. Each function raises Refusal."""
+
+from __future__ import annotations
+
 import re
+from typing import Any
 
 from model_server import Refusal
 
@@ -34,7 +38,7 @@ RANGES = {
 }
 
 
-def check_fields(request, context):
+def check_fields(request: dict[str, Any], context: int) -> dict[str, Any]:
     """Returns the request for the library. It has no `model`, which the library would try to load."""
     body = {name: value for name, value in request.items() if value is not None and name != "model"}
     for name, neutral in UNSUPPORTED.items():
@@ -59,18 +63,18 @@ def check_fields(request, context):
     return body
 
 
-def check_size(size, context):
+def check_size(size: int, context: int) -> None:
     if size > context * checks.MAX_CHARACTERS_PER_TOKEN:
         raise Refusal(f"The prompt has about {size} characters, but the limit is {context} tokens. Shorten it.")
 
 
-def characters(value):
+def characters(value: object) -> int:
     if isinstance(value, dict):
         return 1 + sum(len(key) + characters(one) for key, one in value.items())
     return 1 + sum(map(characters, value)) if isinstance(value, list) else len(str(value))
 
 
-def check_content(messages, tools, takes_images, context):
+def check_content(messages: list[dict], tools: object, takes_images: bool, context: int) -> None:
     """The library would fetch URLs and read paths, and would drop the parts that the model cannot take."""
     parts = [part for one in messages if not isinstance(one.get("content"), str) for part in one.get("content") or []]
     images = [part for part in parts if part["type"] not in ("text", "input_text", "output_text")]

@@ -1,19 +1,29 @@
 """Three common tasks whose pipelines Transformers 5 has removed. The results have the form of those of version 4."""
-import torch, transformers
+
+from __future__ import annotations
+
+from typing import Any
+
+import torch
+import transformers
 
 from model_server import Refusal
+
+from .model import Model
 
 
 class Generation:
     """Summarization and translation (text2text-generation), or captions and OCR (image-to-text)."""
 
-    def __init__(self, model):
+    def __init__(self, model: Model) -> None:
         is_text = model.task == "text2text-generation"
         self.model = model.load(*(["ForSeq2SeqLM"] if is_text else ["ForImageTextToText", "ForVision2Seq"]))
         self.tokenizer = model.tokenizer()
         self.images = None if is_text else transformers.AutoImageProcessor.from_pretrained(model.path, **model.trust)
 
-    def __call__(self, value, truncation=False, max_length=None, **parameters):
+    def __call__(
+        self, value: Any, truncation: bool = False, max_length: int | None = None, **parameters: Any
+    ) -> list[dict]:
         if self.images:
             inputs = self.images(value, return_tensors="pt").to(self.model.dtype)
         else:
@@ -28,11 +38,11 @@ class Generation:
 
 
 class QuestionAnswering:
-    def __init__(self, model):
+    def __init__(self, model: Model) -> None:
         self.model, self.tokenizer = model.load("ForQuestionAnswering"), model.tokenizer()
 
     @torch.no_grad()
-    def __call__(self, value, max_answer_len=15):
+    def __call__(self, value: dict[str, str], max_answer_len: int = 15) -> dict[str, Any]:
         """Returns the most likely span of the context."""
         inputs = self.tokenizer(value["question"], value["context"], return_tensors="pt")
         in_context = torch.tensor([part == 1 for part in inputs.sequence_ids()])

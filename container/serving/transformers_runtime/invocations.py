@@ -1,12 +1,20 @@
 """POST /invocations, with the pipelines of Transformers."""
-import json, re
+
+from __future__ import annotations
+
+import json
+import re
+from argparse import Namespace
 from concurrent.futures import ThreadPoolExecutor
+from email.message import Message
+from typing import Any
 
 import transformers
 
 from model_server import MAX_BODY, Refusal, plain
 
 from . import checks, former_pipelines, media
+from .model import Model
 
 MAX_INPUTS = 256
 # These tasks compute a value for each pixel and class.
@@ -50,7 +58,7 @@ CHOICES = {
 }
 
 
-def check_parameter(name, value):
+def check_parameter(name: str, value: Any) -> Any:
     if name == "top_k" and value is None:
         return None
     if name in RANGES:
@@ -69,8 +77,9 @@ def check_parameter(name, value):
 
 class Invocations:
     path = "/invocations"
+    pipeline: Any
 
-    def __init__(self, model, options):
+    def __init__(self, model: Model, options: Namespace) -> None:
         if model.task not in TASKS:
             raise Refusal(f"The task {model.task} is not known. Add --task.")
         # Requests take turns for each input, and only one decoded input is in memory.
@@ -90,7 +99,7 @@ class Invocations:
         else:
             self.pipeline = former_pipelines.Generation(model)
         if self.kind == "audio":
-            import av  # A missing decoder must fail the start, not the first request.
+            import av  # noqa: F401 (A missing decoder must fail the start, not the first request.)
         if self.kind == "text":
             tokenizer, config = self.pipeline.tokenizer, self.pipeline.model.config
             # A tokenizer that has no limit reports 10^30.
@@ -99,7 +108,7 @@ class Invocations:
             remedy = ', or set the parameter "truncation": true' if "truncation" in self.allowed else ""
             self.tokens = checks.TokenLimit(tokenizer, limit, remedy)
 
-    def __call__(self, body, _headers):
+    def __call__(self, body: bytearray, _headers: Message) -> dict[str, Any]:
         inputs, parameters = self.worker.submit(self.parse, body).result()
         if not isinstance(inputs, list):
             return {"predictions": self.worker.submit(self.predict, "inputs", inputs, parameters).result()}
@@ -113,7 +122,7 @@ class Invocations:
         is_flat = self.task in ("text2text-generation", "text-classification") and "top_k" not in parameters
         return {"predictions": [one[0] for one in results] if is_flat else results}
 
-    def parse(self, body):
+    def parse(self, body: bytearray) -> tuple[Any, dict]:
         is_raw = self.kind != "text" and not re.match(rb"\s*\{", body)
         request = {"inputs": body} if is_raw else checks.parse_json(body)
         inputs = request.get("inputs")
@@ -121,7 +130,7 @@ class Invocations:
             raise Refusal(f'The request needs "inputs": one {self.kind}, or a list of 1 to {MAX_INPUTS}.')
         return inputs, self.parameters(request)
 
-    def parameters(self, request):
+    def parameters(self, request: dict) -> dict:
         given = request.get("parameters") or request.get("params") or {}
         if not isinstance(given, dict) or not set(given) <= set(self.allowed):
             raise Refusal(f"The parameters of the task {self.task} are: {', '.join(self.allowed) or 'none'}.")
@@ -129,7 +138,7 @@ class Invocations:
             raise Refusal('The request needs "parameters": {"candidate_labels": [...]}.')
         return {**self.defaults, **{name: check_parameter(name, value) for name, value in given.items()}}
 
-    def predict(self, name, value, parameters):
+    def predict(self, name: str, value: Any, parameters: dict) -> Any:
         if self.kind == "text":
             value = self.text(name, value, parameters)
         elif self.kind == "audio":
@@ -144,7 +153,7 @@ class Invocations:
             raise Refusal(str(error)[:500])
         return [result] if self.task == "text-classification" and isinstance(result, dict) else with_image_urls(result)
 
-    def text(self, name, value, parameters):
+    def text(self, name: str, value: Any, parameters: dict) -> str | dict[str, str]:
         is_pair = self.task == "question-answering" or (self.task == "text-classification" and isinstance(value, dict))
         keys = ("question", "context") if self.task == "question-answering" else ("text", "text_pair")
         parts = [value.get(key) for key in keys] if is_pair and isinstance(value, dict) else [value]
@@ -161,7 +170,7 @@ class Invocations:
         return dict(zip(keys, parts)) if is_pair else parts[0]
 
 
-def with_image_urls(result):
+def with_image_urls(result: Any) -> Any:
     """Replaces masks and depth maps, which are PIL images."""
     if isinstance(result, list) and result and isinstance(result[0], dict):
         return [with_image_urls(one) for one in result]

@@ -1,5 +1,11 @@
 """Decodes a caller's images and audio. The libraries would take a string as a path or a URL, so they never get one."""
-import base64, io, re
+
+from __future__ import annotations
+
+import base64
+import io
+import re
+from typing import Any
 
 from model_server import Refusal
 
@@ -12,7 +18,7 @@ IMAGE_FORMATS = ["JPEG", "PNG", "WEBP", "GIF", "BMP", "TIFF"]
 AUDIO_FORMATS = "wav,mp3,flac,ogg,matroska,webm,mov,mp4,m4a,aac,aiff"
 
 
-def from_base64(value):
+def from_base64(value: str | bytes | bytearray) -> bytes | bytearray:
     """Returns the bytes of a raw body, a base64 string or a data: URL."""
     if isinstance(value, (bytes, bytearray)):
         return value
@@ -22,7 +28,7 @@ def from_base64(value):
         raise Refusal("Send a file's content as base64 or as a data: URL. Paths and other URLs are not read.")
 
 
-def decode_image(data, max_pixels=MAX_PIXELS):
+def decode_image(data: bytes | bytearray, max_pixels: int = MAX_PIXELS) -> Any:
     from PIL import Image, ImageOps
 
     try:
@@ -36,15 +42,16 @@ def decode_image(data, max_pixels=MAX_PIXELS):
         raise Refusal(f"The image is damaged, too large, or not in one of the formats {', '.join(IMAGE_FORMATS)}.")
 
 
-def image_url(image):
+def image_url(image: Any) -> str:
     data = io.BytesIO()
     image.save(data, "PNG")
     return "data:image/png;base64," + base64.b64encode(data.getvalue()).decode()
 
 
-def decode_audio(data, rate, max_seconds=MAX_AUDIO_SECONDS):
+def decode_audio(data: bytes | bytearray, rate: int, max_seconds: int = MAX_AUDIO_SECONDS) -> Any:
     """Returns mono samples at `rate` Hz, as float32 of shape (samples,)."""
-    import av, numpy
+    import av
+    import numpy
 
     parts, samples = [], 0
     resampler = av.AudioResampler("flt", "mono", rate)

@@ -1,8 +1,16 @@
 """Loads the weights of a model, a checkpoint or a PEFT adapter."""
-import json, re, tempfile
-from pathlib import Path
 
-import torch, transformers
+from __future__ import annotations
+
+import json
+import re
+import tempfile
+from argparse import Namespace
+from pathlib import Path
+from typing import Any
+
+import torch
+import transformers
 
 from model_server import Refusal
 
@@ -13,7 +21,7 @@ LABELS = re.compile(r"\.(classifier|score|out_proj)\.weight$")
 
 
 class Model:
-    def __init__(self, options):
+    def __init__(self, options: Namespace) -> None:
         if options.gpus and not torch.cuda.is_available():
             raise Refusal(f"PyTorch {torch.__version__} cannot use this GPU. Use an --environment with a build for it.")
         self.gpus, self.task, self.base = options.gpus, options.task, options.base
@@ -29,22 +37,22 @@ class Model:
         name = "torch_dtype" if transformers.__version__.startswith("4.") else "dtype"
         self.dtype = {} if options.dtype == "auto" else {name: getattr(torch, options.dtype)}
 
-    def config(self):
+    def config(self) -> Any:
         return transformers.AutoConfig.from_pretrained(self.path, **self.trust)
 
-    def check_tokenizer(self):
+    def check_tokenizer(self) -> None:
         """Without its files, Transformers would create a tokenizer that knows no word."""
         if not any(TOKENIZER.search(file.name) for file in Path(self.path).rglob("*")):
             raise Refusal("The model has no tokenizer. Save the tokenizer with it, or add --base-model.")
 
-    def tokenizer(self):
+    def tokenizer(self) -> Any:
         self.check_tokenizer()
         return transformers.AutoTokenizer.from_pretrained(self.path, **self.trust)
 
-    def feature_extractor(self):
+    def feature_extractor(self) -> Any:
         return transformers.AutoFeatureExtractor.from_pretrained(self.path, **self.trust)
 
-    def load(self, *heads):
+    def load(self, *heads: str) -> torch.nn.Module:
         """Returns the model on its device, with the first of the classes AutoModel<head> that fits its architecture."""
         config = self.config()
         classes = [getattr(transformers, f"AutoModel{head}", None) for head in heads]
@@ -86,13 +94,13 @@ class Model:
         return PeftModel.from_pretrained(model, self.path)
 
 
-def adapter_shapes(path):
+def adapter_shapes(path: str) -> dict[str, torch.Size]:
     from peft import load_peft_weights
 
     return {name: tensor.shape for name, tensor in load_peft_weights(path, device="cpu").items()}
 
 
-def with_base(model, base):
+def with_base(model: Path, base: Path) -> Path:
     """Returns a directory with links to the model's files, and to those of the base model that it lacks."""
     own = {file.name: file for file in model.iterdir()}
     has_tokenizer = "tokenizer_config.json" in own

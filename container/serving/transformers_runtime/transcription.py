@@ -1,12 +1,19 @@
 """POST /v1/audio/transcriptions, with the speech pipeline. `transformers serve` reads only the first 30 seconds."""
-import re, threading
 
-import av  # A missing decoder must fail the start, not the first request.
+from __future__ import annotations
+
+import re
+import threading
+from email.message import Message
+from typing import Any
+
+import av  # noqa: F401 (A missing decoder must fail the start, not the first request.)
 import transformers
 
 from model_server import Refusal
 
 from . import checks, media
+from .model import Model
 
 WINDOW_SECONDS = 30
 
@@ -14,7 +21,7 @@ WINDOW_SECONDS = 30
 class Transcription:
     path = "/v1/audio/transcriptions"
 
-    def __init__(self, model):
+    def __init__(self, model: Model) -> None:
         self.pipeline = transformers.pipeline(
             "automatic-speech-recognition",
             model.load("ForCTC", "ForTDT", "ForSpeechSeq2Seq"),
@@ -24,7 +31,7 @@ class Transcription:
         )
         self.is_whisper, self.lock = self.pipeline.type == "seq2seq_whisper", threading.Lock()
 
-    def __call__(self, body, headers):
+    def __call__(self, body: bytearray, headers: Message) -> str | dict:
         with self.lock:
             form = parse_form(body, headers)
             audio = form.pop("file", None)
@@ -44,7 +51,7 @@ class Transcription:
                 raise Refusal(str(error)[:300])
         return reply(result, seconds, form_of_reply)
 
-    def arguments(self, fields, seconds, needs_times):
+    def arguments(self, fields: dict[str, str], seconds: float, needs_times: bool) -> dict[str, Any]:
         is_long = seconds > WINDOW_SECONDS
         if not self.is_whisper:
             return {"chunk_length_s": WINDOW_SECONDS} if is_long else {}
@@ -61,7 +68,7 @@ class Transcription:
         return {"generate_kwargs": generation, **({"return_timestamps": True} if is_long or needs_times else {})}
 
 
-def parse_form(body, headers):
+def parse_form(body: bytearray, headers: Message) -> dict[str, bytes]:
     """Returns the bytes of each field of a multipart form (RFC 7578)."""
     boundary = f"\r\n--{headers.get_boundary()}".encode()
     parts = (part.partition(b"\r\n\r\n") for part in (b"\r\n" + body).split(boundary, 64)[1:-1])
@@ -69,9 +76,9 @@ def parse_form(body, headers):
     return {name[1].decode(errors="replace"): value for name, value in named if name}
 
 
-def reply(result, seconds, form):
+def reply(result: dict, seconds: float, form: str) -> str | dict:
     text = result["text"].strip()
-    segments = [
+    segments: list[dict] = [
         {"id": at, "start": chunk["timestamp"][0] or 0, "end": chunk["timestamp"][1] or seconds, "text": chunk["text"]}
         for at, chunk in enumerate(result.get("chunks", []))
     ]

@@ -62,4 +62,6 @@ submarine.set_tag("best_model", search.best_params_["model"])
 (output / "model").mkdir(exist_ok=True)
 joblib.dump(search.best_estimator_, output / "model/model.joblib")
 # `submarine serve` installs these. A pickle loads reliably only with the versions that wrote it.
-(output / "model/requirements-serving.txt").write_text(f"scikit-learn=={sklearn.__version__}\npandas=={pd.__version__}\n")
+(output / "model/requirements-serving.txt").write_text(
+    f"scikit-learn=={sklearn.__version__}\npandas=={pd.__version__}\n"
+)

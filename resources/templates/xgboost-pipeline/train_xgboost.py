@@ -31,7 +31,10 @@ for loss in model.evals_result()["validation_0"]["logloss"]:
 categories = json.loads(Path(os.environ["SUBMARINE_INPUTS"], "etl/categories.json").read_text())
 numbers = list(train.columns[: len(train.columns) - len(categories)])
 encoders = [
-    (preprocessing.OrdinalEncoder(categories=[texts], handle_unknown="use_encoded_value", unknown_value=len(texts)), [name])
+    (
+        preprocessing.OrdinalEncoder(categories=[texts], handle_unknown="use_encoded_value", unknown_value=len(texts)),
+        [name],
+    )
     for name, texts in categories.items()
 ]
 example = train[numbers].head(1).assign(**{name: texts[0] for name, texts in categories.items()})

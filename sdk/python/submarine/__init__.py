@@ -10,7 +10,15 @@ from ._client import Client, Collection, Resources, configure
 from ._code import upload_code
 from ._datasets import create_dataset
 from ._errors import SubmarineError
-from ._experiments import Experiment, create_environment, create_experiment, get_experiment, run_template, sql, tensorboard
+from ._experiments import (
+    Experiment,
+    create_environment,
+    create_experiment,
+    get_experiment,
+    run_template,
+    sql,
+    tensorboard,
+)
 from ._images import build_image, push_image
 from ._runs import ActiveRun, Run, flush, start_run
 

@@ -118,7 +118,9 @@ def _read_diff(root: Path, commit: str, may_show: Callable[[str], bool]) -> byte
         return _DIFF_FAILED
     text, omitted = b"", len(changed) - len(shown)
     for section in re.split(rb"(?m)^(?=diff --git )", patch):
-        if len(text) + len(section) > _MOST_DIFF_BYTES or _KEY.search(b"\n".join(re.findall(rb"(?m)^[- ](.*)", section))):
+        if len(text) + len(section) > _MOST_DIFF_BYTES or _KEY.search(
+            b"\n".join(re.findall(rb"(?m)^[- ](.*)", section))
+        ):
             omitted += 1
         else:
             text += section

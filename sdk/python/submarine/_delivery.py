@@ -108,7 +108,7 @@ class Upload:
     def __call__(self) -> None:
         while self._files:
             path = Path(self._path, self._files[-1].relative_to(self._root)).as_posix()
-            if not _attempt(f"file {path}", lambda: self._run.send("PUT", "/file", self._files[-1], path=path)):
+            if not _attempt(f"file {path}", lambda: self._run.send("PUT", "/file", self._files[-1], path=path)):  # noqa: B023
                 self._model = None
             self._files.pop()
         if self._model:

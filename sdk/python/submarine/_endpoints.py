@@ -34,7 +34,9 @@ class ModelCalls:
         """Returns `{"index", "score", "text"}` for each document, best first. `top_n` limits their number."""
         results = self._post("/v1/rerank", {"model": name, "query": query, "documents": list(documents), **options})
         ranked = sorted(results["results"], key=lambda one: -one["relevance_score"])
-        return [{"index": one["index"], "score": one["relevance_score"], "text": documents[one["index"]]} for one in ranked]
+        return [
+            {"index": one["index"], "score": one["relevance_score"], "text": documents[one["index"]]} for one in ranked
+        ]
 
     def transcribe(self, name: str, audio: bytes | str | os.PathLike[str], **options: Any) -> str:
         """Returns the text of an audio file, given as its content or its path. `options` are such as `language`."""

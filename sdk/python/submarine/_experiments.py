@@ -66,7 +66,9 @@ class Experiment:
             if "image" in defaulted:
                 warn(f"Each {name} task runs in the default image {role['image']}.")
             if resources["gpu"] and defaulted - {"image"}:
-                warn(f"Each {name} task gets {resources['cpu']} CPU and {resources['memory'] / 1024**3:g} GiB of memory.")
+                warn(
+                    f"Each {name} task gets {resources['cpu']} CPU and {resources['memory'] / 1024**3:g} GiB of memory."
+                )
         return self
 
     def _download(self, **source: Any) -> Json:

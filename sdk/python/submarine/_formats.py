@@ -52,7 +52,7 @@ def copy(source: str | os.PathLike[str], target: Path) -> None:
 
 def write_image(image: Any, target: Path) -> None:
     if isinstance(image, (str, os.PathLike)):
-        image = Path(image).read_bytes()
+        return write_image(Path(image).read_bytes(), target)
     if hasattr(image, "savefig"):
         image.savefig(target, format="png")
     elif hasattr(image, "save"):

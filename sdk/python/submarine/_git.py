@@ -10,8 +10,22 @@ from typing import NamedTuple
 
 _TOKEN = re.compile(r"(?<![^/])\*{2,}(?:/|$)|\*+|\\.|\[[!^]?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]|.")
 _CLASSES = {
-    **{"alnum": "a-zA-Z0-9", "alpha": "a-zA-Z", "blank": r" \t", "cntrl": r"\0-\x1f\x7f", "digit": "0-9", "graph": "!-~"},
-    **{"lower": "a-z", "print": " -~", "punct": r"!-/:-@\[-`{-~", "space": r"\s", "upper": "A-Z", "xdigit": "0-9a-fA-F"},
+    **{
+        "alnum": "a-zA-Z0-9",
+        "alpha": "a-zA-Z",
+        "blank": r" \t",
+        "cntrl": r"\0-\x1f\x7f",
+        "digit": "0-9",
+        "graph": "!-~",
+    },
+    **{
+        "lower": "a-z",
+        "print": " -~",
+        "punct": r"!-/:-@\[-`{-~",
+        "space": r"\s",
+        "upper": "A-Z",
+        "xdigit": "0-9a-fA-F",
+    },
 }
 
 

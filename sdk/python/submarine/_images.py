@@ -55,14 +55,18 @@ class _DockerIgnore:
                 continue
             if is_exception := line.strip().startswith("!"):
                 self._exception_prefixes.append(re.split(r"[*?[\\]", glob)[0])
-            self._rules.append((is_exception, re.compile(re.sub(r"\*\*/?|\[[^][]+\]|\\.|\W", _translate, glob) + "(/|$)")))
+            self._rules.append(
+                (is_exception, re.compile(re.sub(r"\*\*/?|\[[^][]+\]|\\.|\W", _translate, glob) + "(/|$)"))
+            )
 
     def entries(self, directory: Path, prefix: str = "") -> list[Json]:
         found: list[Json] = []
         for path in directory.iterdir():
             name = prefix + path.name
             is_included = next((include for include, pattern in reversed(self._rules) if pattern.match(name)), True)
-            enters = is_included or any(one.startswith(name) or name.startswith(one) for one in self._exception_prefixes)
+            enters = is_included or any(
+                one.startswith(name) or name.startswith(one) for one in self._exception_prefixes
+            )
             below = self.entries(path, f"{name}/") if enters and path.is_dir() and not path.is_symlink() else []
             if below or (is_included and (path.is_symlink() or path.is_file() or path.is_dir())):
                 found += [entry_of(encode_name(name), path), *below]

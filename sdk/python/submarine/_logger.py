@@ -7,7 +7,7 @@ import time
 from abc import ABC, abstractmethod
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Callable, Iterator, Mapping, SupportsFloat, SupportsInt
+from typing import Any, Callable, Generator, Mapping, SupportsFloat, SupportsInt
 
 from . import _formats
 from ._delivery import Destination, Entry, Upload, actions, fields, points
@@ -19,7 +19,7 @@ def now() -> int:
 
 
 @contextmanager
-def guarded(what: str) -> Iterator[None]:
+def guarded(what: str) -> Generator[None, None, None]:
     try:
         yield
     except Exception as error:

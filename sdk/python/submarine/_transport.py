@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from http.client import HTTPConnection, HTTPException, HTTPResponse, IncompleteRead
 from pathlib import Path
 from shutil import copyfileobj
-from typing import Any, Callable, Iterator, Mapping, TypeVar
+from typing import Any, Callable, Generator, Iterator, Mapping, TypeVar
 from urllib.parse import urlencode
 
 from ._config import Config
@@ -102,7 +102,7 @@ class Transport:
                 previous = line
 
     @contextmanager
-    def _open(self, request: Request) -> Iterator[HTTPResponse]:
+    def _open(self, request: Request) -> Generator[HTTPResponse, None, None]:
         address, addresses = self._address, self.config.addresses
         try:
             with _network_errors(address), ExitStack() as stack:
@@ -191,7 +191,7 @@ def _gateway_error(status: int, body: bytes) -> SubmarineError:
 
 
 @contextmanager
-def _network_errors(address: str) -> Iterator[None]:
+def _network_errors(address: str) -> Generator[None, None, None]:
     try:
         yield
     except ssl.SSLCertVerificationError as error:

@@ -36,7 +36,12 @@ def entry_of(name: str, path: Path) -> Json:
     mode = 0o755 if os.name == "nt" else info.st_mode & 0o777
     entry = {"path": name, "type": "directory", "mode": mode, "mtime_us": mtime_us, "bytes": 0}
     if stat.S_ISLNK(info.st_mode):
-        return {**entry, "type": "symlink", "mode": 0o777, "target": encode_name(os.readlink(path).replace(os.sep, "/"))}
+        return {
+            **entry,
+            "type": "symlink",
+            "mode": 0o777,
+            "target": encode_name(os.readlink(path).replace(os.sep, "/")),
+        }
     return entry if stat.S_ISDIR(info.st_mode) else {**entry, "type": "file", "bytes": info.st_size, "content": path}
 
 

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Stands in for TensorBoard (a page, a download and a WebSocket) and for a model server that echoes."""
+
 import base64, hashlib, sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 

@@ -27,7 +27,7 @@ def check(command):
     args.model = args.model_tag
     serve.validate(args)
     validate_api_server_args(args)
-    result = {"names": args.served_model_name, "remote_code": args.trust_remote_code, "parser": None}
+    result: dict = {"names": args.served_model_name, "remote_code": args.trust_remote_code, "parser": None}
     if args.enable_auto_tool_choice and ToolParserManager.get_tool_parser(args.tool_call_parser):
         result["parser"] = args.tool_call_parser
     for adapter in args.lora_modules or []:

@@ -1,4 +1,5 @@
 """An ordinary DistributedDataParallel script. Rank 0 writes the checkpoint, and all ranks read it."""
+
 import argparse
 import os
 import time

@@ -1,4 +1,5 @@
 """Between-graph training with a parameter server, which never exits by itself."""
+
 import json
 import os
 

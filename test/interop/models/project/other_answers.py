@@ -1,4 +1,5 @@
 """Downloads models of further tasks, and prints their directories and what the libraries answer."""
+
 import json
 
 from huggingface_hub import snapshot_download
@@ -30,6 +31,8 @@ inputs = tokenizer("translate English to German: The house is small.", return_te
 answers = {
     "paths": paths,
     "translation": tokenizer.decode(tokens, skip_special_tokens=True),
-    "labels": pipeline("zero-shot-classification", paths["zero-shot-classification"])("I love it", candidate_labels=["joy", "fear"]),
+    "labels": pipeline("zero-shot-classification", paths["zero-shot-classification"])(
+        "I love it", candidate_labels=["joy", "fear"]
+    ),
 }
 print(json.dumps(answers))

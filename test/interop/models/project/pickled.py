@@ -1,4 +1,5 @@
 """Writes a model whose settings ask for unrestricted unpickling, and whose weights then create the file `ran`."""
+
 import json, os, pathlib
 
 import torch

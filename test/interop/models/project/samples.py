@@ -1,4 +1,5 @@
 """Writes an image and recordings into the working directory."""
+
 import subprocess
 
 import av

@@ -1,4 +1,5 @@
 """A job that lets a model call a tool, with and without streaming."""
+
 import json
 
 import openai

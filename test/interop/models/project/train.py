@@ -1,4 +1,5 @@
 """Trains models into the working directory, and prints what their libraries answer."""
+
 import json, pathlib
 
 import torch
@@ -16,7 +17,9 @@ torch.manual_seed(0)
 def train(model, rows, directory, steps, rate):
     """The Trainer gets no tokenizer, so its checkpoint has none."""
     settings = {"report_to": [], "save_only_model": True, "disable_tqdm": True, "lr_scheduler_type": "constant"}
-    Trainer(model, TrainingArguments(directory, max_steps=steps, learning_rate=rate, **settings), train_dataset=rows).train()
+    Trainer(
+        model, TrainingArguments(directory, max_steps=steps, learning_rate=rate, **settings), train_dataset=rows
+    ).train()
     return f"{directory}/checkpoint-{steps}"
 
 
@@ -34,7 +37,9 @@ def tool_caller():
     tokenizer = AutoTokenizer.from_pretrained(CHAT, chat_template=TEMPLATE)
     tokenizer.chat_template = TEMPLATE
     tools = [{"type": "function", "function": {"name": "weather"}}]
-    prompt = tokenizer.apply_chat_template([{"role": "user", "content": "Is it cold in Oslo?"}], tools=tools)["input_ids"]
+    prompt = tokenizer.apply_chat_template([{"role": "user", "content": "Is it cold in Oslo?"}], tools=tools)[
+        "input_ids"
+    ]
     call = tokenizer('<tool_call>{"name": "weather", "arguments": {"city": "Oslo"}}</tool_call><|im_end|>')["input_ids"]
     model = AutoModelForCausalLM.from_pretrained(CHAT, dtype="float32")
     model = get_peft_model(model, LoraConfig(task_type="CAUSAL_LM", lora_alpha=32))

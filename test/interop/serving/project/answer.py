@@ -15,7 +15,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if "relay" in sys.argv:
             import openai
 
-            text = "relayed: " + openai.OpenAI().chat.completions.create(model="echo", messages=[]).choices[0].message.content
+            text = (
+                "relayed: "
+                + openai.OpenAI().chat.completions.create(model="echo", messages=[]).choices[0].message.content
+            )
         choices = [{"message": {"role": "assistant", "content": text}}]
         self.send(json.dumps({"text": text, "choices": choices, "usage": {"prompt_tokens": 7}}).encode())
 

@@ -1,4 +1,5 @@
 """Saves small models, and calls a running server with the real clients. Prints each result as JSON."""
+
 import json
 import sys
 

@@ -14,4 +14,6 @@ with mlflow.start_run(run_name="background") as run:
     mlflow.log_artifact("checkpoint")
     mlflow.flush_async_logging()
 assert mlflow.search_runs(filter_string="metrics.accuracy = 1999", output_format="list")
-assert pathlib.Path(mlflow.artifacts.download_artifacts(f"runs:/{run.info.run_id}/checkpoint")).stat().st_size == 200 << 20
+assert (
+    pathlib.Path(mlflow.artifacts.download_artifacts(f"runs:/{run.info.run_id}/checkpoint")).stat().st_size == 200 << 20
+)

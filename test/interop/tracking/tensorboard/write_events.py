@@ -38,12 +38,17 @@ for split in ["train", "validation"]:
             tensor = make_tensor_proto(array)
             if split == "train":
                 tensor = type(tensor)(dtype=tensor.dtype, tensor_content=array.tobytes())
-            event.summary.value.add(tag=dtype, tensor=tensor, metadata=None if step else create_summary_metadata("", ""))
+            event.summary.value.add(
+                tag=dtype, tensor=tensor, metadata=None if step else create_summary_metadata("", "")
+            )
         event.summary.value.add(tag="no plugin", tensor=make_tensor_proto(1.0))
         writer.add_event(event)
     writer.close()
 
-for name, damage in [("truncated", lambda data: data[:-5]), ("corrupt", lambda data: data[:-200] + b"??" + data[-198:])]:
+for name, damage in [
+    ("truncated", lambda data: data[:-5]),
+    ("corrupt", lambda data: data[:-200] + b"??" + data[-198:]),
+]:
     with SummaryWriter(name) as writer:
         for step in range(10):
             writer.add_scalar("loss", step, step)

@@ -48,7 +48,9 @@ def with_tensorflow():
 if sys.argv[1] == "tensorflow":
     with_tensorflow()
 else:
-    with_summary_writer(__import__(sys.argv[1].replace("torch", "torch.utils.tensorboard"), fromlist=["_"]).SummaryWriter("logs"))
+    with_summary_writer(
+        __import__(sys.argv[1].replace("torch", "torch.utils.tensorboard"), fromlist=["_"]).SummaryWriter("logs")
+    )
 
 
 def digests(contents):

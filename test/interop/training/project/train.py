@@ -1,4 +1,5 @@
 """An ordinary training script. It saves to ./checkpoints and resumes from the newest file there."""
+
 import argparse
 import time
 from pathlib import Path

@@ -1,4 +1,5 @@
 """Trains with Lightning, whose own handler for SIGTERM saves a checkpoint."""
+
 import time
 
 import lightning

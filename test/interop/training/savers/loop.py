@@ -1,4 +1,5 @@
 """Usage: loop.py WORKERS SECONDS. Trains until SIGTERM, and then takes SECONDS to save a checkpoint."""
+
 import os
 import signal
 import sys
