@@ -1,6 +1,6 @@
 // Brings node_modules up to package-lock.json when it is missing or behind. Plain JavaScript for Node 18.
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -17,21 +17,28 @@ export function firstStale(lock, installed) {
   return undefined
 }
 
-/** Runs `npm ci` if node_modules is out of date. Throws if it fails. */
+/** Installs the locked packages if node_modules is out of date. Throws if it fails. */
 export function ensureInstalled() {
-  if (!firstStale(readJson('package-lock.json'), readJson('node_modules/.package-lock.json'))) return
-  console.error('Installing packages (npm ci) …')
+  const record = 'node_modules/.package-lock.json'
+  const installed = readJson(record)
+  if (!firstStale(readJson('package-lock.json'), installed)) return
+  // `npm ci` would also delete the tests' downloads in node_modules/.cache.
+  const action = installed ? ['install', '--no-save'] : ['ci']
+  // Without this file, an interrupted update is followed by a clean installation.
+  rmSync(path.join(root, record), { force: true })
+  console.error(`Installing packages (npm ${action[0]}) …`)
   const started = Date.now()
   // Prefer the npm that started this script, because there may be none on the PATH.
   const npm = process.env.npm_execpath
   const [command, args] = npm?.endsWith('.js') ? [process.execPath, [npm]] : ['npm', []]
-  const { status, error } = spawnSync(command, [...args, 'ci', '--loglevel=error'], {
+  const { status, error } = spawnSync(command, [...args, ...action, '--loglevel=error'], {
     cwd: root,
     stdio: ['ignore', 'ignore', 'inherit'],
     // npm is a .cmd file on Windows, which only a shell can start.
     shell: command === 'npm' && process.platform === 'win32',
   })
-  if (status !== 0) throw new Error(`npm ci failed${error ? `: ${error.message}` : ''}. See the lines above.`)
+  if (status !== 0)
+    throw new Error(`npm ${action[0]} failed${error ? `: ${error.message}` : ''}. See the lines above.`)
   console.error(`Packages installed in ${((Date.now() - started) / 1000).toFixed(1)} s.`)
 }
 

@@ -4,6 +4,7 @@ import path from 'node:path'
 import { type Definition, requirementLines } from '../../contract/kernels/definition.ts'
 import { packagesOf } from '../../contract/kernels/kernel.ts'
 import { notebookPackages } from '../../contract/kernels/presets.ts'
+import { allowedMinors } from '../../contract/kernels/python-versions.ts'
 import { editors, isEditor } from '../../contract/notebooks/editors.ts'
 import { UsageError } from '../failure.ts'
 import { readDefinition, readText } from '../kernels/definition-file.ts'
@@ -84,11 +85,9 @@ export function projectPython(file: string, usual: string): string {
   const beside = (name: string) => path.join(path.dirname(file), name)
   const pinned = /3\.\d+/.exec(readIfPresent(beside('.python-version')))?.[0]
   const range = String(valueAt(readToml(beside('pyproject.toml')), 'project.requires-python'))
-  const [, operator, minor] = /(>=|==|~=) *3\.(\d+)/.exec(range) ?? []
-  const [least, below] = [Number(minor ?? 0), Number(/< *3\.(\d+)/.exec(range)?.[1] ?? Infinity)]
-  return (
-    pinned ?? `3.${operator === '==' ? least : Math.min(Math.max(least, Number(usual.slice(2))), below - 1)}`
-  )
+  const distance = (minor: number) => Math.abs(minor - Number(usual.slice(2)))
+  const [nearest] = allowedMinors(range, [...Array(30).keys()]).sort((a, b) => distance(a) - distance(b))
+  return pinned ?? (nearest ? `3.${nearest}` : usual)
 }
 
 /** Adds what a build of the project installs: the packages of the file, and the project's build backend. */

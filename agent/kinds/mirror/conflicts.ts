@@ -1,5 +1,6 @@
 // Finds where an import would change what users already get. See docs/decisions/0066-offline-mirror.md.
 import type { StoredReason } from '../../../contract/index.ts'
+import { releaseKey } from '../../../contract/kernels/python-versions.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import type { Catalog, PackageFile, Snapshot } from './catalog.ts'
@@ -53,38 +54,12 @@ function packageConflict(
 /** Whether an installer could choose either file for the same pinned version. A build tag is enough to win (PEP 427). */
 function competes(a: PackageFile, b: PackageFile): boolean {
   if (a.type === 'conda') return buildOf(a) === buildOf(b)
-  if (releaseOf(a) !== releaseOf(b)) return false
+  if (releaseKey(a.version) !== releaseKey(b.version)) return false
   const other = targetOf(b)
   return targetOf(a).every((tag, at) => !tag || !other[at] || tag === other[at])
 }
 
 const buildOf = ({ file }: PackageFile) => file.replace(/\.(conda|tar\.bz2)$/, '')
-
-/** Returns a key that is the same for all spellings of a version that `==` takes as equal (PEP 440, "Normalization"). */
-function releaseOf({ version }: PackageFile): string {
-  const plain = version
-    .toLowerCase()
-    .replace(/^v?(0+!)?|\+.*/g, '')
-    .replace(/(?<!\d)0+(?=\d)/g, '')
-  const [release = ''] = /^[\d!]+(?:\.\d+)*/.exec(plain) ?? []
-  const suffixes = plain
-    .slice(release.length)
-    .matchAll(/(alpha|beta|preview|pre|post|rev|rc|dev|[abcr])[-_.]?(\d*)|[-_](\d+)/g)
-  const parts = [...suffixes].map(
-    ([, word = 'post', number, bare]) => (spellings[word] ?? word) + (bare ?? (number || '0')),
-  )
-  return [release.replace(/(?<!\.0)(\.0)+$/, ''), ...parts].join(' ')
-}
-
-const spellings: Readonly<Record<string, string>> = {
-  alpha: 'a',
-  beta: 'b',
-  c: 'rc',
-  pre: 'rc',
-  preview: 'rc',
-  r: 'post',
-  rev: 'post',
-}
 
 /** Returns the only ABI and the only CPU architecture that a file is for. Each is undefined if several may fit. */
 function targetOf({ file }: PackageFile): (string | undefined)[] {

@@ -1,3 +1,4 @@
+import { releaseKey } from '../../../contract/kernels/python-versions.ts'
 import type { HubType, MirrorItem } from '../../../contract/mirror/content.ts'
 import { GitId, hubDirectory, normalPackageName, parseHubAddress } from '../../../contract/mirror/content.ts'
 import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
@@ -53,7 +54,7 @@ export class MirrorContent {
     if (type !== 'hub') {
       const [, base = '', version] = /^([\w.-]+)(?:\[.*\])?(?:==([\w.+!]+)$)?/.exec(name) ?? []
       const files = this.packageFiles(type, type === 'pip' ? normalPackageName(base) : base)
-      return files.some((file) => !version || shortVersion(file.version) === shortVersion(version))
+      return files.some((file) => !version || releaseKey(file.version) === releaseKey(version))
     }
     const wanted = parseHubAddress(name)
     const found = this.snapshot(wanted.type, wanted.name, wanted.revision ?? 'main')
@@ -94,9 +95,6 @@ export class MirrorContent {
     return [...repositories, ...packages]
   }
 }
-
-/** `==2.9` matches 2.9.0 and 2.9.0+cpu (PEP 440). */
-const shortVersion = (version: string) => version.replace(/\+.*/, '').replace(/(\.0){1,4}$/, '')
 
 function merged(parts: readonly Snapshot[]): Snapshot {
   const files = new Map(parts.toReversed().flatMap((part) => [...part.files]))

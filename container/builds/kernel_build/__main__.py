@@ -103,7 +103,7 @@ class Build:
         if not is_locked and self.earlier.get("wanted") and self.earlier["key"] == project.get("dependencies"):
             return self.earlier["wanted"]
         say("Resolving dependencies")
-        with advertised(work / "empty", self.provided.values()):
+        with advertised(work / "empty", [] if isinstance(self.installer, Pip) else self.provided.values()):
             return self.installer.resolve(work / "empty")
 
     def remove_unwanted(self):

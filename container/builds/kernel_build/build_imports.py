@@ -13,6 +13,7 @@ from pathlib import Path
 import indexes
 from build_plan import prefix, project, read, work, write
 from installers import Installer, Pip, install_aside, uv_pip
+from requirements import pin_in
 from site_packages import packages_in, site_of
 from tool_output import Failure, run, say
 
@@ -85,8 +86,7 @@ def requirement_of(name: str) -> str:
     texts = (
         project["with"] + [os.environ.get("KERNEL_PIP", "")] + [read(Path("/code", file)) for file in project["files"]]
     )
-    found = re.search(r"""(?m)(?:^|["'])(%s *[=<>~]=? *[\w.*+,<>=!]+)""" % name, "\n".join(texts))
-    return found.group(1) if found else name
+    return pin_in("\n".join(texts), name) or name
 
 
 def target_gpus() -> None:

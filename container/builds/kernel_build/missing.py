@@ -7,7 +7,8 @@ from typing import Any
 import indexes
 from build_plan import directory, main_file, project, read, work, write
 from installers import POETRY, uv_pip
-from site_packages import advertised, create_environment, normalize
+from requirements import name_of
+from site_packages import advertised, create_environment
 from tool_output import Failure, say
 
 if indexes.is_cluster_mirror:
@@ -16,10 +17,6 @@ if indexes.is_cluster_mirror:
 
 def is_miss(failure: Failure) -> bool:
     return indexes.is_cluster_mirror and bool(missing_in(failure.output))
-
-
-def name_of(requirement: str) -> str:
-    return normalize(re.findall(r"[\w.-]*", requirement)[0])
 
 
 def find_missing(args: "list[str]") -> "list[str]":

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Generator, Iterable
 
 from build_plan import prefix, read, work, write
+from requirements import normal_version
 
 
 def normalize(name: str) -> str:
@@ -127,9 +128,9 @@ def advertised(environment: Path, packages: Iterable[Package]) -> Generator[None
     site = site_of(environment)
     own = packages_in(site)
     infos = {
-        site / ("%s-%s.dist-info" % (package.name.replace("-", "_"), package.version)): package
+        site / ("%s-%s.dist-info" % (package.name.replace("-", "_"), normal_version(package.version))): package
         for package in packages
-        if package.name not in own and re.fullmatch(r"[\d.!]*\d((a|b|rc|\.post|\.dev)\d+)*(\+[\w.]+)?", package.version)
+        if package.name not in own and normal_version(package.version)
     }
     for info, package in infos.items():
         write(info / "METADATA", package.metadata)

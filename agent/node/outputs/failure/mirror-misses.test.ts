@@ -12,10 +12,15 @@ test.each([
   ['pip', "numpy==2.0.2 ; python_full_version < '3.10'", undefined],
   ['pip', 'tomli; python_version <= "3.9" or python_version >= "3.10"', 'tomli'],
   ['pip', "colorama==0.4.6 ; sys_platform == 'win32'", undefined],
+  ['pip', "a; os_name == 'nt' and (python_version < '3.9' or os_name == 'posix')", undefined],
+  ['pip', "a; 'linux' not in sys_platform", undefined],
+  ['pip', "a; python_version ~= '3.11'", undefined],
+  ['pip', "a; platform_release > '5'", 'a'],
+  ['pip', 'a; (((', 'a'],
   ['pip', 'tool @ https://example.org/tool.zip', undefined],
   ['pip', 'six$(reboot)', undefined],
-])("reads a build's %s requirement %s as %s", (type, text, name) => {
-  expect(missesIn([`Needed from the mirror (${type}, Python 3.10): ${text}`], 'x64')).toEqual(
+])("reads a build's %s requirement %s as %s", async (type, text, name) => {
+  expect(await missesIn([`Needed from the mirror (${type}, Python 3.10): ${text}`], 'x64')).toEqual(
     name ? [{ type, name, python: '3.10', arch: 'x64' }] : [],
   )
 })

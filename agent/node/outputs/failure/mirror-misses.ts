@@ -23,7 +23,7 @@ export async function mirrorHint(
   const state = context.cluster.state()
   if (!environmentSettingsOf(state).offline) return undefined
   const misses = workload.build
-    ? missesIn(log, process.arch === 'arm64' ? 'arm64' : 'x64')
+    ? await missesIn(log, process.arch === 'arm64' ? 'arm64' : 'x64')
     : [...state.mirrorMisses.values()].filter((miss) => miss.workload === workload.id)
   if (!misses.length) return undefined
   if (workload.build) await context.recordMisses?.(task, misses)
@@ -38,7 +38,12 @@ export async function mirrorHint(
 }
 
 /** Reads the lines of `say_missing` in container/builds/build-kernel.sh, which quote requirements as users write them. */
-export function missesIn(log: readonly string[], arch: MirrorMissInput['arch']): MirrorMissInput[] {
+export async function missesIn(
+  log: readonly string[],
+  arch: MirrorMissInput['arch'],
+): Promise<MirrorMissInput[]> {
+  // Loading the parser would slow every start of the agent.
+  const { mayApply } = await import('./markers.ts')
   const misses = new Map<string, MirrorMissInput>()
   for (const line of log) {
     const [, type, python, text] =
@@ -51,27 +56,7 @@ export function missesIn(log: readonly string[], arch: MirrorMissInput['arch']):
       '',
     )
     const { data } = MirrorMissInput.safeParse({ type, name, ...(python && { python }), arch })
-    if (data && (!marker || mayApply(marker, data))) misses.set(`${type} ${name}`, data)
+    if (data && (!marker || (await mayApply(marker, data)))) misses.set(`${type} ${name}`, data)
   }
   return [...misses.values()].slice(0, mostMisses)
-}
-
-/** Evaluates an environment marker (PEP 508) for Linux. Parentheses are ignored, and unknown terms count as true. */
-function mayApply(marker: string, { python, arch }: MirrorMissInput): boolean {
-  const values: Record<string, string | undefined> = {
-    ...{ os_name: 'posix', sys_platform: 'linux', platform_system: 'Linux' },
-    ...{ implementation_name: 'cpython', platform_python_implementation: 'CPython' },
-    ...{ python_version: python, python_full_version: python && `${python}.99` },
-    platform_machine: arch === 'arm64' ? 'aarch64' : 'x86_64',
-  }
-  const holds = (term: string) => {
-    const [, name = '', operator = '', wanted = ''] = /\b(\w+) *([<>=!]=?) *['"](.*?)['"]/.exec(term) ?? []
-    const value = Object.hasOwn(values, name) && values[name]
-    if (!value) return true
-    const order = (wanted.endsWith('*') ? value.replace(/\.99$/, '.*') : value).localeCompare(wanted, 'en', {
-      numeric: true,
-    })
-    return operator === '!=' ? order !== 0 : operator.includes(order < 0 ? '<' : order > 0 ? '>' : '=')
-  }
-  return marker.split(' or ').some((all) => all.split(' and ').every(holds))
 }

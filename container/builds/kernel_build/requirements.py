@@ -1,0 +1,42 @@
+"""Parses versions (PEP 440) and requirements (PEP 508) with `packaging`."""
+
+import contextlib
+import importlib
+import re
+from types import ModuleType
+
+
+def _packaging(module: str) -> ModuleType:
+    """Our copy is downloaded into this directory together with uv, and needs Python 3.8. Pip has another."""
+    try:
+        return importlib.import_module("packaging." + module)
+    except (ImportError, SyntaxError):
+        return importlib.import_module("pip._vendor.packaging." + module)
+
+
+def normal_version(version: str) -> "str | None":
+    """Returns None for an invalid version, as some of Debian's packages have."""
+    try:
+        return str(_packaging("version").Version(version))
+    except ValueError:
+        return None
+
+
+def name_of(requirement: str) -> str:
+    """Returns the normalized name, or the whole text if that is no requirement."""
+    try:
+        return _packaging("utils").canonicalize_name(_packaging("requirements").Requirement(requirement).name)
+    except ValueError:
+        return requirement
+
+
+def pin_in(text: str, name: str) -> "str | None":
+    """Returns a package's first requirement with versions for this Python, in a requirements file, TOML or setup.py."""
+    lines = [re.split(r"#|--hash|\\$", line)[0].strip() for line in text.splitlines() if name in line.lower()]
+    for line in lines:
+        for candidate in [line] + [quoted for _, quoted in re.findall(r"""(["'])(.*?)\1""", line)]:
+            with contextlib.suppress(ValueError, KeyError):
+                found = _packaging("requirements").Requirement(candidate)
+                if name_of(candidate) == name and found.specifier and (not found.marker or found.marker.evaluate()):
+                    return name + str(found.specifier)
+    return None
