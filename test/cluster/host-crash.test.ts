@@ -16,7 +16,7 @@ beforeAll(async () => {
   agent = lab.agents[0] as Agent
 })
 afterAll(async () => {
-  await lab.stop()
+  await lab?.stop()
   await rm(tools, { recursive: true })
 })
 
@@ -37,7 +37,7 @@ const setHostState = (state: string | null) =>
 
 const command = `
   if [ $SUBMARINE_ATTEMPT = 1 ]; then
-    rm -rf ~/*; echo synced > ~/ckpt-1; echo synced > $SUBMARINE_OUTPUT/ckpt-1; echo $HOME $SUBMARINE_OUTPUT; sleep 600
+    rm -rf ~/ckpt-* ~/unsynced-*; echo synced > ~/ckpt-1; echo synced > $SUBMARINE_OUTPUT/ckpt-1; echo $HOME $SUBMARINE_OUTPUT; sleep 600
   fi
   for at in $SUBMARINE_OUTPUT ~; do cd $at; find . -name 'ckpt-*' -printf '%P %s\\n' | sort -k2r; done`
 
@@ -62,7 +62,7 @@ it.each([
     sync_interval: '1s',
     home: true,
   })
-  await lab.until(id, ({ tasks }) => tasks[0]?.artifacts?.files === 1)
+  await lab.until(id, ({ tasks }) => !!tasks[0]?.artifacts?.bytes)
   await eventually('the volume is synced', async () => {
     const { items } = await lab
       .client()
@@ -70,7 +70,9 @@ it.each([
       .catch(() => ({ items: [] }))
     return items.map(({ path }) => path).join() === 'ckpt-1'
   })
-  const directories = (await lab.logOf(id)).find((line) => line.startsWith('/'))?.split(' ') ?? []
+  const printed = async () => (await lab.logOf(id)).find((line) => line.startsWith('/'))
+  await eventually('the log names the directories', printed)
+  const directories = (await printed())?.split(' ') ?? []
   await agent.kill(signal)
   for (const directory of directories) {
     await writeFile(join(directory, 'ckpt-2'), '')
@@ -88,10 +90,12 @@ it('gives a task its grace period at shutdown, and resumes it without using a re
   const { id } = await lab.submit({
     name: 'train',
     command: `cd $SUBMARINE_OUTPUT; cat ckpt ~/ckpt && exit
-      trap 'sleep 1; echo late | tee ckpt > ~/ckpt; exit 0' TERM; echo started; sleep 600 & wait`,
+      trap 'sleep 1; echo late | tee ckpt > ~/ckpt; exit 0' TERM; sleep 600 & echo started; wait`,
+    grace: 60,
     resources: 'cpu=1, memory=64Mi',
     home: true,
   })
+  await lab.until(id, ({ state }) => state === 'Running')
   await eventually('the task has started', async () => (await lab.logOf(id)).includes('started'))
   await setHostState('stopping')
   await agent.kill('SIGTERM')

@@ -1,6 +1,6 @@
 // A cluster of real agent processes on this machine, which tests can start, kill and restart.
 import { type ChildProcess, spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
+import { randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
@@ -165,6 +165,29 @@ const engineArgs = (engine: LabEngine | undefined): string[] =>
     ? ['--docker-socket', engine.socket, ...(engine.image ? ['--default-image', engine.image] : [])]
     : ['--no-docker', '--process-runtime']
 
+const headersOf = ({ headers }: RequestInit, token: string) => ({
+  ...(headers as Record<string, string>),
+  ...(token ? { authorization: `Bearer ${token}` } : {}),
+})
+
+/** Returns a client that tries the running ones of these agents for 30 seconds, until one is available. */
+export function patientClient(agents: readonly Agent[], token: () => string): Client {
+  return createClient(async (path, init) => {
+    // Without the key, a retry during an election could create a second experiment.
+    const headers = { 'idempotency-key': randomUUID(), ...headersOf(init, token()) }
+    const deadline = performance.now() + 30_000
+    for (let problem = ''; ;) {
+      for (const agent of agents.filter(({ running }) => running)) {
+        const response = await fetch(agent.url + path, { ...init, headers }).catch(() => undefined)
+        if (response && response.status !== 503) return response
+        if (response) problem = await response.text().catch(String)
+      }
+      if (performance.now() > deadline) throw new Error(`no agent answered ${path} for 30 s ${problem}`)
+      await new Promise((resolve) => setTimeout(resolve, 100))
+    }
+  })
+}
+
 export class Lab {
   readonly folder: string
   readonly agents: readonly Agent[]
@@ -251,22 +274,10 @@ export class Lab {
 
   /** Returns a client for one agent, or by default one that tries all agents and waits for elections. */
   client(only?: Agent): Client {
-    return createClient(async (path, init) => {
-      const headers = {
-        ...(init.headers as Record<string, string>),
-        ...(this.#token ? { authorization: `Bearer ${this.#token}` } : {}),
-      }
-      if (only) return fetch(only.url + path, { ...init, headers })
-      const deadline = performance.now() + 30_000
-      for (;;) {
-        for (const agent of this.agents.filter(({ running }) => running)) {
-          const response = await fetch(agent.url + path, { ...init, headers }).catch(() => undefined)
-          if (response && response.status !== 503) return response
-        }
-        if (performance.now() > deadline) throw new Error(`no agent answered ${path} for 30 s`)
-        await new Promise((resolve) => setTimeout(resolve, 100))
-      }
-    })
+    if (!only) return patientClient(this.agents, () => this.#token)
+    return createClient((path, init) =>
+      fetch(only.url + path, { ...init, headers: headersOf(init, this.#token) }),
+    )
   }
 
   agentOf(node: string | null): Agent {

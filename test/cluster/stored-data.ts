@@ -6,7 +6,7 @@ import { expect } from 'vitest'
 import { layerOf, savedArchive } from '../../agent/api/testing/image-archives.ts'
 import type { Client } from '../../contract/index.ts'
 import { emptyNotebook } from '../../contract/kinds/notebook.ts'
-import { type Agent, endTasksIn, eventually, type Lab } from './lab.ts'
+import { type Agent, endTasksIn, eventually, type Lab, patientClient } from './lab.ts'
 
 /** The data that `seedData` stored through one agent. Every file has the random `text` in it. */
 export interface Seeded {
@@ -23,7 +23,9 @@ export const seedData = (lab: Lab): Promise<Seeded[]> =>
   Promise.all(lab.agents.filter(({ running }) => running).map((agent) => seedThrough(lab, agent)))
 
 async function seedThrough(lab: Lab, agent: Agent): Promise<Seeded> {
-  const [client, name, text] = [lab.client(agent), `of-${agent.name}`, randomBytes(16).toString('hex')]
+  const client = patientClient([agent], () => lab.token)
+  const name = `of-${agent.name}`
+  const text = randomBytes(16).toString('hex')
   const { id: experiment } = await lab.submit({
     name,
     command: `echo log ${text}; cd $SUBMARINE_OUTPUT; printf 'weights ${text}' > model.pt; printf 'score ${text}' > score`,

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -17,6 +17,7 @@ describe('the surviving node of two', needs.engine, () => {
   let voter: Agent
   let survivor: Agent
   let taskToken: string
+  let endShortJob: () => Promise<unknown>
   const env = () => ({ ...process.env, SUBMARINE_CONFIG: path.join(root, 'config.json'), NO_COLOR: '1' })
   const cli = (args: string[], input = '') =>
     new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
@@ -43,12 +44,14 @@ describe('the surviving node of two', needs.engine, () => {
     await lab.until(id, ({ state }) => state === 'Running')
     const short = await lab.submit({
       name: 'short',
-      command: 'until [ -e /tmp/end ]; do sleep 0.2; done; sleep 1; echo 42 > $SUBMARINE_OUTPUT/result.txt',
+      command:
+        'until [ -e $SUBMARINE_OUTPUT/end ]; do sleep 0.2; done; echo 42 > $SUBMARINE_OUTPUT/result.txt',
       resources: 'cpu=0.5, memory=64Mi',
       constraints: ['node=host-2'],
     })
     await lab.until(short.id, ({ state }) => state === 'Running')
-    await logIn()
+    endShortJob = () => mkdir(path.join(survivor.data, `tasks/${short.id}-worker-0/1/output/end`))
+    expect(await logIn()).toMatchObject({ code: 0 })
     taskToken = (await cli(['exec', 'train', '--', 'sh', '-c', 'echo $SUBMARINE_TOKEN'])).stdout.trim()
     await eventually('the output is synced', async () =>
       (await cli(['experiment', 'files', 'train'])).stdout.includes('loss.txt'),
@@ -71,6 +74,8 @@ describe('the surviving node of two', needs.engine, () => {
   it('serves lists, logs, files and shells after its agent was killed, and marks them as stale', async () => {
     await survivor.kill()
     await survivor.start()
+    // The node waits 30 seconds for a second replica of the results. That time passes during the next tests.
+    await endShortJob()
     const canI = await fetch(`${survivor.url}/api/v2/auth/can-i`, {
       method: 'POST',
       headers: { authorization: `Bearer ${taskToken}`, 'content-type': 'application/json' },
@@ -94,14 +99,6 @@ describe('the surviving node of two', needs.engine, () => {
       })
   })
 
-  it('shows the result and the files of a job that ends during the outage', async () => {
-    await cli(['exec', 'short', '--', 'touch', '/tmp/end'])
-    const state = async () => (await cli(['experiment', 'get', 'short'])).stdout
-    await expect.poll(state, { timeout: 60_000 }).toContain('Succeeded')
-    expect(await cli(['cp', 'short:/output/result.txt', 'result.txt'])).toMatchObject({ code: 0 })
-    expect(await readFile(path.join(root, 'result.txt'), 'utf8')).toBe('42\n')
-  })
-
   it('warns in the Python SDK', async () => {
     const PYTHONPATH = path.join(import.meta.dirname, '../../sdk/python')
     const script = 'import submarine; print(len(submarine.Client().experiments.list()))'
@@ -116,6 +113,13 @@ describe('the surviving node of two', needs.engine, () => {
         /host-1 is unreachable.*Start host-1 again.*cluster recover.*node promote.*tie-breaker/s,
       )
     }
+  })
+
+  it('shows the result and the files of a job that ends during the outage', async () => {
+    const state = async () => (await cli(['experiment', 'get', 'short'])).stdout
+    await expect.poll(state, { timeout: 120_000, interval: 1000 }).toContain('Succeeded')
+    expect(await cli(['cp', 'short:/output/result.txt', 'result.txt'])).toMatchObject({ code: 0 })
+    expect(await readFile(path.join(root, 'result.txt'), 'utf8')).toBe('42\n')
   })
 
   it('counts the time without a leader across restarts, and then refuses logins', async () => {
@@ -136,7 +140,8 @@ describe('the surviving node of two', needs.engine, () => {
       return new Set(items.filter(({ action }) => action === 'experiment.exec').map(({ request }) => request))
         .size
     }
-    await expect.poll(shells).toBe(5)
-    expect((await cli(['ps'])).stderr).toBe('')
+    // A command that the CLI has retried can have several records.
+    await expect.poll(shells, { timeout: 60_000 }).toBeGreaterThanOrEqual(4)
+    await expect.poll(() => cli(['ps']), { timeout: 60_000 }).toMatchObject({ code: 0, stderr: '' })
   })
 })

@@ -9,6 +9,7 @@ import { type Client, isFinal } from '../../contract/index.ts'
 import { kinds } from '../../contract/kinds/index.ts'
 import { eventually, Lab, password } from '../cluster/lab.ts'
 import { seedData, type Seeded, verifyData } from '../cluster/stored-data.ts'
+import { faketime } from '../setup/needs.ts'
 
 export interface Frozen {
   /** When the agent stopped, in milliseconds since the epoch. */
@@ -96,6 +97,16 @@ export async function extractFrozen(version: string, directory: string): Promise
   return JSON.parse(text, (key, value: unknown) => (changing.includes(key) ? undefined : value)) as Frozen
 }
 
+/** Returns variables that let an agent's clock continue from the frozen time, so that no certificate or token has expired. */
+export function frozenClock({ time }: Frozen): NodeJS.ProcessEnv {
+  const seconds = Math.ceil((time - Date.now()) / 1000)
+  return {
+    LD_PRELOAD: faketime,
+    FAKETIME: seconds < 0 ? String(seconds) : `+${seconds}`,
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
+  }
+}
+
 /** Checks that the agent at `url` has all frozen data, and that the password, the secret and the endpoint work. */
 export async function verifyFrozen(
   client: Client,
@@ -118,11 +129,17 @@ export async function verifyFrozen(
   await eventually('the experiment ends', async () => isFinal(await state()))
   expect(await state()).toBe('Succeeded')
 
-  const gateway = await client.call('gateway.get', {})
-  const served = await fetch(`${gateway.url}/endpoints/admin/files/model.pt`, {
-    headers: { 'x-api-key': token },
+  // After a start, the state can still have the old port of the gateway and the old replica.
+  let served = ''
+  await eventually('the endpoint responds', async () => {
+    const gateway = await client.call('gateway.get', {})
+    const response = await fetch(`${gateway.url}/endpoints/admin/files/model.pt`, {
+      headers: { 'x-api-key': token },
+    }).catch(() => undefined)
+    served = (await response?.text()) ?? ''
+    return response && response.status < 500
   })
-  expect(await served.text()).toBe(`weights ${seeded[0]?.text}`)
+  expect(served).toBe(`weights ${seeded[0]?.text}`)
 }
 
 if (import.meta.main) {

@@ -12,8 +12,8 @@ import { type Client, createClient, type Upgrade } from '../../contract/index.ts
 import { packageAgent } from '../../resources/agent-package/package.ts'
 import { packageRelease, upgradesFrom } from '../../resources/agent-package/release.ts'
 import { endTasksIn, eventually, freePorts, password } from '../cluster/lab.ts'
-import { faketime, needs } from '../setup/needs.ts'
-import { extractFrozen, type Frozen, verifyFrozen } from './frozen-release.ts'
+import { needs } from '../setup/needs.ts'
+import { extractFrozen, type Frozen, frozenClock, verifyFrozen } from './frozen-release.ts'
 
 const run = promisify(execFile)
 const newer = '7.1.0'
@@ -30,8 +30,7 @@ let directory: string
 let supervise: string
 const hosts: Host[] = []
 let frozen: Frozen
-/** The agents' clocks continue from the frozen time, so that no certificate or token expires with the calendar. */
-let clockOffset: string
+let clock: NodeJS.ProcessEnv
 const releases = new Map<string, string>()
 
 /** Returns a client that uses the first host that responds. */
@@ -64,9 +63,7 @@ async function startHost(name: string, how: string): Promise<string> {
     SUBMARINE_SETTINGS: settings,
     SUBMARINE_DATA: data,
     SUBMARINE_TRIAL_SECONDS: '60',
-    LD_PRELOAD: faketime,
-    FAKETIME: clockOffset,
-    FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    ...clock,
   }
   const log = path.join(directory, `${name}.log`)
   const service = spawn('sh', ['-c', `exec "$0" >>"$1" 2>&1`, supervise, log], { env, stdio: 'ignore' })
@@ -115,8 +112,7 @@ beforeAll(async () => {
   await writeFile(path.join(outDir, 'desktop', installer), 'a stand-in for the desktop app')
   releases.set(newer, await packageRelease({ outDir, keyFile: key, version: newer, say: () => undefined }))
   frozen = await extractFrozen(upgradesFrom, directory)
-  const seconds = Math.ceil((frozen.time - Date.now()) / 1000)
-  clockOffset = seconds < 0 ? String(seconds) : `+${seconds}`
+  clock = frozenClock(frozen)
   const address = await startHost('host-1', '')
   await eventually(
     'the node has announced its new address',

@@ -1,0 +1,39 @@
+// The data directories come from the archives in releases/, so these tests need no Git history.
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { it, onTestFinished } from 'vitest'
+import { upgradesFrom } from '../../resources/agent-package/release.ts'
+import { Agent, endTasksIn, freePorts, patientClient } from '../cluster/lab.ts'
+import { needs } from '../setup/needs.ts'
+import { extractFrozen, frozenClock, verifyFrozen } from './frozen-release.ts'
+
+// The version comes from the changelog, so that a release without an archive fails here.
+const changelog = await readFile(path.join(import.meta.dirname, '../../CHANGELOG.md'), 'utf8')
+const lastRelease = /^## \[(\d[^\]]*)\]/m.exec(changelog)?.[1] ?? 'unknown'
+const args = ['--no-docker', '--process-runtime', '--share-cpu', '2', '--share-memory', '1Gi']
+
+it.for([...new Set([lastRelease, upgradesFrom])])(
+  'starts and restarts on the data of release %s',
+  needs.faketime,
+  async (version) => {
+    const directory = await mkdtemp(path.join(tmpdir(), 'submarine-frozen-'))
+    const agent = new Agent('host-1', directory, args)
+    onTestFinished(async () => {
+      await agent.kill()
+      await endTasksIn(agent.data)
+      await rm(directory, { recursive: true, force: true, maxRetries: 10 })
+    })
+    const frozen = await extractFrozen(version, directory)
+    const clock = frozenClock(frozen)
+    const client = patientClient([agent], () => frozen.token)
+    ;[agent.tls = 0, agent.http = 0] = await freePorts(2)
+
+    await agent.start([], clock)
+    await verifyFrozen(client, agent.url, frozen)
+    // The second start reads the data that the first one has converted.
+    await agent.kill()
+    await agent.start([], clock)
+    await verifyFrozen(client, agent.url, frozen)
+  },
+)
