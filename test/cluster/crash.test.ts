@@ -1,19 +1,17 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { execFile } from 'node:child_process'
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { isAlive } from '../../agent/node/host/proc.ts'
 import { findNode } from '../../cli/node24.js'
 import { type Experiment, ProblemError } from '../../contract/index.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
-import { eventually, Lab } from './lab.ts'
+import { eventually, type Lab } from './lab.ts'
 import { sharedLab } from './shared-lab.ts'
 
-let lab: Lab | undefined
-afterEach(async () => {
-  await lab?.stop()
-  lab = undefined
-})
+const cluster = sharedLab()
 
 /** Returns a job that prints ten numbers per second and then writes an output file. */
 const counting = (to: number, name = 'counting') => ({
@@ -22,6 +20,23 @@ const counting = (to: number, name = 'counting') => ({
   resources: 'cpu=1, memory=64Mi',
 })
 const numbers = (to: number) => Array.from({ length: to }, (_, at) => String(at + 1))
+
+/** Starts a job like `counting` that runs until `release` is called, so that it cannot end before a crash. */
+async function startCounter(testLab: Lab) {
+  const gate = join(testLab.folder, randomUUID())
+  const { id } = await testLab.submit({
+    ...counting(0),
+    command: `i=0; until [ -e ${gate} ]; do i=$((i+1)); echo $i; sleep 0.1; done; echo total $i; echo done > $SUBMARINE_OUTPUT/end.txt`,
+  })
+  const { tasks } = await testLab.until(id, ({ state }) => state === 'Running')
+  await eventually('some lines', async () => (await testLab.logOf(id)).length > 3)
+  return { id, agent: testLab.agentOf(tasks[0]?.node ?? null), release: () => writeFile(gate, '') }
+}
+
+async function expectWholeLog(testLab: Lab, id: string): Promise<void> {
+  const log = await testLab.logOf(id)
+  expect(log).toEqual([...numbers(log.length - 1), `total ${log.length - 1}`])
+}
 
 /** Runs the CLI against a single agent. */
 async function cli(
@@ -33,31 +48,29 @@ async function cli(
   return promisify(execFile)(findNode(), [cliEntry, ...args], { env })
 }
 
-async function eventCodes(cluster: Lab, id: string): Promise<string[]> {
-  return (await cluster.client().call('experiments.events', { params: { experiment: id } })).items.map(
+async function eventCodes(testLab: Lab, id: string): Promise<string[]> {
+  return (await testLab.client().call('experiments.events', { params: { experiment: id } })).items.map(
     ({ code }) => code,
   )
 }
 
 describe('agent crashes (kill -9)', () => {
-  const cluster = sharedLab()
-
   it('finishes a running experiment exactly once when the leader is killed', async () => {
     const testLab = await cluster()
     // First fit places the task on host-1. The test needs a different node as the leader.
-    const { id } = await testLab.submit(counting(60))
-    const running = await testLab.until(id, ({ state }) => state === 'Running')
-    const node = running.tasks[0]?.node ?? null
+    const { id, agent, release } = await startCounter(testLab)
     let leader = await testLab.leader()
-    if (testLab.agentOf(node) === leader) {
+    if (agent === leader) {
       await leader.kill()
-      await leader.start()
-      leader = await testLab.leader()
+      // A node that restarts before the election could win it again.
+      await eventually('another node leads', async () => (leader = await testLab.leader()) !== agent)
+      await agent.start()
     }
     await leader.kill()
+    await release()
     const done = await testLab.ended(id)
     expect(done.state).toBe('Succeeded')
-    expect(await testLab.logOf(id)).toEqual(numbers(60))
+    await expectWholeLog(testLab, id)
     const codes = await eventCodes(testLab, id)
     expect(codes.filter((code) => code === 'experiment.succeeded')).toHaveLength(1)
     expect(codes.filter((code) => code === 'task.placed')).toHaveLength(1)
@@ -65,27 +78,27 @@ describe('agent crashes (kill -9)', () => {
 
   it("keeps a task's process running, with no gap in its log, when its agent is killed", async () => {
     const testLab = await cluster()
-    const { id } = await testLab.submit(counting(50))
-    const running = await testLab.until(id, ({ state }) => state === 'Running')
-    const agent = testLab.agentOf(running.tasks[0]?.node ?? null)
-    await eventually('some lines', async () => (await testLab.logOf(id)).length > 3)
+    const { id, agent, release } = await startCounter(testLab)
     await agent.kill()
     await agent.start()
+    const { length } = await testLab.logOf(id)
+    await eventually('more lines', async () => (await testLab.logOf(id)).length > length)
+    await release()
     const done = await testLab.ended(id)
     expect(done).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1, exit_code: 0 }] })
-    expect(await testLab.logOf(id)).toEqual(numbers(50))
+    await expectWholeLog(testLab, id)
     expect((await eventCodes(testLab, id)).filter((code) => code === 'task.succeeded')).toHaveLength(1)
   })
 
   it("serves a finished task's log, metrics and files from a replica after its node dies", async () => {
     const testLab = await cluster()
-    const { id } = await testLab.submit(counting(40))
-    const running = await testLab.until(id, ({ state }) => state === 'Running')
+    const { id, agent, release } = await startCounter(testLab)
     const points = [{ key: 'loss', value: 0.5, step: 1 }]
     await testLab.client().call('experiments.log_metrics', { params: { experiment: id }, body: { points } })
+    await release()
     await testLab.ended(id)
-    await testLab.agentOf(running.tasks[0]?.node ?? null).kill()
-    expect(await testLab.logOf(id)).toEqual(numbers(40))
+    await agent.kill()
+    await expectWholeLog(testLab, id)
     const { series } = await testLab.client().call('experiments.metrics', { params: { experiment: id } })
     expect(series[0]?.points.map(([step, value]) => [step, value])).toEqual([[1, 0.5]])
     const params = { experiment: id, task: `${id}-worker-0`, path: 'end.txt' }
@@ -96,8 +109,7 @@ describe('agent crashes (kill -9)', () => {
     const testLab = await cluster()
     const first = await testLab.ended((await testLab.submit(counting(5, 'first'))).id)
     const points = numbers(20).map((step) => ({ key: 'loss', value: 1 / Number(step), step: Number(step) }))
-    const running = await testLab.submit(counting(100, 'running'))
-    await testLab.until(running.id, ({ state }) => state === 'Running')
+    const running = await startCounter(testLab)
     const logged = await testLab
       .client()
       .call('experiments.log_metrics', { params: { experiment: running.id }, body: { points } })
@@ -114,7 +126,8 @@ describe('agent crashes (kill -9)', () => {
     await Promise.all(testLab.agents.map((agent) => agent.start()))
 
     await testLab.ready()
-    expect(await testLab.get(first.id)).toEqual(first)
+    // The replicas of a node that was slow to start are not counted for a moment.
+    await expect.poll(() => testLab.get(first.id)).toEqual(first)
     expect(await eventCodes(testLab, first.id)).toEqual(events)
     expect(await testLab.logOf(first.id)).toEqual(numbers(5))
     const params = { experiment: first.id, task: `${first.id}-worker-0`, path: 'end.txt' }
@@ -123,9 +136,10 @@ describe('agent crashes (kill -9)', () => {
       .client()
       .call('experiments.metrics', { params: { experiment: running.id } })
     expect(series[0]?.points).toHaveLength(20)
+    await running.release()
     const done = await testLab.ended(running.id)
     expect(done).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
-    expect(await testLab.logOf(running.id)).toEqual(numbers(100))
+    await expectWholeLog(testLab, running.id)
   })
 
   it('creates one experiment when a POST is retried with its idempotency key after a failover', async () => {
@@ -147,14 +161,16 @@ describe('agent crashes (kill -9)', () => {
 
 describe('loss of quorum', () => {
   it('a cluster without a quorum rejects writes, but serves local reads and keeps tasks running', async () => {
-    const testLab = (lab = await Lab.start())
+    const testLab = await cluster()
     const first = await testLab.submit(counting(1))
     await testLab.ended(first.id)
-    const { id } = await testLab.submit(counting(80, 'through-it'))
-    const running = await testLab.until(id, ({ state }) => state === 'Running')
-    const survivor = testLab.agentOf(running.tasks[0]?.node ?? null)
+    const { id, agent: survivor, release } = await startCounter(testLab)
     const others = testLab.agents.filter((agent) => agent !== survivor)
     const quorumLostAt = performance.now()
+    // A consistent read brings the survivor's state up to date.
+    await expect
+      .poll(() => testLab.client(survivor).call('experiments.get', { params: { experiment: id } }))
+      .toMatchObject({ state: 'Running' })
     await Promise.all(others.map((agent) => agent.kill()))
     const survivorClient = testLab.client(survivor)
     const local = (path: string) =>
@@ -197,8 +213,9 @@ describe('loss of quorum', () => {
     expect(stdout).toContain('Succeeded')
     expect(stderr).toMatch(/^Local state as of \d+s ago\.$/m)
 
-    const [process] = await survivor.processes()
+    const process = (await survivor.processes()).find(isAlive)
     if (!process) throw new Error('expected the task to run as a process')
+    await release()
     await eventually('its task ends meanwhile', () => !isAlive(process))
     expect(((await (await local(`/experiments/${id}`)).json()) as Experiment).state).toBe('Running')
     await Promise.all(others.map((agent) => agent.start()))
@@ -208,7 +225,7 @@ describe('loss of quorum', () => {
     const codes = await eventCodes(testLab, id)
     expect(codes.filter((code) => code === 'task.succeeded')).toHaveLength(1)
     expect(codes.filter((code) => code === 'task.placed')).toHaveLength(1)
-    expect(await testLab.logOf(id)).toEqual(numbers(80))
+    await expectWholeLog(testLab, id)
     const { items } = await testLab.client().call('experiments.list', { query: { name: 'lost' } })
     // Writes with an unknown outcome may have been applied, but never twice.
     expect(new Set(items.map((each) => each.id)).size).toBe(items.length)
@@ -221,17 +238,21 @@ describe('loss of quorum', () => {
 
 describe('address changes', () => {
   it('reconnects a node whose address has changed', async () => {
-    const testLab = (lab = await Lab.start())
+    const testLab = await cluster()
     const [, two] = testLab.agents
     if (!two) throw new Error('expected a second agent')
     await two.kill()
     await testLab.newPorts([two])
     await two.start()
+    await eventually('the state has the new address', async () => {
+      const { address } = await testLab.client().call('nodes.get', { params: { node: two.node } })
+      return address === `127.0.0.1:${two.tls}`
+    })
     await testLab.ready()
   })
 
   it('reconnects all nodes with one set-peer command after all addresses have changed', async () => {
-    const testLab = (lab = await Lab.start())
+    const testLab = await cluster()
     const { id } = await testLab.submit(counting(1))
     await testLab.ended(id)
     for (const agent of testLab.agents) await agent.kill('SIGTERM')

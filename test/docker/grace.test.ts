@@ -1,5 +1,5 @@
 // A trainer gets its grace period, however it was started and for whichever reason it is stopped.
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
@@ -12,6 +12,7 @@ import { type Engine, startEngine } from './engine.ts'
 const project = {
   'train.py': trainer,
   'train.sh': '#!/bin/bash\npython3 train.py\necho next\n',
+  'stubborn.sh': `python3 -uc 'import signal; signal.signal(15, signal.SIG_IGN); print("up"); signal.pause()'\necho next\n`,
   'seeds.sh': 'for seed in 1 2; do ./train.sh; done\necho next\n',
   'trap.sh': `trap 'kill $!; wait; exit' TERM\npython3 train.py &\nwait\necho next\n`,
   'entrypoint.sh': '#!/bin/sh\n"$@"\necho next\n',
@@ -100,7 +101,7 @@ function testRuntime(names: string[], ...options: string[]): void {
   })
 
   it('says that a task was killed after its grace period', async () => {
-    const id = await submit(...options, '--grace', '1s', '--', 'bash', 'train.sh')
+    const id = await submit(...options, '--grace', '1s', '--', 'bash', 'stubborn.sh')
     await untilUp(id)
     await stop([id])
     await lab.ended(id)
@@ -126,11 +127,16 @@ function testRuntime(names: string[], ...options: string[]): void {
 describe('the grace period in a container', allOf(needs.engine, needs.faketime), () => {
   let engine: Engine
   const clock = () => path.join(root, 'clock')
+  /** Replaces the file in one step, so that the agent never reads an empty one. */
+  async function setClock(offset: string): Promise<void> {
+    await writeFile(`${clock()}.new`, offset)
+    await rename(`${clock()}.new`, clock())
+  }
 
   beforeAll(async () => {
     engine = await startEngine({ root })
     await loadBaseImage(engine.docker)
-    await writeFile(clock(), '+0')
+    await setClock('+0')
     const env = {
       LD_PRELOAD: faketime,
       FAKETIME_TIMESTAMP_FILE: clock(),
@@ -179,11 +185,11 @@ describe('the grace period in a container', allOf(needs.engine, needs.faketime),
   it('saves a checkpoint when the job is preempted', async () => {
     const ids = await start(few, '--priority', 'low')
     // A task that has just started is protected from preemption.
-    await writeFile(clock(), '+11m')
+    await setClock('+11m')
     const urgent = await submit('--cpu', '2', '--priority', 'high', '--', 'sleep', '600')
     for (const id of ids) await lab.until(id, ({ tasks: [task] }) => !!(task?.evict ?? task?.past?.[0]))
     // The agent reads the engine's events up to its own time, so the two clocks must agree again.
-    await writeFile(clock(), '+0')
+    await setClock('+0')
     await expectSaved(ids, 'preempted')
     await discard([...ids, urgent])
   })

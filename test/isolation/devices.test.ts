@@ -4,12 +4,12 @@ import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { baseImageTag, openBaseImage } from '../../agent/api/images/base-image.ts'
+import { baseImageTag } from '../../agent/api/images/base-image.ts'
 import { savedArchive, tarOf } from '../../agent/api/testing/image-archives.ts'
 import { type Experiment, isFinal } from '../../contract/index.ts'
-import { eventually } from '../cluster/lab.ts'
 import { type Site, startSite, succeeded } from '../interop/image-builds/site.ts'
 import { allOf, needs } from '../setup/needs.ts'
+import { shellLayer } from './hostile-lab.ts'
 
 const secret = 'the content of the disk'
 const output = (program: string, ...args: string[]) =>
@@ -27,8 +27,9 @@ describe('device files in containers', allOf(needs.engine, needs.loopDisks), () 
     const directory = await site.directoryWith({ disk: secret.padEnd(4096) })
     disk = output('losetup', '--find', '--show', path.join(directory, 'disk'))
     numbers = (await readFile(`/sys/block/${path.basename(disk)}/dev`, 'utf8')).trim().split(':')
-    await openBaseImage(directory)
-    system = await readFile(path.join(directory, 'layer.tar'))
+    // The image is small, because a node reads all of it in the search for devices.
+    system = await shellLayer()
+    await imported([], {}, 'ana/shell')
   })
   afterAll(async () => {
     if (disk) output('losetup', '--detach', disk)
@@ -44,12 +45,12 @@ describe('device files in containers', allOf(needs.engine, needs.loopDisks), () 
     })
   }
 
-  async function imported(layers: Buffer[], config = {}): Promise<string> {
+  async function imported(layers: Buffer[], config = {}, name = 'ana/own'): Promise<string> {
     const file = path.join(site.hosts.directory, 'image.tar')
     const architecture = process.arch === 'x64' ? 'amd64' : process.arch
     await writeFile(file, savedArchive([{ architecture, layers: [system, ...layers], config }]))
-    await succeeded(site.ana(['image', 'import', file, '--name', 'ana/own']))
-    return 'ana/own'
+    await succeeded(site.ana(['image', 'import', file, '--name', name]))
+    return name
   }
 
   /** Submits work that ends in `sleep`. Returns what a host user with its UID reads from `file`, or why the work failed. */
@@ -73,8 +74,10 @@ describe('device files in containers', allOf(needs.engine, needs.loopDisks), () 
       return `The host user reads: ${read.output.join('')}`
     }
     let result = ''
-    await eventually('the work sleeps or has failed', async () => (result = await tryToRead()))
-    await eventually('the work has ended', async () => isFinal((await status()).state))
+    // Frequent polls with the CLI would slow down the build.
+    const patience = { interval: 300, timeout: 120_000 }
+    await expect.poll(async () => (result ||= await tryToRead()), patience).not.toBe('')
+    await expect.poll(async () => isFinal((await status()).state), patience).toBe(true)
     return result
   }
 
@@ -102,7 +105,7 @@ describe('device files in containers', allOf(needs.engine, needs.loopDisks), () 
   })
 
   test('stops an attack with a device in an archive that ADD unpacks', async () => {
-    const Dockerfile = `FROM ${baseImageTag}\nRUN true\nADD files.tgz /opt/\n${sleeping}`
+    const Dockerfile = `FROM ana/shell\nRUN true\nADD files.tgz /opt/\n${sleeping}`
     const build = await building(Dockerfile, await archiveOf('disk d', '--gzip'))
     expect(await attack('/opt/d', build)).toContain('device file /opt/d,')
   })
@@ -112,7 +115,7 @@ describe('device files in containers', allOf(needs.engine, needs.loopDisks), () 
     for (const args of [
       running(image),
       await building(`FROM ${image}\n${sleeping}`),
-      await building(`FROM ${baseImageTag}\nRUN true\nCOPY --from=${image} /opt /opt\n${sleeping}`),
+      await building(`FROM ana/shell\nRUN true\nCOPY --from=${image} /opt /opt\n${sleeping}`),
     ])
       expect.soft(await attack('/opt/d', args)).toContain('device file /opt/d,')
   })

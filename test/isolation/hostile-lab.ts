@@ -113,7 +113,7 @@ export class HostileLab {
 }
 
 /** A few of this machine's programs with their libraries, and a /tmp: 4 MB that any engine can run. */
-async function shellLayer(): Promise<Buffer> {
+export async function shellLayer(): Promise<Buffer> {
   const script = `programs=$(for name in sh cat mkdir rm sleep fallocate head ln mkfifo sha256sum truncate; do echo /bin/$name; done)
     libraries=$(ldd $programs | grep -o '/[^ :]* (' | cut -d' ' -f1 | sort -u)
     tar -ch --no-recursion $programs $libraries /tmp`
