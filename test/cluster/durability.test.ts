@@ -6,7 +6,15 @@ import { layerOf, savedArchive } from '../../agent/api/testing/image-archives.ts
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { needs } from '../setup/needs.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
-import { destroy, fullyReplicated, replicaFiles, type Seeded, seedData, verifyData } from './stored-data.ts'
+import {
+  destroy,
+  fullyReplicated,
+  replicaFiles,
+  type Seeded,
+  seedData,
+  storedBytes,
+  verifyData,
+} from './stored-data.ts'
 
 let lab: Lab
 let seeded: Seeded[]
@@ -51,10 +59,13 @@ it('re-replicates data automatically when two of five hosts are destroyed in tur
   second = lab.agentOf(worst?.id ?? null)
   await fullyReplicated(lab)
   // The second failure tests only some of the new replicas, so the files on the disks are counted too.
-  for (const content of seeded.flatMap(({ text }) => [`score ${text}`, `weights ${text}`, `plot ${text}`])) {
-    const files = await replicaFiles(lab, 'blobs', hash('sha256', content))
-    expect(files.length, `replicas of "${content}"`).toBeGreaterThanOrEqual(2)
-  }
+  const disks = await Promise.all(lab.agents.filter(({ running }) => running).map(storedBytes))
+  for (const { text } of seeded)
+    for (const kind of ['log', 'score', 'large', 'plot'])
+      expect(
+        disks.filter((disk) => disk.includes(`${kind} ${text}`)).length,
+        `replicas of ${kind}`,
+      ).toBeGreaterThanOrEqual(2)
   await destroy(second)
   await verifyData(lab.client(), seeded)
 })

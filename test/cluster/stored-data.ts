@@ -1,6 +1,6 @@
 // Fills a cluster with stored data, and checks that all of it can still be read.
 import { hash, randomBytes } from 'node:crypto'
-import { readdir, rm } from 'node:fs/promises'
+import { glob, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { layerOf, savedArchive } from '../../agent/api/testing/image-archives.ts'
@@ -14,6 +14,8 @@ export interface Seeded {
   readonly text: string
   readonly experiment: string
   readonly run: string
+  /** The number of lines of an output that is too large for a pack. The frozen data up to 0.3 has no such file. */
+  readonly largeLines?: number
 }
 
 const notebookOf = (text: string, version: number) => emptyNotebook.replace('Python 3', `${text} ${version}`)
@@ -26,9 +28,10 @@ async function seedThrough(lab: Lab, agent: Agent): Promise<Seeded> {
   const client = patientClient([agent], () => lab.token)
   const name = `of-${agent.name}`
   const text = randomBytes(16).toString('hex')
+  const largeLines = 30_000
   const { id: experiment } = await lab.submit({
     name,
-    command: `echo log ${text}; cd $SUBMARINE_OUTPUT; printf 'weights ${text}' > model.pt; printf 'score ${text}' > score`,
+    command: `echo log ${text}; cd $SUBMARINE_OUTPUT; printf 'weights ${text}' > model.pt; printf 'score ${text}' > score; seq -f 'large ${text} %g' ${largeLines} > large`,
     resources: 'cpu=1, memory=64Mi',
     constraints: [{ attribute: 'node', operator: '=', values: [agent.name] }],
   })
@@ -55,14 +58,14 @@ async function seedThrough(lab: Lab, agent: Agent): Promise<Seeded> {
   await client.raw('runs.upload', { params: { run }, query: { path: 'plot' } }, new Blob([`plot ${text}`]))
   const image = savedArchive([{ names: [`${name}:1`], layers: [layerOf(text)] }])
   await client.raw('images.import', {}, new Blob([new Uint8Array(image)]))
-  return { name, text, experiment, run }
+  return { name, text, experiment, run, largeLines }
 }
 
 /** Reads everything back and compares it. Images, which have no download, are checked by their replica count. */
 export async function verifyData(client: Client, seeded: readonly Seeded[]): Promise<void> {
   const expectText = async (response: Promise<Response>, text: string) =>
     expect(await (await response).text()).toBe(text)
-  for (const { name, text, experiment, run } of seeded) {
+  for (const { name, text, experiment, run, largeLines } of seeded) {
     const log = await Array.fromAsync(client.events('experiments.logs', { params: { experiment } }))
     expect(log.map(({ data }) => data.text)).toContain(`log ${text}`)
     await expectText(
@@ -73,6 +76,13 @@ export async function verifyData(client: Client, seeded: readonly Seeded[]): Pro
       client.raw('models.download', { params: { model: name, version: '1' }, query: { path: 'model.pt' } }),
       `weights ${text}`,
     )
+    if (largeLines) {
+      const large = await client.raw('experiments.artifact', {
+        params: { experiment, task: 'worker-0', path: 'large' },
+      })
+      const lines = Array.from({ length: largeLines }, (_, at) => `large ${text} ${at + 1}\n`)
+      expect(hash('sha256', await large.text())).toBe(hash('sha256', lines.join('')))
+    }
     for (const version of [1, 2])
       await expectText(
         client.raw('notebooks.content', { params: { notebook: `${name}@${version}` } }),
@@ -101,6 +111,13 @@ export const fullyReplicated = (lab: Lab): Promise<void> =>
     async () => (await lab.client().call('cluster.replication', {})).state === 'replicated',
     120,
   )
+
+/** Returns the concatenated blobs and streams on an agent's disk, whatever the cluster has recorded about them. */
+export async function storedBytes({ data }: Agent): Promise<Buffer> {
+  const files = await Array.fromAsync(glob(join(data, '{blobs,streams}/*/*')))
+  // A temporary file can disappear meanwhile.
+  return Buffer.concat(await Promise.all(files.map((file) => readFile(file).catch(() => Buffer.alloc(0)))))
+}
 
 /** Returns the paths of the stored files with this ending, on all running agents. */
 export async function replicaFiles(lab: Lab, store: 'blobs' | 'streams', ending: string): Promise<string[]> {

@@ -72,6 +72,8 @@ describe('the surviving node of two', needs.engine, () => {
   })
 
   it('serves lists, logs, files and shells after its agent was killed, and marks them as stale', async () => {
+    // The state is written to disk with a short delay, which has passed when the node misses its leader.
+    await expect.poll(() => cli(['logs', 'train']), { timeout: 60_000 }).toMatchObject({ stderr: stale })
     await survivor.kill()
     await survivor.start()
     // The node waits 30 seconds for a second replica of the results. That time passes during the next tests.
