@@ -2,7 +2,7 @@ import { defineConfig } from 'vitest/config'
 import { SkipReport } from './test/setup/skips.ts'
 
 /** Slow or peripheral system tests, which `npm run test:system` runs only with `--full` or a filter. */
-const extended = [
+export const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
   'test/cluster/{addresses,attempts,certificates,gateway,members,outputs}.test.ts',
   'test/cluster/{recovery,refusal,remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',

@@ -6,13 +6,15 @@ on:
     branches: [main]
     tags: ['v*']
   pull_request:
+  schedule:
+    - cron: '17 2 * * 6'
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 defaults:
@@ -40,10 +42,18 @@ jobs:
               xvfb-run --server-args '-ac -screen 0 1440x900x24' npm run smoke:electron -- --required
     runs-on: ubuntu-24.04
     timeout-minutes: 100
-    steps:
+    env:
+      SCRIPT: ${{ matrix.script }}
+    steps: &on-debian
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          # The upgrade suite builds the previous release from its commit.
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          cache: false
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -53,14 +63,47 @@ jobs:
       # The tests need root on Debian, and start their own Docker Engines. These need the host's cgroups, new loop
       # devices, and temporary directories that are not on overlayfs.
       - name: Run on Debian
-        env:
-          SCRIPT: ${{ matrix.script }}
         run: |
           docker run --rm --init --privileged --cgroupns host --env CI=true \
             --volume /dev:/dev --volume /tmp --volume /var/tmp \
             --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro" \
+            --volume "$(go env GOROOT):/usr/local/go:ro" \
             --volume "$PWD:/checkout:ro" \
-            node:24-bookworm bash -ec "cp -R /checkout /src; cd /src; $SCRIPT"
+            node:24-bookworm bash -ec "PATH+=:/usr/local/go/bin; cp -R /checkout /src; cd /src; $SCRIPT"
+
+  list-suites:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    outputs:
+      suites: ${{ steps.list.outputs.suites }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ^24.21.0
+          cache: npm
+      # The test job runs the first four. The kubernetes suite needs cgroup v1, which GitHub's runners do not have.
+      - id: list
+        run: |
+          suites=$(.ci/full --list | grep -vxE 'types|unit|system|electron|kubernetes' | jq -cnR '[inputs]')
+          echo "suites=$suites" >>"$GITHUB_OUTPUT"
+
+  slow:
+    name: ${{ matrix.suite }}
+    needs: list-suites
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.list-suites.outputs.suites) }}
+    runs-on: ubuntu-24.04
+    # .ci/full stops a suite after 180 minutes.
+    timeout-minutes: 200
+    env:
+      SCRIPT: trap 'cat test-results/full/*.log' EXIT; .ci/full ${{ matrix.suite }}
+    steps: *on-debian
 
   # Each run signs with a new key and discards it, so these packages are for testing, not for releases.
   agent:

@@ -1,8 +1,9 @@
 // Finds the interop suites: every directory here is one. Plain JavaScript that Node 18 can run.
 //
-// A suite's optional suite.json has these fields:
+// A suite's suite.json has these fields:
 //   description   one line for the list of suites
 //   quick         true if CI runs the suite for every change (about a minute at most)
+//   covers        prefixes of the paths for which `.ci/full --changed` runs the suite
 //   debian        the Debian packages to install first
 //   console       true if the suite needs the built console
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -11,7 +12,7 @@ import { fileURLToPath } from 'node:url'
 
 const directory = path.dirname(fileURLToPath(import.meta.url))
 
-function readSuites() {
+export function readSuites() {
   return readdirSync(directory, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map(({ name }) => {

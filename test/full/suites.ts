@@ -1,0 +1,119 @@
+// The suites of .ci/full. An interop suite names the paths that it covers in its own suite.json.
+import { globSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { extended } from '../../vitest.config.ts'
+import { readSuites } from '../interop/suites.js'
+
+export const root = path.join(import.meta.dirname, '../..')
+
+export interface Suite {
+  readonly name: string
+  /** A line for Bash. */
+  readonly command: string
+  /** The suite's own files and directories. This list and the next are empty for the steps of .ci/run. */
+  readonly files: readonly string[]
+  /** Prefixes of the product's paths whose changes the suite should check. */
+  readonly covers: readonly string[]
+}
+
+const find = (patterns: string | string[]) => globSync(patterns, { cwd: root }).sort()
+const words = (text: string) => text.trim().split(/\s+/)
+
+/** The files of the system tier that .ci/run skips, wholly or in part. */
+export const slowSystemTests = [
+  ...new Set([
+    ...find(extended),
+    ...find(['test/!(interop|unit)/**/*.test.ts', '!(node_modules)/**/*.system.test.ts']).filter((file) =>
+      /needs\.fullRun|SUBMARINE_TEST_QUICK/.test(readFileSync(path.join(root, file), 'utf8')),
+    ),
+  ]),
+]
+
+/** A slow system test belongs to the first group with a pattern that matches it. */
+const groups: Record<string, { tests: string; covers: string }> = {
+  recovery: {
+    tests:
+      'test/cluster/{crash,durability,host-crash,loss,outputs,recovery,replicas}.* test/docker/no-leader.*',
+    covers: `agent/recovery/ agent/store/ agent/cluster/ agent/controllers/node-watch/ agent/node/outputs/
+      agent/node/watch/lease/ raft/storage/`,
+  },
+  remote: {
+    tests: 'test/cluster/remote* test/e2e/computes.*',
+    covers: `agent/submitters/ agent/kinds/compute/ agent/controllers/remote agent/node/runtimes/remote/
+      container/remote/ renderer/kinds/compute/`,
+  },
+  cluster: {
+    tests: 'test/cluster/**',
+    covers: `agent/cluster/ agent/compose/ agent/controllers/ agent/peers/ agent/pki/ agent/net/ agent/gateway/
+      agent/tracking/ agent/kinds/endpoint/ agent/kinds/schedule/ agent/api/cluster/ agent/api/workloads/
+      agent/node/runtimes/process/ cli/commands/cluster/ cli/code-upload/ cli/transfer/ client/ sdk/python/`,
+  },
+  containers: {
+    tests: 'test/docker/**',
+    covers: `agent/node/ agent/api/images/ agent/api/shells/ agent/kinds/volume/ agent/kinds/model/ container/task/
+      cli/commands/experiments/ cli/copy/`,
+  },
+  isolation: {
+    tests: 'test/isolation/**',
+    covers: `agent/node/host/disk/ agent/node/host/mounts/ agent/node/watch/ agent/node/outputs/
+      agent/node/runtimes/docker/ agent/node/image-build/ agent/store/trees/`,
+  },
+  demo: { tests: 'test/e2e/demo.* resources/demo/*', covers: 'resources/demo/' },
+  desktop: {
+    tests: 'test/e2e/desktop/**',
+    covers: `main/ client/ renderer/pages/connect/ renderer/pages/hosts/ resources/console-package/ electron-builder.yml`,
+  },
+  console: { tests: 'test/e2e/**', covers: 'renderer/ agent/http/static' },
+  packaging: {
+    tests: 'test/packaging/**',
+    covers: `agent/upgrade/ agent/daemon/ agent/state/ agent/store/data-directory/ resources/agent-package/
+      resources/mini/`,
+  },
+  onboarding: { tests: 'test/onboarding/**', covers: 'onboarding/ cli/hosts/ resources/agent-package/' },
+  chaos: {
+    tests: 'test/chaos/**',
+    covers: `raft/ agent/cluster/ agent/controllers/ agent/scheduler/ agent/state/ agent/store/ agent/time/
+      agent/node/reconcile agent/node/task-runner agent/node/watch/lease/`,
+  },
+  bench: { tests: 'test/bench/**', covers: 'bench/' },
+}
+
+const groupOf = (file: string) =>
+  Object.values(groups).find(({ tests }) => words(tests).some((pattern) => path.matchesGlob(file, pattern)))
+
+const step = (name: string, command: string): Suite => ({ name, command, files: [], covers: [] })
+
+export const suites: readonly Suite[] = [
+  step('lint', 'LINT_FULL=1 npm run lint'),
+  step('types', 'npm run types'),
+  step('unit', 'npm test'),
+  step('system', 'npm run test:system'),
+  ...Object.entries(groups).map(([name, group]) => {
+    const files = slowSystemTests.filter((file) => groupOf(file) === group)
+    return { name, command: `npm run test:system -- ${files.join(' ')}`, files, covers: words(group.covers) }
+  }),
+  {
+    name: 'oldest-docker',
+    command: 'SUBMARINE_TEST_DOCKER=installed npm run test:system -- test/docker/ test/isolation/',
+    files: find('test/{docker,isolation}/*.test.ts'),
+    covers: ['agent/node/runtimes/docker/', 'agent/node/image-build/', 'agent/node/host/docker-engine'],
+  },
+  {
+    name: 'proofs',
+    command: 'npm run test:proofs',
+    files: find('test/proofs/*.test.ts'),
+    covers: ['raft/', 'agent/scheduler/', 'agent/state/rules/', 'agent/controllers/node-watch/'],
+  },
+  {
+    name: 'electron',
+    command: 'npm run smoke:electron',
+    files: find('test/electron/*.test.ts'),
+    covers: ['main/', 'resources/console-package/'],
+  },
+  ...readSuites().map(({ name, covers = [] }) => ({
+    name,
+    command: `npm run test:interop -- ${name}`,
+    files: [`test/interop/${name}/`, ...find(`test/interop/${name}/**/*.test.ts`)],
+    covers,
+  })),
+]

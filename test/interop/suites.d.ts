@@ -1,0 +1,1 @@
+export function readSuites(): { name: string; covers?: string[] }[]
