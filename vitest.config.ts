@@ -3,15 +3,16 @@ import { SkipReport } from './test/setup/skips.ts'
 
 /** Slow or peripheral system tests, which `npm run test:system` runs only with `--full` or a filter. */
 export const extended = [
+  'resources/demo/train.system.test.ts',
   'test/{bench,chaos,onboarding}/**/*.test.ts',
   'test/cluster/{addresses,attempts,certificates,gateway,members,outputs}.test.ts',
   'test/cluster/{recovery,refusal,remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
   'test/docker/{abandoned,attach,base-image,engine,exec,failures,image-archives,image-setup,images}.test.ts',
   'test/docker/{logs,models,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
-  'test/e2e/{accessibility,computes,data,files,flows,images,members,mirror,model-calls}.test.ts',
+  'test/e2e/{accessibility,computes,data,files,flows,https,images,members,mirror,model-calls}.test.ts',
   'test/e2e/{retention,run-media,serving,tenants,terminal,users}.test.ts',
-  'test/e2e/desktop/{accessibility,around,double,failures,first-minutes,package}.test.ts',
+  'test/e2e/desktop/*.test.ts',
   'test/isolation/{abuse,stalls}.test.ts',
   'test/packaging/{agent-bundle,mini,upgrade}.test.ts',
 ]

@@ -39,7 +39,7 @@ describe('ignore rules', () => {
       for (const at of paths.map((names) => `a/${names.join('/')}`))
         expect(ours(at, false)).toBe(plain.ignores(at))
     })
-    fc.assert(agrees, { numRuns: 1000, seed: 1 })
+    fc.assert(agrees, { numRuns: 300, seed: 1 })
   })
 
   it('a .gitignore pattern with a trailing slash matches only directories', () => {

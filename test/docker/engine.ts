@@ -24,7 +24,8 @@ export const defaultDocker: DockerVersion =
     ? 'installed'
     : 'current'
 
-const currentDocker = () =>
+/** Returns the directory with the programs of the current Docker. The first call downloads them. */
+export const currentDocker = (): Promise<string> =>
   debianPrograms(
     'testing',
     ['docker.io', 'containerd', 'runc', 'libseccomp2'],

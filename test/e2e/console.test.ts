@@ -75,7 +75,7 @@ describe('the console', needs.chromium, () => {
     return opened
   }
 
-  it('the web console shows the documentation, with images, anchors and search', async () => {
+  it('the web console shows the documentation, with images, anchors and search', needs.fullRun, async () => {
     const { page } = await at('/models', 'Models')
     const article = page.getByRole('article')
     const topOf = async (name: string) =>
@@ -201,7 +201,7 @@ describe('the console', needs.chromium, () => {
     expect(sent).toEqual([1, 0])
   })
 
-  it("shows the git commit and the uncommitted changes of an experiment's code", async () => {
+  it("shows the git commit and the uncommitted changes of an experiment's code", needs.fullRun, async () => {
     const client = lab.client()
     const diff = Buffer.from('-lr = 1\n+lr = 2\n')
     const { sha256: upload } = await uploadTree({
@@ -362,63 +362,67 @@ describe('the console', needs.chromium, () => {
     await lab.ended(id)
   })
 
-  it("edits an experiment's description and tags, and deletes several experiments at once", async () => {
-    const ids: string[] = []
-    for (const name of ['note-1', 'note-2']) {
-      const { id } = await lab.submit({ ...long(name), command: 'true', tags: ['from-spec'] })
-      await lab.ended(id)
-      ids.push(id)
-    }
-    const [first = ''] = ids
-    const { page } = await at(`/experiments/${first}`, 'note-1')
-    const main = page.getByRole('main')
-    const dialog = page.getByRole('dialog')
-    const edit = main.getByRole('button', { name: 'Edit description and tags' })
-    await edit.click()
-    await dialog.getByLabel('Description').fill('The one with\nmore data')
-    await dialog.getByLabel('Tags').fill('=1e-3')
-    await dialog.getByText(/expected KEY=VALUE/).waitFor()
-    await dialog.getByLabel('Tags').fill('lr=1e-3\nbest=no')
-    // A concurrent change to the tags is preserved.
-    await lab
-      .client()
-      .call('experiments.edit', { params: { experiment: first }, body: { tags: { by: 'ana' } } })
-    await dialog.getByRole('button', { name: 'Save' }).click()
-    await main.getByText('lr=1e-3').waitFor()
-    await main.getByText('by=ana').waitFor()
-    await main.getByText(/The one with\s+more data/).waitFor()
-    await edit.click()
-    await dialog.getByLabel('Tags').fill('by=ana\nbest=yes')
-    // Descriptions cannot be merged, so the dialog warns about a concurrent change.
-    await dialog.getByLabel('Description').fill('Mine')
-    await lab
-      .client()
-      .call('experiments.edit', { params: { experiment: first }, body: { description: 'Theirs' } })
-    await dialog.getByText(/changed the description to “Theirs”/).waitFor()
-    await dialog.getByLabel('Description').fill('The one with\nmore data')
-    await dialog.getByRole('button', { name: 'Save' }).click()
-    await main.getByText('best=yes').waitFor()
-    expect(await lab.get(first)).toMatchObject({
-      description: 'Theirs',
-      tags: { by: 'ana', best: 'yes' },
-      spec: { tags: ['from-spec'] },
-    })
+  it(
+    "edits an experiment's description and tags, and deletes several experiments at once",
+    needs.fullRun,
+    async () => {
+      const ids: string[] = []
+      for (const name of ['note-1', 'note-2']) {
+        const { id } = await lab.submit({ ...long(name), command: 'true', tags: ['from-spec'] })
+        await lab.ended(id)
+        ids.push(id)
+      }
+      const [first = ''] = ids
+      const { page } = await at(`/experiments/${first}`, 'note-1')
+      const main = page.getByRole('main')
+      const dialog = page.getByRole('dialog')
+      const edit = main.getByRole('button', { name: 'Edit description and tags' })
+      await edit.click()
+      await dialog.getByLabel('Description').fill('The one with\nmore data')
+      await dialog.getByLabel('Tags').fill('=1e-3')
+      await dialog.getByText(/expected KEY=VALUE/).waitFor()
+      await dialog.getByLabel('Tags').fill('lr=1e-3\nbest=no')
+      // A concurrent change to the tags is preserved.
+      await lab
+        .client()
+        .call('experiments.edit', { params: { experiment: first }, body: { tags: { by: 'ana' } } })
+      await dialog.getByRole('button', { name: 'Save' }).click()
+      await main.getByText('lr=1e-3').waitFor()
+      await main.getByText('by=ana').waitFor()
+      await main.getByText(/The one with\s+more data/).waitFor()
+      await edit.click()
+      await dialog.getByLabel('Tags').fill('by=ana\nbest=yes')
+      // Descriptions cannot be merged, so the dialog warns about a concurrent change.
+      await dialog.getByLabel('Description').fill('Mine')
+      await lab
+        .client()
+        .call('experiments.edit', { params: { experiment: first }, body: { description: 'Theirs' } })
+      await dialog.getByText(/changed the description to “Theirs”/).waitFor()
+      await dialog.getByLabel('Description').fill('The one with\nmore data')
+      await dialog.getByRole('button', { name: 'Save' }).click()
+      await main.getByText('best=yes').waitFor()
+      expect(await lab.get(first)).toMatchObject({
+        description: 'Theirs',
+        tags: { by: 'ana', best: 'yes' },
+        spec: { tags: ['from-spec'] },
+      })
 
-    const list = new ExperimentsPage(page)
-    await list.go('Experiments')
-    await main.getByRole('row', { name: 'note-1' }).getByText('by=ana').waitFor()
-    for (const name of ['note-1', 'note-2'])
-      await main.getByRole('checkbox', { name: `Select ${name}` }).check()
-    await main.getByRole('button', { name: 'Delete 2' }).click()
-    await dialog.getByText(/cannot be undone/).waitFor()
-    await dialog.getByRole('button', { name: 'Delete' }).click()
-    await expect
-      .poll(async () => (await list.names()).filter((name) => name.startsWith('note-')), soon)
-      .toEqual([])
-    for (const id of ids) await expect(lab.get(id)).rejects.toMatchObject({ code: 'not_found' })
-  })
+      const list = new ExperimentsPage(page)
+      await list.go('Experiments')
+      await main.getByRole('row', { name: 'note-1' }).getByText('by=ana').waitFor()
+      for (const name of ['note-1', 'note-2'])
+        await main.getByRole('checkbox', { name: `Select ${name}` }).check()
+      await main.getByRole('button', { name: 'Delete 2' }).click()
+      await dialog.getByText(/cannot be undone/).waitFor()
+      await dialog.getByRole('button', { name: 'Delete' }).click()
+      await expect
+        .poll(async () => (await list.names()).filter((name) => name.startsWith('note-')), soon)
+        .toEqual([])
+      for (const id of ids) await expect(lab.get(id)).rejects.toMatchObject({ code: 'not_found' })
+    },
+  )
 
-  it('compares the parameters, best metrics and charts of experiments', async () => {
+  it('compares the parameters, best metrics and charts of experiments', needs.fullRun, async () => {
     const losses = { 'lr-low': [3, 2, 1], 'lr-high': [3, 2.5, 2.8] }
     const ids: string[] = []
     for (const [name, values] of Object.entries(losses)) {
@@ -512,7 +516,7 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => name.inputValue(), soon).toBe('')
   })
 
-  it('the web console retains list filters across back and forward navigation', async () => {
+  it('the web console retains list filters across back and forward navigation', needs.fullRun, async () => {
     const ended = await lab.submit({ ...long('gone-well'), command: 'true' })
     const failed = await lab.submit({ ...long('gone-wrong'), command: 'exit 3' })
     await lab.ended(ended.id)
@@ -658,92 +662,96 @@ describe('the console', needs.chromium, () => {
     await page.getByText('No matching events').waitFor()
   })
 
-  it('shows pending jobs with their reasons, and edits queues, quotas and reservations', async () => {
-    const { id } = await lab.submit({
-      ...long('needs-all'),
-      resources: 'cpu=1, memory=64Mi',
-      queue: 'default',
-    })
-    const opened = await at('/queue', 'Queue')
-    const { page } = opened
-    opened.expect(/status of 400.*\/queues\/night$/)
-    const main = page.getByRole('main')
-    const tab = (name: string) => main.getByRole('tab', { name }).click()
-    const api = lab.client()
-    await api.call('experiments.stop', { params: { experiment: id } })
+  it(
+    'shows pending jobs with their reasons, and edits queues, quotas and reservations',
+    needs.fullRun,
+    async () => {
+      const { id } = await lab.submit({
+        ...long('needs-all'),
+        resources: 'cpu=1, memory=64Mi',
+        queue: 'default',
+      })
+      const opened = await at('/queue', 'Queue')
+      const { page } = opened
+      opened.expect(/status of 400.*\/queues\/night$/)
+      const main = page.getByRole('main')
+      const tab = (name: string) => main.getByRole('tab', { name }).click()
+      const api = lab.client()
+      await api.call('experiments.stop', { params: { experiment: id } })
 
-    await tab('Queues')
-    await main.getByRole('button', { name: 'Close queue default' }).click()
-    await page.getByRole('dialog').getByRole('button', { name: 'Close queue' }).click()
-    await main.getByText('closed', { exact: true }).waitFor()
-    const submission = lab.submit(long('too-late'))
-    await expect(submission).rejects.toMatchObject({
-      errors: [{ pointer: '/queue', message: expect.stringContaining('default') as string }],
-    })
-    await main.getByRole('button', { name: 'Open queue default' }).click()
-    await main.getByText('closed', { exact: true }).waitFor({ state: 'detached' })
-    await main.getByRole('button', { name: 'New queue' }).click()
-    await page.getByRole('dialog').getByLabel('Name').fill('night')
-    await page.getByRole('dialog').getByLabel('Maximum priority').selectOption('low')
-    await page.getByRole('dialog').getByLabel('Maximum time limit').fill('12h')
-    await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
-    // The default priority exceeds the maximum. The dialog shows the error and preserves the input.
-    await page.getByRole('alert').getByText('maximum priority').waitFor()
-    await page.getByRole('dialog').getByLabel('Default priority').selectOption('low')
-    await page.getByRole('dialog').getByLabel('Nodes').fill('arch = x64')
-    await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
-    const night = main.getByRole('row').filter({ hasText: 'night' })
-    await night.getByText('arch = x64').waitFor()
-    await night.getByText('12h').waitFor()
-    await night.getByRole('button', { name: 'Delete' }).click()
-    await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
-    await night.waitFor({ state: 'detached' })
+      await tab('Queues')
+      await main.getByRole('button', { name: 'Close queue default' }).click()
+      await page.getByRole('dialog').getByRole('button', { name: 'Close queue' }).click()
+      await main.getByText('closed', { exact: true }).waitFor()
+      const submission = lab.submit(long('too-late'))
+      await expect(submission).rejects.toMatchObject({
+        errors: [{ pointer: '/queue', message: expect.stringContaining('default') as string }],
+      })
+      await main.getByRole('button', { name: 'Open queue default' }).click()
+      await main.getByText('closed', { exact: true }).waitFor({ state: 'detached' })
+      await main.getByRole('button', { name: 'New queue' }).click()
+      await page.getByRole('dialog').getByLabel('Name').fill('night')
+      await page.getByRole('dialog').getByLabel('Maximum priority').selectOption('low')
+      await page.getByRole('dialog').getByLabel('Maximum time limit').fill('12h')
+      await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
+      // The default priority exceeds the maximum. The dialog shows the error and preserves the input.
+      await page.getByRole('alert').getByText('maximum priority').waitFor()
+      await page.getByRole('dialog').getByLabel('Default priority').selectOption('low')
+      await page.getByRole('dialog').getByLabel('Nodes').fill('arch = x64')
+      await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
+      const night = main.getByRole('row').filter({ hasText: 'night' })
+      await night.getByText('arch = x64').waitFor()
+      await night.getByText('12h').waitFor()
+      await night.getByRole('button', { name: 'Delete' }).click()
+      await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
+      await night.waitFor({ state: 'detached' })
 
-    await tab('Quotas')
-    await main.getByRole('button', { name: 'New quota' }).click()
-    const dialog = page.getByRole('dialog')
-    await dialog.getByLabel('Applies to').fill('user:admin')
-    await dialog.getByLabel('Concurrent jobs').fill('1')
-    await dialog.getByLabel('Memory').fill('64Gi')
-    await dialog.getByRole('button', { name: 'Save' }).click()
-    await main.getByRole('row').getByText('admin', { exact: true }).waitFor()
-    const first = await lab.submit(long('within-quota'))
-    const held = await lab.submit(long('over-quota'))
-    await tab('Pending')
-    const row = main.getByRole('row').filter({ hasText: 'over-quota' })
-    await row.waitFor()
-    await expect.poll(() => row.innerText(), soon).toMatch(/quota/i)
-    await row.getByRole('link').click()
-    const reasons = main.getByRole('region', { name: 'Pending reason' })
-    await reasons
-      .getByText(/Quota exceeded: user admin/)
-      .first()
-      .waitFor()
-    await main.getByText(/Queue position: 1\b/).waitFor()
-    await page.goBack()
-    await tab('Quotas')
-    await main.getByRole('button', { name: 'Delete' }).click()
-    await dialog.getByRole('button', { name: 'Delete' }).click()
-    await main.getByText('No quotas').waitFor()
-    await lab.until(held.id, ({ state }) => state === 'Running')
-    for (const one of [first, held]) await api.call('experiments.stop', { params: { experiment: one.id } })
+      await tab('Quotas')
+      await main.getByRole('button', { name: 'New quota' }).click()
+      const dialog = page.getByRole('dialog')
+      await dialog.getByLabel('Applies to').fill('user:admin')
+      await dialog.getByLabel('Concurrent jobs').fill('1')
+      await dialog.getByLabel('Memory').fill('64Gi')
+      await dialog.getByRole('button', { name: 'Save' }).click()
+      await main.getByRole('row').getByText('admin', { exact: true }).waitFor()
+      const first = await lab.submit(long('within-quota'))
+      const held = await lab.submit(long('over-quota'))
+      await tab('Pending')
+      const row = main.getByRole('row').filter({ hasText: 'over-quota' })
+      await row.waitFor()
+      await expect.poll(() => row.innerText(), soon).toMatch(/quota/i)
+      await row.getByRole('link').click()
+      const reasons = main.getByRole('region', { name: 'Pending reason' })
+      await reasons
+        .getByText(/Quota exceeded: user admin/)
+        .first()
+        .waitFor()
+      await main.getByText(/Queue position: 1\b/).waitFor()
+      await page.goBack()
+      await tab('Quotas')
+      await main.getByRole('button', { name: 'Delete' }).click()
+      await dialog.getByRole('button', { name: 'Delete' }).click()
+      await main.getByText('No quotas').waitFor()
+      await lab.until(held.id, ({ state }) => state === 'Running')
+      for (const one of [first, held]) await api.call('experiments.stop', { params: { experiment: one.id } })
 
-    await tab('Reservations')
-    await main.getByRole('button', { name: 'New reservation' }).click()
-    await dialog.getByLabel('Name').fill('course')
-    await dialog.getByLabel('Reserved for').fill('user:admin')
-    await dialog.getByLabel('Nodes').selectOption({ label: 'host-3' })
-    await dialog.getByLabel('Start time').fill('2090-01-01T08:00')
-    await dialog.getByLabel('End time').fill('2090-01-02T08:00')
-    await dialog.getByRole('button', { name: 'Save' }).click()
-    await main.getByRole('row').filter({ hasText: 'course' }).getByText('host-3').waitFor()
-    await main.getByRole('button', { name: 'Delete' }).click()
-    await dialog.getByRole('button', { name: 'Delete' }).click()
-    await main.getByText('No reservations').waitFor()
+      await tab('Reservations')
+      await main.getByRole('button', { name: 'New reservation' }).click()
+      await dialog.getByLabel('Name').fill('course')
+      await dialog.getByLabel('Reserved for').fill('user:admin')
+      await dialog.getByLabel('Nodes').selectOption({ label: 'host-3' })
+      await dialog.getByLabel('Start time').fill('2090-01-01T08:00')
+      await dialog.getByLabel('End time').fill('2090-01-02T08:00')
+      await dialog.getByRole('button', { name: 'Save' }).click()
+      await main.getByRole('row').filter({ hasText: 'course' }).getByText('host-3').waitFor()
+      await main.getByRole('button', { name: 'Delete' }).click()
+      await dialog.getByRole('button', { name: 'Delete' }).click()
+      await main.getByText('No reservations').waitFor()
 
-    await page.getByRole('link', { name: 'Usage' }).click()
-    await main.getByRole('row').filter({ hasText: 'admin' }).waitFor()
-  })
+      await page.getByRole('link', { name: 'Usage' }).click()
+      await main.getByRole('row').filter({ hasText: 'admin' }).waitFor()
+    },
+  )
 
   it('the web console shows an unreachable node, the loss of the leader and the recovery', async () => {
     const [, second, third] = lab.agents

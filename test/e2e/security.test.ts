@@ -68,7 +68,7 @@ describe('the security page', needs.chromium, () => {
     expect((await policy()).root).toEqual([])
   })
 
-  it('adds and deletes a Kerberos realm', async () => {
+  it('adds and deletes a Kerberos realm', needs.fullRun, async () => {
     const page = await at('/security?tab=kerberos')
     await press(page, 'New realm')
     await page.getByRole('textbox', { name: 'Realm' }).fill('lab.example')
@@ -83,7 +83,7 @@ describe('the security page', needs.chromium, () => {
     await page.getByText('No Kerberos realms').waitFor()
   })
 
-  it('adds, tests, edits and deletes an identity provider', async () => {
+  it('adds, tests, edits and deletes an identity provider', needs.fullRun, async () => {
     const issuer = await startIssuer({ people: {}, redirectUris: ['http://127.0.0.1/none'] })
     try {
       const page = await at('/security?tab=providers')

@@ -63,7 +63,7 @@ const groups: Record<string, { tests: string; covers: string }> = {
     tests: 'test/e2e/desktop/**',
     covers: `main/ client/ renderer/pages/connect/ renderer/pages/hosts/ resources/console-package/ electron-builder.yml`,
   },
-  console: { tests: 'test/e2e/**', covers: 'renderer/ agent/http/static' },
+  console: { tests: 'test/e2e/**', covers: 'renderer/ agent/http/static agent/http/listeners agent/pki/' },
   packaging: {
     tests: 'test/packaging/**',
     covers: `agent/upgrade/ agent/daemon/ agent/state/ agent/store/data-directory/ resources/agent-package/

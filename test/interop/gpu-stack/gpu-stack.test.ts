@@ -77,14 +77,18 @@ describe("NVIDIA's container toolkit on current Docker", allOf(needs.engine, com
     },
   )
 
-  it('lets the doctor list each GPU, and then find that no kernel driver is behind it', async () => {
-    const findings = []
-    for await (const { data } of server.lab.client().events('doctor.run', { body: {} }))
-      if (data.type === 'check' && data.result.check === 'gpu') findings.push(data.result.message)
-    expect(findings.toSorted()).toEqual(
-      [0, 1, 2, 3].map((at) => `GPU ${at} (Tesla T4): /dev/nvidia${at}: ENXIO.`),
-    )
-  })
+  it(
+    'lets the doctor list each GPU, and then find that no kernel driver is behind it',
+    needs.fullRun,
+    async () => {
+      const findings = []
+      for await (const { data } of server.lab.client().events('doctor.run', { body: {} }))
+        if (data.type === 'check' && data.result.check === 'gpu') findings.push(data.result.message)
+      expect(findings.toSorted()).toEqual(
+        [0, 1, 2, 3].map((at) => `GPU ${at} (Tesla T4): /dev/nvidia${at}: ENXIO.`),
+      )
+    },
+  )
 
   it('gives a task without a GPU no device file', async () => {
     const { id } = await submit('ls /dev', 0)
@@ -102,21 +106,29 @@ describe("NVIDIA's container toolkit on current Docker", allOf(needs.engine, com
     await training.stop()
   })
 
-  it('withholds the GPUs if the specification names old libraries that still exist', async () => {
-    await server.installDriver('570.86.15', { keepsPrevious: true })
-    await untilOffered(0, /Driver\/library version mismatch/)
-    await server.generateSpec()
-    await untilOffered(4)
-  })
+  it(
+    'withholds the GPUs if the specification names old libraries that still exist',
+    needs.fullRun,
+    async () => {
+      await server.installDriver('570.86.15', { keepsPrevious: true })
+      await untilOffered(0, /Driver\/library version mismatch/)
+      await server.generateSpec()
+      await untilOffered(4)
+    },
+  )
 
-  it('withholds the GPUs if nvidia-uvm has a new device number, which only CUDA would notice', async () => {
-    await server.run('mknod -m 666 /dev/new c 509 0; mv /dev/new /dev/nvidia-uvm')
-    await untilOffered(0, /nvidia-uvm has the wrong device number/)
-    await server.generateSpec()
-    await untilOffered(4)
-  })
+  it(
+    'withholds the GPUs if nvidia-uvm has a new device number, which only CUDA would notice',
+    needs.fullRun,
+    async () => {
+      await server.run('mknod -m 666 /dev/new c 509 0; mv /dev/new /dev/nvidia-uvm')
+      await untilOffered(0, /nvidia-uvm has the wrong device number/)
+      await server.generateSpec()
+      await untilOffered(4)
+    },
+  )
 
-  it('requeues a task that finds the toolkit broken, without using a retry', async () => {
+  it('requeues a task that finds the toolkit broken, without using a retry', needs.fullRun, async () => {
     await server.run('mv /usr/bin/nvidia-cdi-hook /usr/bin/removed')
     const task = await submit('nvidia-smi -L')
     await untilOffered(0, /nvidia-cdi-hook/)

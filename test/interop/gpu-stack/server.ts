@@ -24,14 +24,19 @@ const sources = path.join(import.meta.dirname, 'driver')
 const libraries = `/usr/lib/${os.machine()}-linux-gnu`
 
 /** Builds the toolkit with the machine's Go, and returns the directory of its programs. */
-async function toolkit(): Promise<string> {
+export async function toolkit(): Promise<string> {
   const GOBIN = path.join(import.meta.dirname, '../../../node_modules/.cache/nvidia-toolkit', toolkitVersion)
   const missing = toolkitPrograms.filter((name) => !existsSync(path.join(GOBIN, name)))
   const modules = missing.map(
     (name) => `github.com/NVIDIA/nvidia-container-toolkit/cmd/${name}@${toolkitVersion}`,
   )
+  // Optimizing takes much of the build's time, and the tests run little of the code.
+  const flags = ['-gcflags=all=-N -l -dwarf=false', '-ldflags=-s -w']
   if (missing.length)
-    await exec('go', ['install', ...modules], { env: { ...process.env, GOBIN }, maxBuffer: 2 ** 26 })
+    await exec('go', ['install', ...flags, ...modules], {
+      env: { ...process.env, GOBIN, GOGC: '400', CGO_CFLAGS: '-O0' },
+      maxBuffer: 2 ** 26,
+    })
   return GOBIN
 }
 

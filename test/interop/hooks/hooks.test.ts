@@ -9,12 +9,11 @@ import { baseImageTag } from '../../../agent/api/images/base-image.ts'
 import { tarOf } from '../../../agent/api/testing/image-archives.ts'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import { allOf, commands, needs, outside } from '../../setup/needs.ts'
-import { pythonEnvironment } from '../../setup/python.ts'
 import { python } from '../tracking/mlflow-server.ts'
 import { Hosts } from '../training/hosts.ts'
+import { clientsBin } from './programs.ts'
 
-const bin =
-  pythonEnvironment('mlflow-skinny==3.18.2', 'openai==3.76.1', 'python-dotenv==1.2.5', 'wandb==0.32.0') ?? ''
+const bin = clientsBin() ?? ''
 const project = path.join(import.meta.dirname, 'project')
 
 describe(

@@ -7,9 +7,7 @@ import { baseImageTag } from '../../../agent/api/images/base-image.ts'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { Run } from '../../../contract/tracking/run.ts'
 import { launch } from '../../e2e/browser.ts'
-import { condaEnvironment } from '../../setup/conda.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
-import { pythonEnvironment } from '../../setup/python.ts'
 import { presetPack } from '../environments/packs.ts'
 import { LabPage } from '../notebooks/lab-page.ts'
 import { Comparison } from '../projects/comparison.ts'
@@ -17,10 +15,9 @@ import { quickLayouts } from '../projects/layouts.ts'
 import { exec, startProxy } from '../serving/cluster.ts'
 import { buildPythonImage, pythonImage } from '../serving/programs.ts'
 import { Hosts } from '../training/hosts.ts'
+import { digits, digitsBin, pytorchPrefix } from './programs.ts'
 
 const here = import.meta.dirname
-const digits = path.join(here, '../../../examples/digits')
-const requirements = readFileSync(path.join(digits, 'requirements.txt'), 'utf8').trim().split('\n')
 const programs = allOf(needs.engine, needs.chromium, commands('micromamba'))
 
 describe('main features', { ...programs, timeout: 900_000 }, () => {
@@ -30,8 +27,8 @@ describe('main features', { ...programs, timeout: 900_000 }, () => {
   let sklearn: string
 
   beforeAll(async () => {
-    pytorch = condaEnvironment('pytorch-cpu=2.14.1', 'tqdm=4') ?? expect.fail('Installing PyTorch failed.')
-    sklearn = path.dirname(pythonEnvironment(...requirements) ?? expect.fail('Installing MLflow failed.'))
+    pytorch = pytorchPrefix() ?? expect.fail('Installing PyTorch failed.')
+    sklearn = path.dirname(digitsBin() ?? expect.fail('Installing MLflow failed.'))
     hosts = await Hosts.start(1, {
       share: ['4', '8Gi'],
       agentEnv: async (address) => ((proxy = await startProxy(address)), {}),

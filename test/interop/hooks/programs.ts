@@ -1,0 +1,5 @@
+import { pythonEnvironment } from '../../setup/python.ts'
+
+/** Returns the `bin` directory of an environment with the clients, or undefined if the installation fails. */
+export const clientsBin = (): string | undefined =>
+  pythonEnvironment('mlflow-skinny==3.18.2', 'openai==3.76.1', 'python-dotenv==1.2.5', 'wandb==0.32.0')
