@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
+import { mkdir, rename } from 'node:fs/promises'
 import path from 'node:path'
 import { shippedFiles } from '../../../agent/daemon/shipped-files.ts'
 import { runCli } from '../../../cli/testing/run-cli.ts'
@@ -24,7 +24,9 @@ export const pack = (args: string[], more: Record<string, string> = {}): Promise
 export async function cachedPack(key: unknown, args: string[]): Promise<string> {
   const file = path.join(cache, `${hash('sha256', JSON.stringify(key)).slice(0, 16)}.tar`)
   await mkdir(cache, { recursive: true })
-  if (!existsSync(file)) await pack([...args, '--image', pythonImage, '--without-image', '--to', file])
+  if (existsSync(file)) return file
+  await pack([...args, '--image', pythonImage, '--without-image', '--to', `${file}.new`])
+  await rename(`${file}.new`, file)
   return file
 }
 
