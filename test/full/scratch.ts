@@ -1,13 +1,21 @@
 // Runs a command with a scratch directory, and removes all that it leaves. See docs/decisions/0082-slow-suites.md.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { readdirSync, readFileSync } from 'node:fs'
+import { mkdtemp, open, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 
 const prefix = '/var/tmp/suite-'
 const script = path.join(import.meta.dirname, 'in-scratch.sh')
-const read = (file: string) => readFile(file, 'utf8').catch(() => '')
+
+function read(file: string): string {
+  try {
+    return readFileSync(file, 'utf8')
+  } catch {
+    return ''
+  }
+}
 
 /** Runs a line of Bash until it exits or `signal` aborts, with its output in `log`. Returns whether it succeeded. */
 export async function runInScratch(
@@ -16,7 +24,7 @@ export async function runInScratch(
 ): Promise<boolean> {
   // The record lets the next run clean up if this one is killed.
   const record = path.join(path.dirname(log), 'scratch')
-  const abandoned = await read(record)
+  const abandoned = read(record)
   if (new RegExp(`^${prefix}\\w{6}$`).test(abandoned)) await remove(abandoned)
   const scratch = await mkdtemp(prefix)
   await writeFile(record, scratch)
@@ -40,7 +48,7 @@ async function remove(scratch: string): Promise<void> {
   const asked = new Set<number>()
   // On SIGTERM, a Docker Engine also stops its paused containers, which SIGKILL cannot end with cgroup v1.
   for (let seconds = 0; seconds < 40; seconds++) {
-    const pids = await processesOf(scratch)
+    const pids = processesOf(scratch)
     if (!pids.length) break
     for (const pid of pids) {
       if (seconds >= 20) kill(pid, 'SIGKILL')
@@ -55,16 +63,15 @@ async function remove(scratch: string): Promise<void> {
 }
 
 /** Tasks and containers do not inherit the variable, but they have a mount from the scratch directory. */
-async function processesOf(scratch: string): Promise<number[]> {
-  const hasMount = async (pid: number) =>
-    (await read(`/proc/${pid}/mountinfo`)).includes(`/${path.basename(scratch)}/`)
+function processesOf(scratch: string): number[] {
+  const hasMount = (pid: number) => read(`/proc/${pid}/mountinfo`).includes(`/${path.basename(scratch)}/`)
   // A mount that this process sees too says nothing about who started a process.
-  const isPrivate = !(await hasMount(process.pid))
+  const isPrivate = !hasMount(process.pid)
   const pids = []
-  for (const pid of (await readdir('/proc')).map(Number).filter(Boolean))
+  for (const pid of readdirSync('/proc').map(Number).filter(Boolean))
     if (
-      (await read(`/proc/${pid}/environ`)).includes(`SUBMARINE_TEST_SCRATCH=${scratch}\0`) ||
-      (isPrivate && (await hasMount(pid)))
+      read(`/proc/${pid}/environ`).includes(`SUBMARINE_TEST_SCRATCH=${scratch}\0`) ||
+      (isPrivate && hasMount(pid))
     )
       pids.push(pid)
   return pids
