@@ -1,10 +1,9 @@
 // Finds where an import would change what users already get. See docs/decisions/0066-offline-mirror.md.
 import type { StoredReason } from '../../../contract/index.ts'
-import { releaseKey } from '../../../contract/kernels/python-versions.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import type { Catalog, PackageFile, Snapshot } from './catalog.ts'
-import { isSameName, type MirrorContent } from './content.ts'
+import { isSameName, type MirrorContent, releaseOf } from './content.ts'
 
 /** The maximum number of conflicts of each code that are reported. */
 const maxListed = 100
@@ -54,7 +53,7 @@ function packageConflict(
 /** Whether an installer could choose either file for the same pinned version. A build tag is enough to win (PEP 427). */
 function competes(a: PackageFile, b: PackageFile): boolean {
   if (a.type === 'conda') return buildOf(a) === buildOf(b)
-  if (releaseKey(a.version) !== releaseKey(b.version)) return false
+  if (releaseOf(a) !== releaseOf(b)) return false
   const other = targetOf(b)
   return targetOf(a).every((tag, at) => !tag || !other[at] || tag === other[at])
 }

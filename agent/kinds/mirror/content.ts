@@ -7,6 +7,15 @@ import type { Catalog, PackageFile, Snapshot, StoredFile } from './catalog.ts'
 /** The hub ignores case. */
 export const isSameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
 
+const releases = new WeakMap<PackageFile, string>()
+
+/** Returns the `releaseKey` of a file. Parsing it again for each comparison would let a large import stall the agent. */
+export function releaseOf(file: PackageFile): string {
+  const release = releases.get(file) ?? releaseKey(file.version)
+  releases.set(file, release)
+  return release
+}
+
 /** The content of several catalogs. If they have the same file, branch or tag, the first one counts. */
 export class MirrorContent {
   readonly #catalogs: readonly Catalog[]
@@ -54,7 +63,8 @@ export class MirrorContent {
     if (type !== 'hub') {
       const [, base = '', version] = /^([\w.-]+)(?:\[.*\])?(?:==([\w.+!]+)$)?/.exec(name) ?? []
       const files = this.packageFiles(type, type === 'pip' ? normalPackageName(base) : base)
-      return files.some((file) => !version || releaseKey(file.version) === releaseKey(version))
+      const release = version && releaseKey(version)
+      return files.some((file) => !version || releaseOf(file) === release)
     }
     const wanted = parseHubAddress(name)
     const found = this.snapshot(wanted.type, wanted.name, wanted.revision ?? 'main')

@@ -246,8 +246,8 @@ export class MirrorService {
   async #filledBy(catalog: Catalog, { owner, approved_by }: Pick<MirrorImport, 'owner' | 'approved_by'>) {
     const [own, shared] = [new MirrorContent([catalog]), new MirrorContent([withoutPrivate(catalog)])]
     const filled: string[] = []
-    for (const [at, miss] of [...this.#deps.cluster.state().mirrorMisses.values()].entries()) {
-      if (at % 100 === 99) await awaitTurn()
+    for (const miss of this.#deps.cluster.state().mirrorMisses.values()) {
+      await awaitTurn()
       if (miss.owner === owner ? own.fills(miss) : approved_by !== null && shared.fills(miss))
         filled.push(miss.id)
     }
