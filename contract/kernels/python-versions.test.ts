@@ -22,3 +22,10 @@ test.each([
 ])('the specifier %s allows the minor versions %j', (specifier, minors) => {
   expect(allowedMinors(specifier, [9, 10, 11])).toEqual(minors)
 })
+
+test.each([
+  ['>=3.10.*, <3.11.*', [10]],
+  [`<1${'0'.repeat(30)}`, [9, 10, 11]],
+])('the unusual specifier %s allows the minor versions %j', (specifier, minors) => {
+  expect(allowedMinors(specifier, [9, 10, 11])).toEqual(minors)
+})

@@ -20,7 +20,10 @@ export function allowedMinors(request: string, minors: readonly number[]): numbe
     .slice(0, 200)
     .split(',')
     .map((clause) => clause.replace(/^[= ]*(3\.\d+)(?:\D.*)?$/, '==$1.*'))
-    .filter((clause) => pep440.validRange(clause))
+    // Old projects write `>=3.6.*`, which uv accepts.
+    .map((clause) => clause.replace(/^( *[<>~]=? *3\.\d+)\.\*/, '$1.0'))
+    // The library throws for numbers that JavaScript prints with an exponent.
+    .filter((clause) => !/\d{10}/.test(clause) && pep440.validRange(clause))
   // `<=3.10` allows 3.10.0, but no current image has the patch version 0.
   return minors.filter((minor) =>
     clauses.every((clause) => [1, 99].some((patch) => pep440.satisfies(`3.${minor}.${patch}`, clause))),

@@ -77,7 +77,9 @@ if (import.meta.main) {
     await cp(program, shippedFiles.uv)
     await cp(packaging, path.join(shippedFiles.tools.builds, 'kernel_build/packaging'), { recursive: true })
   } catch (error) {
-    console.error(`Cannot download uv, so package builds need one on the PATH. ${String(error)}`)
+    console.error(
+      `Cannot download uv, so package builds need one on the PATH, and pip in the image. ${String(error)}`,
+    )
     process.exitCode = 1
   }
 }

@@ -184,13 +184,12 @@ function chooseNodes(state: State, { constraints = [], queue = defaultQueue }: W
   const [arch, nodes = []] =
     [...groups].sort(([, a], [, b]) => b.filter(suits).length - a.filter(suits).length)[0] ?? []
   if (arch) return { arch, nodes }
-  throw new ProblemError(
-    'invalid_spec',
-    'Package builds and notebooks need a node with Docker, and an image.',
-    {
-      hint: "Use --image or --environment. To run a command without installing the project's packages, use --no-kernel.",
-    },
-  )
+  const [lacking, remedy] = role.image
+    ? ['a node with Docker', 'Ask an admin to add one.']
+    : ['a node with Docker, and an image', 'Use --image or --environment.']
+  throw new ProblemError('invalid_spec', `Package builds and notebooks need ${lacking}.`, {
+    hint: `${remedy} To run a command without installing its packages, use --no-kernel.`,
+  })
 }
 
 /** A tag can move to an image with another Python, so the kernel and its tasks use the digest if it is known. */

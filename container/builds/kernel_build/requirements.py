@@ -8,10 +8,10 @@ from types import ModuleType
 
 def _packaging(module: str) -> ModuleType:
     """Our copy is downloaded into this directory together with uv, and needs Python 3.8. Pip has another."""
-    try:
-        return importlib.import_module("packaging." + module)
-    except (ImportError, SyntaxError):
-        return importlib.import_module("pip._vendor.packaging." + module)
+    for package in ("packaging.", "pip._vendor.packaging."):
+        with contextlib.suppress(ImportError, SyntaxError):
+            return importlib.import_module(package + module)
+    raise SystemExit("error: This image's Python has neither pip nor `packaging`. Use an image that has pip.")
 
 
 def normal_version(version: str) -> "str | None":
@@ -32,8 +32,10 @@ def name_of(requirement: str) -> str:
 
 def pin_in(text: str, name: str) -> "str | None":
     """Returns a package's first requirement with versions for this Python, in a requirements file, TOML or setup.py."""
-    lines = [re.split(r"#|--hash|\\$", line)[0].strip() for line in text.splitlines() if name in line.lower()]
-    for line in lines:
+    lines = [re.split(r"#|\s--?[a-z]|\\$", line)[0].strip() for line in text.splitlines() if name in line.lower()]
+    for written in lines:
+        # Old projects write `>=1.8.*` or `>=1.8+cu111`, which pip used to accept.
+        line = re.sub(r"([<>]=? *[\d.]*\d)(\.\*|\+[\w.]+)", r"\1", written)
         for candidate in [line] + [quoted for _, quoted in re.findall(r"""(["'])(.*?)\1""", line)]:
             with contextlib.suppress(ValueError, KeyError):
                 found = _packaging("requirements").Requirement(candidate)
