@@ -33,7 +33,7 @@ function touchedSince(ref: string) {
     if (!selected.length) console.error(`The changes since ${ref} touch no slow suite.`)
     return selected
   } catch (error) {
-    return misused(String(error).trim(), usage)
+    return misused(`Cannot list the changes since ${ref}: ${String(error).trim().split('\n').at(-1)}`, usage)
   }
 }
 
@@ -76,5 +76,11 @@ else if (chosen.length) {
   )
   const seconds = results.reduce((sum, result) => sum + result.seconds, 0)
   console.log(`\n${table(columns, results)}\nSuites: ${totals.join(', ')} (${minutes(seconds)})`)
-  process.exit(results.every(({ status }) => /^(passed|skipped)/.test(status)) ? 0 : 1)
+  process.exit(
+    results.every(
+      ({ name, status }) => status.startsWith('passed') || (status === 'skipped' && !names.includes(name)),
+    )
+      ? 0
+      : 1,
+  )
 }

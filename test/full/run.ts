@@ -26,6 +26,9 @@ interface Options {
   readonly print: (line: string) => void
 }
 
+/** These decide which tests are skipped, and whether a skipped test fails its suite. */
+const conditions = () => [process.getuid?.(), process.env['CI'], process.env['PATH']].join()
+
 type Runnable = Pick<Suite, 'name' | 'command'>
 
 /** Returns a result for every suite, also after a failure or after `signal` has aborted. */
@@ -44,9 +47,10 @@ async function runSuite(
   const log = path.join(checkout, resultsDirectory, `${name}.log`)
   const revision = revisionOf(checkout)
   const earlier = await readFile(saved, 'utf8')
-    .then((text) => JSON.parse(text) as Result & { revision: string })
+    .then((text) => JSON.parse(text) as Result & { revision: string; conditions: string })
     .catch(() => undefined)
-  if (!fresh && earlier?.revision === revision) return { ...earlier, status: 'passed earlier' }
+  if (!fresh && earlier?.revision === revision && earlier.conditions === conditions())
+    return { ...earlier, status: 'passed earlier' }
   if (signal.aborted) return { name, status: 'not run', seconds: 0, counts: [] }
 
   await rm(saved, { force: true })
@@ -70,6 +74,6 @@ async function runSuite(
   const result = { name, status, seconds, counts } as const
   // After an edit during the run, the suite has tested neither version of the files.
   if (status === 'passed' && revisionOf(checkout) === revision)
-    await writeFile(saved, JSON.stringify({ ...result, revision }))
+    await writeFile(saved, JSON.stringify({ ...result, revision, conditions: conditions() }))
   return result
 }

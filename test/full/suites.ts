@@ -40,7 +40,7 @@ const groups: Record<string, { tests: string; covers: string }> = {
   remote: {
     tests: 'test/cluster/remote* test/e2e/computes.*',
     covers: `agent/submitters/ agent/kinds/compute/ agent/controllers/remote agent/node/runtimes/remote/
-      container/remote/ renderer/kinds/compute/`,
+      agent/node/environment/ agent/node/launch/ container/remote/ renderer/kinds/compute/`,
   },
   cluster: {
     tests: 'test/cluster/**',

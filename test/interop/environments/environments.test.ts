@@ -199,7 +199,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
       await readFile(conda, 'utf8'),
     )
     expect((await cluster.attempt(['environment', 'build', 'conda-env'])).stderr).toMatch(
-      /not built.*Cannot reach a conda channel.*environment pack/,
+      /not installed.*Cannot reach a conda channel.*environment pack/,
     )
   })
 

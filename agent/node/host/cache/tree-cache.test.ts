@@ -13,7 +13,7 @@ test('deletes old cached task inputs, but not inputs that a task used recently',
     await utimes(path.join(root, name), 1, 1)
   }
   const records = [{ inputs: [{ source: path.join(root, 'served/content') }] }]
-  const cache = new TreeCache(data, { all: async () => records as never }, { check: () => undefined })
+  const cache = new TreeCache(data, { all: async () => records }, { check: () => undefined })
   await cache.evict()
   records.length = 0
   await cache.evict()

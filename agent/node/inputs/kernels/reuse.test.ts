@@ -173,11 +173,7 @@ it('evicts cached kernels from a full disk, except the base of a running build',
   const source = await cached('a', await build('first', 'echo >1.py'))
   const unused = await cached('a', await build('second', 'echo >2.py'))
   const space = Object.assign(new DoubleSpace(), { full: true })
-  await new TreeCache(
-    path.join(root, 'a'),
-    { all: async () => [{ base: { source } } as never] },
-    space,
-  ).evict()
+  await new TreeCache(path.join(root, 'a'), { all: async () => [{ base: { source } }] }, space).evict()
   expect([source, unused].map(existsSync)).toEqual([true, false])
 })
 
