@@ -33,8 +33,13 @@ test.each([
 const accepted =
   /^\(?(MIT(-0)?|ISC|Apache-2\.0|BSD-[23]-Clause|0BSD|BlueOak-1\.0\.0|OFL-1\.1|Unlicense|CC0-1\.0|Python-2\.0|Artistic-2\.0)( (OR|AND) .*)?\)?$/
 
+/** docs/decisions/0081-checks-for-python-and-shell.md has the review. */
+const reviewed = ['pip-requirements-js MPL-2.0']
+
 test('ships only packages with an approved licence', () => {
-  const others = dependenciesOf(root).filter(({ licence }) => !accepted.test(licence))
+  const others = dependenciesOf(root).filter(
+    ({ name, licence }) => !accepted.test(licence) && !reviewed.includes(`${name} ${licence}`),
+  )
   // The licence of an optional package is unknown on platforms where it is not installed.
   expect(others.filter(({ licence }) => licence !== 'not stated')).toEqual([])
 })

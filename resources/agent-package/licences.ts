@@ -21,6 +21,9 @@ async function licenceOf(directory: string): Promise<string> {
   const files = (await readdir(directory)).filter((file) => licenceFile.test(file)).sort()
   const texts = await Promise.all(files.map((file) => readFile(path.join(directory, file), 'utf8')))
   if (!license && !texts.length) throw new Error(`${name} ${version} is bundled but declares no licence.`)
+  // Section 3.2 of the MPL requires this notice.
+  if (license === 'MPL-2.0')
+    texts.unshift(`The unmodified source code is in the npm package ${name}@${version}.`)
   const head = `${name} ${version}${license ? ` (${license})` : ''}`
   return `${head}\n${'='.repeat(head.length)}\n\n${texts.map((text) => `${text.trim()}\n`).join('\n')}`
 }
