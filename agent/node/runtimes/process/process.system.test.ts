@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/
 import os from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
+import { Worker } from 'node:worker_threads'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { LogRecord } from '../../../store/store.ts'
 import { needs } from '../../../../test/setup/needs.ts'
@@ -167,6 +168,29 @@ test("runs a task's command only once when several supervisor processes start to
   expect((await runtime.wait(found, never)).exitCode).toBe(0)
   expect(await Promise.all(codes)).toEqual([0, 0, 0, 0])
   expect(await readFile(path.join(root, 'code', 'count'), 'utf8')).toBe('started\n')
+})
+
+test('leaves no command for a supervisor process that starts while its attempt is removed', async () => {
+  const { runtime, found } = await start('true')
+  await runtime.wait(found, never)
+  // The thread claims the attempt at the first moment at which a late shim could.
+  const late = new Worker(
+    `const { existsSync, writeFileSync } = require('node:fs')
+     const { parentPort, workerData: files } = require('node:worker_threads')
+     parentPort.postMessage('ready')
+     while (existsSync(files.claim));
+     const hasCommand = existsSync(files.launch)
+     try { writeFileSync(files.claim, '') } catch {}
+     parentPort.postMessage(hasCommand)`,
+    { eval: true, workerData: filesIn(found.handle) },
+  )
+  await once(late, 'message')
+  const [[hasCommand]] = await Promise.all([
+    once(late, 'message') as Promise<boolean[]>,
+    runtime.remove(found),
+  ])
+  expect(hasCommand).toBe(false)
+  expect(await readdir(directory)).toEqual([])
 })
 
 test('keeps a task running when its agent is killed, and reattaches after the restart', async () => {

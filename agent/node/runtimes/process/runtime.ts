@@ -94,7 +94,7 @@ export class ProcessRuntime implements Runtime {
       found = await begun(handle, launch)
     }
     if (found.exit?.failure?.code === 'start_failed') {
-      await rm(handle, { recursive: true, force: true })
+      await removeAttempt(handle)
       throw new StartFailure('start_failed', found.exit.failure.text)
     }
     return found
@@ -157,7 +157,7 @@ export class ProcessRuntime implements Runtime {
 
   async remove(found: Found): Promise<void> {
     await signalTask(found.handle, 'SIGKILL')
-    await rm(found.handle, { recursive: true, force: true })
+    await removeAttempt(found.handle)
   }
 
   log(found: Found, after: number, signal: AbortSignal): AsyncIterable<LogBatch> {
@@ -185,6 +185,12 @@ export class ProcessRuntime implements Runtime {
     child.on('error', () => undefined)
     child.unref()
   }
+}
+
+/** A second shim that starts late can create the claim file again once it is deleted. It must then find no command. */
+async function removeAttempt(handle: string): Promise<void> {
+  await rm(filesIn(handle).launch, { force: true })
+  await rm(handle, { recursive: true, force: true, maxRetries: 5 })
 }
 
 const homeOf = ({ ownFolder }: Launch) => path.join(ownFolder, 'home')
