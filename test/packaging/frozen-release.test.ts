@@ -6,34 +6,48 @@ import { it, onTestFinished } from 'vitest'
 import { upgradesFrom } from '../../resources/agent-package/release.ts'
 import { Agent, endTasksIn, freePorts, patientClient } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
-import { extractFrozen, frozenClock, verifyFrozen } from './frozen-release.ts'
+import { verifyLargeFiles } from './frozen-files.ts'
+import { extractFrozen, type Frozen, frozenClock, verifyFrozen } from './frozen-release.ts'
 
 // The version comes from the changelog, so that a release without an archive fails here.
 const changelog = await readFile(path.join(import.meta.dirname, '../../CHANGELOG.md'), 'utf8')
 const lastRelease = /^## \[(\d[^\]]*)\]/m.exec(changelog)?.[1] ?? 'unknown'
 const args = ['--no-docker', '--process-runtime', '--share-cpu', '2', '--share-memory', '1Gi']
 
+/** Starts an agent on an archive twice, because the second start reads the data that the first one has converted. */
+async function startTwice(archive: string, verify: (agent: Agent, frozen: Frozen) => Promise<void>) {
+  const directory = await mkdtemp(path.join(tmpdir(), 'submarine-frozen-'))
+  const agent = new Agent('host-1', directory, args)
+  onTestFinished(async () => {
+    await agent.kill()
+    await endTasksIn(agent.data)
+    await rm(directory, { recursive: true, force: true, maxRetries: 10 })
+  })
+  const frozen = await extractFrozen(archive, directory)
+  const clock = frozenClock(frozen)
+  ;[agent.tls = 0, agent.http = 0] = await freePorts(2)
+
+  await agent.start([], clock)
+  await verify(agent, frozen)
+  await agent.kill()
+  await agent.start([], clock)
+  await verify(agent, frozen)
+}
+
 it.for([...new Set([lastRelease, upgradesFrom])])(
   'starts and restarts on the data of release %s',
   needs.faketime,
-  async (version) => {
-    const directory = await mkdtemp(path.join(tmpdir(), 'submarine-frozen-'))
-    const agent = new Agent('host-1', directory, args)
-    onTestFinished(async () => {
-      await agent.kill()
-      await endTasksIn(agent.data)
-      await rm(directory, { recursive: true, force: true, maxRetries: 10 })
-    })
-    const frozen = await extractFrozen(version, directory)
-    const clock = frozenClock(frozen)
-    const client = patientClient([agent], () => frozen.token)
-    ;[agent.tls = 0, agent.http = 0] = await freePorts(2)
+  (version) =>
+    startTwice(version, (agent, frozen) => {
+      const client = patientClient([agent], () => frozen.token)
+      return verifyFrozen(client, agent.url, frozen)
+    }),
+)
 
-    await agent.start([], clock)
-    await verifyFrozen(client, agent.url, frozen)
-    // The second start reads the data that the first one has converted.
-    await agent.kill()
-    await agent.start([], clock)
-    await verifyFrozen(client, agent.url, frozen)
-  },
+it(`reads the large outputs, models, datasets and volumes of release ${lastRelease}`, needs.faketime, () =>
+  startTwice(`${lastRelease}-large-files`, async (agent, { token }) => {
+    // This waits for the election.
+    await patientClient([agent], () => token).call('nodes.list', {})
+    await verifyLargeFiles({ url: agent.url, token, directory: path.dirname(agent.data) })
+  }),
 )

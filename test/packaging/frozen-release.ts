@@ -10,6 +10,7 @@ import { kinds } from '../../contract/kinds/index.ts'
 import { eventually, Lab, password } from '../cluster/lab.ts'
 import { seedData, type Seeded, verifyData } from '../cluster/stored-data.ts'
 import { faketime } from '../setup/needs.ts'
+import { storeLargeFiles, verifyLargeFiles } from './frozen-files.ts'
 
 export interface Frozen {
   /** When the agent stopped, in milliseconds since the epoch. */
@@ -78,9 +79,23 @@ async function freeze(lab: Lab): Promise<void> {
   for (const route of await fill(lab, agent.url, frozen.seeded[0] as Seeded))
     frozen.replies[route] = await send(agent.url, token, route)
   await verifyFrozen(lab.client(), agent.url, frozen)
+  await archive(lab, agentVersion, frozen)
+}
+
+/** The large files have their own archive, so that the other one stays quick to replicate in upgrade tests. */
+async function freezeLargeFiles(lab: Lab): Promise<void> {
+  const { token } = await lab.client().call('tokens.create', { body: { name: 'frozen' } })
+  const access = { url: (await lab.leader()).url, token, directory: lab.folder }
+  await storeLargeFiles(access)
+  await verifyLargeFiles(access)
+  await archive(lab, `${agentVersion}-large-files`, { time: 0, token, seeded: [], replies: {} })
+}
+
+async function archive(lab: Lab, archiveName: string, frozen: Frozen): Promise<void> {
+  const agent = await lab.leader()
   await agent.kill('SIGTERM')
   await writeFile(path.join(lab.folder, 'frozen.json'), JSON.stringify({ ...frozen, time: Date.now() }))
-  const file = archiveOf(agentVersion)
+  const file = archiveOf(archiveName)
   await mkdir(path.dirname(file), { recursive: true })
   // Leave out the reserved disk space, and the files of running processes.
   const filter = (name: string) => !/^host-1\/(reserve|processes|tasks)$/.test(name)
@@ -142,7 +157,8 @@ export async function verifyFrozen(
   expect(served).toBe(`weights ${seeded[0]?.text}`)
 }
 
-if (import.meta.main) {
-  const lab = await Lab.start({ agents: 1 })
-  await freeze(lab).finally(() => lab.stop())
-}
+if (import.meta.main)
+  for (const create of [freeze, freezeLargeFiles]) {
+    const lab = await Lab.start({ agents: 1 })
+    await create(lab).finally(() => lab.stop())
+  }
