@@ -58,7 +58,7 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
   if (!force && homes.some((home) => isInside(root, home)))
     throw new UsageError(
       `Refusing to upload ${root}: it ${homes.includes(root) ? 'is' : 'contains'} your home directory.`,
-      'Run the command in your project directory. `submarine run --no-upload` sends no files, and --force-upload sends this directory anyway.',
+      'Run the command in the directory of your code. `submarine run --no-upload` sends no files, and --force-upload sends this directory anyway.',
     )
   // Git runs in the background during the scan.
   const git = readGitState(root)
