@@ -30,6 +30,8 @@ async function startTwice(archive: string, verify: (agent: Agent, frozen: Frozen
   await agent.start([], clock)
   await verify(agent, frozen)
   await agent.kill()
+  // Cached inputs would hide a store that can no longer be read.
+  await rm(path.join(agent.data, 'trees'), { recursive: true, force: true, maxRetries: 10 })
   await agent.start([], clock)
   await verify(agent, frozen)
 }
