@@ -108,7 +108,8 @@ function createProject(directory: string, files: number, bytes: number): void {
   )
 }
 
-async function seconds(job: () => Promise<unknown>): Promise<number> {
+/** Returns how long a job takes, in seconds. */
+export async function seconds(job: () => Promise<unknown>): Promise<number> {
   // One side must not pay for writing the other side's data to disk.
   await exec('sync')
   const begun = performance.now()

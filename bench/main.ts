@@ -8,6 +8,7 @@ import { compareEmbeddings, embeddingGoals } from './embeddings.ts'
 import { compareEnvironments, environmentGoals } from './environments.ts'
 import { compareFiles, filesGoals, largeFiles } from './files.ts'
 import { images, imagesGoals } from './images.ts'
+import { compareLargeFiles, largeFilesGoals } from './large-files/compare.ts'
 import { largeMirrorFile, mirrorGoals } from './mirror.ts'
 import { soakCluster } from './placements/soak.ts'
 import { placements, usualPlacements } from './placements/placements.ts'
@@ -23,12 +24,16 @@ import { compareWandb, wandbGoals } from './wandb.ts'
 
 const usage = `Usage: npm run bench -- NAME [options]
 
-    raft --vs etcd [--quick] [--json FILE] [--only TEXT]
+  raft --vs etcd [--quick] [--json FILE] [--only TEXT]
       Compare the Raft library with etcd
   files --vs rsync [--quick] [--json FILE]
       Compare uploads and downloads of 10,000 files with rsync over SSH (requires root on Debian)
   files --large [--quick] [--json FILE]
       Upload, save and download a 5 GB file and 100,000 files, and track the agents' memory (needs 50 GB of disk)
+  large-files --vs rsync [--quick] [--json FILE] [--only TEXT]
+      Measure how a checkpoint delays jobs on three hosts, and compare its transfers with rsync --fsync over SSH
+      (requires root on Debian, and 40 GB of disk). --only takes "4 GiB", "1 GiB" or "small files".
+      --quick takes one sample with 1 GiB and with 20,000 files
   serving [--quick] [--json FILE]
       Compare the gateway with nginx, and a model's cold start with Ollama (requires root on Debian, and micromamba)
   models [--quick] [--json FILE] [--only embeddings|mirror]
@@ -93,6 +98,12 @@ async function main(): Promise<number> {
       misused(`--vs must be rsync, not ${values.vs}.`, usage)
     const rows = await (values.large ? largeFiles : compareFiles)({ quick: values.quick })
     await report(rows, values.json, 'rsync', filesGoals)
+    return 0
+  }
+  if (positionals[0] === 'large-files') {
+    if (values.vs !== undefined && values.vs !== 'rsync')
+      misused(`--vs must be rsync, not ${values.vs}.`, usage)
+    await report(await compareLargeFiles(values), values.json, 'peer', largeFilesGoals)
     return 0
   }
   if (positionals[0] === 'serving') {

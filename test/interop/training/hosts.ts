@@ -36,6 +36,8 @@ export interface HostsOptions {
   readonly loopbackNames?: boolean
   /** The host that joins as a tie-breaker. Its agent is not told of its engine. */
   readonly tieBreaker?: string | undefined
+  /** The script of the `submarine` command that runs the agents. */
+  readonly entry?: string
 }
 
 /** The address itself serves as the name. An /etc/hosts per host needs a mount namespace, which would hide the agent's mounts. */
@@ -169,7 +171,7 @@ export class Hosts {
     ]
     const start = (...first: string[]) => {
       const [program = '', ...args] = host.command([
-        ...[findNode(), cliEntry, 'agent', 'start', '--name', name, '--data', data],
+        ...[findNode(), options.entry ?? cliEntry, 'agent', 'start', '--name', name, '--data', data],
         ...['--bind', '0.0.0.0:7460', '--advertise', address, ...first],
         ...(options.tieBreaker === name ? ['--tie-breaker'] : forTasks),
       ])
