@@ -22,7 +22,8 @@ export const slow = { timeout: 120_000, interval: 500 }
 const bin = needs.engine.skip ? '' : (mlflowBin() ?? '')
 export const requirements = {
   ...allOf(needs.engine, commands('micromamba'), outside(!!bin, 'PyPI')),
-  timeout: 600_000,
+  // Installing the packages on three hosts alone takes seven minutes with two CPUs.
+  timeout: 1_200_000,
 }
 
 export class Site {
