@@ -30,8 +30,6 @@ async function startTwice(archive: string, verify: (agent: Agent, frozen: Frozen
   await agent.start([], clock)
   await verify(agent, frozen)
   await agent.kill()
-  // Cached inputs would hide a store that can no longer be read.
-  await rm(path.join(agent.data, 'trees'), { recursive: true, force: true, maxRetries: 10 })
   await agent.start([], clock)
   await verify(agent, frozen)
 }
@@ -51,5 +49,8 @@ it(`reads the large outputs, models, datasets and volumes of release ${lastRelea
     // This waits for the election.
     await patientClient([agent], () => token).call('nodes.list', {})
     await verifyLargeFiles({ url: agent.url, token, directory: path.dirname(agent.data) })
+    // Cached inputs would hide a store that can no longer be read, so the second start gets none.
+    await agent.kill()
+    await rm(path.join(agent.data, 'trees'), { recursive: true, force: true, maxRetries: 10 })
   }),
 )
