@@ -19,18 +19,18 @@ export async function openBlobStores(
   { cluster, sealer, tracking }: Core,
 ) {
   const group = { peers, self: cluster.self.node, nodes: () => [...serversOf({ nodes: nodes() }).keys()] }
-  const local = await LocalBlobs.open(folder.path, space)
+  const local = await LocalBlobs.open(folder.store, space)
   const outputStorage = new OutputStorage(cluster, sealer.open.bind(sealer))
   const blobs = new ReplicatedBlobs({ ...group, local, outputStorage, log })
   started.add(blobs, (it) => it.close())
   const streams = new ReplicatedStreams({
     ...group,
-    local: await LocalStreams.open(folder.path, space),
+    local: await LocalStreams.open(folder.store, space),
     log,
     outputStorage,
   })
   started.add(streams, (it) => it.close())
-  const incoming = await Incoming.open({ ...group, local, blobs, data: folder.path, space })
+  const incoming = await Incoming.open({ ...group, local, blobs, data: folder.store, space })
   started.add(incoming, (it) => it.close())
   return { blobs, streams, incoming, outputStorage, replication: new ReplicationStatus(cluster, tracking) }
 }

@@ -63,7 +63,7 @@ export async function openHost(
 ) {
   const { docker, dockerSocket, processRuntime, defaultImage = null, share } = options
   const engine = docker ? new DockerEngine(dockerSocket) : null
-  const dataDir = folder.path
+  const { path: dataDir, store: storeDir } = folder
   const images =
     engine &&
     started.add(await openImages({ engine, cluster, blobs, incoming, sealer, dataDir, log }), (it) =>
@@ -81,7 +81,7 @@ export async function openHost(
   const gpus = gpuWatch(options, runtimes, attachment, report)
   const detect = () =>
     detectInventory({
-      dataDir,
+      dataDir: storeDir,
       engine,
       processRuntime,
       defaultImage,
@@ -202,15 +202,15 @@ export async function openHost(
     sandbox = new DockerSandbox({
       engine,
       network: () => docker.isolatedNetwork(),
-      directory: join(dataDir, 'sandbox'),
+      directory: join(storeDir, 'sandbox'),
       space,
     })
   }
   if (providedHost.runtimes) runtimes.push(...providedHost.runtimes)
   else if (processRuntime)
     runtimes.push(new ProcessRuntime({ folder: join(dataDir, 'processes'), gpu: (uuid) => gpus.gpu(uuid) }))
-  const folders = new AttemptFolders(dataDir)
-  const unsaved = new UnsavedDirectories(dataDir)
+  const folders = new AttemptFolders(storeDir)
+  const unsaved = new UnsavedDirectories(dataDir, storeDir)
   const remote = new RemoteRuntime({ cluster, submitters, folders, space, log })
   runtimes.push(started.add(remote, (it) => it.close()))
   const connector = started.add(new Connector({ cluster, self, addresses, ports }), (it) => it.close())

@@ -99,6 +99,7 @@ export async function start(
     space,
     diskFloor: options.diskFloor,
     dataDir: folder.path,
+    storeDir: folder.store,
     api: { url: (runtime) => apiFor(runtime, address, loopback), caFile: join(folder.path, 'tls', 'ca.pem') },
     nodeId: cluster.self.node,
     tracking: {

@@ -49,6 +49,8 @@ export interface ReconcilerOptions extends NodeServices {
   readonly isClusterFull?: UnsavedOptions['isClusterFull']
   readonly runtimes: readonly Runtime[]
   readonly dataDir: string
+  /** Holds the working directories and the caches. The default is `dataDir`. */
+  readonly storeDir?: string
   /** How the tasks of a runtime reach this agent (docs/decisions/0003), and the CA to trust when that is HTTPS. */
   readonly api: { readonly url: (runtime: RuntimeName) => string; readonly caFile?: string }
   readonly nodeId: string
@@ -105,11 +107,11 @@ export class NodeReconciler {
   readonly #began = performance.now()
 
   constructor(options: ReconcilerOptions) {
-    const { cluster, dataDir, log } = options
+    const { cluster, dataDir, storeDir = dataDir, log } = options
     this.#options = options
     this.#records = new AttemptRecords(path.join(dataDir, 'node'))
-    this.#directories = new AttemptFolders(dataDir)
-    this.#trees = new TreeCache(dataDir, this.#records, options.space)
+    this.#directories = new AttemptFolders(storeDir)
+    this.#trees = new TreeCache(storeDir, this.#records, options.space)
     this.#reports = new Reports(cluster, log)
     const levels = () => readLevels(this.#directories.root, this.#layers, options.diskFloor)
     this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room, () =>
@@ -135,7 +137,7 @@ export class NodeReconciler {
       diskGuard: this.#diskGuard,
     })
     const onEnded = () => void this.#wake()
-    this.#unsaved = options.unsaved ?? new UnsavedDirectories(dataDir)
+    this.#unsaved = options.unsaved ?? new UnsavedDirectories(dataDir, storeDir)
     const files = { ...options, ...host, records, folders, unsaved: this.#unsaved }
     this.#sweeper = new Sweeper({ ...files, onEnded })
     this.#unsavedReconciler = new UnsavedReconciler({ ...files, diskGuard: this.#diskGuard })
@@ -229,7 +231,7 @@ export class NodeReconciler {
   }
 
   get #scratch(): string {
-    return path.join(this.#options.dataDir, 'node', 'scratch')
+    return path.join(this.#options.storeDir ?? this.#options.dataDir, 'scratch')
   }
 
   #onApplied(applied: Applied): void {

@@ -43,15 +43,15 @@ export async function restoredRoots({ codeFolder }: { readonly codeFolder: strin
 /** A tmpfs that every Linux host has. */
 const memory = '/dev/shm'
 
-/** The directories of attempts in the data directory: `tasks/TASK/ATTEMPT/{code,output}`. */
+/** The directories of attempts in the store directory: `tasks/TASK/ATTEMPT/{code,output}`. */
 export class AttemptFolders {
   /** The directory that holds all attempts. It may be a file system of its own. */
   readonly root: string
   readonly #memory: string
 
-  constructor(dataDir: string) {
-    this.root = path.join(dataDir, 'tasks')
-    this.#memory = path.join(memory, `submarine-${hash('sha256', path.resolve(dataDir)).slice(0, 20)}`)
+  constructor(storeDir: string) {
+    this.root = path.join(storeDir, 'tasks')
+    this.#memory = path.join(memory, `submarine-${hash('sha256', path.resolve(storeDir)).slice(0, 20)}`)
   }
 
   async open(): Promise<void> {

@@ -36,9 +36,9 @@ export class UnsavedDirectories {
   readonly #recordDirectory: string
   readonly #records = new Map<string, UnsavedRecord>()
 
-  constructor(dataDir: string) {
+  constructor(dataDir: string, storeDir = dataDir) {
     this.#dataDir = dataDir
-    this.#root = path.join(dataDir, 'tasks', '.unsaved')
+    this.#root = path.join(storeDir, 'tasks', '.unsaved')
     this.#recordDirectory = path.join(dataDir, 'node', 'unsaved')
   }
 
@@ -56,7 +56,7 @@ export class UnsavedDirectories {
 
   /** Returns the keys of all directories and records. It first takes over the directories of version 0.3. */
   async keys(): Promise<string[]> {
-    for (const old of ['rescued', 'tasks/.rescued'].map((name) => path.join(this.#dataDir, name)))
+    for (const old of [path.join(this.#dataDir, 'rescued'), path.join(this.#root, '../.rescued')])
       for (const key of await keysIn(old)) {
         await mkdir(this.#root, { recursive: true, mode: 0o700 })
         await rename(path.join(old, key), this.pathOf(key)).catch(async (error: unknown) => {

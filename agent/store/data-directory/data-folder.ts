@@ -31,6 +31,8 @@ export type Part = (typeof parts)[number]
 /** An open and locked data directory. The identity is stored outside LevelDB, which can lose data silently. */
 export interface DataFolder {
   readonly path: string
+  /** The directory of stored files, working directories and caches. It is `path`, unless it has a disk of its own. */
+  readonly store: string
   readonly identity: Identity
   readonly credentials: Credentials
   /** The cluster keys, oldest first. Only voters have any, and there are several during a rotation. */
@@ -159,7 +161,7 @@ export async function openFolder(data: string): Promise<DataFolder> {
     const folders = pathsOf(data)
     for (const path of Object.values(folders)) await mkdir(path, { recursive: true, mode: 0o700 })
     const clusterKeys = await readClusterKeys(data)
-    return { path: data, identity, credentials, clusterKeys, folders, close: unlock }
+    return { path: data, store: data, identity, credentials, clusterKeys, folders, close: unlock }
   } catch (error) {
     await unlock()
     throw error
