@@ -12,7 +12,7 @@ export const shippedFiles = {
   pathWalker: here('../node/host/mounts/walker.ts'),
   shareChild: here('../store/shares/child.ts'),
   trackingWorker: here('../tracking/sqlite/worker.ts'),
-  digestWorker: here('../store/trees/digest-worker.ts'),
+  digestWorker: here('../store/blobs/digest-worker.ts'),
   yamlWorker: here('../http/yaml-worker.ts'),
   submitterHost: here('../submitters/child.ts'),
   /** One directory for each built-in submitter. */

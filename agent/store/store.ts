@@ -9,6 +9,18 @@ export interface Stored {
   readonly touched: number
 }
 
+/** A transfer yields to those that come before it here. A job or a user waits for a `foreground` transfer. */
+export const priorities = ['foreground', 'sync', 'repair'] as const
+export type Priority = (typeof priorities)[number]
+
+export interface TransferOptions {
+  readonly signal?: AbortSignal | undefined
+  /** The default is `foreground`. */
+  readonly priority?: Priority | undefined
+  /** Called with the number of further bytes that the target has. After a success, they add up to the file's size. */
+  readonly onProgress?: ((bytes: number) => void) | undefined
+}
+
 /** A content-addressed file store on this agent's disk. */
 export interface Blobs {
   /** Stores a stream durably. Throws ProblemError `invalid_request` on a digest mismatch, or `disk_low`. */
@@ -27,7 +39,19 @@ export interface Blobs {
    * aborts or no other node exists. Files with the same `together` key, such as those of one attempt, go to the same
    * node. By default, all files from this agent share a key.
    */
-  replicate(sha256: string, signal?: AbortSignal, together?: string): Promise<string[]>
+  replicate(
+    sha256: string,
+    signal?: AbortSignal,
+    together?: string,
+    options?: Omit<TransferOptions, 'signal'>,
+  ): Promise<string[]>
+  /**
+   * Copies a file to this node from any replica, unless it is here. Callers share one transfer, and an interrupted one
+   * continues where it was. Throws like `open`, or ProblemError `disk_low`.
+   */
+  fetch(sha256: string, holders: readonly string[], options?: TransferOptions): Promise<void>
+  /** Checks a local file against its block sums. If they differ, it starts a repair and throws ProblemError `data_damaged`. */
+  verify(sha256: string, signal?: AbortSignal): Promise<void>
   /** Sends a small file to those of the given nodes that respond. */
   copyTo?(sha256: string, nodes: readonly string[]): Promise<void>
   /**

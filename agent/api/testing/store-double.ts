@@ -53,6 +53,12 @@ export class BlobsDouble implements Blobs {
     return this.holders
   }
 
+  async fetch(sha256: string, holders: readonly string[]): Promise<void> {
+    await this.open(sha256, holders)
+  }
+
+  async verify(): Promise<void> {}
+
   async open(
     sha256: string,
     _holders: readonly string[],

@@ -49,6 +49,12 @@ export class DoubleBlobs implements Blobs {
     return ['node-1']
   }
 
+  async fetch(sha256: string, holders: readonly string[]): Promise<void> {
+    await this.open(sha256, holders)
+  }
+
+  async verify(): Promise<void> {}
+
   async open(
     sha256: string,
     _holders?: readonly string[],

@@ -1,11 +1,10 @@
 // A digest proves only a whole file. A checksum per block lets a reader verify any range. See docs/decisions/0039-damaged-data.md.
-import { createHash } from 'node:crypto'
 import { constants, open, readFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { ProblemError } from '../../../contract/index.ts'
 import { hasCode, readBlocks } from '../disk.ts'
+import { blockBytes, BlockHash } from './block-hash.ts'
 
-export const blockBytes = 256 * 1024
 const headerBytes = 10
 
 /** Stored content does not match its digest. */
@@ -62,6 +61,13 @@ export class BlockSums {
     return saved ?? (await BlockSums.compute(sha256, read(0, Infinity))).save(file)
   }
 
+  /** Returns the sums of the blocks from the block boundary `start` up to but excluding `end`. */
+  between(start: number, end: number): number[] {
+    return Array.from({ length: Math.ceil((end - start) / blockBytes) }, (_, block) =>
+      this.encoded.readUInt32BE(headerBytes + 4 * (start / blockBytes + block)),
+    )
+  }
+
   /** A file of one block is verified by its digest just as quickly. */
   get isWorthSaving(): boolean {
     return this.bytes > blockBytes
@@ -108,22 +114,8 @@ async function* inBlocks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> 
   if (rest.length) yield rest
 }
 
-/** Computes the digest and the block sums of a file in one pass. */
-export class Digester {
-  readonly #hash = createHash('sha256')
-  readonly #sums: number[] = []
-  #bytes = 0
-
-  update(chunk: Buffer): void {
-    this.#hash.update(chunk)
-    for (let at = 0; at < chunk.length;) {
-      const block = Math.floor(this.#bytes / blockBytes)
-      const piece = chunk.subarray(at, (at += blockBytes - (this.#bytes % blockBytes)))
-      this.#sums[block] = crc32(piece, this.#sums[block])
-      this.#bytes += piece.length
-    }
-  }
-
+/** Computes the digest and the block sums of a file in one pass, on this thread. Large files use FileDigest. */
+export class Digester extends BlockHash {
   /** Yields the chunks unchanged, and includes them in the result. */
   async *passing(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
@@ -134,9 +126,9 @@ export class Digester {
 
   /** Throws Damaged if the digest is not the `expected` one. */
   finish(expected?: string): BlockSums {
-    const sha256 = this.#hash.digest('hex')
+    const { sha256, bytes, sums } = this.result()
     if (expected !== undefined && sha256 !== expected) throw new Damaged(`File ${expected}`)
-    return BlockSums.of(sha256, this.#bytes, this.#sums)
+    return BlockSums.of(sha256, bytes, sums)
   }
 }
 

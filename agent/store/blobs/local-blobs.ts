@@ -1,16 +1,20 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { existsSync, renameSync, rmSync, statSync, unlinkSync, utimesSync } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
 import { ProblemError } from '../../../contract/index.ts'
 import { BlockSums, Damaged, Digester, fileReader } from './block-sums.ts'
-import { diskProblem, hasCode, SparseWriter, syncFolder, whenAbsent } from '../disk.ts'
+import { diskProblem, hasCode, readBlocks, SparseWriter, syncFolder, whenAbsent } from '../disk.ts'
 import { streamOf } from '../peer-io.ts'
 import type { Space, Stored } from '../store.ts'
+import { digestFile, type DigestOptions, FileDigest, verifyFile } from './file-digest.ts'
 
 /** How much is written before it is forced to disk: bounds dirty memory, and how long the last fsync takes. */
 const syncEvery = 64 * 1024 ** 2
+
+/** Files up to this size are hashed on the main thread, which takes a few ms. */
+export const smallBlobBytes = 1024 ** 2
 
 export interface Range {
   readonly start: number
@@ -101,23 +105,25 @@ export class LocalBlobs {
   }
 
   async #write(source: Readable, tmp: string) {
-    const digester = new Digester()
-    let unsynced = 0
-    await using handle = await open(tmp, 'wx', 0o600)
-    const writer = new SparseWriter(handle)
+    await using handle = await open(tmp, 'wx+', 0o600)
+    await using large = new FileDigest()
+    const [small, writer] = [new Digester(), new SparseWriter(handle)]
+    const catchUp = (until: number) => Promise.all([large.extend(handle, until), handle.datasync()])
+    let [bytes, flushed] = [0, 0]
+    let behind: Promise<unknown> | undefined
     for await (const chunk of source.iterator({ destroyOnReturn: false })) {
       const data = typeof chunk === 'string' ? Buffer.from(chunk) : (chunk as Buffer)
-      digester.update(data)
+      if ((bytes += data.length) <= smallBlobBytes) small.update(data)
       await writer.write(data)
-      unsynced += data.length
-      if (unsynced < syncEvery) continue
-      unsynced = 0
-      await handle.datasync()
+      if (bytes - flushed < syncEvery) continue
+      await Promise.all([behind, writer.end()])
       this.#space.check()
+      behind = catchUp((flushed = bytes))
+      behind.catch(() => undefined)
     }
     await writer.end()
-    await handle.sync()
-    return digester.finish()
+    await Promise.all([behind, bytes > smallBlobBytes && large.extend(handle, bytes), handle.sync()])
+    return bytes > smallBlobBytes ? await large.finish() : small.finish()
   }
 
   /** The file system of the store. */
@@ -195,11 +201,7 @@ export class LocalBlobs {
     const size = unverified ? await this.size(sha256) : undefined
     if (size !== undefined) return { bytes: size, chunks: read(start, end + 1) }
     const report = (error: unknown) => this.#report(sha256, error)
-    const loading =
-      this.#loading.get(sha256) ??
-      BlockSums.load(sha256, this.#sumsPath(sha256), read).finally(() => this.#loading.delete(sha256))
-    this.#loading.set(sha256, loading)
-    const sums = await loading.catch(report)
+    const sums = await this.sums(sha256)
     const blocks = sums.verified(read, start, end + 1)
     // The file stays closed until the caller reads on.
     const first = await blocks
@@ -218,15 +220,42 @@ export class LocalBlobs {
     return { bytes: sums.bytes, chunks: chunks() }
   }
 
-  /** Yields a whole file at once, and throws Damaged at the end if its digest is wrong. Renews its block sums. */
-  async *scan(sha256: string): AsyncGenerator<Buffer> {
-    const digester = new Digester()
-    try {
-      yield* digester.passing(this.#reader(sha256)(0, Infinity))
-      await digester.finish(sha256).save(this.#sumsPath(sha256))
-    } catch (error) {
-      this.#report(sha256, error)
-    }
+  /** Returns a file's block sums, and computes them if they are missing. Throws Damaged, or ProblemError `not_found`. */
+  sums(sha256: string): Promise<BlockSums> {
+    const load = async () =>
+      BlockSums.decode(sha256, await readFile(this.#sumsPath(sha256)).catch(() => undefined)) ??
+      this.scan(sha256)
+    const loading = this.#loading.get(sha256) ?? load().finally(() => this.#loading.delete(sha256))
+    this.#loading.set(sha256, loading)
+    return loading
+  }
+
+  /** Checks a file against its digest, and renews its block sums. Throws Damaged, or ProblemError `not_found`. */
+  scan(sha256: string, options: DigestOptions = {}): Promise<BlockSums> {
+    return this.withFile(sha256, async (handle) => {
+      const { size } = await handle.stat()
+      if (size <= smallBlobBytes) await options.onProgress?.(size)
+      const sums = await (size > smallBlobBytes
+        ? digestFile(handle, size, options)
+        : BlockSums.compute(sha256, readBlocks(handle, 0, size)))
+      if (sums.sha256 !== sha256) throw new Damaged(`File ${sha256}`)
+      return sums.save(this.#sumsPath(sha256))
+    })
+  }
+
+  /** Checks a file against its block sums. Throws Damaged, or ProblemError `not_found`. */
+  async verify(sha256: string, signal?: AbortSignal): Promise<void> {
+    const sums = await this.sums(sha256)
+    await this.withFile(sha256, (handle) => verifyFile(handle, sums, signal))
+  }
+
+  /** Opens a file for `use`, and starts its repair if that throws Damaged. Throws ProblemError `not_found`. */
+  async withFile<T>(sha256: string, use: (handle: FileHandle) => Promise<T>): Promise<T> {
+    await using handle = await open(this.#path(sha256), 'r').catch(whenAbsent)
+    if (!handle) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
+    return await use(handle).catch((error: unknown) =>
+      this.#report(sha256, hasCode(error, 'EIO') ? new Damaged(`File ${sha256}`) : error),
+    )
   }
 
   #report(sha256: string, error: unknown): never {

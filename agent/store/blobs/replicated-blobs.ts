@@ -6,9 +6,9 @@ import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { blobHandler } from './blob-handler.ts'
 import { Damaged } from './block-sums.ts'
 import { Repairs } from '../damage-repairs.ts'
-import { type LocalBlobs, proven, type Range } from './local-blobs.ts'
+import { type LocalBlobs, type Range } from './local-blobs.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
-import type { Blobs } from '../store.ts'
+import type { Blobs, TransferOptions } from '../store.ts'
 import {
   chunksOf,
   discard,
@@ -102,7 +102,12 @@ export class ReplicatedBlobs implements Blobs {
     return this.local.sweep(sha256, untouchedSince)
   }
 
-  async replicate(sha256: string, signal?: AbortSignal, together = this.#group.self): Promise<string[]> {
+  async replicate(
+    sha256: string,
+    signal?: AbortSignal,
+    together = this.#group.self,
+    options: TransferOptions = {},
+  ): Promise<string[]> {
     const here = this.local.touch(sha256)
     if (here === undefined) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
     const until = this.#until(signal)
@@ -110,6 +115,7 @@ export class ReplicatedBlobs implements Blobs {
       if (othersOf(this.#group).length === 0) return [this.#group.self]
       const give = () => this.#giveOne(together, sha256, here, until)
       const node = await (here > smallFile ? give() : this.#inTurn(give))
+      if (node) options.onProgress?.(here)
       if (node) return [this.#group.self, node]
       const wait = retryDelay(retries, { first: this.#retryMs, longest: 5000 })
       if (isAlone(this.#group) || !(await pause(wait, until))) return [this.#group.self]
@@ -148,7 +154,7 @@ export class ReplicatedBlobs implements Blobs {
       if (head) discard(head)
       if (Number(head?.headers['x-size']) === bytes) return true
       discard(
-        await send(this.#group, node, path, chunks(this.local.scan(sha256)), {
+        await send(this.#group, node, path, chunks(this.local.chunks(sha256)), {
           idleMs: this.#idleMs,
           signal,
         }),
@@ -190,10 +196,7 @@ export class ReplicatedBlobs implements Blobs {
     const until = this.#until(gone.signal)
     const first = await this.#find(sha256, sources(), range, until)
     const end = Math.min(range.end, first.size - 1)
-    const relay = () => this.#relay(sha256, sources, first, { ...range, end }, until)
-    // Verify the digest here too, because after a failover the file consists of parts from several replicas.
-    const isWhole = range.start === 0 && end === first.size - 1 && !range.unverified
-    const body = streamOf(() => (isWhole ? proven(sha256, relay()) : relay()))
+    const body = streamOf(() => this.#relay(sha256, sources, first, { ...range, end }, until))
     // Release the connection even if the body is never read.
     body.once('close', () => {
       gone.abort()
@@ -290,15 +293,16 @@ export class ReplicatedBlobs implements Blobs {
     }
   }
 
-  /** Copies the file to this node from any replica. */
-  async fetch(sha256: string, holders: readonly string[]): Promise<void> {
-    if (this.local.touch(sha256) !== undefined) return
-    const { body } = await this.open(sha256, holders)
-    try {
-      await this.local.put(body, { sha256 })
-    } finally {
-      body.destroy()
-    }
+  async fetch(sha256: string, holders: readonly string[], options: TransferOptions = {}): Promise<void> {
+    const here = this.local.touch(sha256)
+    if (here !== undefined) return options.onProgress?.(here)
+    const { body, bytes } = await this.open(sha256, holders)
+    await this.local.put(body, { sha256 }).finally(() => body.destroy())
+    options.onProgress?.(bytes)
+  }
+
+  verify(sha256: string, signal?: AbortSignal) {
+    return this.local.verify(sha256, signal)
   }
 
   /** Cancels all transfers. */

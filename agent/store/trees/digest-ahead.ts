@@ -1,13 +1,9 @@
 import { execFile } from 'node:child_process'
-import { once } from 'node:events'
 import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { availableParallelism } from 'node:os'
 import { promisify } from 'node:util'
-import { Worker } from 'node:worker_threads'
-import { shippedFiles } from '../../daemon/shipped-files.ts'
-import { blockBytes, BlockSums } from '../blobs/block-sums.ts'
-import type { Digest } from './digest-worker.ts'
+import type { BlockSums } from '../blobs/block-sums.ts'
+import { digestFile, digestThreads } from '../blobs/file-digest.ts'
 
 /** Results by inode. A file whose result is undefined must be read again, which then reports the error. */
 export type Digests = ReadonlyMap<bigint, Promise<BlockSums | undefined>>
@@ -16,8 +12,6 @@ interface Job extends PromiseWithResolvers<BlockSums | undefined> {
   readonly inode: bigint
   readonly file: Buffer
 }
-
-const mostThreads = 4
 
 /**
  * Starts to hash and flush the large files of a directory on several threads, until `signal` aborts. Sparse files and files
@@ -37,29 +31,20 @@ export async function digestAhead(directory: string, signal: AbortSignal): Promi
     // A save asks for the results in about this order.
     .sort((a, b) => a.file.compare(b.file))
   const queue = jobs.values()
-  const length = Math.min(jobs.length, mostThreads, availableParallelism())
+  const length = Math.min(jobs.length, digestThreads)
   const ended = Promise.allSettled(Array.from({ length }, () => work(queue, signal))).then(() => undefined)
   return new Map(jobs.map(({ inode, promise }) => [inode, Promise.race([promise, ended])]))
 }
 
 async function work(queue: Iterable<Job>, signal: AbortSignal): Promise<void> {
-  const worker = new Worker(shippedFiles.digestWorker, { workerData: blockBytes, execArgv: [] })
-  const failed = new AbortController()
-  worker.on('error', (error) => failed.abort(error))
-  const options = { signal: AbortSignal.any([signal, failed.signal]) }
-  try {
-    for (const { file, resolve } of queue) {
-      await using handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW)
-      worker.postMessage(handle.fd)
-      const digest = once(worker, 'message', options).then(([result]) => result as Digest)
-      // The thread must stop reading before the descriptor is closed and reused.
-      const [result] = await Promise.all([digest, handle.sync()]).catch(async (error: unknown) => {
-        await worker.terminate()
-        throw error
-      })
-      resolve(BlockSums.of(result.sha256, result.bytes, result.sums))
-    }
-  } finally {
-    await worker.terminate()
+  for (const { file, resolve } of queue) {
+    await using handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW)
+    // The thread must stop reading before the descriptor is closed and reused.
+    const [digest, flush] = await Promise.allSettled([
+      digestFile(handle, Infinity, { signal }),
+      handle.sync(),
+    ])
+    resolve(digest.status === 'fulfilled' && flush.status === 'fulfilled' ? digest.value : undefined)
+    signal.throwIfAborted()
   }
 }

@@ -1,29 +1,37 @@
 import { pMapIterable } from 'p-map'
-import { timeLimited } from '../../time/time-limit.ts'
-import type { Blobs } from '../store.ts'
+import type { Blobs, TransferOptions } from '../store.ts'
 import { blobsOfTree } from './manifest.ts'
 
-export interface ReplicateOptions {
+export interface ReplicateOptions extends TransferOptions {
   readonly blobs: Pick<Blobs, 'open' | 'size' | 'replicate'>
   /** Trees with the same key go to the same node, which then needs only their new blobs. */
   readonly key: string
-  /** How long to wait for a second node, in ms. Transfer time is added. */
+  /** How long to wait for a second node, in ms. A large file waits longer, and a transfer that advances never times out. */
   readonly patienceMs: number
   readonly signal: AbortSignal
 }
 
 /** A slow network still transfers this much. */
 const slowestBytesPerMs = 2048
+const longestStallMs = 3600_000
 
 /** Replicates a tree of this node, and returns the nodes that have all of it: only this one if no other was available. */
 export async function replicateTree(
   { sha256 }: { sha256: string },
   options: ReplicateOptions,
 ): Promise<string[]> {
-  const { blobs, key, patienceMs, signal } = options
+  const { blobs, key, patienceMs, signal, priority } = options
   const replicate = async (blob: string) => {
     const ms = Math.ceil(patienceMs + ((await blobs.size(blob)) ?? 0) / slowestBytesPerMs)
-    return blobs.replicate(blob, timeLimited(signal, ms), key)
+    const stalled = new AbortController()
+    const timer = setTimeout(() => stalled.abort(), Math.min(ms, patienceMs + longestStallMs))
+    const onProgress = (bytes: number) => {
+      timer.refresh()
+      options.onProgress?.(bytes)
+    }
+    return blobs
+      .replicate(blob, AbortSignal.any([signal, stalled.signal]), key, { priority, onProgress })
+      .finally(() => clearTimeout(timer))
   }
   let holders = await replicate(sha256)
   const all = blobsOfTree(blobs, { sha256, holders })

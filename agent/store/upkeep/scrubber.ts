@@ -20,6 +20,8 @@ export interface ScrubberOptions extends InventorySources {
 
 /** Is called with the number of bytes that were read, and can delay the reader. */
 type Throttle = (bytes: number) => Promise<void>
+/** Reads a replica, and throws unless it is intact. */
+type Check = (onRead: Throttle) => Promise<unknown>
 
 const path = '/ensure-replica'
 const scrubBytesPerMs = (16 * 1024 ** 2) / 1000
@@ -127,12 +129,8 @@ export class Scrubber {
     const { cluster, blobs, streams, log } = this.#options
     const isHolder = item.holders.includes(cluster.self.node)
     const failures: unknown[] = []
-    const repair = async (
-      sha256: string,
-      chunks: AsyncIterable<Buffer> | undefined,
-      fetch: () => Promise<void>,
-    ) => {
-      if (chunks && (await this.#isReadable(chunks, throttle))) return
+    const repair = async (sha256: string, check: Check | undefined, fetch: () => Promise<void>) => {
+      if (check && (await this.#isIntact(check, throttle))) return
       this.#stopped.signal.throwIfAborted()
       if (isHolder)
         log.warn({ sha256, id: item.id }, 'a stored file is missing or corrupt; fetching it again')
@@ -141,14 +139,22 @@ export class Scrubber {
     const repairBlob = (sha256: string) => {
       // Garbage collection must spare a new replica until it is recorded.
       if (!isHolder) blobs.local.touch(sha256)
-      return repair(sha256, blobs.local.scan(sha256), () => blobs.replace(sha256, item.holders))
+      return repair(
+        sha256,
+        (onProgress) => blobs.local.scan(sha256, { onProgress }),
+        () => blobs.replace(sha256, item.holders),
+      )
     }
     try {
       if (item.form === 'stream') {
         // A copy that is not recorded is fetched again, for the same reason.
         const file = isHolder ? await streams.local.find(item.key).catch(() => undefined) : undefined
-        const chunks = file?.sealed && proven(item.sha256, file.bytes(0, file.size))
-        await repair(item.sha256, chunks, () => streams.replace(item.key, item, this.#stopped.signal))
+        const check: Check | undefined =
+          file?.sealed &&
+          (async (onRead) => {
+            for await (const { length } of proven(item.sha256, file.bytes(0, file.size))) await onRead(length)
+          })
+        await repair(item.sha256, check, () => streams.replace(item.key, item, this.#stopped.signal))
       } else {
         if (item.form === 'tree') await repairBlob(item.sha256)
         await pMap(blobsOfItem(blobs, item), repairBlob, { concurrency: throttle ? 1 : 4 })
@@ -161,14 +167,14 @@ export class Scrubber {
     if (failures.length) throw failures[0]
   }
 
-  async #isReadable(chunks: AsyncIterable<Buffer>, throttle?: Throttle): Promise<boolean> {
-    try {
-      await throttle?.(seekBytes)
+  async #isIntact(check: Check, throttle?: Throttle): Promise<boolean> {
+    const onRead = async (bytes: number) => {
+      await throttle?.(bytes)
       this.#stopped.signal.throwIfAborted()
-      for await (const { length } of chunks) {
-        await throttle?.(length)
-        this.#stopped.signal.throwIfAborted()
-      }
+    }
+    try {
+      await onRead(seekBytes)
+      await check(onRead)
       return true
     } catch {
       return false
