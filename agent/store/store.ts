@@ -5,7 +5,7 @@ export interface Stored {
   readonly bytes: number
   /** Whether the file was not stored before. */
   readonly isNew: boolean
-  /** The file's modification time, in wall-clock ms. */
+  /** The time of the file's last use, in wall-clock ms. */
   readonly touched: number
 }
 

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { readdirSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -136,6 +137,15 @@ describe('sweeping', () => {
     await utimes(fileOf(digest), old, old)
     expect(blobs.sweep(digest, old.getTime())).toBe(true)
     expect(await blobs.size(digest)).toBeUndefined()
+  })
+
+  test('frees the space of a large blob only after the deletion has returned', async () => {
+    const { sha256: digest } = await blobs.put(Readable.from([Buffer.alloc(2_000_000, 1)]))
+    expect(blobs.sweep(digest, Infinity)).toBe(true)
+    expect(readdirSync(path.join(data, 'blobs', 'tmp'))).toHaveLength(1)
+    expect(blobs.touch(digest)).toBeUndefined()
+    await blobs.close()
+    expect(await everything()).toEqual([digest.slice(0, 2), 'sums', 'tmp'])
   })
 
   test('the blob store lists each blob with its size and time of last use', async () => {

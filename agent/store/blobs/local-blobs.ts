@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { existsSync, renameSync, rmSync, statSync, unlinkSync, utimesSync } from 'node:fs'
+import { existsSync, renameSync, rmSync, statSync, unlinkSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
@@ -9,6 +9,8 @@ import { diskProblem, hasCode, readBlocks, SparseWriter, syncFolder, whenAbsent 
 import { streamOf } from '../peer-io.ts'
 import type { Space, Stored } from '../store.ts'
 import { digestFile, type DigestOptions, FileDigest, verifyFile } from './file-digest.ts'
+import { LastUse, type Use } from './last-use.ts'
+import { Trash } from './trash.ts'
 
 /** How much is written before it is forced to disk: bounds dirty memory, and how long the last fsync takes. */
 const syncEvery = 64 * 1024 ** 2
@@ -24,11 +26,9 @@ export interface Range {
   readonly unverified?: boolean
 }
 
-export interface HeldBlob {
+export interface HeldBlob extends Use {
   readonly sha256: string
   readonly bytes: number
-  /** The wall-clock time of the last write or use, in ms. */
-  readonly touched: number
 }
 
 /**
@@ -55,6 +55,8 @@ export class LocalBlobs {
   readonly #puts = new Set<Promise<unknown>>()
   readonly #shards = new Map<string, Promise<void>>()
   readonly #loading = new Map<string, Promise<BlockSums>>()
+  readonly #lastUse: LastUse
+  readonly trash: Trash
   #device: number | undefined
   /** Called when a stored file is found to be corrupt. */
   onDamaged: (sha256: string) => void = () => undefined
@@ -63,6 +65,8 @@ export class LocalBlobs {
     this.#directory = path.join(data, 'blobs')
     this.#tmp = path.join(this.#directory, 'tmp')
     this.#space = space
+    this.#lastUse = new LastUse(path.join(this.#directory, 'sums'))
+    this.trash = new Trash(this.#tmp)
   }
 
   /** Opens the store in the data directory, and deletes partial files left by a crash. */
@@ -133,18 +137,17 @@ export class LocalBlobs {
 
   /** Moves a complete, synced and verified file from the same disk into the store, with its `FILE.sums` if any. */
   async adopt(file: string, sha256: string): Promise<void> {
-    utimesSync(file, new Date(), new Date())
     await rename(`${file}.sums`, this.#sumsPath(sha256)).catch(whenAbsent)
     await this.#publish(file, sha256)
   }
 
-  /** Replacing an identical file is safe, and updates its modification time (see `sweep`). */
+  /** Replacing an identical file is safe, and counts as a use (see `sweep`). */
   async #publish(tmp: string, sha256: string): Promise<Pick<Stored, 'isNew' | 'touched'>> {
     const file = this.#path(sha256)
     await this.#shard(path.dirname(file))
     const isNew = !existsSync(file)
-    renameSync(tmp, file)
-    const touched = statSync(file).mtimeMs
+    this.trash.dispose(file, () => renameSync(tmp, file))
+    const touched = this.#lastUse.touch(file)
     await syncFolder(path.dirname(file))
     return { isNew, touched }
   }
@@ -167,7 +170,7 @@ export class LocalBlobs {
   touch(sha256: string): number | undefined {
     const file = this.#path(sha256)
     try {
-      utimesSync(file, new Date(), new Date())
+      this.#lastUse.touch(file)
       return statSync(file).size
     } catch (error) {
       if (hasCode(error, 'ENOENT')) return undefined
@@ -177,7 +180,7 @@ export class LocalBlobs {
 
   /** Returns the time of a file's last write or use, in wall-clock ms, without changing it. */
   touchedAt(sha256: string): number | undefined {
-    return statSync(this.#path(sha256), { throwIfNoEntry: false })?.mtimeMs
+    return this.#lastUse.of(this.#path(sha256))?.touched
   }
 
   read(sha256: string, range?: Range): Readable {
@@ -273,14 +276,15 @@ export class LocalBlobs {
 
   /**
    * Deletes a file unless it was touched after the given time. It is synchronous, so it cannot race with `put` or
-   * `touch`.
+   * `touch`. The space of a large file becomes free shortly afterwards.
    */
   sweep(sha256: string, untouchedSince: number): boolean {
     const file = this.#path(sha256)
-    const found = statSync(file, { throwIfNoEntry: false })
-    if (!found || found.mtimeMs > untouchedSince) return false
+    const found = this.#lastUse.of(file)
+    if (!found || found.touched > untouchedSince) return false
     rmSync(this.#sumsPath(sha256), { force: true })
-    unlinkSync(file)
+    this.trash.dispose(file, () => unlinkSync(file))
+    this.#lastUse.forget(file)
     return true
   }
 
@@ -288,8 +292,8 @@ export class LocalBlobs {
     for (const shard of await readdir(this.#directory)) {
       if (!/^[0-9a-f]{2}$/.test(shard)) continue
       for (const sha256 of await readdir(path.join(this.#directory, shard))) {
-        const found = statSync(path.join(this.#directory, shard, sha256), { throwIfNoEntry: false })
-        if (found?.isFile()) yield { sha256, bytes: found.size, touched: found.mtimeMs }
+        const found = this.#lastUse.of(path.join(this.#directory, shard, sha256))
+        if (found) yield { sha256, ...found }
       }
     }
   }
@@ -297,6 +301,7 @@ export class LocalBlobs {
   /** Resolves when all writes have finished. */
   async close(): Promise<void> {
     await Promise.all(this.#puts)
+    await this.trash.emptied()
   }
 
   #path(sha256: string): string {
