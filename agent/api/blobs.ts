@@ -40,7 +40,7 @@ export function createBlobs(deps: ServiceDeps) {
       limited(body, maxUpload, (bytes) => checkQuota(deps, actor, { sha256: promised, bytes })),
       promised === undefined ? {} : { sha256: promised },
     )
-    const holders = await copied(deps, sha256, bytes)
+    const holders = await copied(deps, sha256, bytes, uploadKey(deps, actor))
     await cluster.propose({ type: 'blob.create', sha256, bytes, holders, by: actorName(actor) }, actor)
     return { sha256, bytes, copies: holders.length }
   }
@@ -94,7 +94,7 @@ async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): P
           `The manifest refers to bytes past the end of blob ${blob}.`,
         )
     }
-    const holders = await copied(deps, sha256, bytes)
+    const holders = await copied(deps, sha256, bytes, uploadKey(deps, actor))
     const parts = { bytes: tree.bytes, blobs: [...tree.blobs.keys()] }
     await cluster.propose(
       { type: 'blob.create', sha256, bytes, holders, by: actorName(actor), tree: parts },
@@ -144,8 +144,22 @@ function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, actor: Acto
  * Replicates a blob to a second node and returns the nodes that store it. If all other nodes are unreachable,
  * the blob gets its second replica later. Throws if a reachable node does not take it.
  */
-export function copied(deps: ServiceDeps, sha256: string, bytes: number): Promise<string[]> {
-  return replicated(deps, sha256, AbortSignal.timeout(copyMs(bytes)))
+export function copied(
+  deps: ServiceDeps,
+  sha256: string,
+  bytes: number,
+  together?: string,
+): Promise<string[]> {
+  return replicated(deps, sha256, AbortSignal.timeout(copyMs(bytes)), together)
+}
+
+/** The parts of an upload go to the same second node. A manifest ends an upload, so each large tree starts a new key. */
+function uploadKey({ cluster }: ServiceDeps, actor: Actor): string {
+  const name = actorName(actor)
+  let newest = ''
+  for (const { created_at, uploaders, tree } of cluster.state().blobs.values())
+    if (tree && tree.bytes >= 1024 ** 2 && uploaders?.[0] === name && created_at > newest) newest = created_at
+  return `${name} ${newest}`
 }
 
 /**

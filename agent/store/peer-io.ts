@@ -16,13 +16,28 @@ const day = 24 * 60 * 60 * 1000
 
 export const othersOf = (group: Group): string[] => group.nodes().filter((node) => node !== group.self)
 
-/** Rendezvous hashing: each key has its own stable order of nodes, and a node that leaves moves only its own keys. */
-export function ranked(key: string, nodes: readonly string[]): string[] {
-  const score = (node: string) => createHash('sha256').update(`${node}\n${key}`).digest('hex')
+export type Weights = (node: string) => number
+
+/**
+ * Weighted rendezvous hashing (Schindelhauer and Schomaker, 2005): each key has its own stable order of nodes, and a node
+ * comes first for a share of the keys in proportion to its weight. A node that leaves moves only its own keys.
+ */
+export function ranked(key: string, nodes: readonly string[], weightOf: Weights = () => 1): string[] {
+  const uniform = (node: string) =>
+    createHash('sha256').update(`${node}\n${key}`).digest().readUIntBE(0, 6) / 2 ** 48
   return nodes
-    .map((node) => ({ node, score: score(node) }))
-    .sort((a, b) => (a.score < b.score ? 1 : -1))
+    .map((node) => ({ node, score: weightOf(node) / -Math.log(uniform(node)) }))
+    .sort((a, b) => b.score - a.score)
     .map(({ node }) => node)
+}
+
+/** Returns the nodes' present free bytes as weights. A node that has not reported yet gets the average. */
+export function freeSpaceOf(peers: Pick<Peers, 'liveness'>): Weights {
+  const free = new Map<string, number>()
+  for (const [node, { usage }] of peers.liveness())
+    if (usage) free.set(node, usage.disk_low ? 0 : usage.disk_free)
+  const average = free.values().reduce((sum, bytes) => sum + bytes, 0) / free.size
+  return (node) => (free.get(node) ?? average) || 1
 }
 
 /** Filters out unreachable nodes, unless none would be left. The leader's view may be wrong or missing. */
@@ -39,9 +54,24 @@ export const isAlone = (group: Group): boolean =>
     return liveness === 'unreachable' || !!usage?.disk_low
   })
 
-/** Returns the candidate nodes for a second replica of `key`, best first. */
-export function placesFor(group: Group, key: string): readonly string[] {
-  return living(group, ranked(key, othersOf(group)))
+/** Each agent's first choices for its recently used keys, oldest first. */
+const choices = new WeakMap<Peers, Map<string, readonly string[]>>()
+const maxKeys = 10_000
+
+/**
+ * Returns the candidate nodes for a second replica of `key`, best first. New keys are spread in proportion to free space.
+ * A key then stays with its nodes while free space changes. `preferred` nodes have earlier files of the key.
+ */
+export function placesFor(group: Group, key: string, preferred: readonly string[] = []): readonly string[] {
+  const chosen = choices.get(group.peers) ?? new Map<string, readonly string[]>()
+  choices.set(group.peers, chosen)
+  const others = new Set(ranked(key, othersOf(group), freeSpaceOf(group.peers)))
+  const known = [...preferred, ...(chosen.get(key) ?? [])].filter((node) => others.has(node))
+  const order = [...new Set([...known, ...others])]
+  chosen.delete(key)
+  chosen.set(key, order.slice(0, 3))
+  if (chosen.size > maxKeys) chosen.delete(chosen.keys().next().value ?? '')
+  return living(group, order)
 }
 
 /** Drains a response body, so that the connection can be reused. */

@@ -17,6 +17,8 @@ export interface TransferOptions {
   readonly signal?: AbortSignal | undefined
   /** The default is `foreground`. */
   readonly priority?: Priority | undefined
+  /** The nodes to try first for a second replica, because they have related files. */
+  readonly preferred?: readonly string[] | undefined
   /** Called with the number of further bytes that the target has. After a success, they add up to the file's size. */
   readonly onProgress?: ((bytes: number) => void) | undefined
 }
@@ -37,7 +39,7 @@ export interface Blobs {
   /**
    * Replicates a file to another live node and returns all known replicas, this node first. It retries until `signal`
    * aborts or no other node exists. Files with the same `together` key, such as those of one attempt, go to the same
-   * node. By default, all files from this agent share a key.
+   * node. The default key is the file's digest.
    */
   replicate(
     sha256: string,

@@ -102,7 +102,7 @@ export class RunFiles {
       await waitForSpace(space, spacePatienceMs)
       const { sha256, bytes } = await blobs.put(limited(body, maxUpload, await this.#quotaCheck(incoming)))
       const copy = spooledSender(this.#deps, caller) ? copiedIfPossible : copied
-      const holders = await copy(this.#deps, sha256, bytes)
+      const holders = await copy(this.#deps, sha256, bytes, id)
       if (now() - (end_time ?? start_time) > lateMs)
         await this.#runs.append(caller, id, [], [['attribute', lateUploadKey, String(now())]])
       await this.#runs.write(caller, { type: 'put_file', id, file: { path, sha256, bytes, holders } })
@@ -211,7 +211,12 @@ export class RunFiles {
 }
 
 /** Like `copied`, but gives up when no other node can take the file. The leader replicates it later. */
-async function copiedIfPossible(deps: ServiceDeps, sha256: string, bytes: number): Promise<string[]> {
+async function copiedIfPossible(
+  deps: ServiceDeps,
+  sha256: string,
+  bytes: number,
+  together: string,
+): Promise<string[]> {
   const { cluster, blobs, tracking } = deps
   const isPossible = () =>
     !tracking.spool.isStalled &&
@@ -226,7 +231,7 @@ async function copiedIfPossible(deps: ServiceDeps, sha256: string, bytes: number
   const givenUp = new AbortController()
   const stop = every(250, () => isPossible() || givenUp.abort())
   const signal = AbortSignal.any([givenUp.signal, AbortSignal.timeout(copyMs(bytes))])
-  return blobs.replicate(sha256, signal).finally(stop)
+  return blobs.replicate(sha256, signal, together).finally(stop)
 }
 
 function manifestOf(files: readonly StoredFile[], root: string): Buffer {

@@ -206,12 +206,13 @@ async function save(
 async function replicated(
   saved: SavedOutputs,
   { task }: Attempt,
-  { blobs, timing }: RunnerContext,
+  { blobs, cluster, timing }: RunnerContext,
   signal: AbortSignal,
 ) {
   const holders = await replicateTree(saved.tree, {
     blobs,
     key: task.workload,
+    preferred: cluster.state().tasks.get(task.id)?.artifacts?.holders,
     patienceMs: timing.copyPatience,
     signal,
   })

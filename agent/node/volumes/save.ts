@@ -61,6 +61,7 @@ export async function saveVolume(
   const holders = await replicateTree(saved.tree, {
     blobs,
     key: volumeKey(row),
+    preferred: previous?.holders,
     patienceMs: timing.copyPatience,
     signal,
   })

@@ -16,10 +16,10 @@ const digestOf = (data: Buffer) => createHash('sha256').update(data).digest('hex
 const store = (agent: Agent, data: Buffer) => agent.blobs.put(Readable.from([data]))
 const requests = (agent: Agent, method: string) =>
   agent.peers.served.filter((line) => line.startsWith(`${method} /blobs/`))
-/** Returns the other agents in the order that `node` prefers for replicas. */
+/** Returns the other agents in the order that `node` prefers for a replica of `large`. */
 const orderOf = (node: string) =>
   ranked(
-    node,
+    digestOf(large),
     rig.network.nodes().filter((other) => other !== node),
   ).map((other) => rig.agent(other))
 

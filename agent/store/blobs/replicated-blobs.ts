@@ -105,7 +105,7 @@ export class ReplicatedBlobs implements Blobs {
   async replicate(
     sha256: string,
     signal?: AbortSignal,
-    together = this.#group.self,
+    together = sha256,
     options: TransferOptions = {},
   ): Promise<string[]> {
     const here = this.local.touch(sha256)
@@ -113,7 +113,8 @@ export class ReplicatedBlobs implements Blobs {
     const until = this.#until(signal)
     for (let retries = 0; ; retries++) {
       if (othersOf(this.#group).length === 0) return [this.#group.self]
-      const give = () => this.#giveOne(together, sha256, here, until)
+      const give = () =>
+        this.#giveOne(placesFor(this.#group, together, options.preferred), sha256, here, until)
       const node = await (here > smallFile ? give() : this.#inTurn(give))
       if (node) options.onProgress?.(here)
       if (node) return [this.#group.self, node]
@@ -129,8 +130,8 @@ export class ReplicatedBlobs implements Blobs {
   }
 
   /** Sends the file to the first node that accepts it, and returns that node. */
-  async #giveOne(together: string, sha256: string, bytes: number, until: AbortSignal) {
-    for (const node of placesFor(this.#group, together)) {
+  async #giveOne(places: readonly string[], sha256: string, bytes: number, until: AbortSignal) {
+    for (const node of places) {
       if (until.aborted) break
       if (await this.#give(node, sha256, bytes, until)) return node
     }

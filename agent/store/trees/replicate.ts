@@ -21,7 +21,7 @@ export async function replicateTree(
   options: ReplicateOptions,
 ): Promise<string[]> {
   const { blobs, key, patienceMs, signal, priority } = options
-  const replicate = async (blob: string) => {
+  const replicate = async (blob: string, preferred = options.preferred) => {
     const ms = Math.ceil(patienceMs + ((await blobs.size(blob)) ?? 0) / slowestBytesPerMs)
     const stalled = new AbortController()
     const timer = setTimeout(() => stalled.abort(), Math.min(ms, patienceMs + longestStallMs))
@@ -30,13 +30,13 @@ export async function replicateTree(
       options.onProgress?.(bytes)
     }
     return blobs
-      .replicate(blob, AbortSignal.any([signal, stalled.signal]), key, { priority, onProgress })
+      .replicate(blob, AbortSignal.any([signal, stalled.signal]), key, { priority, onProgress, preferred })
       .finally(() => clearTimeout(timer))
   }
   let holders = await replicate(sha256)
   const all = blobsOfTree(blobs, { sha256, holders })
   if (holders.length > 1)
-    for await (const nodes of pMapIterable(all, ([blob]) => replicate(blob), { concurrency: 4 })) {
+    for await (const nodes of pMapIterable(all, ([blob]) => replicate(blob, holders), { concurrency: 4 })) {
       holders = holders.filter((node) => nodes.includes(node))
       if (holders.length < 2) break
     }

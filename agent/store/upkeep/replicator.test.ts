@@ -4,7 +4,7 @@ import { Readable } from 'node:stream'
 import { pino } from 'pino'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { checkDataSafety } from '../../../cli/output/replication.ts'
-import type { Client } from '../../../contract/index.ts'
+import type { Client, Usage } from '../../../contract/index.ts'
 import { createNodes } from '../../api/cluster/nodes.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import type { Command } from '../../state/commands.ts'
@@ -102,6 +102,18 @@ test("re-replicates an archived workload's files after their node is unreachable
   expect(world.log.state.archive.first()).toMatchObject({ workloads: 1, holders: { [`${a},${b},${c}`]: 2 } })
   expect(await rig.agent(c).streams.size(key)).toBe(10)
   expect(await Array.fromAsync(rig.agent(c).blobs.local.list())).toHaveLength(2)
+})
+
+test('repairs data onto the node that has nearly all the free space', async () => {
+  for (const roomy of [b, c]) {
+    const usageOf = (node: string) => ({ disk_free: node === roomy ? 1e15 : 1e3 }) as Usage
+    vi.spyOn(world.cluster.peers, 'liveness').mockReturnValue(
+      new Map([a, b, c].map((node) => [node, { liveness: 'ready', silent_ms: 0, usage: usageOf(node) }])),
+    )
+    const sha256 = await upload(roomy, a)
+    await replicator.repair()
+    expect(world.log.state.blobs.get(sha256)?.holders).toEqual([a, roomy])
+  }
 })
 
 test("copies a volume's newest data to a second node, then drops the older snapshot", async () => {

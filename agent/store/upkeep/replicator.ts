@@ -13,7 +13,7 @@ import type { Archived, NodeRow } from '../../state/state.ts'
 import { period } from '../../time/time-scale.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { inventory, needsReplicas } from './inventory.ts'
-import { ranked } from '../peer-io.ts'
+import { freeSpaceOf, ranked, type Weights } from '../peer-io.ts'
 import type { Scrubber } from './scrubber.ts'
 import { serversOf } from '../../state/servers.ts'
 
@@ -131,18 +131,19 @@ export class Replicator {
   }
 
   async #plan(nodes: Conditions): Promise<Repair[]> {
+    const weights = freeSpaceOf(this.#options.cluster.peers)
     let repairs: Repair[] = []
     const mostUrgent = () =>
       repairs.sort((a, b) => a.priority - b.priority || a.item.bytes - b.item.bytes).slice(0, repairsPerPass)
     for await (const item of inventory(this.#options)) {
       this.#stopped.signal.throwIfAborted()
-      const repair = needsReplicas(item) && this.#repairOf(item, nodes)
+      const repair = needsReplicas(item) && this.#repairOf(item, nodes, weights)
       if (repair && repairs.push(repair) >= 2 * repairsPerPass) repairs = mostUrgent()
     }
     return mostUrgent()
   }
 
-  #repairOf(item: StoredItem, nodes: Conditions): Repair | undefined {
+  #repairOf(item: StoredItem, nodes: Conditions, weights: Weights): Repair | undefined {
     const state = this.#options.cluster.state()
     const intact = intactHolders(state, item)
     const that = (...are: Condition[]) => intact.filter((node) => are.includes(nodes.get(node) ?? 'lost'))
@@ -156,7 +157,7 @@ export class Replicator {
     // The parts of an upload stay together, because a model that is made of them needs a node with all of them.
     // A user's kernels stay together, because they share most of their blobs.
     const isByOwner = item.source === 'upload' || item.category === 'kernels'
-    const others = ranked(isByOwner ? String(item.owner) : item.id, free).slice(0, 3)
+    const others = ranked(isByOwner ? String(item.owner) : item.id, free, weights).slice(0, 3)
     const safety = isOrphan || this.#failed.has(item.sha256) ? 100 : sources + staying.length
     const priority = 100 * safety + DataCategory.options.indexOf(item.category)
     return { item, candidates: [...staying, ...others], priority }
