@@ -87,6 +87,7 @@ export const fileDownload = (view: TreeView, entry: TreeEntry): Download => ({
 export const archiveDownload = async (view: TreeView, path: string, name: string): Promise<Download> => ({
   name: `${name}.tar`,
   bytes: await tarSize(view, path),
-  etag: hash('sha256', `${view.tree.sha256}/${path}`),
+  // Version 0.3 wrote other targets for symlinks, so its archives must not be resumed.
+  etag: hash('sha256', `2/${view.tree.sha256}/${path}`),
   open: (range) => started(tarOf(view, path, range)),
 })

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -43,6 +43,19 @@ async function run(lab: Lab, files: Record<string, string>): Promise<string> {
   return ended.stdout.trim()
 }
 
+/** Returns a new directory, and a function that runs the CLI there and returns all that it printed. */
+async function terminalOf(lab: Lab) {
+  const cwd = await mkdtemp(path.join(tmpdir(), 'outputs-'))
+  onTestFinished(() => rm(cwd, { recursive: true }))
+  const env = { HOME: cwd, SUBMARINE_ADDRESS: lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: lab.token }
+  const cli = async (...args: string[]) => {
+    const { code, stdout, stderr } = await runCli(args, { env, cwd })
+    expect(code, stderr).toBe(0)
+    return stdout + stderr
+  }
+  return { cwd, cli }
+}
+
 describe('task outputs', () => {
   const cluster = sharedLab()
 
@@ -85,6 +98,23 @@ describe('task outputs', () => {
     expect(first).toContainEqual(expect.stringMatching(/^latest l 777 \S+ step_1100$/))
     expect(await lab.logOf(id, { attempt: 3 })).toEqual(first)
     expect(await read(lab, id, 'latest')).toBe('1100\n')
+  })
+
+  it('keeps absolute symlinks between outputs working in a retry, an input and a download', async () => {
+    const lab = await cluster()
+    const script = `cat export/LATEST/model && exit
+      mkdir -p ckpt/7 export; echo seven > ckpt/7/model; ln -s $PWD/ckpt/7 export/LATEST; exit 1`
+    const { id } = await lab.submit(job('linked', script, { retries: { limit: 1, backoff: 0 } }))
+    expect((await lab.ended(id)).state).toBe('Succeeded')
+    const inputs = ['linked:all', 'linked/export:part']
+    const reader = await lab.submit(
+      job('follower', 'cat all/export/LATEST/model part/LATEST/model', { inputs }),
+    )
+    await lab.ended(reader.id)
+    expect(await lab.logOf(reader.id)).toEqual(['seven', 'seven'])
+    const { cwd, cli } = await terminalOf(lab)
+    await cli('experiment', 'download', id, '--to', 'saved')
+    expect(await readFile(path.join(cwd, 'saved/export/LATEST/model'), 'utf8')).toBe('seven\n')
   })
 
   it('saves and restores results in the home and beside the code without a container', async () => {
@@ -155,5 +185,21 @@ describe('task outputs', () => {
     expect((await lab.ended(id)).state).toBe('Failed')
     expect(await filesOf(lab, id)).toEqual(['a', 'c'])
     expect(await lab.logOf(id)).toEqual(['[submarine] Not saved: /code/b (30 MiB, over the storage quota)'])
+  })
+
+  // This test comes after the one with a small quota.
+  it('prints working commands for a dataset when two runs save the same large directory', async () => {
+    const { cli } = await terminalOf(await cluster())
+    const script =
+      'test -d data || { echo downloading; mkdir data; yes | head -c 53000000 > data/train; }; wc -c data/train'
+    const train = (...options: string[]) =>
+      cli('run', '--no-upload', '--memory', '128Mi', ...options, '--', 'sh', '-c', script)
+    expect(await train()).not.toContain('dataset')
+    const [, command = '', option = ''] =
+      /: submarine (dataset set .*)\n[^]*: (--dataset .*)/.exec(await train()) ?? []
+    await cli(...command.split(' '))
+    const third = await train(...option.split(' '))
+    expect(third).toContain('53000000 data/train')
+    expect(third).not.toContain('downloading')
   })
 })

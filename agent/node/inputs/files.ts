@@ -12,7 +12,7 @@ import { appendNotes } from '../attempt/notes.ts'
 import { writeBaseline } from '../attempt/baseline.ts'
 import { restoreBuiltFiles } from './built-files.ts'
 import { fetchCode, fetchNotebook } from './code.ts'
-import { type Inheritance, inheritanceOf, restoreOutputs } from './restore.ts'
+import { type Inheritance, inheritanceOf, restoreOutputs, withMovedLinks } from './restore.ts'
 import { provideData } from './datasets.ts'
 
 /** Milliseconds between reports of a slow download. */
@@ -71,11 +71,13 @@ async function fill(
   await fetchCode(attempt.workload, directory.code, source, signal)
   await fetchNotebook(attempt.workload, directory.code, source)
   await restoreBuiltFiles(attempt, context, source, signal)
+  const moved = (one: Inheritance) =>
+    context.runtime.name === 'process' ? withMovedLinks(one, directory.root, source) : one
   // These are part of the baseline, so that they do not become this task's outputs.
   for (const one of ofPeers)
-    await restoreOutputs(withoutEventFiles(one, blobs), directory.root, source, signal)
+    await restoreOutputs(moved(withoutEventFiles(one, blobs)), directory.root, source, signal)
   if (attempt.savesOutputs || attempt.workload.build) await writeBaseline(directory, signal)
-  if (outputs) await restoreOutputs(outputs, directory.root, source, signal)
+  if (outputs) await restoreOutputs(moved(outputs), directory.root, source, signal)
   else await linkBase(attempt, context, source, signal)
   await provideInputs(attempt, context, source, signal)
   await provideModels(attempt, context, source, reportProgress, signal)

@@ -1,8 +1,11 @@
-import type { ProblemError } from '../../../contract/index.ts'
+import type { ProblemError, TreeEntry } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { encodeName } from '../../../contract/trees/path.ts'
 import { continuedFrom } from '../../state/rules/attempts.ts'
 import { withoutPrevious } from '../../state/rules/outputs.ts'
 import type { StoredTree, TaskRow } from '../../state/state.ts'
+import { readManifest } from '../../store/trees/manifest.ts'
+import { attemptDirectory } from '../../store/trees/output-links.ts'
 import { StartFailure } from '../attempt/runtime.ts'
 import { type TreeSource, fetchTree, isDiskLow } from '../host/cache/fetch-tree.ts'
 
@@ -13,7 +16,7 @@ export const noRoom = (attempt: number | null, cause: ProblemError): StartFailur
 /** The outputs that an attempt starts with, and the attempt that saved them. */
 export interface Inheritance {
   readonly attempt: number
-  readonly tree: StoredTree
+  readonly tree: StoredTree & { readonly entries?: () => AsyncIterable<TreeEntry> }
 }
 
 /** Returns the outputs to restore, best first: the newest ones, then the sync before them. */
@@ -29,6 +32,21 @@ export function inheritanceOf({ past }: TaskRow): Inheritance[] {
         ]
       : [],
   )
+}
+
+/** Without a container, each attempt has another directory, so absolute symlinks must follow it to `root`. */
+export function withMovedLinks(
+  { attempt, tree }: Inheritance,
+  root: string,
+  { blobs }: TreeSource,
+): Inheritance {
+  async function* entries() {
+    for await (const entry of tree.entries?.() ?? readManifest(blobs, tree))
+      yield entry.target
+        ? { ...entry, target: entry.target.replace(attemptDirectory, () => encodeName(root)) }
+        : entry
+  }
+  return { attempt, tree: { ...tree, entries } }
 }
 
 /** Applies earlier outputs to /code and /output in the attempt's directory. Throws StartFailure. */

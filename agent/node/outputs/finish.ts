@@ -9,6 +9,7 @@ import { appendNotes } from '../attempt/notes.ts'
 import { collectOutputs, lastSync, type SavedOutputs } from './outputs.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { Flushes } from '../host/flushes.ts'
+import { repeatedDirectoryNotes } from './repeated-directory.ts'
 import { countUnsaved } from './unsaved/survey.ts'
 import { taskPath } from '../attempt/output-rules.ts'
 import { hasUserFiles, outputSource } from './output-source.ts'
@@ -39,6 +40,13 @@ export async function finish(
     pending,
   ])
   signal.throwIfAborted()
+  if (outputs.artifacts && !outputs.unsaved && !attempt.record.stopped)
+    await appendNotes(
+      context,
+      key.task,
+      key.attempt,
+      await repeatedDirectoryNotes(attempt, context, outputs.artifacts, signal),
+    )
   const results = await context.resultsOf?.(attempt.task)
   return { ...outputs, metrics, results, log: await seal({ ...key, kind: 'log' }, context, signal) }
 }

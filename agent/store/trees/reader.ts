@@ -87,7 +87,10 @@ export class TreeReader {
   }
 
   /** Returns the entry at this path, following symlinks that stay in the tree. An absolute target starts at its root. */
-  async resolve(path: string): Promise<TreeEntry | undefined> {
+  async resolve(
+    path: string,
+    targetOf = (link: TreeEntry) => link.target ?? '',
+  ): Promise<TreeEntry | undefined> {
     const direct = await this.get(path)
     if (direct && direct.type !== 'symlink') return direct
     const todo = path.split('/').reverse()
@@ -101,8 +104,9 @@ export class TreeReader {
       else {
         // Cached blocks need no I/O, so a request for many such paths would block the event loop.
         await immediate()
-        if (entry.target.startsWith('/')) done.length = 0
-        todo.push(...entry.target.split('/').reverse())
+        const target = targetOf(entry)
+        if (target.startsWith('/')) done.length = 0
+        todo.push(...target.split('/').reverse())
       }
     }
     return done.at(-1)

@@ -3,11 +3,14 @@ import type { Blobs } from '../store.ts'
 import { TreeContent } from './content.ts'
 import type { TreeRef } from './manifest.ts'
 import { type Position, TreeReader } from './reader.ts'
+import { OutputLinks, resolveOutput } from './output-links.ts'
 import { firstRoot, locateOutput, outputRoots, type RootOf, shownName } from './output-names.ts'
 
 export interface ListOptions {
   readonly childrenOnly?: boolean
   readonly from?: Position | undefined
+  /** Replaces the symlinks that lead from the directory to other outputs by their targets. It does not work with paging. */
+  readonly selfContained?: boolean
 }
 
 /**
@@ -51,9 +54,14 @@ export class TreeView {
     if (path === '') yield* this.#isOutputs ? this.#listOutputs(options) : this.#reader.below('', options)
     const found = path === '' ? undefined : await this.#resolve(path)
     if (found?.type === 'file') yield { entry: { ...found, path }, position: [0, 0] }
-    else if (found)
-      for await (const { entry, position } of this.#reader.below(found.path, options))
-        yield { entry: { ...entry, path: path + entry.path.slice(found.path.length) }, position }
+    if (!found || found.type === 'file') return
+    const links = new OutputLinks(this.#reader, this.rootOf, { inTree: found.path, listed: path })
+    for await (const { entry, position } of this.#reader.below(found.path, options)) {
+      const listed = path + entry.path.slice(found.path.length)
+      if (entry.type !== 'symlink' || !this.#isOutputs) yield { entry: { ...entry, path: listed }, position }
+      else if (!options.selfContained) yield { entry: await links.relative(entry, listed), position }
+      else for await (const one of links.selfContained(entry, listed)) yield { entry: one, position }
+    }
   }
 
   /** Returns the root of a task's tree that has a top-level name. */
@@ -62,10 +70,11 @@ export class TreeView {
   async #resolve(path: string): Promise<TreeEntry | undefined> {
     if (!this.#isOutputs) return this.#reader.resolve(path)
     const found = await locateOutput(path, this.rootOf)
-    return found && this.#reader.resolve(found.join('/'))
+    return found && resolveOutput(this.#reader, found.join('/'))
   }
 
   async *#listOutputs(options: ListOptions): AsyncGenerator<{ entry: TreeEntry; position: Position }> {
+    const links = new OutputLinks(this.#reader, this.rootOf)
     for (const root of outputRoots.toSorted()) {
       let [top, shown] = ['', '']
       for await (const { entry, position } of this.#reader.below(root, options)) {
@@ -73,7 +82,9 @@ export class TreeView {
         const [name = ''] = path.split('/', 1)
         if (name !== top) shown = await shownName(root, name, this.rootOf)
         top = name
-        yield { entry: { ...entry, path: shown + path.slice(top.length) }, position }
+        const listed = shown + path.slice(top.length)
+        if (entry.type === 'symlink') yield { entry: await links.relative(entry, listed), position }
+        else yield { entry: { ...entry, path: listed }, position }
       }
     }
   }

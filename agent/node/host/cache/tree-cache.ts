@@ -179,5 +179,5 @@ async function* readable(view: TreeView, inside: string): AsyncGenerator<TreeEnt
     ? await view.find(inside)
     : { path: '', type: 'directory' as const, mode: 0o755, mtime_us: 0, bytes: 0 }
   if (top?.type === 'directory') yield open(top)
-  for await (const { entry } of view.list(inside)) yield open(entry)
+  for await (const { entry } of view.list(inside, { selfContained: true })) yield open(entry)
 }
