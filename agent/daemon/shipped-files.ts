@@ -14,6 +14,7 @@ export const shippedFiles = {
   trackingWorker: here('../tracking/sqlite/worker.ts'),
   digestWorker: here('../store/blobs/digest-worker.ts'),
   yamlWorker: here('../http/yaml-worker.ts'),
+  fileWorker: here('../store/trees/file-worker.ts'),
   submitterHost: here('../submitters/child.ts'),
   /** One directory for each built-in submitter. */
   submitters: here('../submitters'),

@@ -42,8 +42,8 @@ export const limits = {
   /** A user's tasks with unsaved files. Further submissions are refused. */
   unsavedTasksPerUser: 1000,
   /** Files, directories and symlinks in a tree (uploaded code, a task's outputs, or a volume), and its manifest. */
-  treeEntries: 1_000_000,
-  manifestBytes: 512 * MiB,
+  treeEntries: 4_000_000,
+  manifestBytes: 2048 * MiB,
   /** Levels of directories in a tree, and characters in a path. */
   treeDepth: 4096,
   treePath: 32 * KiB,

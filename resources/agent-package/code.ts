@@ -126,6 +126,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const holder = await bundle('port-holder', 'agent/gateway/port-holder-process.ts', outDir, version)
   const walker = await bundle('path-walker', 'agent/node/host/mounts/walker.ts', outDir, version)
   const share = await bundle('share-child', 'agent/store/shares/child.ts', outDir, version)
+  const files = await bundle('file-worker', 'agent/store/trees/file-worker.ts', outDir, version)
   const tracking = await bundle('tracking-worker', 'agent/tracking/sqlite/worker.ts', outDir, version)
   const yaml = await bundle('yaml-worker', 'agent/http/yaml-worker.ts', outDir, version)
   const digest = await bundle('digest-worker', 'agent/store/blobs/digest-worker.ts', outDir, version)
@@ -146,6 +147,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
     holder,
     walker,
     share,
+    files,
     copier,
     tracking,
     yaml,

@@ -12,7 +12,7 @@ export const quotaOverdraft = 2
 export const unsyncedPrefix = 'output/.unsynced-attempt-'
 
 /** A directory with one of these names in it is a virtual environment or a cache (https://bford.info/cachedir/). */
-const markers = ['pyvenv.cfg', 'conda-meta', 'CACHEDIR.TAG']
+export const markers = ['pyvenv.cfg', 'conda-meta', 'CACHEDIR.TAG']
 const uploadRules = new UploadRules('', '')
 /** Only these names can match a rule, and matching patterns against every path is slow. */
 const mayBeExcluded = /^\.|^node_modules$|^__pycache__$|\.env$|^config\.json$/

@@ -1,4 +1,4 @@
-import { type BigIntStats, constants } from 'node:fs'
+import { constants } from 'node:fs'
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
@@ -33,6 +33,10 @@ export class Changed extends Error {}
 /** Linux writes a page to disk about 30 seconds after it has changed (vm.dirty_expire_centisecs). */
 const dirtyMs = 120_000
 
+/** A write through mmap(2) changes a file's times only if the page is clean, and the next save goes by those times. */
+export const needsFlush = ({ stats }: Found, { stableMs }: CaptureOptions): boolean =>
+  !!stableMs && Date.now() - Number(stats.ctimeMs) < dirtyMs
+
 /**
  * Reads a file that a walk has found. Returns the content of a small file; stores a large one and returns its digest.
  * Throws Changed, or ProblemError `disk_low`.
@@ -43,8 +47,7 @@ export async function capture(found: Found, options: CaptureOptions): Promise<Bu
   // The task may have swapped the file for a symlink or a pipe.
   const file = await open(found.at, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   try {
-    // A write through mmap(2) changes a file's times only if the page is clean, and the next save goes by those times.
-    if (options.stableMs && Date.now() - Number(found.stats.ctimeMs) < dirtyMs) await file.datasync()
+    if (needsFlush(found, options)) await file.datasync()
     if (bytes <= largestPackedFile) return await readSmall(file, found, options)
     await checkUnchanged(file, found.stats, options)
     return await storeLarge(file, found, options)
@@ -66,7 +69,7 @@ async function storeLarge(file: FileHandle, found: Found, options: CaptureOption
 
 async function checkUnchanged(
   file: FileHandle,
-  before: BigIntStats,
+  before: Found['stats'],
   { sharesInodes }: CaptureOptions,
 ): Promise<void> {
   const now = await file.stat({ bigint: true })

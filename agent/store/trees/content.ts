@@ -4,11 +4,13 @@ import { failedWith } from '../../../contract/index.ts'
 import { largestPackedFile, type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { proven, type Range } from '../blobs/local-blobs.ts'
 import { Damaged } from '../blobs/block-sums.ts'
+import { blockBytes } from '../blobs/block-hash.ts'
 import type { Blobs } from '../store.ts'
 
 /** Neighbouring files are neighbours in a pack, so one read serves many of them. */
 const readAhead = 2 * 1024 ** 2
-const mostWindows = 4
+/** Files of many syncs alternate between as many packs. Each of those gets a small window. */
+const maxWindowBytes = 16 * 1024 ** 2
 /** Uploads pack files of up to this many bytes. */
 const largestShared = 8 * 1024 ** 2
 
@@ -48,6 +50,13 @@ export class TreeContent {
     }
   }
 
+  /** Returns a small file that has at most one part, or else undefined. The caller must check the file's digest. */
+  async readSmall(entry: TreeEntry): Promise<Buffer | undefined> {
+    const [part, more] = partsOf(entry)
+    if (more || entry.bytes > largestPackedFile) return undefined
+    return part ? this.#packed(part[0], part[1], part[1] + part[2]) : Buffer.alloc(0)
+  }
+
   async *#chunks(parts: readonly Part[], from: number, to: number): AsyncGenerator<Buffer, void> {
     let at = 0
     for (const [blob, offset, length] of parts) {
@@ -61,16 +70,23 @@ export class TreeContent {
 
   async #packed(blob: string, start: number, end: number): Promise<Buffer> {
     const known = this.#windows.find((one) => one.blob === blob && one.start <= start && end <= one.end)
-    const window = known ?? this.#load(blob, start)
-    this.#windows = [window, ...this.#windows.filter((one) => one !== window)].slice(0, mostWindows)
+    const window = known ?? this.#load(blob, start, end)
+    if (window !== this.#windows[0]) {
+      let bytes = 0
+      const fits = (one: Window) => (bytes += Math.max(blockBytes / 2, one.end - one.start)) <= maxWindowBytes
+      this.#windows = [window, ...this.#windows.filter((one) => one !== window)].filter(fits)
+    }
     return (await window.data).subarray(start - window.start, end - window.start)
   }
 
-  #load(blob: string, start: number): Window {
-    const end = start + readAhead
+  #load(blob: string, start: number, needed: number): Window {
+    const at = this.#windows.findIndex((one) => one.blob === blob && one.start <= start && start <= one.end)
+    if (at >= 0) this.#windows.splice(at, 1)
+    const isSequential = at === 0 || this.#windows.length < 2
+    const end = Math.ceil((isSequential ? start + readAhead : needed) / blockBytes) * blockBytes
     const data = this.#blobs
       .open(blob, this.#holders, { start, end: end - 1 })
-      .then(({ body }) => buffer(body))
+      .then(async ({ body }) => Buffer.concat(await body.toArray()))
     return { blob, start, end, data }
   }
 

@@ -1,4 +1,4 @@
-import { constants } from 'node:fs'
+import { constants, type Dirent } from 'node:fs'
 import { type FileHandle, open, opendir } from 'node:fs/promises'
 import { decodeName, encodeName } from '../../../contract/trees/path.ts'
 
@@ -14,11 +14,11 @@ export interface Location {
  */
 export class Directory {
   readonly handle: FileHandle
-  readonly #prefix: Buffer
+  readonly #prefix: string
 
   private constructor(handle: FileHandle) {
     this.handle = handle
-    this.#prefix = Buffer.from(`/proc/self/fd/${handle.fd}/`)
+    this.#prefix = `/proc/self/fd/${handle.fd}/`
   }
 
   /** Throws if the last component is a symlink or is not a directory. */
@@ -38,16 +38,16 @@ export class Directory {
 
   /** Returns the host path of an entry. It is valid until this directory is closed. */
   at(name: string): Buffer {
-    return Buffer.concat([this.#prefix, decodeName(name)])
+    if (!name.includes('%')) return Buffer.from(this.#prefix + name)
+    return Buffer.concat([Buffer.from(this.#prefix), decodeName(name)])
   }
 
-  /** Returns the encoded names of the entries in tree order, or undefined if there are more than `most`. */
-  async names(most: number): Promise<string[] | undefined> {
-    const names: string[] = []
+  /** Calls `visit` with the encoded name of each entry, in the order of the disk, until it returns false. */
+  async list(visit: (name: string, entry: Pick<Dirent, 'isFile'>) => boolean): Promise<void> {
     // Node supports this encoding here, but its types do not say so.
-    const entries = await opendir(this.#prefix, { encoding: 'buffer' as BufferEncoding, bufferSize: 256 })
-    for await (const { name } of entries) if (names.push(encodeName(name)) > most) return undefined
-    return names.sort()
+    const options = { encoding: 'buffer' as BufferEncoding, bufferSize: 256 }
+    for await (const entry of await opendir(this.at(''), options))
+      if (!visit(encodeName(entry.name), entry)) return
   }
 
   close(): Promise<void> {

@@ -1,3 +1,4 @@
+import { setImmediate as immediate } from 'node:timers/promises'
 import { comparePaths } from '../../../contract/trees/path.ts'
 import { type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { ProblemError } from '../../../contract/index.ts'
@@ -12,6 +13,16 @@ export interface TreeRef {
 
 /** Enough for the longest path and the most parts. */
 const longestLine = 1024 ** 2
+const sliceBytes = 64 * 1024
+
+/** Lets other work run between slices, because a stream can have megabytes ready. */
+async function* inSlices(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  for await (const chunk of chunks)
+    for (let at = 0; at < chunk.length; at += sliceBytes) {
+      if (at) await immediate()
+      yield chunk.subarray(at, at + sliceBytes)
+    }
+}
 
 /** Yields the lines of a manifest in groups, each group with its byte offset, as the chunks arrive. */
 export async function* blocksOf(
@@ -19,7 +30,7 @@ export async function* blocksOf(
 ): AsyncGenerator<{ offset: number; lines: Buffer }> {
   let rest: Buffer = Buffer.alloc(0)
   let offset = 0
-  for await (const chunk of chunks) {
+  for await (const chunk of inSlices(chunks)) {
     const all = rest.length ? Buffer.concat([rest, chunk]) : chunk
     const end = all.lastIndexOf(newline) + 1
     if (end) yield { offset, lines: all.subarray(0, end) }
@@ -58,15 +69,38 @@ export async function* readManifest(
   }
 }
 
-/** Yields the first part that refers to each blob of a tree. The manifest itself is not included. */
+/** The blobs of trees with many small files. Garbage collection would otherwise parse gigabytes in every round. */
+const blobLists = new Map<string, readonly Part[]>()
+const maxRememberedBlobs = 100_000
+
+/** Saves `blobsOfTree` from reading a manifest again, if that is much longer than its list of blobs. */
+export function rememberBlobs(manifest: string, entries: number, parts: ReadonlyMap<string, Part>): void {
+  if (entries < Math.max(20_000, 10 * parts.size) || parts.size > maxRememberedBlobs / 2) return
+  blobLists.set(manifest, [...parts.values()])
+  let total = 0
+  for (const [sha256, { length }] of [...blobLists].reverse())
+    if ((total += length + 100) > maxRememberedBlobs) blobLists.delete(sha256)
+}
+
+/** Yields one part in each blob of a tree. The manifest itself is not included. */
 export async function* blobsOfTree(blobs: Pick<Blobs, 'open'>, tree: TreeRef): AsyncGenerator<Part> {
-  const seen = new Set<string>()
-  for await (const entry of readManifest(blobs, tree))
+  const known = blobLists.get(tree.sha256)
+  if (known) {
+    blobLists.delete(tree.sha256)
+    blobLists.set(tree.sha256, known)
+    return yield* known
+  }
+  const seen = new Map<string, Part>()
+  let entries = 0
+  for await (const entry of readManifest(blobs, tree)) {
+    entries++
     for (const part of partsOf(entry)) {
       if (seen.has(part[0])) continue
-      seen.add(part[0])
+      seen.set(part[0], part)
       yield part
     }
+  }
+  rememberBlobs(tree.sha256, entries, seen)
 }
 
 /** Steps through a manifest alongside a directory walk, which has the same order. */

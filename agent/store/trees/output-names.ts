@@ -18,7 +18,7 @@ export async function firstRoot(
 
 /** Returns a top-level name of a root as users see it, such as `logs` or `logs~code`. */
 export const shownName = async (root: OutputRoot, name: string, rootOf: RootOf): Promise<string> =>
-  (await rootOf(name)) === root ? name : `${name}~${root}`
+  root === outputRoots[0] || (await rootOf(name)) === root ? name : `${name}~${root}`
 
 /** Reverses `shownName` for a whole path. Returns its root and the path below that. */
 export async function locateOutput(shown: string, rootOf: RootOf): Promise<[OutputRoot, string] | undefined> {

@@ -4,6 +4,7 @@ import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { comparePaths, isBelow } from '../../../contract/trees/path.ts'
 import { newline } from '../disk.ts'
 import type { Blobs } from '../store.ts'
+import { countLeading } from './binary-search.ts'
 import { blocksOf, linesIn, type TreeRef } from './manifest.ts'
 
 type Source = Pick<Blobs, 'open'>
@@ -25,9 +26,18 @@ const mostLookups = 128
 
 /** A digest always has the same index, whichever store it was read from. */
 const indexes = new Map<string, readonly Block[]>()
+/** A large manifest takes many seconds to read, and a client that repeats its request must not start over. */
+const building = new WeakMap<Source, Map<string, Promise<Block[]>>>()
+
+function buildOnce(blobs: Source, tree: TreeRef): Promise<Block[]> {
+  const all = building.get(blobs) ?? new Map<string, Promise<Block[]>>()
+  const index = all.get(tree.sha256) ?? buildIndex(blobs, tree).finally(() => all.delete(tree.sha256))
+  building.set(blobs, all.set(tree.sha256, index))
+  return index
+}
 
 async function indexOf(blobs: Source, tree: TreeRef): Promise<readonly Block[]> {
-  const index = indexes.get(tree.sha256) ?? (await buildIndex(blobs, tree))
+  const index = indexes.get(tree.sha256) ?? (await buildOnce(blobs, tree))
   indexes.delete(tree.sha256)
   indexes.set(tree.sha256, index)
   for (const oldest of indexes.keys().take(Math.max(0, indexes.size - cachedIndexes))) indexes.delete(oldest)
@@ -49,17 +59,6 @@ async function buildIndex(blobs: Source, { sha256, holders }: TreeRef): Promise<
       due = offset + at + Math.max(blockBytes, 64 * first.length)
     }
   return starts.map((block, at) => ({ ...block, end: starts[at + 1]?.start ?? bytes }))
-}
-
-/** Returns the number of leading items that pass the test, which must hold for a prefix of the list only. */
-function countLeading<T>(items: readonly T[], test: (item: T) => boolean): number {
-  let [low, high] = [0, items.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (test(items[middle] as T)) low = middle + 1
-    else high = middle
-  }
-  return low
 }
 
 /** Looks up paths in a tree by binary search, reading only the part of the manifest that it needs. */

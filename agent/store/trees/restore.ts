@@ -9,6 +9,7 @@ import { floorOf } from '../space.ts'
 import type { Blobs, Space } from '../store.ts'
 import { TreeContent } from './content.ts'
 import { Directory } from './directory.ts'
+import { batched, filesWithoutThread } from './file-threads.ts'
 
 export interface RestoreOptions {
   readonly blobs: Pick<Blobs, 'open'>
@@ -21,8 +22,8 @@ export interface RestoreOptions {
   readonly signal: AbortSignal
 }
 
-/** Small files that are written at a time. */
-const batchSize = 32
+/** Small files that are written at a time, without and with a worker thread, and their bytes. */
+const batch = { direct: 32, threaded: 128, bytes: 4 * 1024 ** 2 }
 /** Entries between two checks of the free inodes. */
 const inodesEvery = 256
 
@@ -71,6 +72,8 @@ class Restorer {
   readonly #trash: string
   readonly #stack: { readonly entry: TreeEntry; readonly directory: Directory }[] = []
   #writing: Promise<void>[] = []
+  #writingBytes = 0
+  readonly #writeOnThread = batched('write')
   #added = 0
 
   constructor(root: Directory, trash: string, options: RestoreOptions) {
@@ -88,9 +91,29 @@ class Restorer {
     const at = (this.#stack.at(-1)?.directory ?? this.#root).at(nameOf(entry.path))
     if (entry.type === 'deleted') return this.#remove(at)
     if (entry.type === 'directory') return this.#enter(entry, at)
-    const writing = entry.type === 'file' ? this.#writeFile(entry, at) : this.#writeLink(entry, at)
+    const hasThread = this.#added > filesWithoutThread
+    const writing = this.#write(entry, at, hasThread)
     writing.catch(() => undefined)
-    if (this.#writing.push(writing) >= batchSize || entry.bytes > largestPackedFile) await this.#drain()
+    this.#writingBytes += entry.bytes
+    const isFull = this.#writing.push(writing) >= (hasThread ? batch.threaded : batch.direct)
+    if (isFull || this.#writingBytes > batch.bytes || entry.bytes > largestPackedFile) await this.#drain()
+  }
+
+  async #write(entry: TreeEntry, at: Buffer, hasThread: boolean): Promise<void> {
+    if (entry.type !== 'file') return this.#writeLink(entry, at)
+    // The general path can still read a file from a damaged pack.
+    const content = hasThread && (await this.#content.readSmall(entry).catch(() => undefined))
+    const isDone =
+      content &&
+      (await this.#writeOnThread({
+        at: at.toString('latin1'),
+        // A view would be sent with its whole buffer.
+        content: new Uint8Array(content),
+        sha256: entry.sha256,
+        mode: entry.mode & 0o777,
+        seconds: secondsOf(entry),
+      }))
+    return isDone ? this.#options.onProgress?.(entry.bytes) : this.#writeFile(entry, at)
   }
 
   /** Finishes the directories below `parent`. Their modes and times are set last, because writing would change them. */
@@ -114,6 +137,7 @@ class Restorer {
   }
 
   async #drain(): Promise<void> {
+    this.#writingBytes = 0
     const failed = (await Promise.allSettled(this.#writing.splice(0))).find(
       (one) => one.status === 'rejected',
     )

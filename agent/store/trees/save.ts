@@ -5,6 +5,7 @@ import type { StoredTree } from '../../state/state.ts'
 import type { Blobs } from '../store.ts'
 import { capture, type CaptureOptions, Changed } from './capture.ts'
 import { blobsOfTree, Cursor, readManifest, type TreeRef } from './manifest.ts'
+import { SmallFileReader } from './small-files.ts'
 import {
   type Found,
   type Obstacle,
@@ -109,6 +110,8 @@ class Pass {
   readonly #missing: { firstMissing?: string; isDiskLow?: boolean } = {}
   readonly #isLocal = new Map<string, Promise<boolean>>()
   #steps: Promise<Step | undefined>[] = []
+  #queuedBytes = 0
+  readonly #smallFiles = new SmallFileReader()
   #writer!: TreeWriter
   #previous = new Cursor()
   #baseline = new Cursor()
@@ -244,7 +247,8 @@ class Pass {
       return omit({ problem: `${size}, not enough disk space` })
     })
     this.#queue(step)
-    if (entry.bytes > largestPackedFile) await this.#write()
+    this.#queuedBytes += entry.bytes
+    if (entry.bytes > largestPackedFile || this.#queuedBytes > 4 * largestPackedFile) await this.#write()
   }
 
   /** Many sparse files, or many links to one file, cost a task nothing and would take hours to read. */
@@ -260,7 +264,9 @@ class Pass {
 
   async #read(found: Found): Promise<Step | undefined> {
     const { entry } = found
-    const content = await capture(found, this.#options)
+    const small = await this.#smallFiles.read(found, this.#options)
+    if (small) entry.sha256 = small.sha256
+    const content = small?.content ?? (await capture(found, this.#options))
     if (typeof content === 'string') return { entry: { ...entry, sha256: content } }
     return this.#options.skipContent?.(entry.path, content) ? undefined : { entry, content }
   }
@@ -349,6 +355,7 @@ class Pass {
       if (step?.isImplied) this.#writer.imply(step.entry)
       else if (step) await this.#writer.add(step.entry, step.content)
     this.#steps = []
+    this.#queuedBytes = 0
   }
 }
 

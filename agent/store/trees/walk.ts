@@ -1,10 +1,16 @@
-import type { BigIntStats } from 'node:fs'
+import { constants } from 'node:fs'
 import { lstat, readlink } from 'node:fs/promises'
 import { limits } from '../../../contract/index.ts'
 import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { comparePaths, encodeName } from '../../../contract/trees/path.ts'
 import { hasCode } from '../disk.ts'
 import { Directory, type Location } from './directory.ts'
+import { filesWithoutThread, runBatch } from './file-threads.ts'
+import type { FileCalls } from './file-worker.ts'
+import { SortedNames } from './sorted-names.ts'
+
+/** The fields of `BigIntStats` that a walk reports. */
+export type FileStats = NonNullable<ReturnType<FileCalls['stat']>>
 
 /** A file, directory or symlink that a walk has found. */
 export interface Found {
@@ -12,9 +18,9 @@ export interface Found {
   readonly entry: TreeEntry
   /** The host path. It is valid until the next batch is requested. */
   readonly at: Buffer
-  readonly stats: BigIntStats
+  readonly stats: FileStats
   /** The names in a directory. */
-  readonly names?: readonly string[]
+  readonly names?: Pick<SortedNames, 'length' | 'includes'>
 }
 
 /** A path that a walk leaves out, with everything below it. */
@@ -34,19 +40,23 @@ export interface WalkOptions {
   readonly skip?: ((found: Found) => boolean) | undefined
   /** Leaves out sockets, pipes and devices without reporting them. */
   readonly skipSpecial?: boolean
+  /** Regular files with other names are treated as absent, which is much faster than skipping them. */
+  readonly onlyFiles?: (name: string) => boolean
   readonly signal: AbortSignal
 }
 
 interface Level {
   readonly directory: Pick<Directory, 'at' | 'close'>
   readonly prefix: string
-  /** The names that have not been examined yet, the next one last. */
-  readonly names: string[]
+  /** The names that have not been examined yet. */
+  readonly names: SortedNames
   examined: (Found | Omitted)[]
 }
 
-/** Files that are examined and read at a time. */
-const batchSize = 32
+/** Files that are examined and read at a time, without and with a worker thread. */
+const batchSizes = { direct: 32, threaded: 128 }
+/** Bounds the memory for the names of all open directories. ImageNet's names take 5 bytes each. */
+const maxNameBytes = 192 * 1024 ** 2
 
 /** Yields everything below a directory in tree order, in batches of siblings. It never follows a symlink. */
 export async function* walk(
@@ -59,16 +69,12 @@ export async function* walk(
     if (stack.length > limits.treeDepth) return { problem: `more than ${limits.treeDepth} levels deep` }
     const directory = await Directory.open(at)
     try {
-      const names = await directory.names(left)
-      if (!names) return { problem: `more than ${limits.treeEntries} files in total` }
+      const bytes = stack.reduce((rest, level) => rest - level.names.bytes, maxNameBytes)
+      const names = await namesIn(directory, { length: left, bytes }, options)
+      if ('problem' in names) return names
       if (found && options.skip?.({ ...found, names })) return 'skipped'
       left -= names.length
-      stack.push({
-        directory,
-        prefix: found ? `${found.entry.path}/` : '',
-        names: names.reverse(),
-        examined: [],
-      })
+      stack.push({ directory, prefix: found ? `${found.entry.path}/` : '', names, examined: [] })
       return undefined
     } finally {
       if (stack.at(-1)?.directory !== directory) await directory.close()
@@ -81,10 +87,11 @@ export async function* walk(
     } else stack.push(await levelOf(root, options))
     for (let level = stack.at(-1); level; level = stack.at(-1)) {
       options.signal.throwIfAborted()
-      const batch = await nextBatch(level, options)
+      const batch = await nextBatch(level, limits.treeEntries - left > 4 * filesWithoutThread, options)
       const last = batch.at(-1)
       if (last && isDirectory(last)) {
         const why = await enter(last.at, last).catch(reasonOf)
+        options.signal.throwIfAborted()
         // An excluded directory is no loss, even if it is unreadable or too large.
         const isExcluded = typeof why === 'object' && options.skip?.(last)
         if (why) batch[batch.length - 1] = { path: last.entry.path, why: isExcluded ? 'skipped' : why }
@@ -95,6 +102,21 @@ export async function* walk(
   } finally {
     for (const { directory } of stack) await directory.close()
   }
+}
+
+async function namesIn(
+  directory: Directory,
+  max: Pick<SortedNames, 'length' | 'bytes'>,
+  { onlyFiles, signal }: WalkOptions,
+): Promise<SortedNames | { problem: string }> {
+  const names = new SortedNames()
+  await directory.list((name, entry) => {
+    signal.throwIfAborted()
+    if (!onlyFiles || !entry.isFile() || onlyFiles(name)) names.add(name)
+    return names.length <= max.length && names.bytes <= max.bytes
+  })
+  if (names.length > max.length) return { problem: `more than ${limits.treeEntries} files in total` }
+  return names.bytes > max.bytes ? { problem: 'too many long file names' } : names
 }
 
 async function levelOf(roots: Roots, options: WalkOptions): Promise<Level> {
@@ -109,21 +131,32 @@ async function levelOf(roots: Roots, options: WalkOptions): Promise<Level> {
       examined.push({ path: name, why: why === 'changed' ? 'absent' : why })
     }
   const directory = { at: (name: string) => Buffer.from(name), close: () => opened.disposeAsync() }
-  return { directory, prefix: '', names: [], examined }
+  return { directory, prefix: '', names: new SortedNames(), examined }
 }
 
 const isDirectory = (one: Found | Omitted): one is Found => 'entry' in one && one.entry.type === 'directory'
 
 /** A batch ends with the first directory, because that directory's contents come next. */
-async function nextBatch(level: Level, options: WalkOptions): Promise<(Found | Omitted)[]> {
+async function nextBatch(level: Level, isLarge: boolean, options: WalkOptions): Promise<(Found | Omitted)[]> {
   if (!level.examined.length) {
-    const names = level.names.splice(-batchSize).reverse()
+    const next = level.names
+      .take(isLarge ? batchSizes.threaded : batchSizes.direct)
+      .map((name) => ({ path: level.prefix + name, at: level.directory.at(name) }))
+    const paths = isLarge ? next.map(({ at }) => at.toString('latin1')) : []
+    const known = paths.length > 1 ? await runBatch('stat', paths) : []
     level.examined = await Promise.all(
-      names.map((name) => examine(level.prefix + name, level.directory.at(name), options)),
+      next.map(async ({ path, at }, index) => {
+        const stats = known[index]
+        const entry = stats && path.length <= limits.treePath && entryOf(path, stats)
+        return entry ? unlessSkipped({ entry, at, stats }, options.skip) : examine(path, at, options)
+      }),
     )
   }
-  return level.examined.splice(0, level.examined.findIndex(isDirectory) + 1 || batchSize)
+  return level.examined.splice(0, level.examined.findIndex(isDirectory) + 1 || Infinity)
 }
+
+const unlessSkipped = (found: Found, skip: WalkOptions['skip']): Found | Omitted =>
+  found.entry.type !== 'directory' && skip?.(found) ? { path: found.entry.path, why: 'skipped' } : found
 
 /** Returns what is at the host path `at`, under the name `path`. It does not follow a symlink. */
 export async function examine(
@@ -139,21 +172,21 @@ export async function examine(
     if (!entry && (skipSpecial || (stats.isCharacterDevice() && !stats.rdev))) return { path, why: 'skipped' }
     if (!entry) return { path, why: { problem: 'not a regular file', isSpecial: true } }
     if (entry.type === 'symlink') entry.target = encodeName(await readlink(at, 'buffer'))
-    const found = { entry, at, stats }
-    return entry.type !== 'directory' && skip?.(found) ? { path, why: 'skipped' } : found
+    return unlessSkipped({ entry, at, stats }, skip)
   } catch (error) {
     return { path, why: reasonOf(error) }
   }
 }
 
-function entryOf(path: string, stats: BigIntStats): TreeEntry | undefined {
+function entryOf(path: string, stats: FileStats): TreeEntry | undefined {
   const most = Number.MAX_SAFE_INTEGER
   const mtime_us = Math.max(-most, Math.min(most, Number(stats.mtimeNs / 1000n)))
+  const kind = Number(stats.mode) & constants.S_IFMT
   // Set-user-ID and set-group-ID programs are never stored.
-  const mode = Number(stats.mode) & (stats.isDirectory() ? 0o3777 : 0o777)
-  if (stats.isFile()) return { path, type: 'file', mode, mtime_us, bytes: Number(stats.size) }
-  if (stats.isDirectory()) return { path, type: 'directory', mode, mtime_us, bytes: 0 }
-  return stats.isSymbolicLink() ? { path, type: 'symlink', mode, mtime_us, bytes: 0 } : undefined
+  const mode = Number(stats.mode) & (kind === constants.S_IFDIR ? 0o3777 : 0o777)
+  if (kind === constants.S_IFREG) return { path, type: 'file', mode, mtime_us, bytes: Number(stats.size) }
+  if (kind === constants.S_IFDIR) return { path, type: 'directory', mode, mtime_us, bytes: 0 }
+  return kind === constants.S_IFLNK ? { path, type: 'symlink', mode, mtime_us, bytes: 0 } : undefined
 }
 
 /** Explains a failed file operation without the host path, which means nothing to the user. */

@@ -8,10 +8,12 @@ import { type Part, partsOf, type TreeEntry } from '../../../contract/trees/entr
 import { isBelow } from '../../../contract/trees/path.ts'
 import { writeAll } from '../disk.ts'
 import type { Blobs } from '../store.ts'
+import { rememberBlobs } from './manifest.ts'
 
 const packBytes = 16 * 1024 ** 2
 /** Entries wait in memory for the digest of their pack, up to about this many bytes. */
-const waitingBytes = 4 * 1024 ** 2
+const waitingBytes = 2 * 1024 ** 2
+const linesPerWrite = 500
 
 /** Writes a manifest entry by entry, and collects the content of small files in packs. */
 export class TreeWriter {
@@ -28,6 +30,8 @@ export class TreeWriter {
   #pack = new Map<string, { content: Buffer; part: Part }>()
   #sizes = { pack: 0, waiting: 0 }
   #manifestBytes = 0
+  /** One pack is stored while the next one fills. */
+  #storing: Promise<void> | undefined
 
   private constructor(blobs: Pick<Blobs, 'put'>, draft: string, handle: FileHandle) {
     this.#blobs = blobs
@@ -66,10 +70,14 @@ export class TreeWriter {
   /** Stores the manifest and returns its digest. */
   async finish(): Promise<string> {
     await this.#flush()
-    return (await this.#blobs.put(createReadStream(this.#draft))).sha256
+    await this.#storing
+    const { sha256 } = await this.#blobs.put(createReadStream(this.#draft, { highWaterMark: 256 * 1024 }))
+    rememberBlobs(sha256, this.files, this.parts)
+    return sha256
   }
 
   async close(): Promise<void> {
+    await this.#storing?.catch(() => undefined)
     await this.#handle.close()
     await rm(this.#draft, { force: true })
   }
@@ -79,7 +87,7 @@ export class TreeWriter {
   }
 
   #packed(entry: TreeEntry, content: Buffer): TreeEntry {
-    const sha256 = hash('sha256', content)
+    const sha256 = entry.sha256 ?? hash('sha256', content)
     if (!content.length) return { ...entry, sha256 }
     const known = this.#pack.get(sha256)
     const part: Part = known?.part ?? ['', this.#sizes.pack, content.length]
@@ -89,19 +97,27 @@ export class TreeWriter {
   }
 
   async #flush(): Promise<void> {
-    const packed = [...this.#pack.values()]
+    await this.#storing
+    this.#storing = this.#store([...this.#pack.values()], this.#waiting)
+    this.#storing.catch(() => undefined)
+    this.#waiting = []
+    this.#pack.clear()
+    this.#sizes = { pack: 0, waiting: 0 }
+  }
+
+  async #store(packed: readonly { content: Buffer; part: Part }[], waiting: TreeEntry[]): Promise<void> {
     if (packed.length) {
       const { sha256 } = await this.#blobs.put(
         Readable.from([Buffer.concat(packed.map(({ content }) => content))]),
       )
       for (const { part } of packed) part[0] = sha256
     }
-    for (const entry of this.#waiting) for (const part of partsOf(entry)) this.parts.set(part[0], part)
-    const lines = Buffer.from(this.#waiting.map((entry) => `${JSON.stringify(entry)}\n`).join(''))
-    await writeAll(this.#handle, lines, null)
-    this.#manifestBytes += lines.length
-    this.#waiting = []
-    this.#pack.clear()
-    this.#sizes = { pack: 0, waiting: 0 }
+    while (waiting.length) {
+      const entries = waiting.splice(0, linesPerWrite)
+      for (const entry of entries) for (const part of partsOf(entry)) this.parts.set(part[0], part)
+      const lines = Buffer.from(entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''))
+      await writeAll(this.#handle, lines, null)
+      this.#manifestBytes += lines.length
+    }
   }
 }

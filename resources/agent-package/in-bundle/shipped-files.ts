@@ -15,6 +15,7 @@ export const shippedFiles = {
   trackingWorker: path.join(lib, 'tracking-worker.js'),
   digestWorker: path.join(lib, 'digest-worker.js'),
   yamlWorker: path.join(lib, 'yaml-worker.js'),
+  fileWorker: path.join(lib, 'file-worker.js'),
   submitterHost: path.join(lib, 'submitter-host.js'),
   submitters: path.join(lib, 'submitters'),
   remoteHelper: path.join(lib, 'remote'),

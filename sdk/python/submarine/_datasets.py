@@ -13,7 +13,7 @@ from ._errors import SubmarineError
 from ._experiments import Experiment
 from ._trees import encode_name, entry_of, upload_tree
 
-_MOST_ENTRIES = 1_000_000
+_MOST_ENTRIES = 4_000_000
 _CREDENTIAL_DIRECTORIES = {".ssh", ".gnupg", ".aws", ".kube", ".docker"}
 
 

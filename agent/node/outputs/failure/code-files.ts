@@ -19,8 +19,8 @@ export async function codeFiles(
   signal: AbortSignal,
 ): Promise<CodeFiles> {
   const files: CodeFiles = { python: [], crlf: [] }
-  const skip = ({ entry, names: inside = [] }: Found) =>
-    inside.length > mostPerDirectory ||
+  const skip = ({ entry, names: inside }: Found) =>
+    (inside?.length ?? 0) > mostPerDirectory ||
     entry.path.split('/').length > mostLevels ||
     /(^|\/)\./.test(entry.path)
   let seen = 0

@@ -71,8 +71,11 @@ export class EventCollector {
   /** Reads the rest after the attempt has ended. Waits `timing.keepPatience` for the scalars, and a fifth of that for media. */
   async finish(signal: AbortSignal): Promise<void> {
     const { timing, log } = this.#context
+    // A search among millions of files must not use up the time for the known ones.
+    await this.#scan(timeLimited(signal, timing.keepPatience)).catch((err: unknown) =>
+      log.debug({ err }, 'failed to look for event files'),
+    )
     const limited = timeLimited(signal, timing.keepPatience)
-    await this.#scan(limited).catch((err: unknown) => log.debug({ err }, 'failed to look for event files'))
     await this.#persist('scalars', () => this.#readAll(limited), limited)
     const brief = timeLimited(limited, timing.keepPatience / 5)
     await this.#persist('media', () => this.#media.readAll(brief), brief)

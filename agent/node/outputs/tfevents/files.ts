@@ -5,7 +5,7 @@ import { comparePaths, nameOf, parentOf } from '../../../../contract/trees/path.
 import { Directory } from '../../../store/trees/directory.ts'
 import { listTree } from '../../../store/trees/walk.ts'
 import type { AttemptFolder } from '../../attempt/folders.ts'
-import { OutputRules, unsyncedPrefix, isEventFile } from '../../attempt/output-rules.ts'
+import { markers, OutputRules, unsyncedPrefix, isEventFile } from '../../attempt/output-rules.ts'
 import { readBaseline } from '../../attempt/baseline.ts'
 
 export const eventFilesPerTask = 1000
@@ -32,6 +32,7 @@ export class EventFiles {
     const free = eventFilesPerTask - this.sizes.size
     for await (const entry of listTree(this.#directory.root, {
       skip: new OutputRules(this.#spec).skip,
+      onlyFiles: (name) => name.includes('tfevents') || markers.includes(name),
       signal,
     })) {
       if (!isEventFile(entry) || this.sizes.has(entry.path) || entry.path.startsWith(unsyncedPrefix)) continue

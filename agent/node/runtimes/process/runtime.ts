@@ -202,8 +202,9 @@ async function placeRestored(launch: Launch): Promise<void> {
   if (!parent) return
   await using from = await Directory.open(parent)
   await using to = await Directory.open(path.dirname(launch.codeFolder))
-  for (const name of (await from.names(Infinity)) ?? [])
-    if (!reservedNames.includes(name)) await rename(from.at(name), to.at(name))
+  const names: string[] = []
+  await from.list((name) => names.push(name) > 0)
+  for (const name of names) if (!reservedNames.includes(name)) await rename(from.at(name), to.at(name))
 }
 
 const searchPath = () => process.env['PATH'] ?? '/usr/local/bin:/usr/bin:/bin'
