@@ -39,7 +39,8 @@ export function changesOf(
     const workload = (is ?? was)?.workload
     if (workload !== undefined) experiments.add(workload)
     const [left, taken] = [holderOf(was), holderOf(is)]
-    if (left !== taken) for (const node of [left, taken]) if (node !== null) nodes.add(node)
+    if (left !== taken || !was?.saving !== !is?.saving)
+      for (const node of [left, taken]) if (node !== null) nodes.add(node)
   }
   for (const task of retimed(changed, before, after)) if (task.gpus.length && task.node) nodes.add(task.node)
   // A move to or from the archive is not a change for watchers.

@@ -27,11 +27,13 @@ import { pathFaults } from '../state/host-paths.ts'
 import { gpuHolder } from './cluster/gpu-holders.ts'
 import { networkGaps } from './cluster/network-gaps.ts'
 import { isOnStorage } from '../state/output-storage.ts'
-import { replicaCount } from '../state/replication.ts'
+import { intactHolders, replicaCount, targetReplicas } from '../state/replication.ts'
 import { isSavable, unsavedOf } from '../state/unsaved.ts'
 
+type LiveNodes = ReadonlyMap<string, NodeLiveness>
+
 /** Returns the API view of a task, without secret and internal fields. */
-export function taskView(state: State, row: TaskRow): Task {
+export function taskView(state: State, row: TaskRow, live?: LiveNodes): Task {
   const cluster = state.workloads.get(row.workload)?.spec.cluster
   const node = row.node === null || cluster ? undefined : state.nodes.get(row.node)
   const nameOf = (id: string | null) => id && (state.nodes.get(id)?.name ?? id)
@@ -71,6 +73,9 @@ export function taskView(state: State, row: TaskRow): Task {
       ...storedOutputView(state, artifacts),
       ...(artifacts.as_of && { saved_at: artifacts.as_of }),
     },
+    ...(row.saving && { saving: true }),
+    ...transferOf(row, live),
+    ...(row.state === 'Running' && { safe_copy_at: safeCopyOf(state, artifacts)?.as_of ?? null }),
     ...(unsaved.length > 0 && { unsaved }),
     log: row.log && storedOutputView(state, row.log),
     ...(row.results && isFinal(row.state) ? { results: { ...row.results } } : {}),
@@ -94,15 +99,30 @@ export function taskView(state: State, row: TaskRow): Task {
   }
 }
 
+function transferOf({ id, node, state, saving }: TaskRow, live?: LiveNodes): Pick<Task, 'transfer'> {
+  const { liveness, usage } = live?.get(node ?? '') ?? unknownLiveness
+  const found = liveness === 'ready' && usage?.transfers?.find(({ task }) => task === id)
+  // A heartbeat can be older than the state.
+  if (!found || (found.step === 'fetching' ? state !== 'Starting' : !saving)) return {}
+  const { task: _, ...transfer } = found
+  return { transfer }
+}
+
+/** An unreachable holder counts, because the other copy is what the task would continue from. */
+const safeCopyOf = (state: State, outputs: StoredOutput | null) =>
+  [outputs, outputs?.previous].find(
+    (tree) => tree && (isOnStorage(tree) || intactHolders(state, tree).length >= targetReplicas(state)),
+  )
+
 const storedOutputView = (state: State, output: StoredOutput) => ({
   bytes: output.bytes,
   copies: replicaCount(state, output),
   ...(isOnStorage(output) && { on_storage: true }),
 })
 
-export function experimentView(state: State, row: WorkloadRow): Experiment {
+export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes): Experiment {
   const tasks = tasksOf(state, row)
-  const views = tasks.map((task) => taskView(state, task))
+  const views = tasks.map((task) => taskView(state, task, live))
   return {
     id: row.id,
     name: row.name,

@@ -47,6 +47,7 @@ import { DockerSandbox } from '../node/runtimes/docker/sandbox.ts'
 import { UnsavedAccess } from '../node/outputs/unsaved/access.ts'
 import { UnsavedDirectories } from '../node/attempt/unsaved-directories.ts'
 import { serversOf } from '../state/servers.ts'
+import type { TransferMeter } from '../node/host/transfer-meter.ts'
 
 /** After this long without a heartbeat response, a follower checks its state's age with a read barrier. */
 const heartbeatSilenceMs = 3_000
@@ -71,6 +72,7 @@ export async function openHost(
     )
   const runtimes: Runtime[] = []
   const uses: TaskUses = new Map()
+  const transfers = new Map<string, TransferMeter>()
   const unsentReports: UnsentReports = new Map()
   const syncRequests: SyncRequests = new Map()
   const owner = { cluster: folder.identity.cluster, node: cluster.self.node }
@@ -114,6 +116,11 @@ export async function openHost(
     warnings: () =>
       [tracking, agentPorts, engine, addressWatch, certificates].flatMap((part) => part?.warnings() ?? []),
     pulls: () => images?.pulls.list() ?? [],
+    transfers: () =>
+      [...transfers].flatMap(([task, meter]) => {
+        const transfer = meter.read()
+        return transfer ? { task, ...transfer } : []
+      }),
     tasks: () => {
       let left = mostResultBytes / Math.max(cluster.state().nodes.size, 64)
       return [...uses].map(([task, { results, ...use }]) => {
@@ -230,6 +237,7 @@ export async function openHost(
     renewals,
     confirm,
     uses,
+    transfers,
     unsentReports,
     syncRequests,
     liveEventFiles: new LiveEventFiles(cluster),

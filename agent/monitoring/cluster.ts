@@ -132,7 +132,7 @@ const seconds = (ms: number | null | undefined) => (typeof ms === 'number' ? ms 
 function capacityFamilies(state: State): Family[] {
   const total = [...state.nodes.values()].reduce((sum, row) => add(sum, row.allocatable ?? nothing), nothing)
   const held = [...state.tasks.values()]
-    .filter((task) => holdsResources(task.state) && task.runtime !== 'remote')
+    .filter((task) => holdsResources(task.state) && !task.saving && task.runtime !== 'remote')
     .reduce((sum, task) => add(sum, task.resources), nothing)
   return [
     count('allocatable_gpus', 'Allocatable GPUs on all nodes.', total.gpu),

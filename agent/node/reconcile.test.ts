@@ -17,6 +17,7 @@ import { entriesOf, manifestOf } from '../store/testing/trees.ts'
 import { NodeReconciler } from './reconcile.ts'
 import { type Exit, StartFailure } from './attempt/runtime.ts'
 import { because } from '../cluster/testing/reasons.ts'
+import { AttemptRecords } from './attempt/records.ts'
 
 const task = 'exp-1-worker-0'
 let dataDir: string
@@ -43,7 +44,7 @@ afterEach(async () => {
 })
 
 /** Starts an agent with empty memory. Only the host, the store and the cluster survive a restart. */
-async function agent(): Promise<NodeReconciler> {
+async function agent(slowSave = 60_000): Promise<NodeReconciler> {
   const reconciler = new NodeReconciler({
     cluster,
     blobs,
@@ -67,6 +68,7 @@ async function agent(): Promise<NodeReconciler> {
       keepPatience: 50,
       disk: 5,
       room: 5,
+      slowSave,
     },
   })
   running.add(reconciler)
@@ -136,6 +138,33 @@ test('runs a scheduled task, saves its log and outputs, and reports each state',
   await isCleanedUp()
   expect(runtime.removed).toEqual([`${task}/1`])
 })
+
+test('hands over the GPU during a slow save, and finishes that save after a crash of the host', async () => {
+  cluster = new DoubleCluster(workloadRow(), taskRow({ gpus: ['GPU-1'] }))
+  const nodes = cluster.state().nodes.set('node-1', { inventory: { state_level: 3 } } as never)
+  cluster.change({ state: { nodes } })
+  const replicate = vi.spyOn(blobs, 'replicate').mockImplementation(async () => {
+    await until(() => !running.size)
+    throw new Error('The agent has stopped.')
+  })
+  const first = await agent(1)
+  await isRunning()
+  await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'model.json'), '{}')
+  runtime.get().end()
+  await until(() => cluster.applied.some(({ saving }) => saving))
+  cluster.change({ task: taskRow({ id: 'exp-1-worker-1', gpus: ['GPU-1'] }) })
+  await cluster.untilTask(({ state }) => state === 'Running', 'exp-1-worker-1')
+  const records = new AttemptRecords(path.join(dataDir, 'node'))
+  await until(async () => !!(await records.get(task, 1))?.isFlushed)
+  await kill(first)
+  expect(cluster.task()?.state).toBe('Running')
+
+  replicate.mockRestore()
+  await records.put({ ...(await records.get(task, 1))!, bootId: 'earlier' })
+  await agent()
+  await isFinished()
+  expect(cluster.task()).toMatchObject({ state: 'Succeeded', artifacts: { files: 1, bytes: 2 } })
+}, 120_000)
 
 test("records the final size of a task's metrics file when the task ends", async () => {
   await agent()

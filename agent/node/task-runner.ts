@@ -31,6 +31,7 @@ import { locateLayer } from './outputs/outputs.ts'
 import { cleanUp } from './outputs/unsaved/clean-up.ts'
 import { keepUse } from './watch/use.ts'
 import { EventCollector } from './outputs/tfevents/collector.ts'
+import { watchSave } from './outputs/slow-save.ts'
 
 const crashNote =
   'The host lost power, crashed, or was rebooted without its agent. The last lines of this log, unsent metrics, and the ' +
@@ -50,6 +51,8 @@ export class TaskRunner {
   readonly #skipDrain = new AbortController()
   readonly #killed = new AbortController()
   readonly #eventFiles: EventCollector | undefined
+  readonly #saved = new AbortController()
+  #watchingSave: Promise<void> | undefined
   #following: Promise<void> | undefined
   /** Resolves when the attempt has exited. */
   readonly #exited = Promise.withResolvers<void>()
@@ -94,6 +97,16 @@ export class TaskRunner {
 
   /** Returns when the attempt is over and cleaned up, or when it was left. Never throws. */
   async run(): Promise<void> {
+    const { transfers } = this.#context
+    const { task, transfer } = this.#attempt
+    transfers?.set(task.id, transfer)
+    await this.#run()
+    transfer.end()
+    await this.#watchingSave
+    if (transfers?.get(task.id) === transfer) transfers.delete(task.id)
+  }
+
+  async #run(): Promise<void> {
     const signal = this.#left.signal
     while (!signal.aborted)
       try {
@@ -117,7 +130,9 @@ export class TaskRunner {
     try {
       // A sweep or a pipeline reads the task's runs as soon as it has ended.
       await tracking?.flush?.(report.task, signal)
+      this.#saved.abort()
       await reports.send(report, signal)
+      await this.#watchingSave
     } finally {
       unsentReports?.delete(report.task)
     }
@@ -182,6 +197,8 @@ export class TaskRunner {
       if (wasPaused && !attempt.record.stopped && (exit.exitCode !== 0 || exit.failure))
         await attempt.save({ stopped: 'lease' })
       await attempt.ended(exit)
+      // A sync that is under way may take long to stop.
+      this.#watchSave(signal)
     } finally {
       over.abort()
       await settled
@@ -212,9 +229,18 @@ export class TaskRunner {
     ])
   }
 
+  #watchSave(signal: AbortSignal): void {
+    this.#watchingSave ??= watchSave(
+      this.#attempt,
+      this.#context,
+      AbortSignal.any([signal, this.#saved.signal]),
+    )
+  }
+
   async #collect(signal: AbortSignal): Promise<void> {
     const attempt = this.#attempt
     this.#exited.resolve()
+    this.#watchSave(signal)
     // After a reboot, this agent's state can lack the last sync of the outputs.
     if (attempt.record.bootId !== bootId()) await this.#context.cluster.barrier()
     const early = attempt.earlyReport()
@@ -242,6 +268,7 @@ export class TaskRunner {
       ? this.#eventFiles?.finish(AbortSignal.any([signal, this.#killed.signal]))
       : undefined
     const finished = await finish(attempt, this.#context, { isUrgent, notes, pending }, signal)
+    attempt.transfer.end()
     const hasUnsavedFiles = !!finished.unsaved || record.exit?.failure?.code === 'outputs_lost'
     await attempt.save({ phase: 'collected', hasUnsavedFiles, report: attempt.finalReport(finished, cause) })
   }

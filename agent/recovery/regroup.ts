@@ -202,7 +202,14 @@ function failLost(tx: Transaction, { event, survivor }: NewGroup, node: string):
     if (survivor && isSupervised(task)) continue
     const reason = isFinal(task.state) ? undefined : reasonToFail(tx, task, node, event.text)
     if (!reason) continue
-    tx.put('tasks', id, { ...task, state: 'Failed', reason, token_sha256: null, finished_at: tx.at })
+    tx.put('tasks', id, {
+      ...task,
+      state: 'Failed',
+      reason,
+      token_sha256: null,
+      finished_at: tx.at,
+      ...(task.saving && { saving: null }),
+    })
     taskEvent(tx, task, 'Failed', reason)
     failGang(tx, task.workload)
     failed.push(id)

@@ -262,7 +262,9 @@ export class CapacityView {
   }
 
   #taskCapacity(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
-    return nodeCap.closed ? 0 : this.roomIfOpen(shape, nodeCap, bound)
+    return nodeCap.closed || shape.backlogged?.includes(nodeCap.node)
+      ? 0
+      : this.roomIfOpen(shape, nodeCap, bound)
   }
 
   /** Returns how many tasks of the shape fit on the node, even if it accepts no tasks now. */

@@ -12,6 +12,8 @@ import { Releases } from './releases.ts'
 import { CalendarMemory } from './reservations.ts'
 import { Shapes } from './shape.ts'
 import { serversOf } from '../state/servers.ts'
+import { allocatedPart, holdsCompute } from '../state/rules/allocations.ts'
+import { backloggedNodes } from '../state/rules/saving.ts'
 
 /** The tasks of a workload that hold resources. */
 export interface Live {
@@ -45,6 +47,7 @@ export class ClusterIndex {
   /** Builds the index in steps, so that a large state does not block the event loop. */
   static *build(state: State): Generator<void, ClusterIndex, void> {
     const index = new ClusterIndex()
+    index.shapes.setBacklog(backloggedNodes(state))
     let done = 0
     for (const row of [...serversOf(state).values()].toSorted((a, b) => a.member - b.member)) {
       index.view.setNode(row.id, row)
@@ -78,6 +81,9 @@ export class ClusterIndex {
       // Workloads inherit settings from their queue.
       if (changed.has('queues')) for (const id of state.workloads.keys()) workloads.add(id)
     }
+    const owners = this.shapes.setBacklog(backloggedNodes(state))
+    for (const { members } of owners.length ? this.lanes.byKey.values() : [])
+      for (const { workload } of members) if (owners.includes(workload.owner)) workloads.add(workload.id)
     for (const id of nodes) this.view.setNode(id, serversOf(state).get(id))
     for (const id of workloads) this.#setWorkload(state, id)
   }
@@ -90,7 +96,7 @@ export class ClusterIndex {
     this.#setLive(
       id,
       workload,
-      tasks.filter((task) => holdsResources(task.state)),
+      tasks.filter((task) => holdsResources(task.state)).map(allocatedPart),
       row?.preempted ?? never,
     )
     this.lanes.set(
@@ -122,7 +128,12 @@ export class ClusterIndex {
       this.view.setTask(task.id, task)
       this.releases.set(task, workload)
     }
-    const live = { workload, tasks, preempted, victimGangs: victimGangsOf(workload, tasks, preempted) }
+    const live = {
+      workload,
+      tasks,
+      preempted,
+      victimGangs: victimGangsOf(workload, tasks.filter(holdsCompute), preempted),
+    }
     this.live.set(id, live)
     if (workload.preemptible) this.preemptible.set(id, live)
   }
@@ -141,7 +152,7 @@ export class ClusterIndex {
       overdueAt: overdueAt(createdAt, first),
       span: endOf(workload, 0),
       hasOwnCapacity,
-      running: tasks.filter((task) => holdsResources(task.state)).length,
+      running: tasks.filter(holdsCompute).length,
       storedReason: first.state === 'Queued' ? first.reason : null,
     }
   }

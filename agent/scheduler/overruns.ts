@@ -43,7 +43,7 @@ const othersOf = (state: State, rows: readonly ReservationRow[], occupants: read
   occupants.flatMap((task) => {
     const workload = workloadOf(state, task.workload)
     const isTheirs = !workload || rows.some((row) => isHolder(row, workload))
-    return isTheirs || task.evict ? [] : [{ task, workload }]
+    return isTheirs || task.evict || task.saving ? [] : [{ task, workload }]
   })
 
 const isEndless = ({ workload }: Other): boolean =>

@@ -63,7 +63,9 @@ export const verdicts = {
     // A code of its own makes the planner replace this reason as soon as the nodes have reported.
     const verdict = awaitsPaths(view, gang)
       ? lazily('checking_paths', true, () => message('pending.checking_paths'))
-      : lazily('no_room', true, () => noCapacityText(view, gang))
+      : lazily(gang.parts[0]?.shape.backlogged ? 'saving_backlog' : 'no_room', true, () =>
+          noCapacityText(view, gang),
+        )
     return { ...verdict, first: true }
   },
   /** Tasks that are to be spread would all land on the first node that reports their host paths. */
@@ -204,6 +206,8 @@ export function reasonsOn(
       text: (isPathConstraint(one) && whyNoPath(row, one)) || unmetWords(one),
     }))
   const reasons: StoredReason[] = []
+  if (shape.backlogged?.includes(row.id))
+    reasons.push({ code: 'saving_backlog', text: message('fit.saving_backlog') })
   const free = { cpu: nodeCap.cpu / 1000, memory: nodeCap.memory, disk: nodeCap.disk }
   for (const kind of ['cpu', 'memory', 'disk'] as const)
     if (shape.resources[kind] > free[kind])

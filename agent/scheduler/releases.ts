@@ -78,6 +78,7 @@ function timed({ task, end }: { task: TaskRow; end: number }, now: number) {
 }
 
 function naturalEnd(task: TaskRow, workload: Workload): number {
+  if (task.saving) return Date.parse(task.saving.since)
   if (task.evict)
     return Date.parse(task.evict.at) + (workload.drain_seconds + task.evict.grace_seconds + 10) * 1000
   return task.started_at === null ? NaN : endOf(workload, Date.parse(task.started_at))

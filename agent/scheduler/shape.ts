@@ -8,6 +8,7 @@ import {
 } from '../../contract/index.ts'
 import type { TaskRow } from '../state/state.ts'
 import type { Workload } from '../state/workloads.ts'
+import { addsToBacklog } from '../state/rules/saving.ts'
 
 /** The requirements of one task. Tasks of the same shape fit the same nodes, so results are cached per shape. */
 export interface Shape {
@@ -28,6 +29,8 @@ export interface Shape {
   readonly interactive?: boolean | undefined
   readonly constraints: readonly Constraint[]
   readonly affinities: readonly Affinity[]
+  /** The IDs of the nodes on which its owner has too many attempts that are saving. */
+  readonly backlogged?: readonly string[] | undefined
 }
 
 /** Interns shapes, so that equal requirements have the same object. */
@@ -35,9 +38,20 @@ export class Shapes {
   readonly #byKey = new Map<string, Shape>()
   /** Caches the last result, because the tasks of one role are looked up consecutively. */
   #last: { readonly workload: Workload; readonly role: string; readonly shape: Shape } | undefined
+  #backlog: ReadonlyMap<string, readonly string[]> = new Map()
 
   get size(): number {
     return this.#byKey.size
+  }
+
+  /** Takes the result of `backloggedNodes`. Returns the users whose tasks have other shapes from now on. */
+  setBacklog(backlog: ReadonlyMap<string, readonly string[]>): string[] {
+    const before = this.#backlog
+    this.#backlog = backlog
+    this.#last = undefined
+    return [...before.keys(), ...backlog.keys()].filter(
+      (user) => before.get(user)?.join() !== backlog.get(user)?.join(),
+    )
   }
 
   of(workload: Workload, task: Pick<TaskRow, 'role' | 'resources' | 'gpu'>): Shape {
@@ -54,7 +68,8 @@ export class Shapes {
     const { image, image_digest, image_arch } = workload.roles[role] ?? {}
     const imageName = image_digest ?? (image && normalImage(image))
     const { cpu, memory, disk, gpu } = resources
-    const asks = [need, interactive, image_arch, constraints, affinities]
+    const backlogged = addsToBacklog(workload.kind) ? this.#backlog.get(workload.owner) : undefined
+    const asks = [need, interactive, image_arch, constraints, affinities, backlogged]
     const rare = asks.some((one) => one && (!Array.isArray(one) || one.length)) ? JSON.stringify(asks) : ''
     const key = `${cpu} ${memory} ${disk} ${gpu} ${imageName ?? ''} ${rare}`
     const known = this.#byKey.get(key)
@@ -73,6 +88,7 @@ export class Shapes {
       interactive,
       constraints,
       affinities,
+      backlogged,
     }
     this.#byKey.set(key, shape)
     return shape

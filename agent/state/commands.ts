@@ -178,8 +178,10 @@ export interface TaskReport {
   readonly node: string
   readonly state: Extract<RunState, 'Starting' | 'Running' | 'Succeeded' | 'Failed' | 'Stopped'>
   readonly reason?: StoredReason
-  /** The command of a rank has ended in this state. A final report follows when its outputs are saved. */
+  /** The command has ended in this state. A final report follows when its outputs are saved. */
   readonly early?: true
+  /** With `early`: the attempt needs only its disk from now on. Needs state level 3. */
+  readonly saving?: true
   readonly token_sha256?: string
   /** The host's boot ID. It is sent when the node announces the start. */
   readonly boot_id?: string

@@ -8,12 +8,18 @@ import { formatBytes } from '../../contract/grammar/bytes.ts'
 import type { Resources } from '../../contract/grammar/resources.ts'
 import type { Reservation } from '../../contract/workload/scheduling.ts'
 import { isFinal } from '../../contract/workload/states.ts'
-import { type EarlierAttempt, earlierAttempts, mostEarlier, taskName } from '../../contract/workload/tasks.ts'
+import {
+  type EarlierAttempt,
+  earlierAttempts,
+  lastSafeCopy,
+  mostEarlier,
+  taskName,
+} from '../../contract/workload/tasks.ts'
 import type { Terminal } from '../terminal.ts'
-import { runtimeOf, stateOf, stateStyle } from './experiment-table.ts'
+import { progressOf, runtimeOf, stateOf, stateStyle } from './experiment-table.ts'
 import { gpuUseTable, nodeGpus } from './gpus.ts'
 import { type Column, plain, properties, table } from './table.ts'
-import { localTime } from './time.ts'
+import { ago, localTime } from './time.ts'
 import { formatDatasetMount } from '../../contract/kinds/dataset.ts'
 import type { Replication } from '../../contract/cluster/data.ts'
 import { replicationText } from './replication.ts'
@@ -100,6 +106,13 @@ function shareOf({ spec }: Experiment, { role }: Task): string {
   return share === undefined ? '' : ` (GPU share: ${formatBytes(share)})`
 }
 
+function savingRows(e: Experiment): [string, string][] {
+  const rows: [string, string][] = e.transfer ? [['progress', progressOf(e)]] : []
+  const copy = lastSafeCopy(e.tasks)
+  if (copy !== undefined) rows.push(['safe copy', copy ? `${ago(copy)} ago` : 'none yet'])
+  return rows
+}
+
 export function experimentDetails(terminal: Terminal, e: Experiment): string {
   const oom = oomWarning(e)
   const head = properties([
@@ -109,9 +122,11 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     [
       'state',
       terminal.paint(stateStyle[e.state], e.state) +
+        (e.saving ? ' (saving)' : '') +
         (e.stop_requested && !isFinal(e.state) ? ' (stop requested)' : ''),
     ],
     ['reason', reasonOf(e)],
+    ...savingRows(e),
     ...(oom ? [['warning', terminal.paint('yellow', oom)] as [string, string]] : []),
     ...(unsavedIn(e).length
       ? [['unsaved', terminal.paint('yellow', unsavedSummary(unsavedIn(e)))] as const]
@@ -153,7 +168,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     { title: 'RUNTIME', cell: runtimeOf },
     { title: 'RESOURCES', cell: (t) => resourcesText(t.resources) + shareOf(e, t) },
     { title: 'EXIT', cell: (t) => String(t.exit_code ?? '-') },
-    { title: 'REASON', cell: reasonOf },
+    { title: 'REASON', cell: (t) => progressOf(t) || reasonOf(t) },
   ]
   return `${head}\n${table(columns, e.tasks)}${earlierTable(e)}${unreachableWarnings(terminal, e)}`
 }

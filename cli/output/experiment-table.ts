@@ -5,6 +5,7 @@ import type { Style, Terminal } from '../terminal.ts'
 import { type Column, plain, table } from './table.ts'
 import { ago } from './time.ts'
 import { logQuote } from '../../contract/messages/log-quote.ts'
+import { transferText } from '../../contract/messages/transfers.ts'
 
 export const stateStyle: Record<RunState, Style> = {
   Accepted: 'dim',
@@ -16,11 +17,14 @@ export const stateStyle: Record<RunState, Style> = {
   Stopped: 'yellow',
 }
 
-/** Returns the state, marked if a process was killed for lack of memory. */
+/** Returns the state, marked if the command has exited or a process was killed for lack of memory. */
 export const stateOf = (
   terminal: Terminal,
-  { state, oom_killed }: Pick<Task, 'state' | 'oom_killed'>,
-): string => terminal.paint(stateStyle[state], state) + (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
+  { state, saving, oom_killed }: Pick<Task, 'state' | 'saving' | 'oom_killed'>,
+): string =>
+  terminal.paint(stateStyle[state], state) +
+  (saving ? ' (saving)' : '') +
+  (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
 
 /** Returns the task's runtime, marked if it provides no isolation. */
 export function runtimeOf(task: Pick<Task, 'runtime' | 'isolation'>): string {
@@ -55,9 +59,13 @@ export function experimentTable(terminal: Terminal, experiments: readonly Experi
     { title: 'OWNER', cell: (e) => plain(e.owner) },
     { title: 'AGE', cell: (e) => ago(e.created_at) },
   ]
+  if (experiments.some(progressOf)) columns.push({ title: 'PROGRESS', cell: progressOf })
   if (experiments.some(failureOf)) columns.push({ title: 'REASON', cell: failureOf })
   return table(columns, experiments)
 }
+
+export const progressOf = ({ transfer }: Pick<Task, 'transfer'>): string =>
+  transfer ? transferText(transfer) : ''
 
 const longestReason = 80
 

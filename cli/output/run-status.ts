@@ -10,13 +10,14 @@ import { runtimeOf } from './experiment-table.ts'
 import { ProgressLine } from './progress.ts'
 import { plain } from './table.ts'
 import { unsavedText } from './unsaved.ts'
+import { transferText } from '../../contract/messages/transfers.ts'
 
 /** Each request for the queue position costs the agent a scheduling pass. */
 const positionEveryMs = 5000
 /** Characters that are held back during a question. More output is printed despite the question. */
 const mostHeld = 8 * 1024 ** 2
 
-/** Prints the progress of an experiment to stderr: its state, its queue position and its start-up steps. */
+/** Prints the progress of an experiment to stderr: its state, its queue position, its start-up steps and its save. */
 export class RunStatus {
   /** Use this terminal for all other output. It erases the progress line first, and waits during a question. */
   readonly terminal: Terminal
@@ -72,8 +73,9 @@ export class RunStatus {
     this.#step?.progress.clear()
   }
 
-  #showStep({ id, state, tasks }: Experiment): void {
-    const reason = state === 'Starting' && tasks.find((task) => task.state === state && task.reason)?.reason
+  #showStep(experiment: Experiment): void {
+    const { id } = experiment
+    const reason = stepOf(experiment)
     if (!reason) {
       this.#step?.progress.clear()
       this.#step = undefined
@@ -82,7 +84,9 @@ export class RunStatus {
       this.#step = { code: reason.code, began: Date.now(), progress: new ProgressLine(this.#direct, id) }
     } else if (!this.#held) {
       const elapsed = formatDuration(Math.ceil((Date.now() - this.#step.began) / 1000))
-      this.#step.progress.status(`[${elapsed}] ${plain(reason.message)}`)
+      this.#step.progress.status(
+        experiment.transfer ? plain(reason.message) : `[${elapsed}] ${plain(reason.message)}`,
+      )
     }
   }
 
@@ -114,6 +118,13 @@ export class RunStatus {
     this.#held = undefined
     this.#direct.live?.(this.#liveRows)
   }
+}
+
+/** The transfers of single tasks are left out while others run, because they would interrupt the log. */
+function stepOf({ state, tasks, saving, transfer }: Experiment) {
+  if (transfer && (saving || state === 'Starting'))
+    return { code: transfer.step, message: transferText(transfer) }
+  return state === 'Starting' && tasks.find((task) => task.state === state && task.reason)?.reason
 }
 
 /** Says how many files a finished experiment saved and how to download them. Empty if it never started. */

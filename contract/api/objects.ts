@@ -13,6 +13,7 @@ import { ExperimentSpec } from '../workload/spec.ts'
 import { runStates, workloadKinds } from '../workload/states.ts'
 import { line, Name, ResourceVersion, Sha256, text, Time } from '../grammar/text.ts'
 import { Progress } from '../flows/children.ts'
+import { Transfer } from '../workload/transfer.ts'
 
 const State = z.enum(runStates).meta({ id: 'State' })
 
@@ -223,6 +224,18 @@ export const Task = z
       })
       .nullable()
       .describe('The saved outputs. For a running task, this is its last sync.'),
+    saving: z
+      .boolean()
+      .optional()
+      .describe(
+        'The command has exited, and its outputs are being stored. The task is Running, but holds only disk.',
+      ),
+    transfer: Transfer.optional().describe('Set while a large input or output is on its way.'),
+    safe_copy_at: Time.nullable()
+      .optional()
+      .describe(
+        'Set while the task is Running: the time of its newest outputs that are on two nodes (one, in a cluster of one node), or null if there are none.',
+      ),
     unsaved: z
       .array(UnsavedFiles)
       .optional()
@@ -364,6 +377,13 @@ export const ExperimentSummary = z
       .boolean()
       .optional()
       .describe('Whether a process of any task was killed for lack of memory.'),
+    saving: z
+      .boolean()
+      .optional()
+      .describe('All of its unfinished tasks have exited, and are saving their outputs.'),
+    transfer: Transfer.optional().describe(
+      'The transfer of its tasks that has the most time left. Watch streams have it in `usage` instead.',
+    ),
     gpus: z.number().describe('GPUs requested by all tasks together.'),
     nodes: z
       .array(z.object({ id: z.string(), name: z.string(), unreachable: z.boolean() }))

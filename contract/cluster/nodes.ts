@@ -3,6 +3,7 @@ import { MessageSchema, StoredReason, Texts } from '../api/reason.ts'
 import { Resources } from '../grammar/resources.ts'
 import { Name, ResourceVersion, Time } from '../grammar/text.ts'
 import { workloadKinds } from '../workload/states.ts'
+import { Transfer } from '../workload/transfer.ts'
 
 /**
  * The link between two GPUs, fastest first: NVLink (`NV4` means four links) or AMD's XGMI, one PCIe switch, several
@@ -166,6 +167,10 @@ export const Usage = z
       .array(z.object({ image: z.string(), bytes: z.int(), total: z.int().nullable() }))
       .optional()
       .describe('Image pulls in progress.'),
+    transfers: z
+      .array(z.object({ task: z.string(), ...Transfer.shape }))
+      .optional()
+      .describe('Progress of the tasks that are fetching inputs or saving outputs.'),
     tasks: z
       .array(
         z.object({

@@ -18,6 +18,7 @@ import { remote } from './remote.ts'
 import { servers } from './servers.ts'
 import { scheduler } from './scheduler.ts'
 import { supervision } from './supervision.ts'
+import { transfers } from './transfers.ts'
 import { unsaved } from './unsaved.ts'
 import { volumes } from './volumes.ts'
 import { warnings } from './warnings.ts'
@@ -29,6 +30,7 @@ export const { message, render } = catalog({
   ...failures,
   ...scheduler,
   ...devices,
+  ...transfers,
   ...unsaved,
   ...volumes,
   ...endpoints,

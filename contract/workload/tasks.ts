@@ -1,6 +1,8 @@
 import type { RuntimeName } from '../cluster/nodes.ts'
 import type { Experiment, ExperimentSummary, Task } from '../api/objects.ts'
 import { commandText } from './command-text.ts'
+import { isFinal } from './states.ts'
+import type { Transfer } from './transfer.ts'
 
 /** Returns a task's name within its experiment, such as `worker-0`. */
 export const taskName = (task: Pick<Task, 'role' | 'index'>): string => `${task.role}-${task.index}`
@@ -31,8 +33,12 @@ export function summarizeTasks(tasks: readonly Task[]) {
   const pending = tasks.filter(({ state }) => state === 'Accepted' || state === 'Queued')
   const idle = tasks.filter(({ state, gpus, idle_since }) => state === 'Running' && gpus.length && idle_since)
   const [since] = idle.flatMap(({ idle_since }) => idle_since ?? []).toSorted()
+  const unfinished = tasks.filter(({ state }) => !isFinal(state))
+  const transfer = slowestOf(tasks.flatMap((task) => task.transfer ?? []))
   return {
     task_counts,
+    ...(unfinished.length > 0 && unfinished.every(({ saving }) => saving) && { saving: true }),
+    ...(transfer && { transfer }),
     pending: {
       cpu: total(pending, 'cpu'),
       memory: total(pending, 'memory'),
@@ -46,6 +52,16 @@ export function summarizeTasks(tasks: readonly Task[]) {
     runtimes: [...new Set(tasks.flatMap(({ runtime }) => runtime ?? []))],
     results: tasks.find(({ results }) => results)?.results ?? {},
   }
+}
+
+/** Returns the transfer with the most time left. */
+export const slowestOf = (transfers: readonly Transfer[]): Transfer | undefined =>
+  transfers.toSorted((a, b) => (b.seconds_left ?? 0) - (a.seconds_left ?? 0))[0]
+
+/** Returns the oldest of the last safe copies of running tasks: null if none has one, and undefined if none is running. */
+export function lastSafeCopy(tasks: readonly Task[]): string | null | undefined {
+  const times = tasks.map((task) => task.safe_copy_at).filter((time) => time !== undefined)
+  return times.length ? (times.filter((time) => time !== null).toSorted()[0] ?? null) : undefined
 }
 
 const total = (tasks: readonly Task[], kind: keyof Task['resources']) =>

@@ -55,6 +55,12 @@ export const t = texts({
   newLimit: [(limit: string) => `New time limit: ${limit}`, (limit) => `新的时限：${limit}`],
   notDuration: ['Enter a duration such as 2h or 30m.', '请输入时长，例如 2h 或 30m。'],
   extended: [(name: string) => `Extended the time limit of ${name}`, (name) => `已延长 ${name} 的时限`],
+  safeCopy: ['last safe copy {when}', '最近的安全副本：{when}'],
+  noSafeCopy: ['no safe copy yet', '尚无安全副本'],
+  safeCopyWhy: [
+    'If the node is lost, the outputs up to this time remain.',
+    '如果节点丢失，截至此时的输出仍会保留。',
+  ],
   endsBy: ['time limit expires {when}', '时限于 {when} 到期'],
   rerun: ['Rerun', '再次运行'],
   submittedAgain: [(name: string) => `Resubmitted ${name}`, (name) => `已重新提交 ${name}`],

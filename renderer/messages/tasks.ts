@@ -1,9 +1,12 @@
 import { texts } from './language.ts'
+import { transferText, transferTextZh } from '../../contract/messages/transfers.ts'
 
 /** Text about tasks: placement, pending reasons and results. */
 export const t = texts({
   tasks: ['Tasks', '任务'],
   task: ['Task', '任务'],
+  transfer: [transferText, transferTextZh],
+  progress: ['Progress', '进度'],
   rank: ['Rank', 'Rank'],
   runtime: ['Runtime', '运行时'],
   resources: ['Resources', '资源'],

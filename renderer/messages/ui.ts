@@ -67,6 +67,7 @@ export const states = texts({
   Queued: ['Queued', '排队中'],
   Starting: ['Starting', '启动中'],
   Running: ['Running', '运行中'],
+  Saving: ['Saving', '保存中'],
   Succeeded: ['Succeeded', '成功'],
   Failed: ['Failed', '失败'],
   Stopped: ['Stopped', '已停止'],

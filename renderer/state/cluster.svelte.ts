@@ -51,6 +51,14 @@ export class ClusterState {
     )
   })
 
+  /** The transfers that tasks are waiting for, by the experiment's ID. */
+  readonly transfers = $derived(
+    Map.groupBy(
+      this.nodes.flatMap(({ liveness, usage }) => (liveness === 'ready' && usage?.transfers) || []),
+      ({ task }) => experimentOfTask(task),
+    ),
+  )
+
   constructor(api: Api) {
     this.#api = api
   }

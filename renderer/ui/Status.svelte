@@ -9,12 +9,13 @@
   import CircleX from '@lucide/svelte/icons/circle-x'
   import Clock from '@lucide/svelte/icons/clock'
   import Rocket from '@lucide/svelte/icons/loader'
+  import Save from '@lucide/svelte/icons/save'
   import type { Liveness } from '../../contract/cluster/nodes.ts'
   import type { RunState } from '../../contract/workload/states.ts'
   import { states } from '../messages/ui.ts'
 
   interface Props {
-    state: RunState | Liveness
+    state: RunState | 'Saving' | Liveness
     large?: boolean
     note?: string
     /** Shows only the icon. */
@@ -24,11 +25,12 @@
 
   type Look = [tone: string, icon: Component<{ size?: number }>]
   /** Each state has a colour, an icon and a word, because colour alone is not accessible. */
-  const looks: Record<RunState | Liveness, Look> = {
+  const looks: Record<RunState | 'Saving' | Liveness, Look> = {
     Accepted: ['idle', CircleDashed],
     Queued: ['idle', Clock],
     Starting: ['busy', Rocket],
     Running: ['busy', CirclePlay],
+    Saving: ['busy', Save],
     Succeeded: ['good', CircleCheck],
     Failed: ['bad', CircleX],
     Stopped: ['warn', CircleStop],

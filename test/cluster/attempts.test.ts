@@ -96,7 +96,7 @@ describe('task arrays', () => {
     const { state, reason, tasks } = await testLab.until(id, (now) => {
       maxConcurrent = Math.max(
         maxConcurrent,
-        now.tasks.filter((t) => t.state === 'Starting' || t.state === 'Running').length,
+        now.tasks.filter((t) => t.state === 'Starting' || (t.state === 'Running' && !t.saving)).length,
       )
       return now.state === 'Failed' || now.state === 'Succeeded'
     })

@@ -122,6 +122,7 @@ export function liveSeenBy<T extends Live>(
   if (!live.usage) return live
   const called = tasksFor(actor, state)
   const tasks = live.usage.tasks?.filter(({ task }) => called(task) === task)
+  const transfers = live.usage.transfers?.filter(({ task }) => called(task) === task)
   const gpus = live.usage.gpus.map(({ processes, ...gpu }) => ({
     ...gpu,
     ...(processes
@@ -132,7 +133,10 @@ export function liveSeenBy<T extends Live>(
         }
       : {}),
   }))
-  return { ...live, usage: { ...live.usage, gpus, ...(tasks ? { tasks } : {}) } }
+  return {
+    ...live,
+    usage: { ...live.usage, gpus, ...(tasks ? { tasks } : {}), ...(transfers && { transfers }) },
+  }
 }
 
 function tasksFor(actor: Actor, { tasks, workloads }: Pick<State, 'tasks' | 'workloads'>) {

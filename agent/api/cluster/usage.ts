@@ -86,7 +86,7 @@ const callsEntry = (calls: Calls): Entry => ({
 /** Yields the usage of running attempts, which the ledger records only when they end. */
 function* runningEntries(state: State, now: number): Generator<Entry> {
   for (const task of state.tasks.values()) {
-    if (!holdsResources(task.state) || task.started_at === null) continue
+    if (!holdsResources(task.state) || task.saving || task.started_at === null) continue
     const workload = workloadOf(state, task.workload)
     if (!workload) continue
     const { owner, team, name } = workload

@@ -60,7 +60,7 @@ export function createShells(deps: ServiceDeps, audit: AuditService) {
       const { row, task } = await find(actor, ref)
       if (!goodId.test(ref.shell)) throw badId()
       const node = task.node
-      if (task.state !== 'Running' || node === null) throw notRunning(task)
+      if (task.state !== 'Running' || task.saving || node === null) throw notRunning(task)
       if (task.runtime === 'process') throw uncontained(task)
       if (task.runtime === 'remote')
         throw new ProblemError(
@@ -115,9 +115,13 @@ const goodId = /^[A-Za-z0-9-]{32,64}$/
 const badId = () => invalidField('/path/shell', 'expected a new random ID, such as a UUID')
 
 const notRunning = (task: TaskRow) =>
-  new ProblemError('conflict', `Task ${nameOf(task)} is not running (state: ${task.state}).`, {
-    hint: 'You can run commands only in a running task.',
-  })
+  new ProblemError(
+    'conflict',
+    `Task ${nameOf(task)} is not running (${task.saving ? 'it is saving its outputs' : `state: ${task.state}`}).`,
+    {
+      hint: 'You can run commands only in a running task.',
+    },
+  )
 
 const notInteractive = (id: string) => new ProblemError('conflict', `Experiment ${id} is not interactive.`)
 

@@ -82,7 +82,7 @@ export function createExperiments(deps: ServiceDeps) {
     async get(actor: Actor, ref: string, { consistency }: ReadQuery): Promise<Experiment> {
       await awaitConsistency(cluster, consistency)
       const { row, state } = await findExperiment(cluster, actor, 'experiment:read', ref, consistency)
-      return experimentView(state, row)
+      return experimentView(state, row, cluster.peers.liveness())
     },
     async edit(actor: Actor, ref: string, patch: ExperimentPatch, ifVersion?: number): Promise<Experiment> {
       const { id } = await experimentFor(cluster, actor, 'experiment:edit', ref)

@@ -21,6 +21,7 @@ export async function listExperiments(
 ): Promise<Page<ExperimentSummary>> {
   const position = readToken(Position, query.page_token)
   const resource_version = position?.version ?? cluster.status().applied
+  const live = cluster.peers.liveness()
   const items: ExperimentSummary[] = []
   const pageUntil = (after?: string) => ({
     items,
@@ -37,7 +38,7 @@ export async function listExperiments(
       const last = items.at(-1)
       if (last && (items.length >= query.page_size || bytes >= limits.pageBytes))
         return pageUntil(archiveOrder(last))
-      const summary = summaryOf(experimentView(state(), row))
+      const summary = summaryOf(experimentView(state(), row, live))
       items.push(summary)
       bytes += jsonBytes(summary)
     }

@@ -81,7 +81,7 @@ export class Replica {
 /** Creates nodes with the given numbers of GPUs. Those of node-1 are named GPU-1-0, GPU-1-1, and so on. */
 export function cluster(
   gpus: readonly number[],
-  of: Partial<Resources> & { model?: string; shared?: boolean } = {},
+  of: Partial<Resources> & { model?: string; shared?: boolean; state_level?: number } = {},
 ): Replica {
   const replica = new Replica()
   replica.do({
@@ -99,7 +99,7 @@ export function cluster(
       replica.do({ type: 'joinToken.create', sha256: `t${n}`, expires_at: '2027-01-01T00:00:00.000Z' })
       replica.do({ type: 'node.join', token_sha256: `t${n}`, name: `host-${n}`, address: `h${n}:7460` })
     }
-    const { model = 'A100', shared = false, ...resources } = of
+    const { model = 'A100', shared = false, state_level, ...resources } = of
     const devices = Array.from({ length: count }, (_, index): Gpu => ({
       uuid: `GPU-${n}-${index}`,
       index,
@@ -113,7 +113,12 @@ export function cluster(
       node: `node-${n}`,
       address: `h${n}:7460`,
       gpus: devices.map(({ uuid }) => uuid),
-      inventory: { runtimes: ['docker'], default_image: 'base', gpus: devices } as unknown as Inventory,
+      inventory: {
+        runtimes: ['docker'],
+        default_image: 'base',
+        gpus: devices,
+        ...(state_level && { state_level }),
+      } as unknown as Inventory,
       allocatable: { cpu: 64, memory: 256 * GiB, disk: 100 * GiB, ...resources, gpu: count },
     })
   })

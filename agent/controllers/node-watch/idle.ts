@@ -29,6 +29,7 @@ export class IdleWatch {
     const running = held.filter(
       (task) =>
         task.state === 'Running' &&
+        !task.saving &&
         !['replica', 'session'].includes(state.workloads.get(task.workload)?.kind ?? ''),
     )
     const keys = new Set(running.map(keyOf))

@@ -15,6 +15,9 @@ import { supportsLevel } from '../../state/rules/upgrade.ts'
  */
 export const leaseMarginSeconds = 30
 
+/** An attempt that is saving has done its work, so no loss policy gives it up sooner. It equals the default lease. */
+const minSavingSeconds = 600
+
 type Lost = CommandOf<'task.lost'>
 
 /**
@@ -61,6 +64,7 @@ function lossOf(
     return { type: 'task.lost', task: id, attempt, reason, ...(unstarted ? { unstarted } : {}) }
   }
   const unreachable = liveness === 'unreachable'
+  if (task.saving && silent_ms < 1000 * leaseLength(minSavingSeconds)) return undefined
   if (unreachable && !hasBegun(task)) return lost('unstarted', true)
   if (unreachable && workload.loss_policy.kind === 'replace-now') return lost('replaced')
   const seconds = leaseSecondsOf(state, task)

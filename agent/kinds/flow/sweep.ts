@@ -177,7 +177,10 @@ export function gpuHoursOf({ state, row, children }: Flow, now: number): number 
   for (const task of [...children, ...replacedChildrenOf(state, row.id)].flatMap((one) =>
     tasksOf(state, one),
   ))
-    for (const { started_at, finished_at } of [task, ...(task.past ?? [])])
+    for (const { started_at, finished_at } of [
+      { ...task, finished_at: task.saving?.since ?? task.finished_at },
+      ...(task.past ?? []),
+    ])
       if (started_at && (finished_at ?? holdsResources(task.state)))
         ms += gpusOf(task) * ((finished_at ? Date.parse(finished_at) : now) - Date.parse(started_at))
   return ms / 3_600_000

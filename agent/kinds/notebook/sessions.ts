@@ -128,7 +128,7 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
   const editor = editorOf(command)
   const node = nodes.get(task.node ?? '')
   const isLost = !!node?.unreachable_since && !isFinal(row.state)
-  const state = stateOf(row, task.server?.ready === true && !isLost)
+  const state = stateOf(row, task.server?.ready === true && !isLost && !task.saving)
   const reason = session.was_idle
     ? { code: 'idle', text: message('end.session_idle') }
     : isLost

@@ -10,6 +10,7 @@ import { bootId } from '../host/proc.ts'
 import type { Exit, Found } from './runtime.ts'
 import { type Cause, outcomeOf, withCause } from './outcome.ts'
 import type { AttemptRecord, AttemptRecords } from './records.ts'
+import { TransferMeter } from '../host/transfer-meter.ts'
 
 /** The input of a runner: a new placement, or an attempt that an earlier agent process left. */
 export interface Taken {
@@ -41,6 +42,7 @@ export class Attempt {
   readonly task: TaskRow
   readonly workload: WorkloadRow
   readonly limitSeconds: () => number | null
+  readonly transfer = new TransferMeter()
   /** The host's container or process, once there is one. */
   found: Found | undefined
   /** When its newest Kerberos ticket ends, ms; unknown after a restart of the agent. */
@@ -155,6 +157,10 @@ export class Attempt {
   earlyReport(): TaskReport | undefined {
     if (this.task.rank === undefined || this.workload.tasks.length < 2 || !this.#record.startedAt)
       return undefined
+    return this.exitReport()
+  }
+
+  exitReport(): TaskReport {
     return { ...this.finalReport({ artifacts: null, log: null, metrics: null }), early: true }
   }
 

@@ -22,6 +22,7 @@ import type { Sandbox } from '../../sandbox/sandbox.ts'
 import { period } from '../../time/time-scale.ts'
 import type { UnsavedDirectories } from './unsaved-directories.ts'
 import type { Footprint } from '../host/disk/usage.ts'
+import type { TransferMeter } from '../host/transfer-meter.ts'
 
 /** The current resource usage of a task. */
 export interface TaskUse {
@@ -104,6 +105,8 @@ export interface NodeServices {
   readonly ports?: TaskPorts | undefined
   /** Returns a decrypted secret of a task on this node, in base64. */
   readonly secretFor?: ((request: TaskSecret) => Promise<string>) | undefined
+  /** The meter of each task that is on this node, by its ID. */
+  readonly transfers?: Map<string, TransferMeter> | undefined
   readonly uses?: TaskUses | undefined
   readonly unsentReports?: UnsentReports | undefined
   /** Returns the last values of a task's metrics. Never rejects. */
@@ -184,6 +187,8 @@ export interface RunnerTiming {
   readonly copyPatience: number
   /** How long to retry saving the outputs, before they are left on the node. */
   readonly keepPatience: number
+  /** A save that takes this long is reported as such. The attempt's GPUs are released after a tenth of it. */
+  readonly slowSave: number
   /** How long reading the log of an ended attempt may make no progress. */
   readonly drain: number
   /** Between checks of the devices that a task with GPUs sees. */
@@ -207,6 +212,7 @@ export const defaultTiming: RunnerTiming = {
   startPatience: 120_000,
   copyPatience: 30_000,
   keepPatience: period(30_000),
+  slowSave: 1000,
   drain: 60_000,
   devices: 60_000,
   disk: 30_000,

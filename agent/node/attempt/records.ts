@@ -75,6 +75,8 @@ export interface AttemptRecord {
   readonly volumes?: readonly MountedVolume[]
   /** The outputs in its report lack files, which must stay on this node. */
   readonly hasUnsavedFiles?: boolean
+  /** Its files were written to disk after its exit, so a crash of the host cannot have damaged them. */
+  readonly isFlushed?: true
   readonly exit: Exit | null
   readonly report: TaskReport | null
 }

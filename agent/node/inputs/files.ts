@@ -65,6 +65,7 @@ async function fill(
     space,
     patienceMs: timing.startPatience,
     retryMs: timing.retry,
+    transfer: attempt.transfer,
     onProgress: (bytes: number) =>
       reportProgress(() => message('start.fetching_files', { done: formatBytes(bytes) })),
   }

@@ -33,7 +33,6 @@ export async function finish(
 ): Promise<Finished> {
   const key = { task: attempt.task.id, attempt: attempt.task.attempt }
   await appendNotes(context, key.task, key.attempt, notes)
-  // The attempt holds its resources until everything is saved, so these run concurrently.
   const [outputs, metrics] = await Promise.all([
     saveOutputs(attempt, context, isUrgent, signal),
     seal({ ...key, kind: 'metrics' }, context, signal),
@@ -75,7 +74,7 @@ async function saveOutputs(
       // With nothing to save, a full disk must not keep the task from ending.
       if (!unsaved || isLastTry) return { artifacts: null, unsaved }
       log.warn({ err: saved, task: task.id }, 'failed to save the outputs; retrying')
-      // The scheduler must know of a low disk before this attempt's resources are free.
+      // The scheduler must know of a low disk before it places more tasks here.
       space.noteFailedSave?.()
       continue
     }

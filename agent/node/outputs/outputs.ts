@@ -19,6 +19,7 @@ import type { RunnerContext } from '../attempt/context.ts'
 import { hasUserFiles, outputSource, preparedAt } from './output-source.ts'
 import { taskPath, unsyncedPrefix, quotaOverdraft } from '../attempt/output-rules.ts'
 import { bootOf } from '../attempt/records.ts'
+import { estimateUnsaved } from './unsaved/survey.ts'
 
 export interface SavedOutputs extends Pick<
   Saved,
@@ -78,6 +79,7 @@ export async function collectOutputs(
   const linked = await linksIn(staging)
   if (linked.length || kernel) await writeJson(result, saved)
   await adoptLinks(linked, blobs, { mayBeOpen, isKernel: !!kernel })
+  attempt.transfer.begin('replicating', () => saved.tree.stored)
   const publishing = kernel ? kernel.publish(saved) : replicated(saved, attempt, context, signal)
   const published = await publishing.catch(async (error: unknown) => {
     // A blob was collected meanwhile. The files are still in the attempt's directory.
@@ -134,18 +136,23 @@ async function stage(
     signal: AbortSignal
   },
 ): Promise<SavedOutputs> {
-  const { task, record, workload } = attempt
+  const { task, record, workload, transfer } = attempt
   const { folders } = context
-  const { roots, rules } = outputSource(workload, record, folders.of(task.id, task.attempt))
-  const isTorn = await new Flushes(folders.root).mayBeTorn(roots, bootOf(task, record), {
-    skip: rules.skip,
-    signal: options.signal,
-  })
+  const source = outputSource(workload, record, folders.of(task.id, task.attempt))
+  const { roots, rules } = source
+  const isTorn =
+    !record.isFlushed &&
+    (await new Flushes(folders.root).mayBeTorn(roots, bootOf(task, record), {
+      skip: rules.skip,
+      signal: options.signal,
+    }))
   await removeTree(options.linkInto)
   await mkdir(options.linkInto, { mode: 0o700 })
   // The disk guard may have deleted files that were synced earlier.
   const retainMs = attempt.record.violation?.code === 'disk_exceeded' ? Infinity : 0
-  const saved = await save(attempt, context, { ...options, stableMs: 0, retainMs })
+  const proof = { blobs: context.blobs, tree: lastSync(attempt, context), isFinal: false }
+  transfer.begin('saving', (signal) => estimateUnsaved(source, proof, signal))
+  const saved = await save(attempt, context, { ...options, stableMs: 0, retainMs, onProgress: transfer.add })
   if (!isTorn) return saved
   const aside = unsyncedPrefix + task.attempt
   const readme = `The host crashed, so the outputs were reset to their last sync. Newer files may be incomplete, and are in /${aside}/files.`
@@ -168,7 +175,10 @@ async function save(
   attempt: Attempt,
   { blobs, cluster, folders, space, scratch }: RunnerContext,
   options: KernelSaveOptions &
-    Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'> & {
+    Pick<
+      SaveOptions,
+      'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'onProgress' | 'signal'
+    > & {
       mayWait?: () => boolean
     },
 ): Promise<SavedOutputs> {
@@ -205,7 +215,7 @@ async function save(
 
 async function replicated(
   saved: SavedOutputs,
-  { task }: Attempt,
+  { task, transfer }: Attempt,
   { blobs, cluster, timing }: RunnerContext,
   signal: AbortSignal,
 ) {
@@ -214,6 +224,7 @@ async function replicated(
     key: task.workload,
     preferred: cluster.state().tasks.get(task.id)?.artifacts?.holders,
     patienceMs: timing.copyPatience,
+    onProgress: transfer.add,
     signal,
   })
   const tree: StoredTree = { ...saved.tree, holders }

@@ -128,10 +128,11 @@ export class DoubleCluster implements Pick<
     if (!task) throw new ProblemError('not_found')
     if (task.attempt !== report.attempt || task.node !== report.node) throw new ProblemError('stale_attempt')
     if (isFinal(task.state)) return
+    if (report.early) return void this.applied.push(report)
     const { type: _type, task: _task, attempt: _attempt, node: _node, unsaved: _unsaved, ...fields } = report
     const state = report.state === task.state || isLegal(task.state, report.state) ? report.state : task.state
     this.applied.push(report)
-    this.change({ task: { ...task, ...fields, reason: report.reason ?? null, state } })
+    this.change({ task: { ...task, ...fields, reason: report.reason ?? null, state, saving: null } })
   }
 
   async barrier(): Promise<void> {

@@ -167,6 +167,8 @@ export interface TaskRow extends Versioned {
   readonly lease_waived?: boolean
   /** How often the task has been resumed after its lease had expired. */
   readonly resumes?: number
+  /** Set from the exit of the command until its outputs are stored. The task is Running, but holds only disk. */
+  readonly saving?: { readonly since: string; readonly succeeded: boolean } | null
   /** Set while the attempt is being evicted. */
   readonly evict?: Eviction | null
   /** The idle time of this attempt in seconds, not counting the current idle period. */

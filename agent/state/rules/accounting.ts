@@ -19,16 +19,24 @@ export const manyRows = 20_000
 const atOnce = 500
 
 /**
- * Records the usage of an ended attempt in the ledger, by UTC day, and in the fair shares of its owner and team. It is
- * called once for each attempt.
+ * Records the usage of an ended attempt in the ledger, by UTC day, and in the fair shares of its owner and team. An
+ * attempt that is saving was charged at its exit, so only its waste is added.
  */
 export function accountFor(tx: Transaction, task: TaskRow): void {
   const workload = workloadOf(tx.state, task.workload)
   if (!workload || workload.kind === 'check') return
+  if (task.saving) return recordWaste(tx, workload, { ...task, finished_at: task.saving.since })
   const parts = usedBy(tx.state, workload, task, Date.parse(tx.at))
   const seconds = parts.reduce((sum, part) => sum + part.seconds, 0)
   chargeShares(tx, sharersOf(workload), billOf(task) * seconds)
   for (const { day, amounts } of parts) record(tx, workload, day, amounts)
+}
+
+function recordWaste(tx: Transaction, workload: Workload, task: TaskRow): void {
+  for (const { day, amounts } of usedBy(tx.state, workload, task, Date.parse(tx.at))) {
+    const { wasted_gpu_seconds } = amounts
+    if (wasted_gpu_seconds) record(tx, workload, day, { wasted_gpu_seconds })
+  }
 }
 
 type Amounts = Omit<LedgerRow, 'day' | 'owner' | 'team' | 'name' | 'resource_version'>
@@ -84,7 +92,12 @@ function daysOf(workload: Workload, task: TaskRow, now: number): { day: string; 
   return days
 }
 
-function record(tx: Transaction, { owner, team, name }: Workload, day: string, amounts: Amounts): void {
+function record(
+  tx: Transaction,
+  { owner, team, name }: Workload,
+  day: string,
+  amounts: Partial<Amounts>,
+): void {
   if (!tx.get('ledger', keyOf({ day, owner, team, name }))) pruneLedger(tx)
   add(tx, { day, owner, team, name }, amounts)
 }
@@ -92,10 +105,10 @@ function record(tx: Transaction, { owner, team, name }: Workload, day: string, a
 type LedgerKey = Pick<LedgerRow, 'day' | 'owner' | 'team' | 'name'>
 const keyOf = ({ day, owner, team, name }: LedgerKey) => `${day}/${owner}/${team ?? ''}/${name}`
 
-function add(tx: Transaction, ledgerKey: LedgerKey, amounts: Amounts): void {
+function add(tx: Transaction, ledgerKey: LedgerKey, amounts: Partial<Amounts>): void {
   const { day, owner, team, name } = ledgerKey
   const before = tx.get('ledger', keyOf(ledgerKey))
-  const sum = (kind: keyof Amounts) => Math.round(((before?.[kind] ?? 0) + amounts[kind]) * 1e6) / 1e6
+  const sum = (kind: keyof Amounts) => Math.round(((before?.[kind] ?? 0) + (amounts[kind] ?? 0)) * 1e6) / 1e6
   tx.put('ledger', keyOf(ledgerKey), {
     day,
     owner,

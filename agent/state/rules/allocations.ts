@@ -3,6 +3,7 @@ import { holdsResources } from '../../../contract/index.ts'
 import { derived } from '../derived.ts'
 import type { State, TaskRow } from '../state.ts'
 import { billOf, gpusOf, subjectsOf } from './billing.ts'
+import { memoize } from '../memoize.ts'
 
 /**
  * The resources that a user's or team's tasks hold. `gpu` is in whole GPUs, with shares and slices as fractions. `cpu`
@@ -38,15 +39,19 @@ export const billedFrom = 1_700_000_000
 
 /**
  * An immutable index of `state.tasks` by node, subject and workload. It is updated row by row, because every placement
- * needs it.
+ * needs it. Its rows come from `allocatedPart`.
  */
 export interface Allocations {
   readonly byNode: ImmutableMap<string, ImmutableMap<string, TaskRow>>
   readonly bySubject: ImmutableMap<string, Held>
-  /** For each workload, the number of tasks that hold resources, and its quota subjects. */
-  readonly byWorkload: ImmutableMap<string, { readonly tasks: number; readonly subjects: readonly string[] }>
+  /** For each workload, the number of its placed tasks and of those that are not saving, and its quota subjects. */
+  readonly byWorkload: ImmutableMap<
+    string,
+    { readonly tasks: number; readonly active: number; readonly subjects: readonly string[] }
+  >
   /** The evicted tasks that have not stopped yet. */
   readonly leaving: ImmutableMap<string, TaskRow>
+  readonly saving: ImmutableMap<string, TaskRow>
 }
 
 type Tables = Pick<State, 'tasks' | 'workloads'>
@@ -56,7 +61,22 @@ const noAllocations: Allocations = {
   bySubject: ImmutableMap(),
   byWorkload: ImmutableMap(),
   leaving: ImmutableMap(),
+  saving: ImmutableMap(),
 }
+
+/** Returns whether a task is placed, and its command has not exited. */
+export const holdsCompute = (task: TaskRow | undefined): boolean =>
+  !!task && holdsResources(task.state) && !task.saving
+
+/** Returns a placed task with only the resources that it still holds. The result must not be written to the state. */
+export const allocatedPart = (task: TaskRow): TaskRow => (task.saving ? diskOnly(task) : task)
+
+const diskOnly = memoize(({ gpu: _, ...task }: TaskRow): TaskRow => ({
+  ...task,
+  resources: { cpu: 0, memory: 0, gpu: 0, disk: task.resources.disk },
+  gpus: [],
+  whole_gpus: 0,
+}))
 
 const known = derived<State['tasks'], Allocations>()
 
@@ -97,8 +117,8 @@ function withRow(
   before: TaskRow | undefined,
   after: TaskRow | undefined,
 ): Allocations {
-  const held = before && holdsResources(before.state) ? before : undefined
-  const holds = after && holdsResources(after.state) ? after : undefined
+  const held = before && holdsResources(before.state) ? allocatedPart(before) : undefined
+  const holds = after && holdsResources(after.state) ? allocatedPart(after) : undefined
   if (held && holds && isSameHold(held, holds)) return withUpdated(allocations, holds)
   const left = held ? without(allocations, held) : allocations
   return holds ? withAdded(left, state, holds) : left
@@ -124,8 +144,9 @@ function withUpdated(allocations: Allocations, task: TaskRow): Allocations {
 }
 
 function withAdded(allocations: Allocations, state: Tables, task: TaskRow): Allocations {
-  const { byNode, byWorkload, leaving } = allocations
+  const { byNode, byWorkload, leaving, saving } = allocations
   const owner = byWorkload.get(task.workload)
+  const active = (owner?.active ?? 0) + (task.saving ? 0 : 1)
   const row = state.workloads.get(task.workload)
   // A task whose workload was deleted counts toward no subject.
   const subjects =
@@ -133,25 +154,31 @@ function withAdded(allocations: Allocations, state: Tables, task: TaskRow): Allo
   return {
     byNode:
       task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
-    bySubject: counted(allocations.bySubject, subjects, task, 1, owner ? 0 : 1),
-    byWorkload: byWorkload.set(task.workload, { tasks: (owner?.tasks ?? 0) + 1, subjects }),
+    bySubject: counted(allocations.bySubject, subjects, task, 1, active === 1 && !task.saving ? 1 : 0),
+    byWorkload: byWorkload.set(task.workload, { tasks: (owner?.tasks ?? 0) + 1, active, subjects }),
     leaving: isLeaving(task) ? leaving.set(task.id, task) : leaving,
+    saving: task.saving ? saving.set(task.id, task) : saving,
   }
 }
 
 function without(allocations: Allocations, task: TaskRow): Allocations {
-  const { byNode, byWorkload, leaving } = allocations
-  const { tasks, subjects } = byWorkload.get(task.workload) ?? { tasks: 1, subjects: [] }
+  const { byNode, byWorkload, leaving, saving } = allocations
+  const { tasks, active, subjects } = byWorkload.get(task.workload) ?? { tasks: 1, active: 1, subjects: [] }
   const on = task.node === null ? undefined : byNode.get(task.node)?.delete(task.id)
   return {
     byNode:
       task.node === null || !on ? byNode : on.size ? byNode.set(task.node, on) : byNode.delete(task.node),
-    bySubject: counted(allocations.bySubject, subjects, task, -1, tasks === 1 ? -1 : 0),
+    bySubject: counted(allocations.bySubject, subjects, task, -1, active === 1 && !task.saving ? -1 : 0),
     byWorkload:
       tasks === 1
         ? byWorkload.delete(task.workload)
-        : byWorkload.set(task.workload, { tasks: tasks - 1, subjects }),
+        : byWorkload.set(task.workload, {
+            tasks: tasks - 1,
+            active: active - (task.saving ? 0 : 1),
+            subjects,
+          }),
     leaving: task.evict ? leaving.delete(task.id) : leaving,
+    saving: task.saving ? saving.delete(task.id) : saving,
   }
 }
 

@@ -25,7 +25,7 @@ export function finish(tx: Transaction, task: TaskRow, { state, reason }: End): 
     evict: null,
     finished_at: task.finished_at ?? tx.at,
   }
-  tx.put('tasks', task.id, ended)
+  tx.put('tasks', task.id, { ...ended, ...(task.saving && { saving: null }) })
   taskEvent(tx, task, state, reason)
   attemptEnded(tx, ended)
   requeueFinishedRanks(tx, task)
@@ -71,6 +71,7 @@ function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past: P
     log: null,
     metrics: null,
     evict: null,
+    ...(task.saving && { saving: null }),
     ...(task.server ? { server: null } : {}),
     past: remembered([...(task.past ?? []), past]),
   })

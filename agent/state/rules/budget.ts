@@ -68,7 +68,11 @@ function begunBy(state: State, subject: string): TaskRow[] {
   const found: TaskRow[] = []
   for (const on of byNode.values())
     for (const task of on.values())
-      if (task.started_at !== null && byWorkload.get(task.workload)?.subjects.includes(subject))
+      if (
+        task.started_at !== null &&
+        !task.saving &&
+        byWorkload.get(task.workload)?.subjects.includes(subject)
+      )
         found.push(task)
   return found.sort((a, b) => (a.id < b.id ? -1 : 1))
 }

@@ -5,6 +5,7 @@ import type { Eviction, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { failGang } from './status.ts'
+import { holdsCompute } from './allocations.ts'
 
 /** A later eviction replaces an earlier one only if its outcome is more severe. */
 const weight: Record<Eviction['then'], number> = { queue: 0, stop: 1, fail: 2 }
@@ -25,6 +26,8 @@ export function evictPeers(tx: Transaction, task: TaskRow, eviction: Omit<Evicti
 function evict(tx: Transaction, id: string, eviction: Eviction): void {
   const task = tx.getOrThrow('tasks', id, 'task')
   if (!holdsResources(task.state)) return
+  // A completed rank succeeds even if it is lost, but this one has results to store first.
+  if (task.saving?.succeeded && eviction.cause === 'completed') return
   if (task.evict && weight[task.evict.then] >= weight[eviction.then]) return
   // The gang is already being retried, so further failures in this attempt do not count.
   if (task.evict?.cause === 'retry' && eviction.then === 'fail') return
@@ -42,7 +45,7 @@ export function evictTasks(tx: Transaction, { id, tasks, eviction }: CommandOf<'
   for (const name of tasks) {
     const task = tx.getOrThrow('tasks', name, 'task')
     if (task.workload !== id) throw new ProblemError('conflict', `${name} is not a task of ${id}.`)
-    if (!holdsResources(task.state)) continue
+    if (!holdsCompute(task)) continue
     const { grace_seconds = workloadFor(tx, task).grace_seconds } = eviction
     evictGang(tx, task, { ...eviction, grace_seconds })
     any = true

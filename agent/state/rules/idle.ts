@@ -12,7 +12,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 /** Records that a task is idle or busy again, and stops its gang if the spec has an idle limit. */
 export function idle(tx: Transaction, { task: id, attempt, idle_seconds }: CommandOf<'task.idle'>): void {
   const task = tx.getOrThrow('tasks', id, 'task')
-  if (task.attempt !== attempt || task.state !== 'Running')
+  if (task.attempt !== attempt || task.state !== 'Running' || task.saving)
     throw new ProblemError('stale_attempt', `Attempt ${attempt} of ${id} is not running.`)
   if (idle_seconds === 0) {
     tx.put('tasks', id, { ...task, idle_seconds: idledUntil(task, tx.at), idle_since: null })
@@ -51,7 +51,7 @@ function notifyOnce(tx: Transaction, task: TaskRow, text: Message): void {
  * are ignored.
  */
 export function decidersOf(gang: readonly TaskRow[]): TaskRow[] {
-  const left = gang.filter(({ state }) => !isFinal(state))
+  const left = gang.filter(({ state, saving }) => !isFinal(state) && !saving)
   const withGpus = left.filter(({ resources }) => resources.gpu > 0)
   return withGpus.length ? withGpus : left
 }

@@ -7,7 +7,7 @@ import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
 import { asked, devicesFor, type Free, freeOf, lacking, without } from './capacity.ts'
 import { tasksFor, waits } from './gangs.ts'
 import { meets, usableGpu } from './constraints.ts'
-import { occupantsOf, tasksOn } from './allocations.ts'
+import { holdsCompute, occupantsOf, tasksOn } from './allocations.ts'
 import { leftBesideNominations } from './nominations.ts'
 import { checkQuota, reservedOn } from './admission.ts'
 import { waivesLease } from './leases.ts'
@@ -17,6 +17,7 @@ import { noteOverdueStart } from './fair-share.ts'
 import { failGang } from './status.ts'
 import { attachVolumes } from './volume-use.ts'
 import { checkRemotePlacement } from './remote.ts'
+import { addsToBacklog, backloggedNodes } from './saving.ts'
 
 /** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
 export function place(tx: Transaction, { id, placements }: CommandOf<'workload.place'>): void {
@@ -31,6 +32,7 @@ export function place(tx: Transaction, { id, placements }: CommandOf<'workload.p
   checkArrayLimit(tx, workload, tasks.length)
   checkQuota(tx, workload, tasks)
   if (workload.cluster) checkRemotePlacement(tx, workload, placements)
+  else checkBacklog(tx, workload, placements)
   const reserved = reservedOn(tx, workload)
   // Use the state from before the placement. The placement's own tasks are counted separately.
   const { state } = tx
@@ -85,12 +87,19 @@ function namedTasks(tx: Transaction, workload: Workload, placed: ReadonlyMap<str
 
 function checkArrayLimit(tx: Transaction, workload: Workload, more: number): void {
   if (workload.array_limit === null) return
-  const running = tasksFor(tx, workload).filter((task) => holdsResources(task.state)).length
+  const running = tasksFor(tx, workload).filter(holdsCompute).length
   if (running + more > workload.array_limit)
     throw new ProblemError(
       'conflict',
       `${workload.id} may run ${workload.array_limit} tasks at once, and ${running} are already running.`,
     )
+}
+
+function checkBacklog(tx: Transaction, { kind, owner }: Workload, placements: readonly Placement[]): void {
+  const full = addsToBacklog(kind) ? backloggedNodes(tx.state).get(owner) : undefined
+  const refused = placements.find(({ node }) => full?.includes(node))
+  if (refused)
+    throw new ProblemError('conflict', `${refused.node} is still saving too many earlier jobs of ${owner}.`)
 }
 
 function checkNode(node: NodeRow, { runtime }: Placement): void {

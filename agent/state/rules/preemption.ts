@@ -1,4 +1,4 @@
-import { holdsResources, isFinal, ProblemError, type StoredReason } from '../../../contract/index.ts'
+import { isFinal, ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { Victim } from '../commands/attempt.ts'
@@ -10,6 +10,7 @@ import { tasksFor, waits } from './gangs.ts'
 import { priorityOf } from './nominations.ts'
 import { isWithinGuarantee, mayReclaim, mayTakeFrom } from './guarantees.ts'
 import { failGang, workloadEvent } from './status.ts'
+import { holdsCompute } from './allocations.ts'
 
 /**
  * Limits on preemption: a task must have run for `youngestMs`, and is preempted at most `most` times within
@@ -82,10 +83,7 @@ function checkVictim(
   const named = victim.tasks && new Set(victim.tasks)
   const tasks = tasksFor(tx, workload).filter(
     (task) =>
-      holdsResources(task.state) &&
-      task.runtime !== 'remote' &&
-      !task.evict &&
-      (!named || named.has(task.id)),
+      holdsCompute(task) && task.runtime !== 'remote' && !task.evict && (!named || named.has(task.id)),
   )
   if (!tasks.length) throw refuse('none of its tasks is running')
   const now = Date.parse(tx.at)

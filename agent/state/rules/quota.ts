@@ -1,9 +1,9 @@
-import { holdsResources, type StoredReason } from '../../../contract/index.ts'
+import type { StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { QuotaRow, State, TaskRow } from '../state.ts'
 import type { Workload } from '../workloads.ts'
 import { overBudget } from './budget.ts'
-import { nothingUsed, type Use, usageOf } from './allocations.ts'
+import { holdsCompute, nothingUsed, type Use, usageOf } from './allocations.ts'
 import { wholeGpusAsked } from './prices.ts'
 import { quotaOf } from './fair-share.ts'
 import { subjectsOf } from './billing.ts'
@@ -45,7 +45,7 @@ export function overQuota(
   now: number,
 ): StoredReason | null {
   if (!state.quotas.size) return null
-  const first = !workload.tasks.some((id) => holdsResources(state.tasks.get(id)?.state ?? 'Accepted'))
+  const first = !workload.tasks.some((id) => holdsCompute(state.tasks.get(id)))
   const ask = askOf(state, tasks, first)
   const useOf = (subject: string) => usageOf(state, subject)
   return overLimits(state, workload, ask, useOf) ?? overBudget(state, workload, now)

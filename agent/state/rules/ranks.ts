@@ -25,7 +25,10 @@ export function completeGang(tx: Transaction, task: TaskRow): void {
   if (!isDistributed(type) || task.evict) return
   const workload = workloadFor(tx, task)
   const decisive = frameworks[type].decisive(tasksFor(tx, workload))
-  if (!decisive.every(({ id, state }) => id === task.id || state === 'Succeeded')) return
+  if (
+    !decisive.every(({ id, state, saving }) => id === task.id || state === 'Succeeded' || saving?.succeeded)
+  )
+    return
   const reason = { code: 'completed', text: message('gang.completed', { task: taskName(task) }) }
   evictPeers(tx, task, { cause: 'completed', reason, grace_seconds: workload.grace_seconds, then: 'stop' })
 }

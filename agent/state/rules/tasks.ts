@@ -19,13 +19,15 @@ import { supportsLevel } from './upgrade.ts'
 import { beginWriting } from './volume-use.ts'
 import { serversOf } from '../servers.ts'
 import { failUnsaved } from './unsaved.ts'
+import { beginSaving } from './saving.ts'
 
 /** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
 export function report(tx: Transaction, command: TaskReport): void {
   const task = tx.getOrThrow('tasks', command.task, 'task')
   checkCurrent(task, command)
   if (isFinal(task.state)) return
-  if (command.early) return lossOf(tx, command) ? undefined : rankExited(tx, task, command)
+  if (command.early) return exited(tx, task, command)
+  if (task.saving && !isFinal(command.state)) return
   const forward = command.state === task.state || isLegal(task.state, command.state)
   if (!forward) return
   const seen = merge(task, { ...command, ...beginOf(tx, task, command) })
@@ -57,6 +59,15 @@ export function report(tx: Transaction, command: TaskReport): void {
     troubled(tx, task, { code: 'oom_killed', text: message('task.oom', { bytes: task.resources.memory }) })
   tx.put('tasks', task.id, { ...seen, state, reason })
   failGang(tx, task.workload)
+}
+
+function exited(tx: Transaction, task: TaskRow, command: TaskReport): void {
+  if (task.saving) return
+  const isSaving = command.saving && supportsLevel(tx.state, 3)
+  if (!lossOf(tx, command) && (!isSaving || task.rank !== undefined)) rankExited(tx, task, command)
+  if (!isSaving) return
+  if (command.image_id !== undefined && command.image_id !== task.image_id) noteUse(tx, command.image_id)
+  beginSaving(tx, merge(task, { ...command, ...beginOf(tx, task, command) }), command)
 }
 
 function checkCurrent(task: TaskRow, command: TaskReport): void {

@@ -24,6 +24,8 @@ export interface CaptureOptions {
   readonly digests?: Digests | undefined
   /** The files stay in use, and those with several names belong to other directories too, as in a kernel. */
   readonly sharesInodes?: boolean
+  /** Called with each further number of bytes that have been read. */
+  readonly onProgress?: ((bytes: number) => void) | undefined
   readonly signal: AbortSignal
 }
 
@@ -101,23 +103,25 @@ async function* copyOf(file: FileHandle, { entry, stats }: Found, options: Captu
     signal.throwIfAborted()
     space.check(spareFloors)
     if (++blocks % 256 === 0) await checkUnchanged(file, stats, options)
+    options.onProgress?.(block.length)
     yield block
   }
   await checkUnchanged(file, stats, options)
 }
 
-async function digestOf(file: FileHandle, bytes: number, signal: AbortSignal) {
+async function digestOf(file: FileHandle, bytes: number, { signal, onProgress }: CaptureOptions) {
   const digester = new Digester()
   for await (const block of readBlocks(file, 0, bytes)) {
     signal.throwIfAborted()
     digester.update(block)
+    onProgress?.(block.length)
   }
   return digester.finish()
 }
 
 /** Returns undefined if the file must be copied. */
 async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options: CaptureOptions) {
-  const { blobs, linkInto, signal } = options
+  const { blobs, linkInto } = options
   const isOurs = [0, Number(stats.uid)].includes(process.getuid?.() ?? -1)
   // A second name could be used to change the blob later.
   if (linkInto === undefined || !isOurs || stats.nlink !== 1n || Number(stats.dev) !== blobs.device)
@@ -125,7 +129,7 @@ async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options:
   // The store changes the time of a blob, and Python would then discard the module's bytecode.
   if (options.sharesInodes && entry.path.endsWith('.py')) return undefined
   const known = await options.digests?.get(stats.ino)
-  const sums = known?.bytes === entry.bytes ? known : await digestOf(file, entry.bytes, signal)
+  const sums = known?.bytes === entry.bytes ? known : await digestOf(file, entry.bytes, options)
   await file.sync()
   await checkUnchanged(file, stats, options)
   const { sha256 } = sums

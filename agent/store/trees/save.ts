@@ -268,6 +268,7 @@ class Pass {
     if (small) entry.sha256 = small.sha256
     const content = small?.content ?? (await capture(found, this.#options))
     if (typeof content === 'string') return { entry: { ...entry, sha256: content } }
+    this.#options.onProgress?.(content.length)
     return this.#options.skipContent?.(entry.path, content) ? undefined : { entry, content }
   }
 

@@ -101,6 +101,10 @@ async function download(
   const found = await findResult(terminal, connection.client, from.experiment)
   const destination = await destinationFor(terminal, from.path, given)
   const tasks = options.task === undefined ? found.tasks : [findTask(found, options.task)]
+  if (found.saving)
+    throw new ProblemError('conflict', `${found.id} has exited, and is still saving its outputs.`, {
+      hint: `Try again when it has finished. To see the progress: submarine experiment get ${found.id}`,
+    })
   if (tasks.some(({ state }) => state === 'Running'))
     try {
       refuseTilde(from)

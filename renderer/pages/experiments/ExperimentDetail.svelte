@@ -27,6 +27,7 @@
   import SpecTab from './SpecTab.svelte'
   import StateReason from './StateReason.svelte'
   import UnsavedTab from './UnsavedTab.svelte'
+  import TransferProgress from './TransferProgress.svelte'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router } = getConsole()
@@ -83,12 +84,14 @@
   <PageHead title={experiment.name} parent={{ title: t.experiments, href: href('experiments') }}>
     {#snippet beside()}
       <Status
-        state={experiment.state}
+        state={experiment.saving ? 'Saving' : experiment.state}
         large
         {...experiment.stop_requested && !experiment.finished_at ? { note: t.isStopping } : {}}
       />
     {/snippet}
-    {#snippet below()}<ExperimentLine {experiment} /><Notes {experiment} />{/snippet}
+    {#snippet below()}<ExperimentLine {experiment} /><TransferProgress of={experiment} /><Notes
+        {experiment}
+      />{/snippet}
     {#snippet actions()}<ExperimentActions {experiment} />{/snippet}
   </PageHead>
   {#if current !== 'overview' || experiment.progress || !isWaiting(experiment)}<StateReason

@@ -12,14 +12,16 @@
   import { nodesOf } from './experiments.ts'
   import OomBadge from './OomBadge.svelte'
   import Tags from './Tags.svelte'
+  import { lastSafeCopy } from '../../../contract/workload/tasks.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
   const { cluster } = getConsole()
   const names = $derived(nodesOf(experiment).map((id) => cluster.nodeName(id) ?? id))
+  const safeCopy = $derived(lastSafeCopy(experiment.tasks))
   // Tasks can start at different times, so the latest start determines the deadline.
   const endsBy = $derived.by(() => {
     const limit = experiment.limit_seconds
-    const running = experiment.tasks.filter(({ state }) => state === 'Running')
+    const running = experiment.tasks.filter(({ state, saving }) => state === 'Running' && !saving)
     const starts = running.flatMap(({ started_at }) => (started_at ? Date.parse(started_at) : []))
     return limit && starts.length ? new Date(Math.max(...starts) + limit * 1000).toISOString() : undefined
   })
@@ -66,6 +68,11 @@
       </RichText>
     </li>
   {/if}
+  {#if safeCopy}
+    <li title={t.safeCopyWhy}>
+      <RichText text={t.safeCopy}>{#snippet when()}<Time at={safeCopy} relative />{/snippet}</RichText>
+    </li>
+  {:else if safeCopy === null}<li>{t.noSafeCopy}</li>{/if}
   {#if experiment.oom_killed}<li><OomBadge of={experiment} /></li>{/if}
   {#if experiment.spec.tags.length}<li><Tags tags={experiment.spec.tags} most={6} /></li>{/if}
 </ul>

@@ -18,6 +18,7 @@
   import { nodesOf, resultOf, stateOrder } from './experiments.ts'
   import Tags from './Tags.svelte'
   import { logQuote } from '../../../contract/messages/log-quote.ts'
+  import TransferProgress from './TransferProgress.svelte'
 
   interface Props {
     label: string
@@ -61,12 +62,14 @@
   })
 </script>
 
-{#snippet state(row: ExperimentSummary)}<Status state={row.state} /> <OomBadge of={row} />{/snippet}
+{#snippet state(row: ExperimentSummary)}<Status state={row.saving ? 'Saving' : row.state} />
+  <OomBadge of={row} />{/snippet}
 {#snippet name(row: ExperimentSummary)}<div class="name" title={row.name}>{row.name}</div>{/snippet}
 {#snippet command(row: ExperimentSummary)}
   <div class="command">
     {#if row.progress}{progressText(row)}{:else}<code>{row.command || unknown}</code>{/if}
   </div>
+  <TransferProgress of={row} />
   {#if row.state === 'Failed' && row.reason}<div class="reason" title={localized(row.reason)}>
       {logQuote(row.reason.text) ?? localized(row.reason)}
     </div>{/if}

@@ -54,7 +54,7 @@
   >
 {/snippet}
 {#snippet state(task: Task)}<span title={task.reason && localized(task.reason)}
-    ><Status state={task.state} /></span
+    ><Status state={task.saving ? 'Saving' : task.state} /></span
   >
   <OomBadge of={task} />{/snippet}
 {#snippet node(task: Task)}

@@ -23,6 +23,8 @@ export function explain(experiment: Experiment): Explanation | undefined {
   const { state, tasks, stop_requested } = experiment
   if (state === 'Succeeded' && (tasks.length || !experiment.reason)) return undefined
   const isUnreachable = tasks.some((task) => task.node_unreachable_since !== null)
+  const saving = experiment.saving && !isUnreachable && tasks.find((task) => task.saving)?.reason
+  if (saving) return { text: sentence(saving), code: saving.code, hint: null }
   if (stop_requested && !isFinal(state))
     return { text: isUnreachable ? t.stopPending : t.stopping, code: null, hint: null }
   if (isUnreachable) return { text: t.nodeUnreachable, code: 'node_silent', hint: null }

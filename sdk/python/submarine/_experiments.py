@@ -78,7 +78,11 @@ class Experiment:
                 return dict(code)
 
     def get(self) -> Json:
-        """Returns the current `state`, `reason`, `tasks` and so on."""
+        """Returns the current `state`, `reason`, `tasks` and so on.
+
+        `saving` is true from the exit of the command until its outputs are stored. While large files are fetched or
+        saved, `transfer` has `step`, `bytes`, `total`, `bytes_per_second` and `seconds_left`.
+        """
         return dict(self._client.experiments.get(self.id))
 
     def pin(self) -> None:
@@ -116,6 +120,7 @@ class Experiment:
         deadline = math.inf if timeout is None else time.monotonic() + timeout
         positions: dict[str, tuple[int, int]] = {}
         shown = ""
+        transfer_due = 0.0
         while True:
             current = self.get()
             state, reason = str(current["state"]), current["reason"]
@@ -129,6 +134,9 @@ class Experiment:
                     self._print_log(current, positions)
                 if status != shown:
                     print(shown := status, file=sys.stderr, flush=True)
+                if (transfer := current.get("transfer")) and time.monotonic() >= transfer_due:
+                    transfer_due = time.monotonic() + 10
+                    print(f"{current['name']}: {_transfer_text(transfer)}", file=sys.stderr, flush=True)
             if state in _FINAL_STATES:
                 return state
             if time.monotonic() > deadline:
@@ -325,3 +333,11 @@ def tensorboard(*experiments: Experiment | str, client: Client | None = None, **
     names = [one if isinstance(one, str) else one.id for one in experiments]
     session = client.tensorboards.create(experiments=names, **options)
     return str(client.sessions.open(session["id"])["url"])
+
+
+def _transfer_text(transfer: Json) -> str:
+    files = "inputs" if transfer["step"] == "fetching" else "outputs"
+    total = f" of {transfer['total'] / 2**20:,.0f}" if transfer["total"] else ""
+    left = f", {transfer['seconds_left']} s left" if transfer["seconds_left"] else ""
+    rate = f"{transfer['bytes_per_second'] / 2**20:.1f} MiB/s"
+    return f"{transfer['step'].capitalize()} {files}: {transfer['bytes'] / 2**20:,.0f}{total} MiB, {rate}{left}"

@@ -42,6 +42,8 @@ function change(replica: Replica, rng: Rng, id: string): void {
   const live = [...replica.state.tasks.values()].filter(({ state }) => holdsResources(state))
   const kind = rng.float()
   if (kind < 0.5) submit(replica, rng, id)
+  else if (kind < 0.62 && live.length)
+    replica.report(rng.pick(live).id, 'Succeeded', { finished_at: replica.at, early: true, saving: true })
   else if (kind < 0.8 && live.length)
     replica.report(rng.pick(live).id, rng.pick(['Succeeded', 'Failed']), { finished_at: replica.at })
   else if (kind < 0.85) reserve(replica, rng, id)
@@ -70,7 +72,7 @@ function settle(replica: Replica, rng: Rng): number {
 
 function run(seed: number): number {
   const rng = new Rng(seed)
-  const replica = cluster([4, 2, 0], { cpu: 16, memory: 64 * GiB, shared: rng.chance(0.3) })
+  const replica = cluster([4, 2, 0], { cpu: 16, memory: 64 * GiB, shared: rng.chance(0.3), state_level: 3 })
   for (const subject of ['user:ana', 'user:bob'])
     if (rng.chance(0.4))
       replica.do({ type: 'quota.put', subject, change: { guaranteed_gpu: 1 + rng.int(3) } })

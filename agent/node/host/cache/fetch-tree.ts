@@ -3,6 +3,7 @@ import { failedWith, type ProblemError, type TreeEntry } from '../../../../contr
 import type { Blobs, Space } from '../../../store/store.ts'
 import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
 import { restoreTree } from '../../../store/trees/restore.ts'
+import type { TransferMeter } from '../transfer-meter.ts'
 
 export interface TreeSource {
   readonly blobs: Pick<Blobs, 'open'>
@@ -12,6 +13,7 @@ export interface TreeSource {
   readonly retryMs?: number
   /** Called with the bytes that have been written of a tree. */
   readonly onProgress?: (bytes: number) => void
+  readonly transfer?: TransferMeter
 }
 
 /**
@@ -21,15 +23,17 @@ export interface TreeSource {
 export async function fetchTree(
   tree: TreeRef & { readonly entries?: () => AsyncIterable<TreeEntry> },
   directory: string,
-  { blobs, space, patienceMs = 120_000, retryMs = 2000, onProgress }: TreeSource,
+  { blobs, space, patienceMs = 120_000, retryMs = 2000, onProgress, transfer }: TreeSource,
   signal: AbortSignal,
 ): Promise<void> {
   const { holders, entries = () => readManifest(blobs, tree) } = tree
   let [furthest, since] = [0, performance.now()]
   for (let resumes = false; ; resumes = true) {
     let bytes = 0
+    transfer?.begin('fetching', (over) => sizeOf(entries(), over))
     const count = (more: number) => {
       bytes += more
+      transfer?.add(more)
       if (bytes > furthest) [furthest, since] = [bytes, performance.now()]
       onProgress?.(bytes)
     }
@@ -45,9 +49,20 @@ export async function fetchTree(
     } catch (error) {
       signal.throwIfAborted()
       if (isHopeless(error) || performance.now() - since > patienceMs) throw error
+    } finally {
+      transfer?.end()
     }
     await delay(retryMs, undefined, { signal })
   }
+}
+
+async function sizeOf(entries: AsyncIterable<TreeEntry>, signal: AbortSignal): Promise<number> {
+  let total = 0
+  for await (const { bytes } of entries) {
+    signal.throwIfAborted()
+    total += bytes
+  }
+  return total
 }
 
 /** Whether waiting cannot help: the disk is full, or every node has answered that it lacks an intact blob. */

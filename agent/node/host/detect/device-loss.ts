@@ -1,9 +1,10 @@
-import { type Gpu, holdsResources, type StoredReason } from '../../../../contract/index.ts'
+import type { Gpu, StoredReason } from '../../../../contract/index.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../../state/commands.ts'
 import type { State, TaskRow } from '../../../state/state.ts'
 import { endsTasks } from './nvidia-health.ts'
 import { nameOf } from '../../../state/rules/devices.ts'
+import { holdsCompute } from '../../../state/rules/allocations.ts'
 
 type Evict = CommandOf<'workload.evict'>
 
@@ -27,7 +28,7 @@ export function evictionsFor(state: Pick<State, 'tasks'>, node: string, broken: 
   const byUuid = new Map(broken.map((gpu) => [gpu.uuid, gpu]))
   const evictions: Evict[] = []
   for (const task of state.tasks.values()) {
-    if (task.node !== node || !holdsResources(task.state) || failsAlready(task)) continue
+    if (task.node !== node || !holdsCompute(task) || failsAlready(task)) continue
     const gpu = task.gpus.map((uuid) => byUuid.get(uuid)).find((one) => one !== undefined)
     if (gpu) evictions.push(evictionOf(task, gpu))
   }

@@ -5,6 +5,9 @@ import { reasonView, render } from '../../../../contract/messages/cluster.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import type { GpuWatch } from './gpu-watch.ts'
 
+/** Every node receives the usage of all others each second. */
+const maxTransfers = 32
+
 export interface UsageOptions {
   /** Returns the node's problems besides those of its GPUs. */
   readonly warnings?: () => readonly Message[]
@@ -12,6 +15,7 @@ export interface UsageOptions {
   /** The space on the data directory's disk, in bytes. */
   readonly space: { free(): number; total(): number; low(): boolean }
   readonly pulls?: () => NonNullable<Usage['pulls']>
+  readonly transfers?: () => NonNullable<Usage['transfers']>
   readonly tasks?: () => NonNullable<Usage['tasks']>
 }
 
@@ -35,6 +39,7 @@ export class UsageReader {
     if (gpus.length) this.#refreshGpus()
     const { space } = this.#options
     const memory = parseMeminfo(read('/proc/meminfo'))
+    const transfers = this.#options.transfers?.().slice(0, maxTransfers)
     const before = this.#cpu
     this.#cpu = readCpu()
     return {
@@ -51,6 +56,7 @@ export class UsageReader {
       disk_low: space.low(),
       ...(this.#options.pulls ? { pulls: this.#options.pulls() } : {}),
       ...(this.#options.tasks ? { tasks: this.#options.tasks() } : {}),
+      ...(transfers?.length ? { transfers } : {}),
       ...(warnings.length
         ? { warnings: warnings.map((text) => render(text)), warning_texts: [...warnings] }
         : {}),

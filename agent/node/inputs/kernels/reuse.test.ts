@@ -22,6 +22,7 @@ import { taskRow, workloadRow } from '../../testing/rows.ts'
 import { DoubleSpace } from '../../testing/store.ts'
 import { cacheKernel, linkBase } from './cache.ts'
 import { breaksKernel } from '../../outputs/kernel.ts'
+import { TransferMeter } from '../../host/transfer-meter.ts'
 
 const signal = new AbortController().signal
 const warn = vi.fn()
@@ -65,7 +66,7 @@ async function run(id: string, script: string, base?: string) {
   const workload = workloadRow({ id, kind: 'build', tasks: [id], build })
   const [task, record] = [taskRow({ id, workload: id }), { bootId: bootId() }]
   const save = async (change: object) => void Object.assign(record, change)
-  const attempt = { task, workload, record, save } as Attempt
+  const attempt = { task, workload, record, save, transfer: new TransferMeter() } as Attempt
   const directory = await context.folders.make(id, 1, undefined)
   await writeBaseline(directory, signal)
   await linkBase(attempt, context, context, signal)

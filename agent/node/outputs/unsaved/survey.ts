@@ -13,6 +13,7 @@ import { ask } from '../../host/tool.ts'
 import { absent, removeTree } from '../../host/files.ts'
 import type { OutputSource } from '../output-source.ts'
 import { measure, chargedBytes } from '../../host/disk/file-totals.ts'
+import { timeLimited } from '../../../time/time-limit.ts'
 
 /** The stored outputs of an attempt. */
 export interface Proof {
@@ -42,6 +43,18 @@ export async function countUnsaved(
       totals.bytes += bytes
     }
   return totals
+}
+
+/** Estimates the bytes that a save must read. A directory with many files counts in full, which is much faster to find. */
+export async function estimateUnsaved(
+  source: OutputSource,
+  proof: Proof,
+  signal: AbortSignal,
+): Promise<number> {
+  const bases = [...source.roots.values()].filter(({ path }) => !path).map(({ base }) => base)
+  const outermost = bases.filter((base) => !bases.some((other) => base.startsWith(`${other}/`)))
+  const counting = countUnsaved(source, proof, timeLimited(signal, 1000))
+  return (await counting.catch(() => measure(outermost, signal))).bytes
 }
 
 /** Deletes everything that `countUnsaved` does not count. The directories that contain the roots must be the agent's. */
