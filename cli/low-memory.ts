@@ -20,6 +20,8 @@ export const lowMemoryEnvironment = {
   // returned.
   MALLOC_MMAP_THRESHOLD_: `${2 << 20}`,
   MALLOC_TRIM_THRESHOLD_: `${4 << 20}`,
+  // Flushing or deleting a large file occupies a thread for seconds, and Raft's log needs one at any time.
+  UV_THREADPOOL_SIZE: '32',
 }
 
 /**

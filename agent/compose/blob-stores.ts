@@ -15,13 +15,13 @@ import { serversOf } from '../state/servers.ts'
 export async function openBlobStores(
   { folder, log, started }: AgentContext,
   { space, nodes }: Stores,
-  { peers }: Wire,
+  { peers, listener: { expected } }: Wire,
   { cluster, sealer, tracking }: Core,
 ) {
   const group = { peers, self: cluster.self.node, nodes: () => [...serversOf({ nodes: nodes() }).keys()] }
   const local = await LocalBlobs.open(folder.store, space)
   const outputStorage = new OutputStorage(cluster, sealer.open.bind(sealer))
-  const blobs = new ReplicatedBlobs({ ...group, local, outputStorage, log })
+  const blobs = new ReplicatedBlobs({ ...group, local, outputStorage, log, expected })
   started.add(blobs, (it) => it.close())
   const streams = new ReplicatedStreams({
     ...group,
@@ -30,8 +30,8 @@ export async function openBlobStores(
     outputStorage,
   })
   started.add(streams, (it) => it.close())
-  const incoming = await Incoming.open({ ...group, local, blobs, data: folder.store, space })
-  started.add(incoming, (it) => it.close())
+  await blobs.downloads.sweep()
+  const incoming = new Incoming({ ...group, blobs })
   return { blobs, streams, incoming, outputStorage, replication: new ReplicationStatus(cluster, tracking) }
 }
 

@@ -13,6 +13,7 @@ export const shippedFiles = {
   shareChild: here('../store/shares/child.ts'),
   trackingWorker: here('../tracking/sqlite/worker.ts'),
   digestWorker: here('../store/blobs/digest-worker.ts'),
+  transferWorker: here('../store/blobs/transfer/worker.ts'),
   yamlWorker: here('../http/yaml-worker.ts'),
   fileWorker: here('../store/trees/file-worker.ts'),
   submitterHost: here('../submitters/child.ts'),

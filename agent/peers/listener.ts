@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import type { Server } from 'node:http'
 import type { Http2Server } from 'node:http2'
-import type { AddressInfo, Socket } from 'node:net'
+import type { AddressInfo, Server as TcpServer, Socket } from 'node:net'
 import { createServer, type Server as TlsServer, type TlsOptions, type TLSSocket } from 'node:tls'
+import { ExpectedConnections } from '../net/expected-connections.ts'
 import { bundle, certificatesIn, type Credentials } from '../pki/crypto/ca.ts'
 import { alpn, dropDistrusted, type Log, proofOf, type WireProtocol } from './tls.ts'
 
@@ -37,6 +38,9 @@ export interface ListenerOptions {
  * protocols. On those, an unauthenticated socket is dropped before any data is read.
  */
 export class Listener {
+  /** Large files arrive on connections of their own, which this thread never reads. */
+  readonly expected = new ExpectedConnections()
+  readonly #tcp: TcpServer
   readonly #options: ListenerOptions
   readonly #server: TlsServer
   readonly #sockets = new Set<Socket>()
@@ -53,15 +57,13 @@ export class Listener {
         rejectUnauthorized: false,
         ALPNProtocols: [...Object.values(alpn), 'h2', 'http/1.1'],
         handshakeTimeout: options.handshakeTimeoutMs ?? 10_000,
-        noDelay: true,
-        keepAlive: true,
-        keepAliveInitialDelay: 5_000,
       },
       (socket) => this.#dispatch(socket),
     )
-    this.#server.on('connection', (socket: Socket) => {
+    this.#tcp = this.expected.createServer((socket) => {
       this.#sockets.add(socket)
       socket.once('close', () => this.#sockets.delete(socket))
+      this.#server.emit('connection', socket)
     })
     this.#server.on('tlsClientError', (error, socket) => {
       // Node reports a handshake timeout, but does not close the socket.
@@ -72,14 +74,14 @@ export class Listener {
 
   /** Starts listening and resolves to the port. */
   async listen(host: string, port: number): Promise<number> {
-    this.#server.listen(port, host)
-    await once(this.#server, 'listening')
+    this.#tcp.listen(port, host)
+    await once(this.#tcp, 'listening')
     // Node enforces its limits for slow headers from this event on; the HTTP server itself never listens.
     this.#options.http1.emit('listening')
-    this.#server.on('error', (error: Error) =>
+    this.#tcp.on('error', (error: Error) =>
       this.#options.log.error({ error: error.message }, 'listener failed'),
     )
-    return (this.#server.address() as AddressInfo).port
+    return (this.#tcp.address() as AddressInfo).port
   }
 
   /** Uses a renewed certificate for new connections. Existing connections stay open. */
@@ -105,7 +107,7 @@ export class Listener {
 
   /** Stops listening and drops every connection. The caller still owns the HTTP servers. */
   async close(): Promise<void> {
-    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
+    const closed = new Promise<void>((resolve) => this.#tcp.close(() => resolve()))
     for (const socket of this.#sockets) socket.destroy()
     await closed
   }

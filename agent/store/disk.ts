@@ -37,13 +37,15 @@ export async function writeAll(handle: FileHandle, data: Uint8Array, at: number 
 const zeros = Buffer.alloc(64 * 1024)
 const pageBytes = 4096
 
-/** Appends to a new file, and leaves holes for long runs of zeros, so that a sparse file stays sparse. */
+/** Appends to a file, and leaves holes for long runs of zeros, so that a sparse file stays sparse. */
 export class SparseWriter {
   readonly #handle: FileHandle
-  #size = 0
-  #written = 0
+  #size: number
+  #written: number
 
-  constructor(handle: FileHandle) {
+  /** `size` is the present size of the file. */
+  constructor(handle: FileHandle, size = 0) {
+    this.#size = this.#written = size
     this.#handle = handle
   }
 

@@ -29,7 +29,7 @@ async function startThree(): Promise<[Store, Store, Store]> {
     const wire = await startAgent(member, { state })
     state.set(member, `127.0.0.1:${wire.port}`)
     const data = await scratchFolder()
-    const group = { peers: wire.peers, self: `node-${member}`, nodes }
+    const group = { peers: wire.peers, self: `node-${member}`, nodes, expected: wire.listener.expected }
     const blobs = new ReplicatedBlobs({ ...group, local: await LocalBlobs.open(data, new FakeSpace()) })
     const streams = new ReplicatedStreams({
       ...group,

@@ -128,6 +128,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const share = await bundle('share-child', 'agent/store/shares/child.ts', outDir, version)
   const files = await bundle('file-worker', 'agent/store/trees/file-worker.ts', outDir, version)
   const tracking = await bundle('tracking-worker', 'agent/tracking/sqlite/worker.ts', outDir, version)
+  const transfer = await bundle('transfer-worker', 'agent/store/blobs/transfer/worker.ts', outDir, version)
   const yaml = await bundle('yaml-worker', 'agent/http/yaml-worker.ts', outDir, version)
   const digest = await bundle('digest-worker', 'agent/store/blobs/digest-worker.ts', outDir, version)
   const copier = await bundle('copier', 'agent/node/runtimes/docker/copier.ts', outDir, version)
@@ -150,6 +151,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
     files,
     copier,
     tracking,
+    transfer,
     yaml,
     digest,
     sandbox,

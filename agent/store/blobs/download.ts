@@ -1,226 +1,245 @@
-import { type FileHandle, open, rm } from 'node:fs/promises'
-import type { Readable } from 'node:stream'
-import { ProblemError } from '../../../contract/index.ts'
-import type { Range } from './local-blobs.ts'
-import { Digester } from './block-sums.ts'
-import { diskProblem, readBlocks, writeAll } from '../disk.ts'
-import { chunksOf, pause } from '../peer-io.ts'
-import type { Space } from '../store.ts'
+import { EventEmitter, once } from 'node:events'
+import { constants, type FileHandle, open, rm } from 'node:fs/promises'
+import { failedWith, ProblemError } from '../../../contract/index.ts'
+import { diskProblem, hasCode, readBlocks, whenAbsent } from '../disk.ts'
+import { pause } from '../peer-io.ts'
+import { priorities, type Priority, type Space, type TransferOptions } from '../store.ts'
+import { blockBytes } from './block-hash.ts'
+import type { BlockSums } from './block-sums.ts'
+import { FileDigest, intactBytes, verifyFile } from './file-digest.ts'
+import type { LocalBlobs, Range } from './local-blobs.ts'
+import type { Content, Transfers } from './transfer/transfers.ts'
 
-export interface FetchOptions {
-  readonly sha256: string
-  /** The size of the whole file. */
-  readonly bytes: number
-  /** The path of the partial file. Existing content is reused. */
-  readonly file: string
-  /** Opens the file from offset `at`. `failed` has the nodes that have failed since the last progress. */
-  readonly source: (
-    at: number,
-    failed: ReadonlySet<string>,
-    signal: AbortSignal,
-  ) => Promise<{ node: string; body: Readable }>
-  /** Called when the file is verified and on disk. */
-  readonly publish: (file: string) => Promise<void>
-  readonly published: (range: Range) => AsyncGenerator<Buffer>
-  readonly space: Space
+/** A request for the rest of a file. */
+export interface Rest {
+  readonly at: number
+  /** The nodes that have failed since the last progress. */
+  readonly failed: ReadonlySet<string>
+  readonly priority: Priority
   readonly signal: AbortSignal
-  readonly timing: {
-    readonly idleMs: number
-    readonly retryMs: number
-    readonly patienceMs: number
-    readonly lingerMs: number
-  }
 }
 
-const blockBytes = 256 * 1024
+export interface Wanted {
+  readonly sha256: string
+  /** The size of the whole file, and the disk space that it is known to need, which is less if it has holes. */
+  readonly bytes: number
+  readonly diskBytes?: number
+  /** With them, the file need not be hashed again. */
+  readonly sums?: BlockSums | undefined
+  readonly source: (rest: Rest) => Promise<Content & { node: string }>
+  /** In ms: the pause after a failure, how long the download may stall, and how long it goes on without readers. */
+  readonly timing: { readonly retryMs: number; readonly patienceMs: number; readonly lingerMs: number }
+}
+
+export interface DownloadOptions extends Wanted {
+  /** The path of the partial file. Existing content is reused. */
+  readonly file: string
+  readonly local: LocalBlobs
+  readonly transfers: Transfers
+  readonly space: Pick<Space, 'check'>
+  /** Work on the same partial file that must end first. */
+  readonly after: Promise<unknown> | undefined
+}
+
 const syncEvery = 64 * 1024 ** 2
 
-/** A download in progress. Any number of readers can read the file while it arrives. */
-export class Fetch {
+/** A download into the store. Any number of readers can read the file while it arrives, or wait for it. */
+export class Download {
+  readonly bytes: number
   /** Resolves when the download has finished or failed. Never rejects. */
   readonly ended: Promise<void>
-  readonly #options: FetchOptions
+  readonly #options: DownloadOptions
   readonly #stop = new AbortController()
-  readonly #signal: AbortSignal
-  /** The callbacks that wait for more bytes or the end of the download. */
-  #waiting = new Set<() => void>()
-  #handle: FileHandle | undefined
-  readonly #digester = new Digester()
+  /** Emits `change` for more bytes, and at the end. */
+  readonly #events = new EventEmitter().setMaxListeners(0)
+  readonly #readers = new Set<{ priority: Priority }>()
   #size = 0
-  #done = false
+  #isDone = false
+  /** Whether some bytes were not checked against the block sums on arrival. */
+  #hasUnchecked = false
   #problem: Error | undefined
-  /** A local write error. Trying another source would not help. */
-  #unwritable: Error | undefined
-  #readers = 0
   #linger: NodeJS.Timeout | undefined
 
-  constructor(options: FetchOptions) {
+  constructor(options: DownloadOptions) {
+    this.bytes = options.bytes
     this.#options = options
-    this.#signal = AbortSignal.any([options.signal, this.#stop.signal])
     this.ended = this.#run()
   }
 
-  get bytes(): number {
-    return this.#options.bytes
+  get isStopped(): boolean {
+    return this.#stop.signal.aborted
+  }
+
+  /** Cancels the download, and keeps the partial file. */
+  stop(why: string): void {
+    this.#stop.abort(new ProblemError('node_unreachable', why))
+  }
+
+  /** Resolves when the file is in the store. Throws if the download fails. */
+  async complete({ priority = 'foreground', signal, onProgress }: TransferOptions): Promise<void> {
+    using _ = this.#enter(priority)
+    for (let at = 0; at < this.bytes;) {
+      const size = await this.grown(at, signal)
+      onProgress?.(size - at)
+      at = size
+    }
+    await this.#until(() => this.#isDone, signal)
   }
 
   /** Yields the bytes of the range as they arrive. Throws if the download fails. */
   async *read({ start, end }: Range, signal: AbortSignal): AsyncGenerator<Buffer> {
-    this.#enter()
-    try {
-      for (let at = start; at <= end;) {
-        signal.throwIfAborted()
-        if (this.#problem) throw this.#problem
-        const ready = Math.min(blockBytes, this.#size - at, end + 1 - at)
-        if (ready <= 0) await this.#more(signal)
-        // The download finished and its file was closed before this reader started.
-        else if (!this.#handle) {
-          yield* this.#options.published({ start: at, end })
-          return
-        } else {
-          const { buffer, bytesRead } = await this.#handle.read(Buffer.allocUnsafe(ready), 0, ready, at)
-          at += bytesRead
-          yield buffer.subarray(0, bytesRead)
-        }
-      }
-    } finally {
-      await this.#leave()
+    if (start > end) return
+    using _ = this.#enter('foreground')
+    await using handle = await this.#openBeyond(start, signal)
+    for (let at = start; at <= end;) {
+      const until = Math.min(end + 1, await this.grown(at, signal))
+      yield* readBlocks(handle, at, until)
+      at = until
     }
   }
 
-  /** Resolves to true when more than `at` bytes have arrived, or to false after `withinMs`. */
-  async growsBeyond(at: number, withinMs: number): Promise<boolean> {
-    const late = AbortSignal.timeout(withinMs)
-    while (this.#size <= at && !this.#done && !this.#problem && !late.aborted) await this.#more(late)
-    return this.#size > at && !this.#problem
+  /** Opens the file for `use` as soon as it has more than `at` bytes. Throws if the download fails first. */
+  async withFile(at: number, use: (handle: FileHandle) => Promise<void>): Promise<void> {
+    using _ = this.#enter('foreground')
+    await using handle = await this.#openBeyond(at)
+    await use(handle)
   }
 
-  #more(signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const wake = () => {
-        this.#waiting.delete(wake)
-        signal.removeEventListener('abort', wake)
-        resolve()
-      }
-      this.#waiting.add(wake)
-      signal.addEventListener('abort', wake, { once: true })
-      if (signal.aborted || this.#done || this.#problem) wake()
-    })
+  /** Resolves to the bytes that have arrived, when they are more than `beyond`. Throws if the download fails. */
+  async grown(beyond: number, signal?: AbortSignal): Promise<number> {
+    await this.#until(() => this.#size > beyond, signal)
+    return this.#size
   }
 
-  #wake(): void {
-    for (const wake of [...this.#waiting]) wake()
+  async #openBeyond(at: number, signal?: AbortSignal): Promise<FileHandle> {
+    const { file, local, sha256 } = this.#options
+    await this.grown(at, signal)
+    const partial = this.#isDone ? undefined : await open(file, 'r').catch(whenAbsent)
+    if (partial) return partial
+    await this.#until(() => this.#isDone, signal)
+    return local.openFile(sha256)
   }
 
-  #enter(): void {
-    this.#readers++
+  async #until(holds: () => boolean, signal?: AbortSignal): Promise<void> {
+    while (!this.#problem && !holds())
+      await once(this.#events, 'change', { signal }).catch(() => signal?.throwIfAborted())
+    if (this.#problem) throw this.#problem
+  }
+
+  /** The download stops some time after its last reader leaves, so that a disconnected one can come back. */
+  #enter(priority: Priority): Disposable {
+    const reader = { priority }
+    this.#readers.add(reader)
     clearTimeout(this.#linger)
+    const stop = () => this.stop('The download was cancelled because it has no readers.')
+    return {
+      [Symbol.dispose]: () => {
+        this.#readers.delete(reader)
+        if (!this.#readers.size) this.#linger = setTimeout(stop, this.#options.timing.lingerMs).unref()
+      },
+    }
   }
 
-  /** Cancels the download some time after its last reader leaves, so that a disconnected engine can reconnect. */
-  async #leave(): Promise<void> {
-    if (--this.#readers > 0) return
-    if (this.#done || this.#problem) return this.#close()
-    this.#linger = setTimeout(() => {
-      this.#stop.abort(
-        new ProblemError('node_unreachable', 'The download was cancelled because it has no readers.'),
-      )
-    }, this.#options.timing.lingerMs).unref()
-  }
-
-  async #close(): Promise<void> {
-    const handle = this.#handle
-    this.#handle = undefined
-    await handle?.close().catch(() => undefined)
+  #priority(): Priority | undefined {
+    return priorities.find((one) => this.#readers.values().some(({ priority }) => priority === one))
   }
 
   async #run(): Promise<void> {
-    const { file, sha256, publish } = this.#options
+    const { file, sha256, local, after } = this.#options
     try {
-      this.#options.space.check()
-      await this.#resume()
-      await this.#fill()
-      const sums = this.#digester.finish()
-      if (sums.sha256 !== sha256) {
-        await rm(file, { force: true })
-        throw new ProblemError(
-          'internal',
-          `Checksum mismatch: file ${sha256} was received with digest ${sums.sha256}.`,
-        )
-      }
-      await this.#handle?.sync()
-      await sums.save(`${file}.sums`)
-      await publish(file)
-      this.#done = true
+      await after
+      await (await this.#write()).save(`${file}.sums`)
+      await local.adopt(file, sha256)
+      this.#isDone = true
     } catch (error) {
-      this.#problem = error as Error
+      const problem = diskProblem(error) as Error
+      this.#stop.abort(problem)
+      if (failedWith(problem, 'disk_low', 'data_damaged'))
+        await rm(file, { force: true }).catch(() => undefined)
+      this.#problem = problem
     }
-    clearTimeout(this.#linger)
-    this.#wake()
-    if (this.#readers === 0) await this.#close()
+    this.#events.emit('change')
   }
 
-  /** Reads an existing partial file again, to include it in the digest. */
-  async #resume(): Promise<void> {
-    const { file, bytes } = this.#options
-    this.#handle = await open(file, 'a+', 0o600)
-    if ((await this.#handle.stat()).size > bytes) await this.#handle.truncate(0)
-    for await (const block of readBlocks(this.#handle, 0, bytes)) {
-      this.#digester.update(block)
-      this.#size += block.length
+  /** Completes the partial file, verifies it and flushes it. */
+  async #write(): Promise<BlockSums> {
+    const [{ file, sha256, bytes, diskBytes = 0, sums, space }, { signal }] = [this.#options, this.#stop]
+    await using handle = await open(file, constants.O_RDWR | constants.O_CREAT, 0o600)
+    await using digest = new FileDigest()
+    const { size } = await handle.stat()
+    if (size) this.#advance(sums ? await intactBytes(handle, sums, signal) : size > bytes ? 0 : size)
+    space.check(1, Math.max(0, diskBytes - size))
+    const catchUp = () =>
+      Promise.all([handle.datasync(), sums ?? digest.extend(handle, this.#size, { signal })])
+    let [flushed, behind] = [this.#size, Promise.resolve<unknown>(undefined)]
+    for await (const at of this.#fill(handle)) {
+      space.check()
+      if (at - flushed < syncEvery) continue
+      await behind
+      ;[flushed, behind] = [at, catchUp()]
+      behind.catch(() => undefined)
     }
-    this.#wake()
+    await handle.truncate(bytes)
+    await Promise.all([behind, catchUp()])
+    if (sums && this.#hasUnchecked) await verifyFile(handle, sums, signal)
+    const found = sums ?? (await digest.finish())
+    if (found.sha256 === sha256) return found
+    await rm(file)
+    throw new ProblemError(
+      'internal',
+      `Checksum mismatch: file ${sha256} was received with digest ${found.sha256}.`,
+    )
   }
 
-  /** Downloads the rest of the file. If a source fails, the next one continues at the same offset. */
-  async #fill(): Promise<void> {
-    const { bytes, source, timing } = this.#options
+  /** Downloads the rest, and yields the growing size. If a source fails, the next one continues at the same offset. */
+  async *#fill(handle: FileHandle): AsyncGenerator<number> {
+    const [{ timing }, { signal }] = [this.#options, this.#stop]
     const failed = new Set<string>()
-    let progress = performance.now()
-    while (this.#size < bytes) {
-      this.#signal.throwIfAborted()
+    for (let progress = performance.now(); this.#size < this.bytes;) {
+      let problem: unknown
       const before = this.#size
-      let node: string | undefined
-      let problem: unknown = new ProblemError('node_unreachable', 'The transfer was interrupted.')
       try {
-        const found = await source(before, failed, this.#signal)
-        node = found.node
-        for await (const chunk of chunksOf(found.body, timing.idleMs, this.#signal)) await this.#write(chunk)
+        yield* this.#receive(handle, failed)
       } catch (error) {
-        this.#signal.throwIfAborted()
-        if (this.#unwritable) throw this.#unwritable
+        // Another try would not help.
+        if (hasCode(error, 'ENOSPC', 'EDQUOT', 'EIO', 'EROFS', 'not_found', 'data_damaged')) throw error
         problem = error
       }
-      if (this.#size > before) {
-        progress = performance.now()
-        failed.clear()
-      } else if (performance.now() - progress > timing.patienceMs) throw problem
-      else await pause(timing.retryMs, this.#signal)
-      // Try this node last next time, even if it sent some data.
-      if (node !== undefined && this.#size < bytes) failed.add(node)
+      signal.throwIfAborted()
+      if (this.#size > before) progress = performance.now()
+      else if (performance.now() - progress < timing.patienceMs) await pause(timing.retryMs, signal)
+      else if (problem instanceof ProblemError) throw problem
+      else throw new ProblemError('node_unreachable', 'The transfer was interrupted.', { cause: problem })
     }
   }
 
-  async #write(chunk: Buffer): Promise<void> {
-    if (this.#size + chunk.length > this.#options.bytes)
-      throw new ProblemError('internal', 'Received more data than the size of the file.')
+  /** Receives from one source, until that fails or a reader changes the priority, which the sender must learn. */
+  async *#receive(handle: FileHandle, failed: Set<string>): AsyncGenerator<number> {
+    const [{ source, transfers, sums, bytes: end }, { signal }] = [this.#options, this.#stop]
+    const [start, priority] = [this.#size, this.#priority() ?? 'foreground']
+    await handle.truncate(start)
+    const content = await source({ at: start, failed, priority, signal })
+    const isChecked = !!content.connection && start % blockBytes === 0
+    this.#hasUnchecked ||= !isChecked
+    const file = { handle, start, end, sums: isChecked ? sums : undefined }
     try {
-      await this.#append(chunk)
+      for await (const at of transfers.receive(content, file, priority, signal)) {
+        failed.clear()
+        yield this.#advance(at)
+        if ((this.#priority() ?? priority) !== priority) return
+      }
     } catch (error) {
-      this.#unwritable = diskProblem(error) as Error
-      throw error
+      // Another replica may have this block intact.
+      if (!failedWith(error, 'data_damaged', 'not_found')) throw error
+    } finally {
+      // This node is tried last next time, even if it sent some data.
+      failed.add(content.node)
     }
   }
 
-  async #append(chunk: Buffer): Promise<void> {
-    if (!this.#handle) throw new Error('the file is closed')
-    await writeAll(this.#handle, chunk, null)
-    this.#digester.update(chunk)
-    const before = this.#size
-    this.#size += chunk.length
-    this.#wake()
-    if (Math.floor(before / syncEvery) === Math.floor(this.#size / syncEvery)) return
-    await this.#handle.datasync()
-    this.#options.space.check()
+  #advance(size: number): number {
+    this.#size = size
+    this.#events.emit('change')
+    return size
   }
 }

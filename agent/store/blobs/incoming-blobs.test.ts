@@ -3,29 +3,26 @@ import { access, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { Incoming } from './incoming-blobs.ts'
 import { Rig, until } from '../testing/rig.ts'
 
 const MiB = 1024 ** 2
-const timing = { idleMs: 1_000, retryMs: 10, patienceMs: 300, lingerMs: 50, growMs: 15_000 }
+const timing = { retryMs: 10, patienceMs: 300, lingerMs: 50, growMs: 15_000 }
 
 describe('a file that several nodes need', () => {
   let rig: Rig
   const incoming = new Map<string, Incoming>()
   beforeEach(async () => {
     rig = await Rig.start('a', 'b', 'c', 'd')
-    for (const node of rig.agents.keys()) await open(node)
+    for (const node of rig.agents.keys()) open(node)
   })
-  afterEach(async () => {
-    for (const one of incoming.values()) await one.close()
-    await rig.stop()
-  })
+  afterEach(() => rig.stop())
 
-  async function open(node: string): Promise<void> {
-    const { peers, blobs, space, data } = rig.agent(node)
+  function open(node: string): void {
+    const { peers, blobs } = rig.agent(node)
     const group = { peers, self: node, nodes: rig.network.nodes }
-    incoming.set(node, await Incoming.open({ ...group, local: blobs.local, blobs, data, space, ...timing }))
+    incoming.set(node, new Incoming({ ...group, blobs, ...timing }))
   }
 
   const content = randomBytes(6 * MiB + 17)
@@ -64,48 +61,27 @@ describe('a file that several nodes need', () => {
     // While one node downloads the blob, node a redirects the other readers.
     let release = () => undefined as void
     const gate = new Promise<void>((resolve) => (release = resolve))
-    const { local } = rig.agent('a').blobs
-    const originalRead = local.read.bind(local)
-    let sourceReads = 0
-    local.read = (...args) => {
-      sourceReads++
-      const source = originalRead(...args)
-      return Readable.from(
-        (async function* () {
-          let first = true
-          for await (const chunk of source) {
-            yield chunk as Buffer
-            if (first) await gate
-            first = false
-          }
-        })(),
-      )
-    }
+    const { transfers } = rig.agent('a').blobs
+    const sent = vi.spyOn(transfers, 'send')
+    transfers.bandwidth.step = () => MiB
+    transfers.bandwidth.pace = () => gate
     const [b, c, d] = [read('b', ['a']), read('c', ['a']), read('d', ['a'])]
     await until(() => ['b', 'c', 'd'].reduce((sum, node) => sum + requestCount(node), 0) >= 2)
     release()
     for (const got of await Promise.all([b, c, d])) expect(got.equals(content)).toBe(true)
-    expect(sourceReads).toBe(1)
+    expect(sent).toHaveBeenCalledOnce()
   })
 
   it('a node resumes fetching a blob from another replica when the source node is killed', async () => {
     await storeOn('a', 'b')
     const killed: string[] = []
     for (const node of ['a', 'b']) {
-      const { local } = rig.agent(node).blobs
-      const originalRead = local.read.bind(local)
-      local.read = (digest, range) => {
-        const source = originalRead(digest, range)
-        if (killed.length > 0) return source
+      const { bandwidth } = rig.agent(node).blobs.transfers
+      bandwidth.step = () => MiB
+      bandwidth.pace = async () => {
+        if (killed.length > 0) return
         killed.push(node)
-        return Readable.from(
-          (async function* () {
-            for await (const chunk of source) {
-              yield chunk as Buffer
-              await rig.agent(node).peers.kill()
-            }
-          })(),
-        )
+        await rig.agent(node).peers.kill()
       }
     }
     expect((await read('c', ['a', 'b'])).equals(content)).toBe(true)
@@ -120,7 +96,12 @@ describe('a file that several nodes need', () => {
     expect((await read('b', ['a'])).equals(content)).toBe(true)
 
     await writeFile(fileOf('c'), Buffer.alloc(4 * MiB))
-    await expect(read('c', ['a']).then((got) => got.equals(content))).resolves.toBe(false)
+    await expect(
+      read('c', ['a']).then(
+        (got) => got.equals(content),
+        () => false,
+      ),
+    ).resolves.toBe(false)
     await until(() =>
       readFile(fileOf('c')).then(
         () => false,
@@ -166,7 +147,7 @@ describe('a file that several nodes need', () => {
   })
 
   it('deletes an inactive partial download after a day, or when the disk is full', async () => {
-    const b = incoming.get('b') as Incoming
+    const b = rig.agent('b').blobs.downloads
     const exists = (node: string) =>
       access(fileOf(node)).then(
         () => true,
@@ -189,7 +170,7 @@ describe('a file that several nodes need', () => {
     const { body } = await (incoming.get('c') as Incoming).read(sha256, content.length, [], undefined, slow)
     const got = buffer(body)
     await until(() => exists('c'))
-    await incoming.get('c')?.sweep(tomorrow)
+    await rig.agent('c').blobs.downloads.sweep(tomorrow)
     release()
     expect((await got).equals(content)).toBe(true)
   })

@@ -73,6 +73,7 @@ export class LocalBlobs {
   static async open(data: string, space: Space): Promise<LocalBlobs> {
     const blobs = new LocalBlobs(data, space)
     await rm(blobs.#tmp, { recursive: true, force: true })
+    await mkdir(blobs.incoming, { recursive: true, mode: 0o700 })
     await mkdir(blobs.#tmp, { recursive: true, mode: 0o700 })
     await mkdir(path.join(blobs.#directory, 'sums'), { recursive: true, mode: 0o700 })
     await syncFolder(data)
@@ -128,6 +129,15 @@ export class LocalBlobs {
     await writer.end()
     await Promise.all([behind, bytes > smallBlobBytes && large.extend(handle, bytes), handle.sync()])
     return bytes > smallBlobBytes ? await large.finish() : small.finish()
+  }
+
+  /** The directory of partial downloads. It outlasts a restart. */
+  get incoming(): string {
+    return path.join(this.#directory, 'incoming')
+  }
+
+  get space(): Space {
+    return this.#space
   }
 
   /** The file system of the store. */
@@ -252,10 +262,16 @@ export class LocalBlobs {
     await this.withFile(sha256, (handle) => verifyFile(handle, sums, signal))
   }
 
+  /** Opens a file for reading, unverified. Throws ProblemError `not_found`. */
+  async openFile(sha256: string): Promise<FileHandle> {
+    const handle = await open(this.#path(sha256), 'r').catch(whenAbsent)
+    if (!handle) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
+    return handle
+  }
+
   /** Opens a file for `use`, and starts its repair if that throws Damaged. Throws ProblemError `not_found`. */
   async withFile<T>(sha256: string, use: (handle: FileHandle) => Promise<T>): Promise<T> {
-    await using handle = await open(this.#path(sha256), 'r').catch(whenAbsent)
-    if (!handle) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
+    await using handle = await this.openFile(sha256)
     return await use(handle).catch((error: unknown) =>
       this.#report(sha256, hasCode(error, 'EIO') ? new Damaged(`File ${sha256}`) : error),
     )

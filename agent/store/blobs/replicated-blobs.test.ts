@@ -37,7 +37,7 @@ const failures: [string, (agent: Agent) => void | Promise<void>][] = [
     'dies while it receives',
     (agent) => {
       agent.peers.before = async ({ method }) => {
-        if (method === 'PUT') await agent.peers.kill()
+        if (method === 'POST') await agent.peers.kill()
       }
     },
   ],
@@ -53,7 +53,7 @@ describe('blob replication', () => {
     expect(digestOf(await buffer(first!.blobs.read(sha256)))).toBe(sha256)
     expect(await second!.blobs.size(sha256)).toBeUndefined()
     expect(await blobs.replicate(sha256)).toEqual(['a', first!.node])
-    expect(requests(first!, 'PUT').length).toBe(1)
+    expect(requests(rig.agent('a'), 'GET').length, 'one for the sums, and one for the content').toBe(2)
   })
 
   test("replicates one task's blobs to the same node, and spreads tasks across nodes", async () => {
@@ -180,7 +180,9 @@ describe('blob downloads', () => {
   })
 
   test('switches to another replica when a download stalls', async () => {
-    rig = await Rig.start('a', 'b', 'c')
+    rig = await Rig.start('a', 'b')
+    rig.idleMs = 2000
+    await rig.add('c')
     const { sha256 } = await store(rig.agent('a'), large)
     await store(rig.agent('b'), large)
     // Node a sends the headers and one byte, and then stalls.
@@ -219,7 +221,6 @@ test('the blob store rejects deletions, invalid paths and invalid ranges from ot
   }
   expect(await status('GET', `/blobs/../../etc/passwd`)).toBe(404)
   expect(await status('GET', `/blobs/${sha256}`, { range: 'bytes=-5' })).toBe(400)
-  expect(await status('POST', `/blobs/${sha256}`)).toBe(400)
   expect(await status('DELETE', `/blobs/${sha256}`)).toBe(400)
   expect(await rig.agent('a').blobs.size(sha256)).toBe(1)
 })

@@ -1,32 +1,31 @@
 import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
 import pLimit from 'p-limit'
 import type { Logger } from 'pino'
 import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { blobHandler } from './blob-handler.ts'
-import { Damaged } from './block-sums.ts'
+import { BlockSums, Damaged } from './block-sums.ts'
 import { Repairs } from '../damage-repairs.ts'
-import { type LocalBlobs, type Range } from './local-blobs.ts'
+import { type LocalBlobs, type Range, smallBlobBytes } from './local-blobs.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
-import type { Blobs, TransferOptions } from '../store.ts'
-import {
-  chunksOf,
-  discard,
-  type Group,
-  living,
-  othersOf,
-  pause,
-  placesFor,
-  send,
-  streamOf,
-  isAlone,
-} from '../peer-io.ts'
+import type { Blobs, Priority, TransferOptions } from '../store.ts'
+import { chunksOf, type Group, living, othersOf, pause, placesFor, streamOf, isAlone } from '../peer-io.ts'
 import { isStorageHolder } from '../../state/output-storage.ts'
 import type { OutputStorage } from '../output-storage.ts'
+import type { ExpectedConnections } from '../../net/expected-connections.ts'
+import type { Rest } from './download.ts'
+import { Downloads } from './downloads.ts'
+import { push, type PushOptions } from './push.ts'
+import { Bandwidth } from './transfer/bandwidth.ts'
+import { type Content, Transfers } from './transfer/transfers.ts'
 
 export interface ReplicatedBlobsOptions extends Group {
   readonly local: LocalBlobs
   readonly log?: Logger
+  readonly expected?: ExpectedConnections
+  /** Returns the most bytes per second for syncs and repairs. */
+  readonly backgroundRate?: () => number | undefined
   readonly outputStorage?: Pick<OutputStorage, 'open'>
   /** How long a transfer may be idle before it is cancelled, in ms. */
   readonly idleMs?: number
@@ -36,19 +35,31 @@ export interface ReplicatedBlobsOptions extends Group {
   readonly patienceMs?: number
 }
 
-/** Transfers of up to this many bytes share a few connections. */
-const smallFile = 1 << 20
-
 /** An open response from a replica. */
-interface Source {
+interface Source extends Content {
   readonly node: string
   readonly size: number
-  readonly body: Readable
+  /** The disk space that the file takes. It is set if `body` has the file's block sums instead of its content. */
+  readonly diskBytes?: number | undefined
 }
+
+interface Query extends Range {
+  readonly priority?: Priority
+  /** For a large file: its block sums, or its content on a connection of its own. */
+  readonly prefers?: 'sums' | 'connection'
+}
+
+type Pushed = Pick<PushOptions, 'sha256' | 'bytes' | 'priority' | 'signal' | 'onArrived'>
+
+const whole: Range = { start: 0, end: Infinity }
+/** A read of more than this many bytes makes syncs and repairs yield. */
+const longRead = 32 * 1024 ** 2
 
 /** Stores files by digest on this agent, and replicates them to others on request. */
 export class ReplicatedBlobs implements Blobs {
   readonly local: LocalBlobs
+  readonly transfers: Transfers
+  readonly downloads: Downloads
   readonly #group: ReplicatedBlobsOptions
   readonly #idleMs: number
   readonly #retryMs: number
@@ -64,18 +75,18 @@ export class ReplicatedBlobs implements Blobs {
     this.#idleMs = options.idleMs ?? 30_000
     this.#retryMs = options.retryMs ?? 250
     this.#timeoutMs = options.patienceMs ?? 30_000
-    options.peers.serve('/blobs/', blobHandler(options.local))
+    const bandwidth = new Bandwidth(options.backgroundRate)
+    this.transfers = new Transfers({ ...options, bandwidth, idleMs: this.#idleMs })
+    this.downloads = new Downloads(this.local, this.transfers)
+    options.peers.serve('/blobs/', blobHandler(this))
     this.#repairs = new Repairs(options.log)
     options.local.onDamaged = (sha256) => this.#repairs.request(sha256, () => this.replace(sha256, []))
   }
 
   /** Stores a file again, from the intact blocks of all replicas. On failure, a corrupt local file stays: part of it may be useful. */
   replace(sha256: string, holders: readonly string[]): Promise<void> {
-    return this.#repairs.run(sha256, async () => {
-      const sources = () => [...this.#sources(holders), this.#group.self]
-      const { body } = await this.#openOn(sha256, sources, { start: 0, end: Infinity })
-      await this.local.put(body, { sha256 }).finally(() => body.destroy())
-    })
+    const sources = () => [...this.#sources(holders), this.#group.self]
+    return this.#repairs.run(sha256, () => this.#copy(sha256, sources, { priority: 'repair' }))
   }
 
   put(source: Readable, promised?: { readonly sha256?: string }) {
@@ -111,12 +122,17 @@ export class ReplicatedBlobs implements Blobs {
     const here = this.local.touch(sha256)
     if (here === undefined) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
     const until = this.#until(signal)
+    let reported = 0
+    const onArrived = (bytes: number) => {
+      if (bytes > reported) options.onProgress?.(bytes - reported)
+      reported = Math.max(reported, bytes)
+    }
+    const file = { sha256, bytes: here, signal: until, priority: options.priority ?? 'foreground', onArrived }
     for (let retries = 0; ; retries++) {
       if (othersOf(this.#group).length === 0) return [this.#group.self]
-      const give = () =>
-        this.#giveOne(placesFor(this.#group, together, options.preferred), sha256, here, until)
-      const node = await (here > smallFile ? give() : this.#inTurn(give))
-      if (node) options.onProgress?.(here)
+      const give = () => this.#giveOne(placesFor(this.#group, together, options.preferred), file)
+      const node = await (here > smallBlobBytes ? give() : this.#inTurn(give))
+      if (node) onArrived(here)
       if (node) return [this.#group.self, node]
       const wait = retryDelay(retries, { first: this.#retryMs, longest: 5000 })
       if (isAlone(this.#group) || !(await pause(wait, until))) return [this.#group.self]
@@ -126,84 +142,67 @@ export class ReplicatedBlobs implements Blobs {
   async copyTo(sha256: string, nodes: readonly string[]): Promise<void> {
     const bytes = (await this.size(sha256)) ?? 0
     const others = living(this.#group, othersOf(this.#group)).filter((node) => nodes.includes(node))
-    await Promise.all(others.map((node) => this.#give(node, sha256, bytes, this.#until())))
+    const file = { sha256, bytes, signal: this.#until(), priority: 'foreground' } as const
+    await Promise.all(others.map((node) => this.#give(node, file)))
   }
 
   /** Sends the file to the first node that accepts it, and returns that node. */
-  async #giveOne(places: readonly string[], sha256: string, bytes: number, until: AbortSignal) {
+  async #giveOne(places: readonly string[], file: Pushed) {
     for (const node of places) {
-      if (until.aborted) break
-      if (await this.#give(node, sha256, bytes, until)) return node
+      if (file.signal.aborted) break
+      if (await this.#give(node, file)) return node
     }
     return undefined
   }
 
-  /** Sends the file to a node. Returns whether the node has stored it. */
-  async #give(node: string, sha256: string, bytes: number, signal: AbortSignal): Promise<boolean> {
-    const path = `/blobs/${sha256}`
-    let damage: unknown
-    const chunks = async function* (all: AsyncIterable<Buffer>) {
-      try {
-        yield* all
-      } catch (error) {
-        damage = error
-        throw error
-      }
-    }
-    try {
-      const head = await this.#group.peers.request(node, { method: 'HEAD', path, signal }).catch(absent)
-      if (head) discard(head)
-      if (Number(head?.headers['x-size']) === bytes) return true
-      discard(
-        await send(this.#group, node, path, chunks(this.local.chunks(sha256)), {
-          idleMs: this.#idleMs,
-          signal,
-        }),
-      )
-      return true
-    } catch {
-      // Sending it elsewhere would not help.
-      if (damage instanceof Damaged) throw damage
-      return false
-    }
+  #give(node: string, file: Pushed): Promise<boolean> {
+    const [{ local }, { bandwidth }] = [this, this.transfers]
+    return push(node, {
+      ...file,
+      group: this.#group,
+      local,
+      bandwidth,
+      idleMs: this.#idleMs,
+      retryMs: this.#retryMs,
+    })
   }
 
   /** `bytes` is the size of the whole file whatever range is read. */
   async open(
     sha256: string,
     holders: readonly string[],
-    range: Range = { start: 0, end: Infinity },
+    range = whole,
   ): Promise<{ bytes: number; body: Readable }> {
     const here = (await this.local.size(sha256)) === undefined ? [] : [this.#group.self]
     const [{ outputStorage }, holder] = [this.#group, holders.find(isStorageHolder)]
     if (holder && outputStorage && !here.length) return outputStorage.open(holder, sha256, range)
     const sources = () => [...here, ...(holder ? [holder] : []), ...this.#sources(holders)]
-    return this.#openOn(sha256, sources, range).catch((error: unknown) => {
+    const first = await this.#find(sha256, sources(), range, this.#until()).catch(
+      this.#explain(sha256, holders),
+    )
+    return { bytes: first.size, body: this.#stream(sha256, sources, first, range) }
+  }
+
+  /** Returns a `catch` handler that tells what to do about a file whose nodes have all been removed. */
+  #explain(sha256: string, holders: readonly string[]) {
+    return (error: unknown): never => {
       if (!isAbsent(error) || this.#group.nodes().some((node) => holders.includes(node))) throw error
       throw missingData(
         `File ${sha256.slice(0, 12)}`,
         'Upload it again, or rerun the job that created it.',
         'not_found',
       )
-    })
+    }
   }
 
-  async #openOn(
-    sha256: string,
-    sources: () => string[],
-    range: Range,
-  ): Promise<{ bytes: number; body: Readable }> {
-    const gone = new AbortController()
-    const until = this.#until(gone.signal)
-    const first = await this.#find(sha256, sources(), range, until)
+  #stream(sha256: string, sources: () => string[], first: Source, range: Range): Readable {
     const end = Math.min(range.end, first.size - 1)
-    const body = streamOf(() => this.#relay(sha256, sources, first, { ...range, end }, until))
-    // Release the connection even if the body is never read.
-    body.once('close', () => {
-      gone.abort()
-      first.body.destroy()
+    const body = streamOf((gone) => {
+      const chunks = this.#relay(sha256, sources, first, { ...range, end }, this.#until(gone))
+      return end - range.start > longRead ? this.transfers.bandwidth.paced('foreground', chunks) : chunks
     })
-    return { bytes: first.size, body }
+    // Release the connection even if the body is never read.
+    return body.once('close', () => first.body.destroy())
   }
 
   /** Returns the recorded replicas and then all other nodes, because the record may be stale. */
@@ -217,13 +216,14 @@ export class ReplicatedBlobs implements Blobs {
   }
 
   /** The first of the nodes that answers with the file. */
-  async #find(sha256: string, nodes: readonly string[], range: Range, signal: AbortSignal): Promise<Source> {
+  async #find(sha256: string, nodes: readonly string[], query: Query, signal: AbortSignal): Promise<Source> {
     let [unreachable, isDamaged] = [0, false]
     const todo = [...nodes]
     for (const node of todo) {
       try {
-        const { bytes, body } = await this.#ask(node, sha256, range, signal)
-        return { node, size: bytes, body: body.on('error', () => undefined) }
+        const { bytes, ...content } = await this.#ask(node, sha256, query, signal)
+        content.body.on('error', () => undefined)
+        return { ...content, node, size: bytes }
       } catch (error) {
         signal.throwIfAborted()
         if (failedWith(error, 'busy') && (await pause(this.#retryMs, signal))) todo.push(node)
@@ -241,7 +241,7 @@ export class ReplicatedBlobs implements Blobs {
     throw new ProblemError('node_unreachable', `No reachable agent has file ${sha256}.`)
   }
 
-  async #ask(node: string, sha256: string, range: Range, signal: AbortSignal) {
+  async #ask(node: string, sha256: string, { prefers, priority, ...range }: Query, signal: AbortSignal) {
     const { self, peers, outputStorage } = this.#group
     if (outputStorage && isStorageHolder(node)) return outputStorage.open(node, sha256, range)
     if (node === self) {
@@ -251,9 +251,13 @@ export class ReplicatedBlobs implements Blobs {
     const headers = {
       range: `bytes=${range.start}-${Number.isFinite(range.end) ? range.end : ''}`,
       ...(range.unverified && { 'x-unverified': '1' }),
+      ...(priority && { 'x-priority': priority }),
+      ...(prefers === 'sums' && { 'x-sums': '1' }),
     }
-    const response = await peers.request(node, { method: 'GET', path: `/blobs/${sha256}`, headers, signal })
-    return { bytes: Number(response.headers['x-size']), body: response.body }
+    const request = { method: 'GET', path: `/blobs/${sha256}`, headers, signal } as const
+    const response = await (prefers === 'connection' ? this.transfers : peers).request(node, request)
+    const { 'x-size': size, 'x-disk-bytes': diskBytes } = response.headers
+    return { ...response, bytes: Number(size), diskBytes: diskBytes ? Number(diskBytes) : undefined }
   }
 
   /** Yields a range of a file. If a replica fails, the next one continues at the same offset. */
@@ -297,9 +301,39 @@ export class ReplicatedBlobs implements Blobs {
   async fetch(sha256: string, holders: readonly string[], options: TransferOptions = {}): Promise<void> {
     const here = this.local.touch(sha256)
     if (here !== undefined) return options.onProgress?.(here)
-    const { body, bytes } = await this.open(sha256, holders)
-    await this.local.put(body, { sha256 }).finally(() => body.destroy())
-    options.onProgress?.(bytes)
+    const storages = holders.filter(isStorageHolder)
+    const sources = () => [...storages, ...this.#sources(holders)]
+    // The error of a storage says more than that no node has the file.
+    if (storages.length) (await this.open(sha256, holders, { start: 0, end: 0 })).body.destroy()
+    await this.#copy(sha256, sources, options).catch(this.#explain(sha256, holders))
+  }
+
+  /** Stores a file from the sources, also if this node has it. */
+  async #copy(sha256: string, sources: () => string[], options: TransferOptions): Promise<void> {
+    const { priority = 'foreground', onProgress } = options
+    const signal = this.#until(options.signal)
+    const first = await this.#find(sha256, sources(), { ...whole, priority, prefers: 'sums' }, signal)
+    const { size: bytes, diskBytes } = first
+    if (bytes <= smallBlobBytes && diskBytes === undefined) {
+      const body = this.#stream(sha256, sources, first, whole)
+      await this.local.put(body, { sha256 }).finally(() => body.destroy())
+      if (priority !== 'foreground') await this.transfers.bandwidth.pace(priority, bytes, signal)
+      return onProgress?.(bytes)
+    }
+    // Without the sums, the download hashes the file.
+    const encoded =
+      diskBytes === undefined
+        ? void first.body.destroy()
+        : await buffer(chunksOf(first.body, this.#idleMs, signal)).catch(() => undefined)
+    const source = ({ at, failed, priority, signal }: Rest) => {
+      const nodes = sources().toSorted((a, b) => Number(failed.has(a)) - Number(failed.has(b)))
+      return this.#find(sha256, nodes, { ...whole, start: at, priority, prefers: 'connection' }, signal)
+    }
+    const timing = { retryMs: this.#retryMs, patienceMs: this.#timeoutMs, lingerMs: this.#retryMs }
+    const sums = BlockSums.decode(sha256, encoded)
+    await this.downloads
+      .start({ sha256, bytes, diskBytes: diskBytes ?? 0, sums, source, timing })
+      .complete(options)
   }
 
   verify(sha256: string, signal?: AbortSignal) {
@@ -309,16 +343,13 @@ export class ReplicatedBlobs implements Blobs {
   /** Cancels all transfers. */
   async close(): Promise<void> {
     this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping.'))
+    await this.downloads.close()
     await this.local.close()
   }
 
   #until(signal?: AbortSignal): AbortSignal {
-    return signal ? AbortSignal.any([signal, this.#closed.signal]) : this.#closed.signal
+    return AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
   }
 }
 
 const isAbsent = (error: unknown) => failedWith(error, 'not_found')
-
-function absent(error: unknown): undefined {
-  if (!isAbsent(error)) throw error
-}

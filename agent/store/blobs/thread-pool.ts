@@ -1,4 +1,6 @@
 // Worker threads use this module too. It imports nothing of the agent, so that they start quickly and stay small.
+import type { Socket } from 'node:net'
+import { getPriority, setPriority } from 'node:os'
 import { parentPort, type Transferable, Worker } from 'node:worker_threads'
 
 type Methods<T> = { [Name in keyof T]: (argument: never) => unknown }
@@ -9,7 +11,7 @@ export interface Remote<T extends Methods<T>> {
   call<Name extends keyof T & string>(
     method: Name,
     argument: Parameters<T[Name]>[0],
-    transfer?: readonly Transferable[],
+    transfer?: readonly (Transferable | Socket)[],
   ): Promise<Awaited<ReturnType<T[Name]>>>
   /** Releases the object, after calling its `close` method if it has one. */
   close(): void
@@ -104,6 +106,8 @@ class Thread {
 
 /** Runs in a thread of a ThreadPool, and answers its calls. */
 export function serveObjects(create: () => object): void {
+  // On Linux, this lowers the priority of this thread alone.
+  if (process.platform === 'linux') setPriority(Math.max(0, getPriority()))
   type Served = Record<string, ((argument: unknown) => unknown) | undefined>
   const objects = new Map<number, Served>()
   const answer = async ({ id, object, method, argument }: Call): Promise<Answer> => {

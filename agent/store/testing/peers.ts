@@ -1,11 +1,12 @@
 import { once } from 'node:events'
 import http from 'node:http'
-import type { AddressInfo, Socket } from 'node:net'
+import type { AddressInfo, Server, Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../../contract/index.ts'
 import type { NodeLiveness, PeerHandler, PeerRequest, PeerResponse, Peers } from '../../cluster/cluster.ts'
 import { problemIn } from '../../peers/peers.ts'
+import { ExpectedConnections } from '../../net/expected-connections.ts'
 
 /** A fake peer network: plain HTTP between agents in one process. Tests can kill an agent at any point. */
 export class LoopbackNetwork {
@@ -31,11 +32,12 @@ export class LoopbackPeers implements Peers {
   readonly served: string[] = []
   /** Called before a request is handled. It may kill the agent, wait or throw. */
   before: (request: http.IncomingMessage) => Promise<void> | void = () => undefined
+  readonly expected = new ExpectedConnections()
   readonly judged = new Map<string, NodeLiveness>()
   readonly #network: LoopbackNetwork
   readonly #handlers: { prefix: string; handler: PeerHandler }[] = []
   readonly #sockets = new Set<Socket>()
-  #server: http.Server | undefined
+  #server: Server | undefined
   #port = 0
 
   constructor(network: LoopbackNetwork, node: string) {
@@ -44,10 +46,11 @@ export class LoopbackPeers implements Peers {
   }
 
   async start(): Promise<void> {
-    const server = http.createServer({ requestTimeout: 0 }, (request, response) => {
+    const web = http.createServer({ requestTimeout: 0 }, (request, response) => {
       void this.#answer(request, response)
     })
-    server.on('connection', (socket) => {
+    const server = this.expected.createServer((socket) => {
+      web.emit('connection', socket.resume())
       this.#sockets.add(socket)
       socket.on('close', () => this.#sockets.delete(socket)).on('error', () => undefined)
     })

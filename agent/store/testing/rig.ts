@@ -36,6 +36,8 @@ const timing = { delayMs: 5, retryMs: 20, idleMs: 2_000, beatMs: 50 }
 export class Rig {
   readonly network = new LoopbackNetwork()
   readonly agents = new Map<string, Agent>()
+  /** How long a transfer of the agents that are added from now on may stall, in ms. */
+  idleMs = 20_000
   #root = ''
 
   static async start(...nodes: string[]): Promise<Rig> {
@@ -79,7 +81,8 @@ export class Rig {
     const blobs = new ReplicatedBlobs({
       ...group,
       local: await LocalBlobs.open(data, space),
-      idleMs: 2_000,
+      expected: peers.expected,
+      idleMs: this.idleMs,
       retryMs: 20,
     })
     const log = pino({ level: 'silent' })

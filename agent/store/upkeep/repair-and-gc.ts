@@ -26,7 +26,7 @@ export interface RepairAndGcOptions {
   }
   readonly log: Logger
   /** Downloads in progress, some of which are only passed on to Docker. */
-  readonly incoming?: Pick<Incoming, 'passing' | 'sweep'>
+  readonly incoming?: Pick<Incoming, 'passing'>
   /** Wall clock, compared with file times. */
   readonly now?: () => number
   /** Returns monotonic milliseconds. */
@@ -91,8 +91,8 @@ export class RepairAndGc {
 
   /** Deletes unreferenced data, based on an up-to-date state. */
   async collect(): Promise<void> {
-    const { cluster, streams, incoming } = this.#options
-    await incoming?.sweep()
+    const { cluster, streams, blobs } = this.#options
+    await blobs.downloads.sweep()
     // A replica that lags or is being rebuilt lacks rows, and would delete data that is in use.
     await cluster.barrier()
     const streamsHere = new Set<string>()
@@ -136,7 +136,7 @@ export class RepairAndGc {
         log.debug({ sha256: blob.sha256 }, 'deleted an unused file')
     }
     for (const [sha256, holders] of held) missing.check(sha256, holders)
-    await missing.getBack((...file) => blobs.fetch(...file), this.#stopped.signal)
+    await missing.getBack((...file) => blobs.fetch(...file, { priority: 'repair' }), this.#stopped.signal)
   }
 
   /**

@@ -13,6 +13,7 @@ export const shippedFiles = {
   pathWalker: path.join(lib, 'path-walker.js'),
   shareChild: path.join(lib, 'share-child.js'),
   trackingWorker: path.join(lib, 'tracking-worker.js'),
+  transferWorker: path.join(lib, 'transfer-worker.js'),
   digestWorker: path.join(lib, 'digest-worker.js'),
   yamlWorker: path.join(lib, 'yaml-worker.js'),
   fileWorker: path.join(lib, 'file-worker.js'),
