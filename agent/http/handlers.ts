@@ -195,6 +195,8 @@ export function coreHandlers(services: CoreServices) {
 
     'downloads.create': ({ actor, body }) => services.downloads.fetch(actor, body),
 
+    'bandwidth.get': ({ actor, query }) => storage.bandwidth(actor, query.consistency),
+    'bandwidth.set': ({ actor, body }) => storage.setBandwidth(actor, body),
     'retention.get': ({ actor, query }) => storage.retention(actor, query.consistency),
     'retention.set': ({ actor, body }) => storage.setRetention(actor, body),
     'retention.preview': ({ actor, body }) => storage.previewRetention(actor, body),

@@ -143,6 +143,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'volumeStorage.set': { shared_path: null },
   'endpoints.edit': { max_replicas: 2 },
   'endpoints.rollback': { revision: 1 },
+  'bandwidth.set': { background: '50Mi' },
   'retention.set': { logs: { max_age: '90d' } },
   'retention.preview': { outputs: { max_size: '2Ti' } },
   'policy.set': { mounts: [{ path: '/data', for: ['team:vision'] }], root: ['user:bea'] },

@@ -51,6 +51,7 @@ import { adopt } from './rules/remote.ts'
 import { stopTokenWork } from './rules/token-work.ts'
 import { recordBuiltImage } from './image-builds.ts'
 import { unsavedRules } from './rules/unsaved.ts'
+import { setBandwidth } from './rules/bandwidth.ts'
 
 /** These rules check every invariant of the cluster. */
 const rules: Rules<Command> = {
@@ -135,6 +136,7 @@ const rules: Rules<Command> = {
   'image.policy': images.setPolicy,
   'node.images': images.report,
   'policy.set': policy.set,
+  'bandwidth.set': setBandwidth,
   'retention.set': setRetention,
   'workload.expire': expire,
   'teams.storage': setTeamStorage,

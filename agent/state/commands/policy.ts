@@ -9,6 +9,8 @@ export type PolicyCommand =
   | { type: 'node.paths'; node: string; changes: Readonly<Record<string, PathStatus | null>> }
   /** Replaces the list of datasets in a node's cache. */
   | { type: 'node.datasets'; node: string; datasets: readonly string[] }
+  /** Limits background transfers, in bytes per second. It needs state level 3. */
+  | { type: 'bandwidth.set'; background: number | null }
   | { type: 'retention.set'; change: RetentionChange }
   /** `lineage` has the IDs of the workload's ancestors, which may be archived. */
   | { type: 'workload.expire'; id: string; kind: WorkloadDataKind; lineage: readonly string[] }

@@ -32,6 +32,8 @@ export interface ClusterRow extends Versioned {
   readonly environment_settings?: EnvironmentSettings
   /** The owner of each origin, as `USER/` or `USER/SHARED-SESSION`. Entries are never removed or reordered. */
   readonly session_origins?: readonly string[]
+  /** The most bytes per second that a node moves for syncs and repairs. */
+  readonly background_rate?: number | null
   readonly retention?: Partial<Retention>
   /** As last measured by the leader. Empty unless a team has a storage quota. */
   readonly team_storage?: readonly (readonly [team: string, bytes: number])[]

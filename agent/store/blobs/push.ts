@@ -23,8 +23,8 @@ export interface PushOptions {
 /** A node that has a part of a file is awaited for as long as that part would take at 2 MiB/s, within these limits. */
 const resumeMs = (bytes: number, spentMs: number) => Math.min(bytes / 2048, Math.max(120_000, spentMs))
 
-/** Gives a node a local file, and returns whether it has stored it. Throws Damaged, because no other node would. */
-export async function push(node: string, options: PushOptions): Promise<boolean> {
+/** Gives a node a local file, and returns the outcome. Throws Damaged, because another node would not help. */
+export async function push(node: string, options: PushOptions): Promise<'stored' | 'full' | 'failed'> {
   const { bytes, retryMs, signal } = options
   const began = performance.now()
   let [arrived, arrivedAt] = [0, began]
@@ -37,17 +37,18 @@ export async function push(node: string, options: PushOptions): Promise<boolean>
     try {
       const isFetched = bytes > smallBlobBytes && (await askToFetch(node, { ...options, onArrived }))
       if (!isFetched) await put(node, { ...options, onArrived })
-      return true
+      return 'stored'
     } catch (error) {
       if (failedWith(error, 'data_damaged')) throw error
-      if (error instanceof ProblemError && error.code !== 'node_unreachable') return false
+      if (failedWith(error, 'disk_low')) return 'full'
+      if (error instanceof ProblemError && error.code !== 'node_unreachable') break
     }
   while (
     options.group.nodes().includes(node) &&
     performance.now() - arrivedAt < resumeMs(arrived, arrivedAt - began) &&
     (await pause(retryMs, signal))
   )
-  return false
+  return 'failed'
 }
 
 /** Returns false for an agent of version 0.3, which cannot fetch on request. */

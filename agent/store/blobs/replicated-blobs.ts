@@ -124,18 +124,20 @@ export class ReplicatedBlobs implements Blobs {
     const until = this.#until(signal)
     let reported = 0
     const onArrived = (bytes: number) => {
-      if (bytes > reported) options.onProgress?.(bytes - reported)
+      options.onProgress?.(Math.max(0, bytes - reported))
       reported = Math.max(reported, bytes)
     }
     const file = { sha256, bytes: here, signal: until, priority: options.priority ?? 'foreground', onArrived }
     for (let retries = 0; ; retries++) {
       if (othersOf(this.#group).length === 0) return [this.#group.self]
       const give = () => this.#giveOne(placesFor(this.#group, together, options.preferred), file)
-      const node = await (here > smallBlobBytes ? give() : this.#inTurn(give))
+      const { node, areFull } = await (here > smallBlobBytes ? give() : this.#inTurn(give))
       if (node) onArrived(here)
       if (node) return [this.#group.self, node]
       const wait = retryDelay(retries, { first: this.#retryMs, longest: 5000 })
-      if (isAlone(this.#group) || !(await pause(wait, until))) return [this.#group.self]
+      // A disk may be full only for a moment. After that, repair adds the replica when there is space.
+      const isHopeless = isAlone(this.#group) || (areFull && retries >= 6)
+      if (isHopeless || !(await pause(wait, until))) return [this.#group.self]
     }
   }
 
@@ -148,14 +150,17 @@ export class ReplicatedBlobs implements Blobs {
 
   /** Sends the file to the first node that accepts it, and returns that node. */
   async #giveOne(places: readonly string[], file: Pushed) {
+    let areFull = true
     for (const node of places) {
       if (file.signal.aborted) break
-      if (await this.#give(node, file)) return node
+      const outcome = await this.#give(node, file)
+      if (outcome === 'stored') return { node }
+      areFull &&= outcome === 'full'
     }
-    return undefined
+    return { areFull }
   }
 
-  #give(node: string, file: Pushed): Promise<boolean> {
+  #give(node: string, file: Pushed) {
     const [{ local }, { bandwidth }] = [this, this.transfers]
     return push(node, {
       ...file,

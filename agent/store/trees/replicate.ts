@@ -13,33 +13,50 @@ export interface ReplicateOptions extends TransferOptions {
 
 /** A slow network still transfers this much. */
 const slowestBytesPerMs = 2048
-const longestStallMs = 3600_000
+const longestStallMs = 15 * 60_000
 
 /** Replicates a tree of this node, and returns the nodes that have all of it: only this one if no other was available. */
 export async function replicateTree(
   { sha256 }: { sha256: string },
   options: ReplicateOptions,
 ): Promise<string[]> {
-  const { blobs, key, patienceMs, signal, priority } = options
-  const replicate = async (blob: string, preferred = options.preferred) => {
-    const ms = Math.ceil(patienceMs + ((await blobs.size(blob)) ?? 0) / slowestBytesPerMs)
-    const stalled = new AbortController()
-    const timer = setTimeout(() => stalled.abort(), Math.min(ms, patienceMs + longestStallMs))
+  const reported = new Map<string, number>()
+  const replicate = (blob: string, preferred = options.preferred) => {
+    let arrived = 0
+    // A blob that is sent to a further node counts once.
     const onProgress = (bytes: number) => {
-      timer.refresh()
-      options.onProgress?.(bytes)
+      const more = (arrived += bytes) - (reported.get(blob) ?? 0)
+      if (more <= 0) return
+      reported.set(blob, arrived)
+      options.onProgress?.(more)
     }
-    return blobs
-      .replicate(blob, AbortSignal.any([signal, stalled.signal]), key, { priority, onProgress, preferred })
-      .finally(() => clearTimeout(timer))
+    return replicateBlob(blob, { ...options, preferred, onProgress })
   }
-  let holders = await replicate(sha256)
-  const all = blobsOfTree(blobs, { sha256, holders })
-  if (holders.length > 1)
+  // If a node has no space for a large file, the rest of the tree follows that file to another node.
+  for (let [round, preferred] = [1, options.preferred]; ; round++) {
+    const holders = await replicate(sha256, preferred)
+    const all = holders.length > 1 ? blobsOfTree(options.blobs, { sha256, holders }) : []
+    let others: string[] | undefined
     for await (const nodes of pMapIterable(all, ([blob]) => replicate(blob, holders), { concurrency: 4 })) {
-      holders = holders.filter((node) => nodes.includes(node))
-      if (holders.length < 2) break
+      if (nodes[1] === holders[1]) continue
+      others = nodes
+      break
     }
-  signal.throwIfAborted()
-  return holders
+    options.signal.throwIfAborted()
+    if (!others) return holders
+    if (others.length < 2 || round === 3) return others.slice(0, 1)
+    preferred = others
+  }
+}
+
+async function replicateBlob(blob: string, options: ReplicateOptions): Promise<string[]> {
+  const { blobs, key, patienceMs, signal, priority, preferred } = options
+  const stallMs = Math.min(longestStallMs, ((await blobs.size(blob)) ?? 0) / slowestBytesPerMs)
+  const stalled = new AbortController()
+  using timer = setTimeout(() => stalled.abort(), patienceMs + stallMs)
+  const onProgress = (bytes: number) => {
+    timer.refresh()
+    options.onProgress?.(bytes)
+  }
+  return await blobs.replicate(blob, AbortSignal.any([signal, stalled.signal]), key, { priority, onProgress, preferred })
 }

@@ -9,6 +9,7 @@
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
+  import Bandwidth from './Bandwidth.svelte'
   import Retention from './Retention.svelte'
 
   const { api, login } = getConsole()
@@ -46,6 +47,7 @@
   {/if}
 </div>
 <Retention />
+<Bandwidth />
 
 <style>
   .cards {

@@ -148,6 +148,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'endpoints.invoke': () => ({ body: { path: '/' } }),
   'shells.open': () => ({ body: {} }),
   'shells.input': () => ({ body: { sequence: 1, data: 'bHM=' } }),
+  'bandwidth.set': () => ({ body: { background: '50Mi' } }),
   'retention.set': () => ({ body: { logs: { max_age: '90d' } } }),
   'retention.preview': () => ({ body: { logs: { max_age: '90d' } } }),
   'policy.set': () => ({ body: { root: ['team:bio'] } }),

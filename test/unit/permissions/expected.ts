@@ -251,6 +251,8 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'prices.put': '401 401 403 403 403 403 403 +   403 403',
   'storage.list': '401 401 +   +   +   +   +   +   403 403',
   'storage.disks': '401 401 +   +   +   +   +   +   403 403',
+  'bandwidth.get': '401 401 +   +   +   +   +   +   403 403',
+  'bandwidth.set': '401 401 403 403 403 403 403 +   403 403',
   'retention.get': '401 401 +   +   +   +   +   +   403 403',
   'retention.set': '401 401 403 403 403 403 403 +   403 403',
   'retention.preview': '401 401 403 403 403 403 403 +   403 403',

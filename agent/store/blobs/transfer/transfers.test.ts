@@ -9,6 +9,7 @@ import { connect, type ConnectionOptions } from 'node:tls'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ProblemError } from '../../../../contract/index.ts'
 import { Rig, until } from '../../testing/rig.ts'
+import { replicateTree } from '../../trees/replicate.ts'
 
 const MiB = 1024 ** 2
 const content = randomBytes(8 * MiB + 17)
@@ -157,4 +158,22 @@ test('files move to and from an agent that knows only PUT and GET', async () => 
   await rig.crash('a')
   await (await rig.add('c')).blobs.fetch(sha256, ['b'])
   expect(await isIntactOn('c')).toBe(true)
+})
+
+test('a tree follows its large file to the node that has space for it', async () => {
+  await rig.add('c')
+  const limit = (node: string) => {
+    rig.agent(node).space.check = (_share = 1, bytes = 0) => {
+      if (bytes > MiB) throw new ProblemError('disk_low')
+    }
+  }
+  const entry = { path: 'model', type: 'file', mode: 0o644, mtime_us: 0, bytes: content.length, sha256 }
+  const tree = await blobsOf('a').put(Readable.from([`${JSON.stringify(entry)}\n`]))
+  const { signal } = new AbortController()
+  const options = { blobs: blobsOf('a'), key: 'job', patienceMs: 3600_000, preferred: ['b'], signal }
+  for (const node of ['b', 'c']) limit(node)
+  expect(await replicateTree(tree, options)).toEqual(['a'])
+  await rig.add('d')
+  expect(await replicateTree(tree, options)).toEqual(['a', 'd'])
+  expect(await blobsOf('d').size(tree.sha256)).toBe(tree.bytes)
 })
