@@ -74,9 +74,13 @@ export function createStorage(deps: ServiceDeps) {
     async setBandwidth(actor: Actor, limit: BandwidthLimit): Promise<BandwidthLimit> {
       authorize(actor, 'policy:admin')
       if (!supportsLevel(cluster.state(), 3))
-        throw new ProblemError('conflict', 'The bandwidth cannot be limited while a node runs an older version.', {
-          hint: 'Upgrade all nodes first.',
-        })
+        throw new ProblemError(
+          'conflict',
+          'The bandwidth cannot be limited while a node runs an older version.',
+          {
+            hint: 'Upgrade all nodes first.',
+          },
+        )
       await cluster.propose({ type: 'bandwidth.set', ...limit }, actor)
       return limit
     },

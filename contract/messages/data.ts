@@ -8,8 +8,9 @@ export const data = templates({
     ({ who }) => `${who} 更改了日志和输出的存储位置`,
   ],
   'cluster.bandwidth_set': [
-({ who }: Args<'who'>) => `${who} changed the bandwidth limit`,
-({ who }) => `${who} 更改了带宽限制`],
+    ({ who }: Args<'who'>) => `${who} changed the bandwidth limit`,
+    ({ who }) => `${who} 更改了带宽限制`,
+  ],
   'cluster.retention_set': [
     ({ who }: Args<'who'>) => `${who} changed the retention rules`,
     ({ who }) => `${who} 更改了保留规则`,

@@ -27,7 +27,8 @@ beforeEach(async () => {
 afterEach(() => rm(data, { recursive: true }))
 
 const tmpOf = (directory: string) => readdir(path.join(directory, 'blobs', 'tmp'))
-const everything = async () => (await readdir(path.join(data, 'blobs'), { recursive: true })).filter((name) => name !== 'incoming').sort()
+const everything = async () =>
+  (await readdir(path.join(data, 'blobs'), { recursive: true })).filter((name) => name !== 'incoming').sort()
 
 test('stores a blob under its digest and reads it whole or by range', async () => {
   const content = bytes(600_000)

@@ -58,5 +58,9 @@ async function replicateBlob(blob: string, options: ReplicateOptions): Promise<s
     timer.refresh()
     options.onProgress?.(bytes)
   }
-  return await blobs.replicate(blob, AbortSignal.any([signal, stalled.signal]), key, { priority, onProgress, preferred })
+  return await blobs.replicate(blob, AbortSignal.any([signal, stalled.signal]), key, {
+    priority,
+    onProgress,
+    preferred,
+  })
 }

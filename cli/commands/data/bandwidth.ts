@@ -14,7 +14,9 @@ export function bandwidthVerb(storage: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const limit = await (rate === undefined
           ? client.call('bandwidth.get', { query: {} })
-          : client.call('bandwidth.set', { body: { background: rate === 'none' ? null : rate.replace(/\/s$/, '') } }))
+          : client.call('bandwidth.set', {
+              body: { background: rate === 'none' ? null : rate.replace(/\/s$/, '') },
+            }))
         const text = limit.background ? `at most ${formatBytes(limit.background)}/s per node` : 'unlimited'
         print(tool.terminal, options.output, limit, () => `Background transfers: ${text}\n`)
       }),
