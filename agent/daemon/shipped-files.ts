@@ -14,6 +14,8 @@ export const shippedFiles = {
   trackingWorker: here('../tracking/sqlite/worker.ts'),
   digestWorker: here('../store/blobs/digest-worker.ts'),
   transferWorker: here('../store/blobs/transfer/worker.ts'),
+  /** The native binding through which the agent calls the C library. */
+  koffi: 'koffi',
   yamlWorker: here('../http/yaml-worker.ts'),
   fileWorker: here('../store/trees/file-worker.ts'),
   submitterHost: here('../submitters/child.ts'),

@@ -111,7 +111,7 @@ export class NodeReconciler {
     this.#options = options
     this.#records = new AttemptRecords(path.join(dataDir, 'node'))
     this.#directories = new AttemptFolders(storeDir)
-    this.#trees = new TreeCache(storeDir, this.#records, options.space)
+    this.#trees = new TreeCache(storeDir, this.#records, options.space, options.blobs.files)
     this.#reports = new Reports(cluster, log)
     const levels = () => readLevels(this.#directories.root, this.#layers, options.diskFloor)
     this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room, () =>
@@ -161,6 +161,7 @@ export class NodeReconciler {
       this.#sweepDue = true
       void this.#wake()
       void this.#caches.tidy()
+      void this.#trees.entries.flush()
       this.#volumes.reconcile()
     }, periodMs)
     this.#volumes.reconcile()

@@ -12,6 +12,8 @@ import { endOnWrongDevices } from './watch/devices.ts'
 import { watchDisk } from './watch/disk.ts'
 import { finish } from './outputs/finish.ts'
 import { killNotes } from './environment/grace.ts'
+import { exposureOf } from './attempt/exposure.ts'
+import { confirmInputs, watchInputs } from './watch/inputs.ts'
 import { watchHealth } from './watch/health.ts'
 import { withoutMirrorKeys } from '../pki/crypto/mirror-key.ts'
 import { causeOf } from './outputs/failure/cause.ts'
@@ -169,6 +171,7 @@ export class TaskRunner {
     this.#following ??= this.#followLog(found, signal)
     const side: Promise<unknown>[] = [watchDisk(attempt, found, this.#context, watching)]
     const checkVolumes = this.#context.volumes.watch(attempt, found, runtime, watching)
+    void watchInputs(attempt, found, this.#context, watching, signal)
     if (!found.exit) {
       side.push(this.#serve(found, watching))
       if (imageBuilder)
@@ -196,7 +199,7 @@ export class TaskRunner {
       const wasPaused = attempt.isPaused || this.#context.leases?.pauseMarkOf(attempt.task) !== undefined
       if (wasPaused && !attempt.record.stopped && (exit.exitCode !== 0 || exit.failure))
         await attempt.save({ stopped: 'lease' })
-      await attempt.ended(exit)
+      await attempt.ended(exit, await exposureOf(attempt.workload, attempt.record, this.#context))
       // A sync that is under way may take long to stop.
       this.#watchSave(signal)
     } finally {
@@ -269,6 +272,7 @@ export class TaskRunner {
       : undefined
     const finished = await finish(attempt, this.#context, { isUrgent, notes, pending }, signal)
     attempt.transfer.end()
+    await confirmInputs(attempt, this.#context, signal)
     const hasUnsavedFiles = !!finished.unsaved || record.exit?.failure?.code === 'outputs_lost'
     await attempt.save({ phase: 'collected', hasUnsavedFiles, report: attempt.finalReport(finished, cause) })
   }

@@ -1,3 +1,4 @@
+import type { FileHandle } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 
 export interface Stored {
@@ -23,10 +24,43 @@ export interface TransferOptions {
   readonly onProgress?: ((bytes: number) => void) | undefined
 }
 
+/** A file of a tree whose content is one whole blob. */
+export interface LinkedFile {
+  readonly sha256: string
+  readonly bytes: number
+  readonly mode: number
+  readonly mtime_us: number
+}
+
+/** Shares this node's stored files with the directories of tasks. */
+export interface BlobFiles {
+  /**
+   * Fetches a file if needed, and creates a hard link to it that everyone can read. Tasks must see it only read-only.
+   * Returns false if it must be copied, as when another link has another mtime or executable bit. Throws like `fetch`.
+   */
+  link(file: LinkedFile, to: Buffer, holders: readonly string[], options: TransferOptions): Promise<boolean>
+  /** Copies a file into an empty, readable one, and verifies the copy. Returns false if this node has no intact replica. */
+  copy(file: LinkedFile, to: FileHandle, options: TransferOptions): Promise<boolean>
+  /** Moves a hard link to a synced file into the store, and keeps its mtime. The link never replaces a stored file. */
+  adoptLink(file: string, sha256: string, signal: AbortSignal): Promise<void>
+  /** Reads a file that `link` or `copy` has created. Damage to the stored file starts its repair. */
+  isIntact(file: FileHandle, sha256: string, signal: AbortSignal): Promise<boolean>
+  /** Whether a stored file is known to be damaged. */
+  isDamaged(sha256: string): boolean
+  /** Deletes the files that were fetched only for links, and have none left. */
+  release(): Promise<void>
+  /** The node's cache. An origin is the digest of a tree, or `dataset:ID`. */
+  cache: { origins(): Promise<Set<string>>; drop(origins: ReadonlySet<string>): Promise<void> } | undefined
+}
+
 /** A content-addressed file store on this agent's disk. */
 export interface Blobs {
   /** Stores a stream durably. Throws ProblemError `invalid_request` on a digest mismatch, or `disk_low`. */
   put(source: Readable, promised?: { readonly sha256?: string }): Promise<Stored>
+  /** Like `put`, for content that `write` copies into an empty file. */
+  readonly putFile?:
+    ((write: (file: FileHandle) => Promise<void>, options: TransferOptions) => Promise<Stored>) | undefined
+  readonly files?: BlobFiles | undefined
   /** The device number of the store's file system, if files on it can be adopted. */
   readonly device?: number | undefined
   /** Moves a complete and synced file with this digest from the same file system into the store. */

@@ -299,6 +299,11 @@ export const reasons = templates({
     ({ attempt, cause }) =>
       `获取第 ${attempt} 次尝试的输出失败：${endedZh(cause)}请在存有该输出的节点恢复后重试。`,
   ],
+  'end.input_damaged': [
+    ({ target }: Args<'target'>) =>
+      `The node's copy of ${target} was damaged, so the results may be wrong. Run the job again: the node replaces its copy.`,
+    ({ target }) => `节点上 ${target} 的副本已损坏，结果可能有误。请重新运行任务，节点会替换该副本。`,
+  ],
   'start.input': [
     ({ input, cause }: Args<'input' | 'cause'>) => `Failed to mount the input ${input}: ${ended(cause)}`,
     ({ input, cause }) => `挂载输入 ${input} 失败：${endedZh(cause)}`,

@@ -128,7 +128,7 @@ async function stageCommon(
   const node = architectures.filter((one) => existsSync(path.join(modules, one.node))).map((one) => one.node)
   await writeFile(
     path.join(tree, 'LICENCES.txt'),
-    await licencesOf(modules, packages.union(new Set(node.slice(0, 1)))),
+    await licencesOf(modules, packages.union(new Set([...node.slice(0, 1), 'koffi']))),
   )
 }
 
@@ -157,6 +157,9 @@ async function stageTree(
   const binding = path.join(tree, 'lib/classic-level.node')
   await copyFile(path.join(modules, 'classic-level/prebuilds', level), binding)
   await chmod(binding, 0o644)
+  const koffi = path.join(tree, 'lib/koffi.node')
+  await copyFile(path.join(modules, `@koromix/koffi-linux-${arch}/linux_${arch}/koffi.node`), koffi)
+  await chmod(koffi, 0o644)
   for (const name of ['duckdb.node', 'libduckdb.so']) {
     await copyFile(
       path.join(modules, `@duckdb/node-bindings-linux-${arch}`, name),

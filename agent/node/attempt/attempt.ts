@@ -107,8 +107,13 @@ export class Attempt {
     await this.save({}).catch(() => undefined)
   }
 
-  async ended(exit: Exit): Promise<void> {
-    await this.save({ phase: 'ended', exit: this.#explained(exit), startedAt: this.#startedByNow() })
+  async ended(exit: Exit, exposure?: AttemptRecord['exposure']): Promise<void> {
+    await this.save({
+      phase: 'ended',
+      exposure,
+      exit: this.#explained(exit),
+      startedAt: this.#startedByNow(),
+    })
   }
 
   /** A command that succeeded must run again if a crash of the host may have damaged its results. */

@@ -62,6 +62,10 @@ export interface AttemptRecord {
   readonly eventsDirectory?: string
   /** The mounts of its inputs, which stay cached while the record exists. */
   readonly inputs?: readonly Bind[]
+  /** The IDs of the cache entries in `inputs` and `base` at its start, by their sources. */
+  readonly cacheEntries?: Readonly<Record<string, string>>
+  /** The processes that could hold descriptors of its files when it had exited. */
+  readonly exposure?: Exposure | undefined
   /** For a build: the cached kernel whose files are linked into its output directory, and their size. */
   readonly base?: { readonly source: string; readonly bytes: number } | undefined
   /** The name of its owner's cache on this node. */
@@ -80,6 +84,9 @@ export interface AttemptRecord {
   readonly exit: Exit | null
   readonly report: TaskReport | null
 }
+
+/** No process, only processes that file permissions restrict, or also processes that they do not. */
+export type Exposure = 'none' | 'users' | 'root'
 
 /** A volume that an attempt mounts. */
 export interface MountedVolume {

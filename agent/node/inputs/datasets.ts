@@ -18,6 +18,7 @@ import { mount, mountCached, patiently } from './inputs.ts'
 import { secretReader } from './secrets/opened.ts'
 import { localizedName } from '../../sandbox/protocol.ts'
 import { timeLimited } from '../../time/time-limit.ts'
+import { allowWrites } from '../host/cache/cache-entries.ts'
 import type { TreeSource } from '../host/cache/fetch-tree.ts'
 
 interface Step {
@@ -95,7 +96,12 @@ async function mountRemote(
     { operation: 'scan', input: { source }, user },
     { signal: limited(signal, 0), take: (found) => found },
   )
-  const entry = trees.datasetPath(cacheKeyOf(dataset), hash('sha256', JSON.stringify([source, digest])))
+  const isCopy = context.runtime.name !== 'docker'
+  const entry = trees.datasetPath(
+    cacheKeyOf(dataset),
+    hash('sha256', JSON.stringify([source, digest])),
+    isCopy,
+  )
   const download = async (destination: string) => {
     await trees.evict(bytes)
     space.check(1, bytes)
@@ -109,11 +115,16 @@ async function mountRemote(
           if (copied.digest !== digest || !(await lstat(content)).isDirectory())
             throw new Error('The files changed during the download. Try again when they are complete.')
           await rename(content, destination)
+          // An agent without root does not own these files.
+          if (!isCopy) await allowWrites(destination).catch(() => undefined)
         },
       },
     )
   }
-  await mountCached(attempt, context, entry, dataset.target, () => trees.produce(entry, download, signal))
+  const origin = `dataset:${dataset.dataset.replace(/@.*/, '')}`
+  await mountCached(attempt, context, entry, dataset.target, () =>
+    trees.produce(entry, download, signal, origin),
+  )
 }
 
 /** The task holds its GPUs meanwhile, so a server gets an hour, and a second more for each MB. */

@@ -109,7 +109,10 @@ export function mount(
   signal: AbortSignal,
 ): Promise<void> {
   const { trees } = context
-  const cached = dataset ? trees.datasetPath(dataset, view.tree.sha256) : trees.pathOf(view, inside)
+  const isCopy = context.runtime.name !== 'docker'
+  const cached = dataset
+    ? trees.datasetPath(dataset, view.tree.sha256, isCopy)
+    : trees.pathOf(view, inside, isCopy)
   return mountCached(attempt, context, cached, target, () => trees.fill(view, inside, source, signal, cached))
 }
 

@@ -11,6 +11,8 @@ import { timeLimited } from '../../time/time-limit.ts'
 import { bootId } from '../host/proc.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
+import { reachesHost } from '../attempt/exposure.ts'
+import { listedEntries } from '../inputs/kernels/cache.ts'
 import { changedPaths, makeReadOnly } from '../inputs/kernels/links.ts'
 
 export type KernelSaveOptions = Pick<SaveOptions, 'reused' | 'digests' | 'sharesInodes'>
@@ -35,12 +37,13 @@ export class KernelSaver {
   /** Whether the agent can take the files over, so that nothing changes them any more. */
   readonly #ownsFiles: boolean
 
-  constructor(attempt: Attempt, context: RunnerContext, mayBeOpen: boolean, signal: AbortSignal) {
+  constructor(attempt: Attempt, context: RunnerContext, signal: AbortSignal) {
     this.#attempt = attempt
     this.#context = context
     this.#signal = signal
     this.#output = context.folders.of(attempt.task.id, attempt.task.attempt).output
-    this.#ownsFiles = !mayBeOpen && process.getuid?.() === 0 && attempt.record.bootId === bootId()
+    this.#ownsFiles =
+      !reachesHost(attempt.workload) && process.getuid?.() === 0 && attempt.record.bootId === bootId()
   }
 
   /** Calls `save` with the files that the base already has, and once more without them if that fails. */
@@ -100,8 +103,13 @@ export class KernelSaver {
     await trees
       .produce(
         trees.kernelPath(this.#attempt.workload.id, tree),
-        (to) => rename(this.#output, to),
+        async (to) => {
+          // Reading the entries lists the linked files.
+          for await (const _ of listedEntries(this.#context, tree, to)) this.#signal.throwIfAborted()
+          await rename(this.#output, to)
+        },
         this.#signal,
+        tree.sha256,
       )
       .catch(this.#warn('failed to cache a new package build'))
   }

@@ -1,4 +1,3 @@
-import { chmod, lchown, lstat, mkdir, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
@@ -10,8 +9,9 @@ import { Provisional } from '../../store/blobs/provisional.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { rollBack } from '../../store/trees/roll-back.ts'
 import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
-import type { Blobs } from '../../store/store.ts'
-import { absent, readJson, removeTree, writeJson } from '../host/files.ts'
+import { adoptStaged, hasStagedFiles, resetStaging } from '../../store/trees/staging.ts'
+import { linkablePaths } from '../attempt/exposure.ts'
+import { readJson, writeJson } from '../host/files.ts'
 import { Flushes } from '../host/flushes.ts'
 import { breaksKernel, KernelSaver, type KernelSaveOptions } from './kernel.ts'
 import type { Attempt } from '../attempt/attempt.ts'
@@ -66,64 +66,26 @@ export async function collectOutputs(
   const { blobs, folders } = context
   const staging = path.join(folders.of(attempt.task.id, attempt.task.attempt).root, 'staging')
   const result = path.join(staging, 'saved.json')
-  const mayBeOpen = await mayStillBeOpen(attempt, context)
+  const mayLink = await linkablePaths(attempt.workload, attempt.record, context)
   const { build, spec } = attempt.workload
-  const kernel =
-    build && !spec.image_recipe ? new KernelSaver(attempt, context, mayBeOpen, signal) : undefined
+  const kernel = build && !spec.image_recipe ? new KernelSaver(attempt, context, signal) : undefined
   const stageWith = (options: KernelSaveOptions) =>
-    stage(attempt, context, { ...options, linkInto: staging, mayBeOpen, mayWait, signal })
-  // A file that enters the store gets a new owner and time, so the result is recorded first.
+    stage(attempt, context, { ...options, linkInto: staging, mayLink, mayWait, signal })
+  // A file that enters the store can get a new mode, so the result is recorded first.
   const saved =
     ((await readJson(result)) as SavedOutputs | undefined) ??
     (await (kernel ? kernel.save(stageWith) : stageWith({})))
-  const linked = await linksIn(staging)
-  if (linked.length || kernel) await writeJson(result, saved)
-  await adoptLinks(linked, blobs, { mayBeOpen, isKernel: !!kernel })
+  if (kernel || (await hasStagedFiles(staging))) await writeJson(result, saved)
+  await adoptStaged(staging, blobs, signal)
   attempt.transfer.begin('replicating', () => saved.tree.stored)
   const publishing = kernel ? kernel.publish(saved) : replicated(saved, attempt, context, signal)
   const published = await publishing.catch(async (error: unknown) => {
     // A blob was collected meanwhile. The files are still in the attempt's directory.
-    if (failedWith(error, 'not_found')) await removeTree(staging)
+    if (failedWith(error, 'not_found')) await resetStaging(staging)
     throw error
   })
   if (!saved.notes.some(breaksKernel)) await kernel?.cache(saved)
   return published
-}
-
-/** Returns the paths of the large files that a save has linked into a directory. */
-export async function linksIn(staging: string): Promise<string[]> {
-  const names = (await readdir(staging).catch(absent)) ?? []
-  return names.filter((name) => /^[0-9a-f]{64}$/.test(name)).map((name) => path.join(staging, name))
-}
-
-/** Moves linked files into the store, which changes their owner, mode and time. */
-export async function adoptLinks(
-  files: readonly string[],
-  blobs: Blobs,
-  { mayBeOpen, isKernel }: { mayBeOpen: boolean; isKernel?: boolean },
-): Promise<void> {
-  for (const file of files) {
-    const sha256 = path.basename(file)
-    // Other users' trees and images may depend on the stored blob.
-    if (mayBeOpen && (await blobs.size(sha256)) !== undefined) continue
-    if (process.getuid?.() === 0) await lchown(file, 0, 0)
-    // The blob of a kernel is also the file that tasks run.
-    await chmod(file, isKernel ? (await lstat(file)).mode & 0o755 : 0o600)
-    await blobs.adopt?.(file, sha256)
-  }
-}
-
-/**
- * Whether a process may still have the files of an ended attempt open. A task can pass descriptors through a Unix socket
- * in its owner's cache or volumes, in a host directory, or in the host's network.
- */
-async function mayStillBeOpen({ workload: { owner, spec, build } }: Attempt, { records }: RunnerContext) {
-  if (spec.mounts?.length || spec.network) return true
-  // A build has no cache and no volumes.
-  if (build) return false
-  return (await records.all()).some(
-    (one) => one.owner === owner && ['starting', 'running'].includes(one.phase),
-  )
 }
 
 async function stage(
@@ -131,7 +93,7 @@ async function stage(
   context: RunnerContext,
   options: KernelSaveOptions & {
     linkInto: string
-    mayBeOpen: boolean
+    mayLink: (path: string) => boolean
     mayWait: () => boolean
     signal: AbortSignal
   },
@@ -146,8 +108,7 @@ async function stage(
       skip: rules.skip,
       signal: options.signal,
     }))
-  await removeTree(options.linkInto)
-  await mkdir(options.linkInto, { mode: 0o700 })
+  await resetStaging(options.linkInto)
   // The disk guard may have deleted files that were synced earlier.
   const retainMs = attempt.record.violation?.code === 'disk_exceeded' ? Infinity : 0
   const proof = { blobs: context.blobs, tree: lastSync(attempt, context), isFinal: false }
@@ -177,7 +138,7 @@ async function save(
   options: KernelSaveOptions &
     Pick<
       SaveOptions,
-      'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'onProgress' | 'signal'
+      'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayLink' | 'onProgress' | 'signal'
     > & {
       mayWait?: () => boolean
     },

@@ -1,4 +1,5 @@
 import { rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
+import { opendir } from 'node:fs/promises'
 import path from 'node:path'
 
 export interface Use {
@@ -47,6 +48,12 @@ export class LastUse {
   mark(blob: string, { touched, isOnlyCached }: Use): void {
     writeFileSync(this.#path(blob), isOnlyCached ? 'cached' : '', { mode: 0o600 })
     utimesSync(this.#path(blob), new Date(touched), new Date(touched))
+  }
+
+  /** Yields the digests of the blobs that have a marker. */
+  async *marked(): AsyncGenerator<string> {
+    for await (const { name } of await opendir(this.directory, { bufferSize: 256 }))
+      if (name.endsWith('.used')) yield path.basename(name, '.used')
   }
 
   forget(blob: string): void {

@@ -55,8 +55,10 @@ export class LocalBlobs {
   readonly #puts = new Set<Promise<unknown>>()
   readonly #shards = new Map<string, Promise<void>>()
   readonly #loading = new Map<string, Promise<BlockSums>>()
-  readonly #lastUse: LastUse
+  readonly lastUse: LastUse
   readonly trash: Trash
+  /** The files that were found to be corrupt, and have not been replaced yet. */
+  readonly damaged = new Set<string>()
   #device: number | undefined
   /** Called when a stored file is found to be corrupt. */
   onDamaged: (sha256: string) => void = () => undefined
@@ -65,7 +67,7 @@ export class LocalBlobs {
     this.#directory = path.join(data, 'blobs')
     this.#tmp = path.join(this.#directory, 'tmp')
     this.#space = space
-    this.#lastUse = new LastUse(path.join(this.#directory, 'sums'))
+    this.lastUse = new LastUse(path.join(this.#directory, 'sums'))
     this.trash = new Trash(this.#tmp)
   }
 
@@ -84,18 +86,33 @@ export class LocalBlobs {
   put(source: Readable, promised: { readonly sha256?: string } = {}) {
     // The reading below reports the error; one that comes before it has begun must not end the process.
     source.on('error', () => undefined)
-    const work = this.#put(source, promised.sha256)
+    return this.#track(this.#put((tmp) => this.#write(source, tmp), promised.sha256))
+  }
+
+  /** Stores what `write` copies into an empty file. */
+  putFile(write: (file: FileHandle) => Promise<void>, options: DigestOptions): Promise<Stored> {
+    const fill = async (tmp: string) => {
+      await using file = await open(tmp, 'wx+', 0o600)
+      await write(file)
+      const work = [digestFile(file, Infinity, options), file.sync()] as const
+      await Promise.allSettled(work)
+      return (await Promise.all(work))[0]
+    }
+    return this.#track(this.#put(fill, undefined))
+  }
+
+  #track(work: Promise<Stored>): Promise<Stored> {
     const done = work.catch(() => undefined).finally(() => this.#puts.delete(done))
     this.#puts.add(done)
     return work
   }
 
-  async #put(source: Readable, promised: string | undefined): Promise<Stored> {
+  async #put(write: (tmp: string) => Promise<BlockSums>, promised: string | undefined): Promise<Stored> {
     if (promised !== undefined) this.#path(promised)
     this.#space.check()
     const tmp = path.join(this.#tmp, randomUUID())
     try {
-      const written = await this.#write(source, tmp)
+      const written = await write(tmp)
       if (promised !== undefined && promised !== written.sha256)
         throw new ProblemError(
           'invalid_request',
@@ -151,13 +168,34 @@ export class LocalBlobs {
     await this.#publish(file, sha256)
   }
 
+  /** Like `adopt`, but returns false instead of replacing a stored file. */
+  async adoptIfNew(source: string, sha256: string): Promise<boolean> {
+    const file = this.#path(sha256)
+    await this.#shard(path.dirname(file))
+    if (existsSync(file)) return false
+    renameSync(source, file)
+    await rename(`${source}.sums`, this.#sumsPath(sha256)).catch(whenAbsent)
+    await syncFolder(path.dirname(file))
+    return true
+  }
+
   /** Replacing an identical file is safe, and counts as a use (see `sweep`). */
   async #publish(tmp: string, sha256: string): Promise<Pick<Stored, 'isNew' | 'touched'>> {
     const file = this.#path(sha256)
     await this.#shard(path.dirname(file))
+    // Links would retain the replaced file, as a second copy.
+    const isShared = !!this.lastUse.of(file)?.isLinked && !this.damaged.has(sha256)
+    const stays =
+      isShared &&
+      (await this.verify(sha256).then(
+        () => true,
+        () => false,
+      ))
     const isNew = !existsSync(file)
-    this.trash.dispose(file, () => renameSync(tmp, file))
-    const touched = this.#lastUse.touch(file)
+    if (stays && !isNew) this.trash.dispose(tmp, () => unlinkSync(tmp))
+    else this.trash.dispose(file, () => renameSync(tmp, file))
+    this.damaged.delete(sha256)
+    const touched = this.lastUse.touch(file)
     await syncFolder(path.dirname(file))
     return { isNew, touched }
   }
@@ -180,7 +218,7 @@ export class LocalBlobs {
   touch(sha256: string): number | undefined {
     const file = this.#path(sha256)
     try {
-      this.#lastUse.touch(file)
+      this.lastUse.touch(file)
       return statSync(file).size
     } catch (error) {
       if (hasCode(error, 'ENOENT')) return undefined
@@ -190,7 +228,7 @@ export class LocalBlobs {
 
   /** Returns the time of a file's last write or use, in wall-clock ms, without changing it. */
   touchedAt(sha256: string): number | undefined {
-    return this.#lastUse.of(this.#path(sha256))?.touched
+    return this.lastUse.of(this.#path(sha256))?.touched
   }
 
   read(sha256: string, range?: Range): Readable {
@@ -278,7 +316,9 @@ export class LocalBlobs {
   }
 
   #report(sha256: string, error: unknown): never {
-    if (error instanceof Damaged) this.onDamaged(sha256)
+    if (!(error instanceof Damaged)) throw error
+    this.damaged.add(sha256)
+    this.onDamaged(sha256)
     throw error
   }
 
@@ -296,11 +336,12 @@ export class LocalBlobs {
    */
   sweep(sha256: string, untouchedSince: number): boolean {
     const file = this.#path(sha256)
-    const found = this.#lastUse.of(file)
+    const found = this.lastUse.of(file)
     if (!found || found.touched > untouchedSince) return false
     rmSync(this.#sumsPath(sha256), { force: true })
     this.trash.dispose(file, () => unlinkSync(file))
-    this.#lastUse.forget(file)
+    this.lastUse.forget(file)
+    this.damaged.delete(sha256)
     return true
   }
 
@@ -308,7 +349,7 @@ export class LocalBlobs {
     for (const shard of await readdir(this.#directory)) {
       if (!/^[0-9a-f]{2}$/.test(shard)) continue
       for (const sha256 of await readdir(path.join(this.#directory, shard))) {
-        const found = this.#lastUse.of(path.join(this.#directory, shard, sha256))
+        const found = this.lastUse.of(path.join(this.#directory, shard, sha256))
         if (found) yield { sha256, ...found }
       }
     }
@@ -318,6 +359,10 @@ export class LocalBlobs {
   async close(): Promise<void> {
     await Promise.all(this.#puts)
     await this.trash.emptied()
+  }
+
+  pathOf(sha256: string): string {
+    return this.#path(sha256)
   }
 
   #path(sha256: string): string {

@@ -1,11 +1,12 @@
 import type { Readable } from 'node:stream'
 import type { Blobs, Stored } from '../store.ts'
 
-type Source = Pick<Blobs, 'put' | 'read' | 'open' | 'size' | 'sweep' | 'device'>
+type Source = Pick<Blobs, 'put' | 'read' | 'open' | 'size' | 'sweep' | 'device' | 'putFile'>
 
 /** Tracks the files of an operation that may fail, so that they can be deleted at once instead of after a day. */
 export class Provisional implements Pick<Blobs, 'put' | 'read'> {
   readonly device: number | undefined
+  readonly putFile: Blobs['putFile']
   readonly #blobs: Source
   /** The files that this operation added, with the time at which it last touched them. */
   readonly #added = new Map<string, number>()
@@ -13,10 +14,15 @@ export class Provisional implements Pick<Blobs, 'put' | 'read'> {
   constructor(blobs: Source) {
     this.device = blobs.device
     this.#blobs = blobs
+    const { putFile } = blobs
+    this.putFile = putFile && (async (...args) => this.#note(await putFile(...args)))
   }
 
   async put(source: Readable, promised?: { readonly sha256?: string }): Promise<Stored> {
-    const stored = await this.#blobs.put(source, promised)
+    return this.#note(await this.#blobs.put(source, promised))
+  }
+
+  #note(stored: Stored): Stored {
     const { sha256, isNew, touched } = stored
     if (isNew || this.#added.has(sha256)) this.#added.set(sha256, touched)
     return stored

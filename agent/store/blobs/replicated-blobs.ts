@@ -4,6 +4,7 @@ import pLimit from 'p-limit'
 import type { Logger } from 'pino'
 import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
+import { LocalBlobFiles } from './blob-files.ts'
 import { blobHandler } from './blob-handler.ts'
 import { BlockSums, Damaged } from './block-sums.ts'
 import { Repairs } from '../damage-repairs.ts'
@@ -60,6 +61,8 @@ export class ReplicatedBlobs implements Blobs {
   readonly local: LocalBlobs
   readonly transfers: Transfers
   readonly downloads: Downloads
+  readonly files: LocalBlobFiles
+  readonly putFile: LocalBlobs['putFile'] = (...args) => this.local.putFile(...args)
   readonly #group: ReplicatedBlobsOptions
   readonly #idleMs: number
   readonly #retryMs: number
@@ -71,6 +74,7 @@ export class ReplicatedBlobs implements Blobs {
 
   constructor(options: ReplicatedBlobsOptions) {
     this.local = options.local
+    this.files = new LocalBlobFiles(this, options.self)
     this.#group = options
     this.#idleMs = options.idleMs ?? 30_000
     this.#retryMs = options.retryMs ?? 250

@@ -1,23 +1,23 @@
 import { constants } from 'node:fs'
-import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises'
-import path from 'node:path'
+import { type FileHandle, open } from 'node:fs/promises'
 import { Readable } from 'node:stream'
-import { failedWith } from '../../../contract/index.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
-import { Digester } from '../blobs/block-sums.ts'
-import { hasCode, readBlocks } from '../disk.ts'
+import { digestFile } from '../blobs/file-digest.ts'
+import { copyContent } from '../copy-file.ts'
+import { readBlocks } from '../disk.ts'
 import type { Blobs, Space } from '../store.ts'
 import type { Digests } from './digest-ahead.ts'
+import { Changed, stageFile } from './staging.ts'
 import type { Found } from './walk.ts'
 import { spareFloors } from '../space.ts'
 
 export interface CaptureOptions {
-  readonly blobs: Pick<Blobs, 'put' | 'device'>
+  readonly blobs: Pick<Blobs, 'put' | 'putFile' | 'device'>
   readonly space: Pick<Space, 'check'>
   /** A directory in which to hard-link large files instead of copying them. Their task must have ended. */
   readonly linkInto?: string | undefined
-  /** Another process may have the files open and change them later, so one is linked only if its copy does not fit. */
-  readonly mayBeOpen?: boolean
+  /** Returns false for a file that another task could open for writing even if it belonged to the agent. */
+  readonly mayLink?: (path: string) => boolean
   /** Positive while a program may still write to the files. */
   readonly stableMs?: number
   /** The digests of large files that are already being computed. */
@@ -29,8 +29,10 @@ export interface CaptureOptions {
   readonly signal: AbortSignal
 }
 
-/** Thrown when a file changes while it is read. */
-export class Changed extends Error {}
+export { Changed }
+
+/** A copy is forced to disk in steps of this size, which bounds dirty memory. */
+const flushBytes = 64 * 1024 ** 2
 
 /** Linux writes a page to disk about 30 seconds after it has changed (vm.dirty_expire_centisecs). */
 const dirtyMs = 120_000
@@ -59,14 +61,7 @@ export async function capture(found: Found, options: CaptureOptions): Promise<Bu
 }
 
 async function storeLarge(file: FileHandle, found: Found, options: CaptureOptions): Promise<string> {
-  const copy = async () => (await options.blobs.put(Readable.from(copyOf(file, found, options)))).sha256
-  if (!options.mayBeOpen) return (await linkLarge(file, found, options)) ?? copy()
-  return copy().catch(async (error: unknown) => {
-    const isDiskLow = failedWith(error, 'disk_low')
-    const linked = isDiskLow ? await linkLarge(file, found, options) : undefined
-    if (linked === undefined) throw error
-    return linked
-  })
+  return (await linkLarge(file, found, options)) ?? (await copyLarge(file, found, options)).sha256
 }
 
 async function checkUnchanged(
@@ -75,7 +70,7 @@ async function checkUnchanged(
   { sharesInodes }: CaptureOptions,
 ): Promise<void> {
   const now = await file.stat({ bigint: true })
-  // The times of a shared inode change whenever it gets another name, or its blob is used.
+  // The times of a shared inode change whenever it gets another name.
   const times = sharesInodes && before.nlink > 1n ? [] : (['mtimeNs', 'ctimeNs'] as const)
   if ((['ino', 'size', ...times] as const).some((key) => now[key] !== before[key])) throw new Changed()
 }
@@ -95,53 +90,45 @@ async function readSmall(
   return content
 }
 
-async function* copyOf(file: FileHandle, { entry, stats }: Found, options: CaptureOptions) {
-  const { space, signal } = options
+function copyLarge(file: FileHandle, { entry, stats }: Found, options: CaptureOptions) {
+  const { blobs, space, signal } = options
   space.check(spareFloors, Math.min(entry.bytes, Number(stats.blocks) * 512))
-  let blocks = 0
-  for await (const block of readBlocks(file, 0, entry.bytes)) {
+  const check = () => {
     signal.throwIfAborted()
     space.check(spareFloors)
-    if (++blocks % 256 === 0) await checkUnchanged(file, stats, options)
-    options.onProgress?.(block.length)
-    yield block
+    return checkUnchanged(file, stats, options)
   }
-  await checkUnchanged(file, stats, options)
-}
-
-async function digestOf(file: FileHandle, bytes: number, { signal, onProgress }: CaptureOptions) {
-  const digester = new Digester()
-  for await (const block of readBlocks(file, 0, bytes)) {
-    signal.throwIfAborted()
-    digester.update(block)
-    onProgress?.(block.length)
+  async function* blocks() {
+    for await (const block of readBlocks(file, 0, entry.bytes)) {
+      await check()
+      options.onProgress?.(block.length)
+      yield block
+    }
+    await check()
   }
-  return digester.finish()
+  let unflushed = 0
+  const write = (to: FileHandle) =>
+    copyContent(file, to, entry.bytes, async (bytes) => {
+      await check()
+      if ((unflushed += bytes) < flushBytes) return
+      unflushed = 0
+      await to.datasync()
+    })
+  // Progress follows the hashing, which takes longer than the copy.
+  return blobs.putFile?.(write, options) ?? blobs.put(Readable.from(blocks()))
 }
 
 /** Returns undefined if the file must be copied. */
-async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options: CaptureOptions) {
-  const { blobs, linkInto } = options
+async function linkLarge(file: FileHandle, found: Found, options: CaptureOptions) {
+  const { blobs, linkInto, mayLink } = options
+  const { entry, stats } = found
   const isOurs = [0, Number(stats.uid)].includes(process.getuid?.() ?? -1)
   // A second name could be used to change the blob later.
   if (linkInto === undefined || !isOurs || stats.nlink !== 1n || Number(stats.dev) !== blobs.device)
     return undefined
-  // The store changes the time of a blob, and Python would then discard the module's bytecode.
-  if (options.sharesInodes && entry.path.endsWith('.py')) return undefined
-  const known = await options.digests?.get(stats.ino)
-  const sums = known?.bytes === entry.bytes ? known : await digestOf(file, entry.bytes, options)
-  await file.sync()
-  await checkUnchanged(file, stats, options)
-  const { sha256 } = sums
-  const staged = path.join(linkInto, sha256)
-  try {
-    await link(at, staged)
-  } catch (error) {
-    return hasCode(error, 'EEXIST') ? sha256 : undefined
-  }
-  // The link is made by name, and the name may be a symlink to a host file by now.
-  if ((await lstat(staged, { bigint: true })).ino === stats.ino)
-    return (await sums.save(`${staged}.sums`)).sha256
-  await unlink(staged)
-  throw new Changed()
+  if (mayLink?.(entry.path) === false) return undefined
+  return stageFile(file, found, linkInto, async () => {
+    const known = await options.digests?.get(stats.ino)
+    return known?.bytes === entry.bytes ? known : digestFile(file, entry.bytes, options)
+  })
 }

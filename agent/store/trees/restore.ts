@@ -1,18 +1,23 @@
 import { randomUUID } from 'node:crypto'
-import { lstat, lutimes, mkdir, open, rename, statfs, symlink } from 'node:fs/promises'
+import { type FileHandle, lstat, lutimes, mkdir, open, rename, statfs, symlink } from 'node:fs/promises'
 import path from 'node:path'
 import { ProblemError } from '../../../contract/index.ts'
 import { largestPackedFile, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { decodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { diskProblem, hasCode, removeTree, SparseWriter, whenAbsent } from '../disk.ts'
+import { secondsOf } from '../blobs/blob-files.ts'
 import { floorOf } from '../space.ts'
-import type { Blobs, Space } from '../store.ts'
+import type { Blobs, Priority, Space } from '../store.ts'
 import { TreeContent } from './content.ts'
 import { Directory } from './directory.ts'
 import { batched, filesWithoutThread } from './file-threads.ts'
+import { linkableFile, wholeFile } from './large-files.ts'
 
 export interface RestoreOptions {
-  readonly blobs: Pick<Blobs, 'open'>
+  readonly blobs: Pick<Blobs, 'open' | 'files' | 'device'>
+  /** Makes large files hard links to the stored ones, unverified. No task may ever be able to write to them. */
+  readonly links?: boolean | undefined
+  readonly priority?: Priority | undefined
   readonly holders: readonly string[]
   readonly space: Pick<Space, 'check'>
   /** Skips the files that an interrupted call has completed. */
@@ -46,9 +51,6 @@ export async function restoreTree(
     await restorer.close()
   }
 }
-
-/** Node takes seconds. The extra quarter microsecond absorbs rounding, and a string also allows times before 1970. */
-const secondsOf = ({ mtime_us }: TreeEntry) => String((mtime_us + Math.sign(mtime_us % 1e6) / 4) / 1e6)
 
 /** A file gets its time last. Small files are cheap to write again, and may be uploaded code with the same size and time. */
 async function isWritten({ bytes, mtime_us }: TreeEntry, at: Buffer): Promise<boolean> {
@@ -155,22 +157,49 @@ class Restorer {
   }
 
   async #writeFile(entry: TreeEntry, at: Buffer): Promise<void> {
-    const { space, signal, onProgress, resumes } = this.#options
+    const { onProgress, resumes } = this.#options
     if (resumes && (await isWritten(entry, at))) return onProgress?.(entry.bytes)
-    const file = await this.#replacing(at, () => open(at, 'wx', 0o600))
+    if (await this.#linkFile(entry, at)) return
+    const file = await this.#replacing(at, () => open(at, 'wx+', 0o600))
     try {
-      const writer = new SparseWriter(file)
-      for await (const chunk of this.#content.read(entry)) {
-        signal.throwIfAborted()
-        space.check()
-        await writer.write(chunk)
-        onProgress?.(chunk.length)
-      }
-      await writer.end()
+      await this.#writeContent(entry, file)
       await Promise.all([file.chmod(entry.mode & 0o777), file.utimes(secondsOf(entry), secondsOf(entry))])
     } finally {
       await file.close()
     }
+  }
+
+  async #linkFile(entry: TreeEntry, at: Buffer): Promise<boolean> {
+    const {
+      blobs: { files, device },
+      links,
+      holders,
+      signal,
+      priority,
+      onProgress,
+    } = this.#options
+    const file = links && linkableFile(entry)
+    if (!file || !files || (await this.#root.handle.stat()).dev !== device) return false
+    await this.#remove(at)
+    return files.link(file, at, holders, { signal, priority, onProgress })
+  }
+
+  async #writeContent(entry: TreeEntry, file: FileHandle): Promise<void> {
+    const { blobs, space, signal } = this.#options
+    const onProgress = (bytes: number) => {
+      signal.throwIfAborted()
+      space.check()
+      this.#options.onProgress?.(bytes)
+    }
+    const whole = wholeFile(entry)
+    if (whole && (await blobs.files?.copy(whole, file, { signal, onProgress }))) return
+    if (whole) await file.truncate()
+    const writer = new SparseWriter(file)
+    for await (const chunk of this.#content.read(entry)) {
+      onProgress(chunk.length)
+      await writer.write(chunk)
+    }
+    await writer.end()
   }
 
   async #writeLink(entry: TreeEntry, at: Buffer): Promise<void> {

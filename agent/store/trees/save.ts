@@ -18,7 +18,7 @@ import {
 import { TreeWriter } from './writer.ts'
 
 export interface SaveOptions extends CaptureOptions, WalkOptions {
-  readonly blobs: Pick<Blobs, 'put' | 'open' | 'size' | 'device'>
+  readonly blobs: Pick<Blobs, 'put' | 'open' | 'size' | 'device' | 'putFile'>
   /** A directory for temporary files. */
   readonly scratch: string
   /** The maximum total size of the files, in bytes. */

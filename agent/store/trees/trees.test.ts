@@ -20,6 +20,7 @@ import { blobsOfTree, readManifest } from './manifest.ts'
 import { replicateTree } from './replicate.ts'
 import { restoreTree } from './restore.ts'
 import { type SaveOptions, saveTree } from './save.ts'
+import { adoptStaged } from './staging.ts'
 import { validateManifest } from './validate.ts'
 import { TreeView } from './view.ts'
 import { type Found, walk } from './walk.ts'
@@ -203,18 +204,9 @@ test('saves a large output file on a full disk only if it can be hard-linked ins
   ])
   expect(await pathsOf(linked.tree)).toEqual(['big', 'model'])
   const sha256 = hash('sha256', fs.readFileSync(path.join(from, 'big')))
-  expect(fs.statSync(path.join(linkInto, sha256)).ino).toBe(fs.statSync(path.join(from, 'big')).ino)
-})
-
-test('saves a possibly open output file by copying, or by a hard link if the disk is full', async () => {
-  const [from, linkInto] = [directory('head -c 3M /dev/urandom > big'), directory()]
-  expect((await save(from, { linkInto, mayBeOpen: true })).tree.files).toBe(1)
-  expect(fs.readdirSync(linkInto)).toEqual([])
-  const space = { check: () => rig.agent('b').space.check() }
-  rig.agent('b').space.full = true
-  const { tree } = await save(from, { space, linkInto, mayBeOpen: true })
-  rig.agent('b').space.full = false
-  expect([tree.files, fs.readdirSync(linkInto).map((name) => name.slice(64))]).toEqual([1, ['', '.sums']])
+  const { blobs } = rig.agent('a')
+  await adoptStaged(linkInto, blobs, signal)
+  expect(fs.statSync(blobs.local.pathOf(sha256)).ino).toBe(fs.statSync(path.join(from, 'big')).ino)
 })
 
 test('saving a directory does not hard-link a file that was just replaced by a symlink', async () => {

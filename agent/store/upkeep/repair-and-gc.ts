@@ -10,6 +10,8 @@ import { ClockJumps } from './clock-jumps.ts'
 import type { Incoming } from '../blobs/incoming-blobs.ts'
 import { grace, isUselessStream, manifestsOf, mayBeSwept, namedBlobs } from './repair-plan.ts'
 import { getStreamsBack, MissingBlobs } from './missing-replicas.ts'
+import { resourceOf } from '../../state/references.ts'
+import { inventory } from './inventory.ts'
 import { pause } from '../peer-io.ts'
 import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
 import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
@@ -95,6 +97,7 @@ export class RepairAndGc {
     await blobs.downloads.sweep()
     // A replica that lags or is being rebuilt lacks rows, and would delete data that is in use.
     await cluster.barrier()
+    await this.#quietly('failed to remove deleted data from the cache', () => this.#dropDeleted())
     const streamsHere = new Set<string>()
     for await (const held of streams.local.list()) {
       streamsHere.add(streamName(held))
@@ -105,6 +108,16 @@ export class RepairAndGc {
     }
     const getBack = () => getStreamsBack(cluster, streams, streamsHere, this.#stopped.signal)
     await this.#collectBlobs().finally(() => this.#quietly('logs or metrics were lost on this node', getBack))
+  }
+
+  async #dropDeleted(): Promise<void> {
+    const { cluster, blobs } = this.#options
+    const origins = await blobs.files.cache?.origins()
+    if (!origins?.size) return
+    for (const origin of origins)
+      if (resourceOf(cluster.state(), 'dataset', origin.replace(/^dataset:/, ''))) origins.delete(origin)
+    for await (const { sha256 } of inventory({ cluster })) if (origins.delete(sha256) && !origins.size) return
+    await blobs.files.cache?.drop(origins)
   }
 
   async #collectBlobs(): Promise<void> {
@@ -130,7 +143,7 @@ export class RepairAndGc {
     for (const blob of unnamed.values()) {
       const isExpired =
         mayBeSwept(blob, released, now) && (isTrue || released.get(blob.sha256) === blob.touched)
-      if (!isExpired && !this.#superseded.maySweep(blob)) continue
+      if (blob.isLinked || !(isExpired || blob.isOnlyCached || this.#superseded.maySweep(blob))) continue
       this.#superseded.forget(blob.sha256)
       if (blobs.local.sweep(blob.sha256, blob.touched))
         log.debug({ sha256: blob.sha256 }, 'deleted an unused file')

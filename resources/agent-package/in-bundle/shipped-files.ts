@@ -15,6 +15,7 @@ export const shippedFiles = {
   trackingWorker: path.join(lib, 'tracking-worker.js'),
   transferWorker: path.join(lib, 'transfer-worker.js'),
   digestWorker: path.join(lib, 'digest-worker.js'),
+  koffi: path.join(lib, 'koffi.node'),
   yamlWorker: path.join(lib, 'yaml-worker.js'),
   fileWorker: path.join(lib, 'file-worker.js'),
   submitterHost: path.join(lib, 'submitter-host.js'),

@@ -1,12 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { failedWith, type ProblemError, type TreeEntry } from '../../../../contract/index.ts'
-import type { Blobs, Space } from '../../../store/store.ts'
+import type { Blobs, Priority, Space } from '../../../store/store.ts'
 import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
 import { restoreTree } from '../../../store/trees/restore.ts'
 import type { TransferMeter } from '../transfer-meter.ts'
 
 export interface TreeSource {
-  readonly blobs: Pick<Blobs, 'open'>
+  readonly blobs: Pick<Blobs, 'open' | 'files' | 'device'>
+  readonly priority?: Priority | undefined
   readonly space: Pick<Space, 'check'>
   /** How long a download may make no progress, in ms. */
   readonly patienceMs?: number
@@ -21,9 +22,9 @@ export interface TreeSource {
  * that failed. Throws ProblemError `disk_low`, or the last error when it gives up.
  */
 export async function fetchTree(
-  tree: TreeRef & { readonly entries?: () => AsyncIterable<TreeEntry> },
+  tree: TreeRef & { readonly entries?: () => AsyncIterable<TreeEntry>; readonly links?: boolean },
   directory: string,
-  { blobs, space, patienceMs = 120_000, retryMs = 2000, onProgress, transfer }: TreeSource,
+  { blobs, space, patienceMs = 120_000, retryMs = 2000, priority, onProgress, transfer }: TreeSource,
   signal: AbortSignal,
 ): Promise<void> {
   const { holders, entries = () => readManifest(blobs, tree) } = tree
@@ -44,6 +45,8 @@ export async function fetchTree(
         space,
         signal,
         resumes,
+        priority,
+        links: tree.links,
         onProgress: count,
       })
     } catch (error) {

@@ -1,23 +1,24 @@
-import { execFile } from 'node:child_process'
-import { hash, randomUUID } from 'node:crypto'
-import { mkdir, readdir, rename, stat, utimes } from 'node:fs/promises'
+import { hash } from 'node:crypto'
+import { readdir, stat, utimes } from 'node:fs/promises'
 import path from 'node:path'
-import { promisify } from 'node:util'
 import type { TreeEntry } from '../../../../contract/index.ts'
+import { wholeFile } from '../../../store/trees/large-files.ts'
 import { unlessAborted } from '../../../store/peer-io.ts'
 import { measureDisk } from '../../../store/space.ts'
-import type { Space } from '../../../store/store.ts'
+import type { BlobFiles, Space } from '../../../store/store.ts'
 import type { TreeView } from '../../../store/trees/view.ts'
-import { absent, removeTree } from '../files.ts'
-import { bootId } from '../proc.ts'
+import { absent } from '../files.ts'
+import { CacheEntries, contentName, discard, listingLinks } from './cache-entries.ts'
 import { type TreeSource, fetchTree } from './fetch-tree.ts'
 
 const dayMs = 24 * 3600_000
-/** The entry of a dataset is named `dataset-KEY-VERSION`. It is costly to fetch, so it survives a reboot and stays longer. */
+/** The entry of a dataset is named `dataset-KEY-VERSION`. It is costly to fetch, so it stays longer. */
 const datasetEntry = /^dataset-(\w+)-\w+$/
 const unusedMs = (name: string) => (datasetEntry.test(name) ? 30 : 1) * dayMs
-/** The name of the cached file or directory inside its cache entry. */
-const contentName = 'content'
+/** Ends the name of an entry for a runtime that cannot mount it read-only. It has no links to stored files. */
+const copySuffix = '_copy'
+/** LMDB's lock file grows with the maximum number of readers. */
+const lockFile = /(\block\.mdb|-lock)$/
 
 interface EntryUse {
   readonly source: string
@@ -30,6 +31,8 @@ interface CacheUsers {
 
 /** Caches parts of trees on this node, in `<data>/trees`, for tasks to mount read-only. */
 export class TreeCache {
+  readonly entries: CacheEntries
+  readonly #files: BlobFiles | undefined
   readonly #root: string
   /** Hard links and renames work only within the file system of the builds. */
   readonly #kernels: string
@@ -38,30 +41,39 @@ export class TreeCache {
   readonly #filling = new Map<string, Promise<void>>()
   /** Entries that were asked for since the current eviction began. */
   readonly #wanted = new Set<string>()
+  /** Entries of deleted data. They go as soon as no task uses them. */
+  readonly #deleted = new Set<string>()
+  /** The entries at the last eviction, and those created since. */
+  #known = new Set<string>()
   #evicting: Promise<void> | undefined
 
-  constructor(dataDir: string, records: CacheUsers, space: Pick<Space, 'check'>) {
+  constructor(dataDir: string, records: CacheUsers, space: Pick<Space, 'check'>, files?: BlobFiles) {
     this.#root = path.join(dataDir, 'trees')
     this.#kernels = path.join(dataDir, 'tasks', '.kernels')
     this.#records = records
     this.#space = space
+    this.#files = files
+    this.entries = new CacheEntries(path.dirname(this.#kernels), () => this.#list(), files)
+    if (files) files.cache = this
   }
 
-  /** Returns where a part of a tree is cached. An attempt's record must name it before `fill`, which protects it. */
-  pathOf(view: TreeView, inside: string): string {
-    // The files are not flushed to disk, so an entry is trusted only until the host restarts.
-    const key = hash('sha256', `${bootId()}/${view.tree.sha256}/${inside}`)
+  /**
+   * Returns where a part of a tree is cached. An attempt's record must name it before `fill`, which protects it. `isCopy`
+   * must be set unless the task gets a read-only mount.
+   */
+  pathOf(view: TreeView, inside: string, isCopy = false): string {
+    const key = hash('sha256', `${view.tree.sha256}/${inside}`) + (isCopy ? copySuffix : '')
     return path.join(this.#root, key, contentName)
   }
 
   /** Like `pathOf`, for one version of the dataset with this `cacheKeyOf`. */
-  datasetPath(key: string, version: string): string {
-    return path.join(this.#root, `dataset-${key}-${version}`, contentName)
+  datasetPath(key: string, version: string, isCopy = false): string {
+    return path.join(this.#root, `dataset-${key}-${version}${isCopy ? copySuffix : ''}`, contentName)
   }
 
   /** Like `pathOf`, for the kernel of a build. Builds never share an entry. */
   kernelPath(build: string, { sha256 }: { sha256: string }): string {
-    return path.join(this.#kernels, hash('sha256', `${bootId()}/${sha256}/${build}`), contentName)
+    return path.join(this.#kernels, hash('sha256', `${sha256}/${build}`), contentName)
   }
 
   /** Returns the keys of the cached datasets. */
@@ -78,18 +90,29 @@ export class TreeCache {
     signal: AbortSignal,
     cached = this.pathOf(view, inside),
   ): Promise<void> {
-    const tree = { ...view.tree, entries: () => readable(view, inside) }
-    return this.produce(cached, (content) => fetchTree(tree, path.dirname(content), source, signal), signal)
+    const links = !path.dirname(cached).endsWith(copySuffix)
+    const write = (content: string) => {
+      const draft = path.dirname(content)
+      const files = () => readable(view, inside, links)
+      const entries = links ? () => listingLinks(draft, files()) : files
+      return fetchTree({ ...view.tree, entries, links }, draft, source, signal)
+    }
+    return this.produce(cached, write, signal, view.tree.sha256)
   }
 
-  /** Has `write` create the file or directory for `cached` unless it exists. Tasks that need the same one share the work. */
+  /**
+   * Has `write` create the file or directory for `cached` unless it exists. Tasks that need the same one share the work.
+   * The entry is evicted when its `origin` has been deleted: the digest of a tree, or `dataset:ID`.
+   */
   async produce(
     cached: string,
     write: (content: string) => Promise<void>,
     signal: AbortSignal,
+    origin?: string,
   ): Promise<void> {
     const entry = path.dirname(cached)
     this.#wanted.add(entry)
+    this.#deleted.delete(entry)
     await this.evict()
     // The task that began the download may be stopped, and then another takes over.
     for (let other = this.#filling.get(entry); other; other = this.#filling.get(entry)) {
@@ -99,9 +122,22 @@ export class TreeCache {
       )
       signal.throwIfAborted()
     }
-    const filling = create(entry, write).finally(() => this.#filling.delete(entry))
+    const filling = this.entries.create(entry, write, origin).finally(() => this.#filling.delete(entry))
     this.#filling.set(entry, filling)
     await filling
+    this.#known.add(entry)
+  }
+
+  async origins(): Promise<Set<string>> {
+    return new Set((await this.entries.described()).flatMap(({ origin }) => origin ?? []))
+  }
+
+  /** Evicts the entries of deleted data. */
+  async drop(origins: ReadonlySet<string>): Promise<void> {
+    for (const { entry, origin = '' } of await this.entries.described())
+      if (origins.has(origin)) this.#deleted.add(entry)
+    await this.#evicting
+    await this.evict()
   }
 
   /** Deletes entries that have been unused for long, and others, oldest first, until `bytes` more fit on the disk. */
@@ -114,9 +150,11 @@ export class TreeCache {
 
   async #evict(bytes: number): Promise<void> {
     this.#wanted.clear()
-    const list = async (root: string) =>
-      ((await readdir(root).catch(absent)) ?? []).map((name) => path.join(root, name))
-    const entries = [...(await list(this.#root)), ...(await list(this.#kernels))]
+    const entries = await this.#list()
+    const [before, now] = [this.#known, new Set(entries.filter((at) => !path.extname(at)))]
+    this.#known = now
+    // This also notices an entry that an admin has deleted.
+    if (!before.isSubsetOf(now) || this.#isLow(bytes)) await this.#files?.release()
     if (!entries.length) return
     const records = await this.#records.all()
     const used = new Set(
@@ -132,9 +170,17 @@ export class TreeCache {
       // The day counts from the end of the last use. A server may have run for weeks.
       if (used.has(at)) await utimes(at, new Date(), new Date()).catch(absent)
       if (used.has(entry) || this.#wanted.has(entry) || this.#filling.has(entry)) continue
-      if (at !== entry || Date.now() - mtimeMs > unusedMs(path.basename(at)) || this.#isLow(bytes))
-        await discard(at)
+      const isExpired = at !== entry || Date.now() - mtimeMs > unusedMs(path.basename(at))
+      if (!this.#deleted.delete(at) && !isExpired && !this.#isLow(bytes)) continue
+      await discard(at)
+      if (this.#isLow(bytes)) await this.#files?.release()
     }
+  }
+
+  async #list(): Promise<string[]> {
+    const list = async (root: string) =>
+      ((await readdir(root).catch(absent)) ?? []).map((name) => path.join(root, name))
+    return [...(await list(this.#root)), ...(await list(this.#kernels))]
   }
 
   #isLow(bytes: number): boolean {
@@ -147,33 +193,22 @@ export class TreeCache {
   }
 }
 
-/** The rename keeps a crash from leaving half an entry. */
-async function discard(at: string): Promise<void> {
-  const trash = `${at.replace(/\.[\w-]+$/, '')}.${randomUUID()}`
-  await rename(at, trash).catch(absent)
-  await removeTree(trash)
-}
-
-async function create(entry: string, write: (content: string) => Promise<void>) {
-  const now = new Date()
-  if (await utimes(entry, now, now).then(() => true, absent)) return
-  const draft = `${entry}.${randomUUID()}`
-  await mkdir(draft, { recursive: true, mode: 0o700 })
-  try {
-    await write(path.join(draft, contentName))
-    if (datasetEntry.test(path.basename(entry))) await promisify(execFile)('sync', ['--file-system', draft])
-    await rename(draft, entry)
-  } finally {
-    await removeTree(draft)
-  }
+/**
+ * On a read-only bind mount, Linux checks a file's mode first. Only a writable file gives EROFS, as on a read-only disk,
+ * and LMDB needs that error for its lock file. A link to a stored file must never be writable.
+ */
+function modeOf(entry: TreeEntry, isMounted: boolean): number {
+  const mode = entry.mode | (entry.type === 'directory' || entry.mode & 0o100 ? 0o555 : 0o444)
+  if (!isMounted || entry.type !== 'file') return mode
+  return wholeFile(entry) && !lockFile.test(entry.path) ? mode & 0o755 : mode | 0o222
 }
 
 /** Yields the entries below `content`. The cache serves tasks of any user, so everyone may read them. */
-async function* readable(view: TreeView, inside: string): AsyncGenerator<TreeEntry> {
+async function* readable(view: TreeView, inside: string, isMounted: boolean): AsyncGenerator<TreeEntry> {
   const open = (entry: TreeEntry): TreeEntry => ({
     ...entry,
     path: contentName + (inside ? entry.path.slice(inside.length) : entry.path && `/${entry.path}`),
-    mode: entry.mode | (entry.type === 'directory' || entry.mode & 0o100 ? 0o555 : 0o444),
+    mode: modeOf(entry, isMounted),
   })
   const top = inside
     ? await view.find(inside)

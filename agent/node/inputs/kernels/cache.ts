@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs'
 import { chmod, mkdir } from 'node:fs/promises'
+import path from 'node:path'
 import type { TreeEntry } from '../../../../contract/index.ts'
 import { isBelow } from '../../../../contract/trees/path.ts'
 import { kernelTreeOf } from '../../../state/kernels.ts'
@@ -9,6 +9,8 @@ import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
 import { removeTree } from '../../host/files.ts'
 import type { Attempt } from '../../attempt/attempt.ts'
 import type { RunnerContext } from '../../attempt/context.ts'
+import { isAllowed, reachesHost } from '../../attempt/exposure.ts'
+import { listingLinks } from '../../host/cache/cache-entries.ts'
 import { linkTree } from './links.ts'
 import { type TreeSource, fetchTree } from '../../host/cache/fetch-tree.ts'
 
@@ -25,13 +27,18 @@ export function cacheKernel(
   signal: AbortSignal,
 ): Promise<void> {
   const write = async (content: string) => {
-    const entries = () => kernelEntries(source, tree)
-    const ancestor = cachedAncestor(build, context)
+    const entries = () => listedEntries(source, tree, content)
+    const ancestor = await cachedAncestor(build, context)
     if (ancestor)
       try {
         await linkTree(ancestor.directory, content, signal)
         const changes = () => diffTrees(kernelEntries(source, ancestor.tree), entries())
-        return await fetchTree({ ...tree, entries: changes }, content, { ...source, patienceMs: 0 }, signal)
+        return await fetchTree(
+          { ...tree, entries: changes, links: true },
+          content,
+          { ...source, patienceMs: 0 },
+          signal,
+        )
       } catch (err) {
         signal.throwIfAborted()
         context.log.warn({ err, build }, 'failed to reuse cached packages; downloading all files')
@@ -39,19 +46,30 @@ export function cacheKernel(
       }
     await mkdir(content)
     await chmod(content, 0o755)
-    await fetchTree({ ...tree, entries }, content, source, signal)
+    await fetchTree({ ...tree, entries, links: true }, content, source, signal)
   }
-  return context.trees.produce(context.trees.kernelPath(build, tree), write, signal)
+  return context.trees.produce(context.trees.kernelPath(build, tree), write, signal, tree.sha256)
 }
 
-function cachedAncestor(build: string, context: Context): { tree: TreeRef; directory: string } | undefined {
+async function cachedAncestor(
+  build: string,
+  context: Context,
+): Promise<{ tree: TreeRef; directory: string } | undefined> {
   const state = context.cluster.state()
   const base = state.workloads.get(build)?.build?.base
   const tree = base && kernelTreeOf(state, base)
   if (!tree) return undefined
   const directory = context.trees.kernelPath(base, tree)
-  return existsSync(directory) ? { tree, directory } : cachedAncestor(base, context)
+  return (await context.trees.entries.has(directory)) ? { tree, directory } : cachedAncestor(base, context)
 }
+
+/** Yields the entries of a kernel, and lists its linked files in the new cache entry whose content is `content`. */
+export const listedEntries = (
+  source: TreeSource,
+  tree: TreeRef,
+  content: string,
+): AsyncGenerator<TreeEntry> =>
+  listingLinks(path.dirname(content), kernelEntries(source, tree), `${path.basename(content)}/`)
 
 /** Yields the entries below `output`, with the modes that `makeReadOnly` gives. */
 async function* kernelEntries({ blobs }: TreeSource, tree: TreeRef): AsyncGenerator<TreeEntry> {
@@ -74,8 +92,15 @@ export async function linkBase(
   const tree = build && kernelTreeOf(state, build)
   // The cached files belong to the agent, and a build that could write to them would change other kernels.
   if (!tree || workload.spec.user === 'root' || uidOf(state, workload.owner) === process.getuid?.()) return
+  // The build could also pass a descriptor to a root task of its owner that listens in a host directory.
+  const mounts = workload.spec.mounts?.map((mount) => ({ ...mount, read_only: false }))
+  if (reachesHost(workload) && isAllowed(state, workload.owner, { user: 'root', mounts })) return
   const directory = context.trees.kernelPath(build, tree)
-  if (tree.holders.every((node) => state.nodes.get(node)?.unreachable_since) && !existsSync(directory)) return
+  if (
+    tree.holders.every((node) => state.nodes.get(node)?.unreachable_since) &&
+    !(await context.trees.entries.has(directory))
+  )
+    return
   const { output } = context.folders.of(task.id, task.attempt)
   try {
     await attempt.save({ base: { source: directory, bytes: tree.bytes } })

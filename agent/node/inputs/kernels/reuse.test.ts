@@ -52,12 +52,9 @@ function contextOf(node: string): RunnerContext {
 const sh = (cwd: string, script: string, uid?: number) =>
   execFileSync('bash', ['-ec', script], { cwd, encoding: 'latin1', uid, gid: uid })
 
-/** Describes the names, contents and times of a kernel. The blob store owns the times of large binary files. */
+/** Describes the names, contents and times of a kernel. */
 const listing = (directory: string) =>
-  sh(
-    directory,
-    String.raw`find . -printf '%p %y %l\n' -type f -exec md5sum {} + -name '*.py' -printf '%p %Ts\n' | sort`,
-  )
+  sh(directory, String.raw`find . -printf '%p %y %l\n' -type f -exec md5sum {} + -printf '%p %Ts\n' | sort`)
 
 /** Runs a script as a build on node a. Returns a function that saves its output. */
 async function run(id: string, script: string, base?: string) {
@@ -146,8 +143,13 @@ it.for(['moved', 'restored'])(
 )
 
 it("stores a new kernel's large file once for the blob store and the cache", needs.root, async () => {
-  const kernel = await cached('a', await build('first', packages))
-  expect(statSync(`${kernel}/torch/lib/cuda.so`)).toMatchObject({ nlink: 2, uid: 0, mode: 0o100644 })
+  const kernel = await build('first', packages)
+  for (const node of ['a', 'b'])
+    expect(statSync(`${await cached(node, kernel)}/torch/lib/cuda.so`)).toMatchObject({
+      nlink: 2,
+      uid: 0,
+      mode: 0o100644,
+    })
 })
 
 it.for(['deleted', 'lost'])('saves a whole kernel if its base is %s during the build', async (how) => {

@@ -1,4 +1,3 @@
-import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { withFiles } from '../../../state/rules/attempts.ts'
 import { storageOf } from '../../../state/rules/storage.ts'
@@ -10,13 +9,14 @@ import { removeTree } from '../../host/files.ts'
 import { attemptKey } from '../../attempt/key.ts'
 import type { RunnerContext } from '../../attempt/context.ts'
 import { OutputRules, taskPath, quotaOverdraft } from '../../attempt/output-rules.ts'
-import { adoptLinks, linksIn } from '../outputs.ts'
+import { adoptStaged, resetStaging } from '../../../store/trees/staging.ts'
+import { linkablePaths } from '../../attempt/exposure.ts'
 import { deleteStored } from './survey.ts'
 import { quotaBytesOf } from '../../../state/unsaved.ts'
 
 export type SaveContext = Pick<
   RunnerContext,
-  'cluster' | 'blobs' | 'space' | 'scratch' | 'timing' | 'unsaved' | 'node'
+  'cluster' | 'blobs' | 'space' | 'scratch' | 'timing' | 'unsaved' | 'node' | 'records'
 >
 
 /**
@@ -26,15 +26,14 @@ export type SaveContext = Pick<
 export async function saveAgain(
   { task, workload }: { task: TaskRow; workload: WorkloadRow },
   { attempt, files, bytes }: UnsavedFiles,
-  { cluster, blobs, space, scratch, timing, unsaved, node }: SaveContext,
+  { cluster, blobs, space, scratch, timing, unsaved, node, records }: SaveContext,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   space.check()
   const key = attemptKey(task.id, attempt)
   const source = { roots: await unsaved.rootsOf(key), rules: new OutputRules(workload.spec) }
   const staging = path.join(unsaved.pathOf(key), 'staging')
-  await removeTree(staging)
-  await mkdir(staging, { mode: 0o700 })
+  await resetStaging(staging)
   const stored = withFiles(task).artifacts
   const { used, limit } = storageOf(cluster.state(), workload.owner)
   const added = new Provisional(blobs)
@@ -51,14 +50,14 @@ export async function saveAgain(
     skip: source.rules.skip,
     skipContent: source.rules.skipContent,
     linkInto: staging,
-    mayBeOpen: true,
+    mayLink: await linkablePaths(workload, { task: task.id, attempt }, { cluster, records }),
   }).catch((error: unknown) => {
     added.undo()
     throw error
   })
   // The disk guard or an admin may have deleted files, and the job must not succeed without them.
   const isIntact = (await unsaved.measure(key, signal)).files >= files
-  await adoptLinks(await linksIn(staging), blobs, { mayBeOpen: true })
+  await adoptStaged(staging, blobs, signal)
   const holders = await replicateTree(tree, {
     blobs,
     key: workload.id,

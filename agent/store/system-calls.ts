@@ -1,0 +1,67 @@
+// Linux system calls that Node lacks. Without Koffi's binding, the callers copy files in JavaScript.
+import type { FileHandle } from 'node:fs/promises'
+import { createRequire } from 'node:module'
+import { constants } from 'node:os'
+import { promisify } from 'node:util'
+import type * as Koffi from 'koffi'
+import { shippedFiles } from '../daemon/shipped-files.ts'
+
+/** From fcntl.h. They are the same on x64 and arm64. */
+const command = { setSignal: 10, setLease: 1024 }
+const lease = { read: 0, none: 2 }
+
+type Call = (...args: unknown[]) => number
+
+function load() {
+  try {
+    const libc = (createRequire(import.meta.url)(shippedFiles.koffi) as typeof Koffi).load('libc.so.6')
+    const copy = libc.func('long copy_file_range(int, int64_t *, int, int64_t *, size_t, unsigned int)')
+    return {
+      fcntl: libc.func('int fcntl(int, int, ...)') as Call,
+      listAttributes: libc.func('long flistxattr(int, void *, size_t)') as Call,
+      copy: promisify(copy.async) as (...args: unknown[]) => Promise<number>,
+    }
+  } catch (error) {
+    process.emitWarning(`Large outputs are copied instead of linked: ${(error as Error).message}`)
+    return false
+  }
+}
+
+let loaded: ReturnType<typeof load> | undefined
+const libc = () => (loaded ??= load())
+
+/**
+ * Returns false if the kernel shows that no process has the file open or mapped for writing. Only then does it grant a
+ * read lease (fcntl(2)). The handle must be read-only.
+ */
+export function mayHaveWriter({ fd }: FileHandle): boolean {
+  const calls = libc()
+  if (!calls) return true
+  // A writer that arrives during the lease causes a signal. The default, SIGIO, would end this process.
+  if (calls.fcntl(fd, command.setSignal, 'int', constants.signals.SIGURG) !== 0) return true
+  if (calls.fcntl(fd, command.setLease, 'int', lease.read) !== 0) return true
+  return calls.fcntl(fd, command.setLease, 'int', lease.none) !== 0
+}
+
+/** Whether a file has an ACL or attributes of a user, which every link to it would share. */
+export function hasAttributes({ fd }: FileHandle): boolean {
+  const calls = libc()
+  const names = Buffer.alloc(64 * 1024)
+  if (calls && calls.listAttributes(fd, null, 0) <= 0) return false
+  const length = calls ? calls.listAttributes(fd, names, names.length) : -1
+  return length < 0 || /(^|\0)(user|system)\./.test(names.toString('latin1', 0, length))
+}
+
+/**
+ * Copies up to `bytes` at the offset `at` inside the kernel, as a reflink where the file system has them. Returns the
+ * number of bytes copied, or 0 after any failure.
+ */
+export async function copyRange(
+  from: FileHandle,
+  to: FileHandle,
+  at: number,
+  bytes: number,
+): Promise<number> {
+  const calls = libc()
+  return calls ? Math.max(0, await calls.copy(from.fd, [at], to.fd, [at], bytes, 0)) : 0
+}
