@@ -43,6 +43,7 @@ it('every API route has a CLI command or is listed as an exception', async () =>
     ...files,
     '../contract/api/shell-client.ts',
     '../contract/trees/upload.ts',
+    '../contract/trees/large-files.ts',
     '../contract/api/image-upload.ts',
   ].map((name) => readFile(path.join(import.meta.dirname, name), 'utf8'))
   const source = (await Promise.all(texts)).join('\n')

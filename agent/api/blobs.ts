@@ -8,7 +8,8 @@ import {
   ProblemError,
   type Tree,
 } from '../../contract/index.ts'
-import { checkStorage } from '../state/rules/storage.ts'
+import { checkTreeSize } from '../../contract/trees/upload.ts'
+import { checkStorage, storageOf } from '../state/rules/storage.ts'
 import { Provisional } from '../store/blobs/provisional.ts'
 import { waitForSpace } from '../store/space.ts'
 import { validateManifest } from '../store/trees/validate.ts'
@@ -29,10 +30,10 @@ export type BlobService = ReturnType<typeof createBlobs>
 /** An upload that sends nothing for this long is ended, so that a lost connection frees its slot. */
 const idleMs = 5 * 60_000
 /** Time for the second copy: a minute, and more for large files, at 4 MB/s. */
-export const copyMs = (bytes: number) => 60_000 + Math.ceil(bytes / 4000)
+export const copyMs = (bytes: number) => Math.min(2 ** 31 - 1, 60_000 + Math.ceil(bytes / 4000))
 
 export function createBlobs(deps: ServiceDeps) {
-  const { cluster, blobs, space, maxUpload = 64 * 1024 ** 3 } = deps
+  const { cluster, blobs, space, maxUpload = Infinity } = deps
   const slots = new UserSlots(limits.uploadsPerUser, 'uploads in progress on one agent')
 
   async function store(actor: Actor, body: Readable, { sha256: promised }: Upload): Promise<Blob> {
@@ -50,10 +51,11 @@ export function createBlobs(deps: ServiceDeps) {
     async create(actor: Actor, body: Readable, upload: Upload): Promise<Blob> {
       authorize(actor, 'blob:create')
       if ((upload.bytes ?? 0) > maxUpload) throw tooLarge(maxUpload)
-      checkDailyUploads(deps, actor)
+      checkDailyUploads(deps, actor, upload.bytes)
       return slots.run(actor, async () => {
         await waitForSpace(space, spacePatienceMs)
         await admit(deps, actor, upload)
+        space.check(1, upload.bytes)
         return store(actor, body, upload)
       })
     },
@@ -83,8 +85,9 @@ async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): P
     const { sha256, bytes } = await added.put(manifest)
     const tree = await validateManifest(blobs.read(sha256))
     await cluster.barrier()
+    checkTreeSize(0, tree.bytes, maxTreeBytes(deps, actor))
     for (const [blob, leastBytes] of tree.blobs) {
-      if (!hasUploaded(cluster.state(), actor, blob))
+      if (!hasUploaded(cluster.state(), actor, blob) || cluster.state().blobs.get(blob)?.tree?.from_outputs)
         throw new ProblemError('not_found', `Blob ${blob} not found among your uploads.`, {
           hint: 'Upload it first.',
         })
@@ -110,7 +113,8 @@ async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): P
 /** Refuses an upload before its bytes are stored. `apply` checks the quota again, for uploads that run at the same time. */
 function checkQuota({ cluster }: ServiceDeps, actor: Actor, { sha256 = '', bytes }: Upload): void {
   const state = cluster.state()
-  if (actor.kind === 'user' && !hasUploaded(state, actor, sha256)) checkStorage(state, actor.name, bytes)
+  const isRepeat = hasUploaded(state, actor, sha256) && (bytes ?? 0) <= (state.blobs.get(sha256)?.bytes ?? 0)
+  if (actor.kind === 'user' && !isRepeat) checkStorage(state, actor.name, bytes)
 }
 
 async function admit(deps: ServiceDeps, actor: Actor, upload: Upload): Promise<void> {
@@ -123,17 +127,22 @@ async function admit(deps: ServiceDeps, actor: Actor, upload: Upload): Promise<v
   }
 }
 
+/** A manifest can repeat a blob, so the quota on blobs alone would not limit what a node has to write. */
+export const maxTreeBytes = ({ cluster }: Pick<ServiceDeps, 'cluster'>, actor: Actor): number =>
+  Math.max(limits.treeBytes, actor.kind === 'user' ? storageOf(cluster.state(), actor.name).limit : 0)
+
 /** Every upload is a row in each agent's memory, however small it is. */
-function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, actor: Actor): void {
+export function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, actor: Actor, added = 0): void {
+  if (added >= limits.uncountedUploadBytes) return
   const [since, name] = [new Date(now() - 24 * 3600_000).toISOString(), actorName(actor)]
   let recent = 0
-  for (const { created_at, uploaders, tree } of cluster.state().blobs.values())
+  for (const { created_at, uploaders, tree, bytes } of cluster.state().blobs.values())
     if (created_at > since && uploaders?.[0] === name)
-      recent += 1 + Math.floor((tree?.blobs.length ?? 0) / 16)
+      recent += Number(bytes < limits.uncountedUploadBytes) + Math.floor((tree?.blobs.length ?? 0) / 16)
   if (recent >= limits.uploadsPerDay)
     throw new ProblemError(
       'limit_exceeded',
-      `A user can upload at most ${limits.uploadsPerDay} blobs in 24 hours.`,
+      `A user can upload at most ${limits.uploadsPerDay} small blobs in 24 hours.`,
       {
         hint: 'Submit many runs of the same code as one array (--array), or try again later.',
       },
@@ -149,8 +158,9 @@ export function copied(
   sha256: string,
   bytes: number,
   together?: string,
+  onProgress?: (bytes: number) => void,
 ): Promise<string[]> {
-  return replicated(deps, sha256, AbortSignal.timeout(copyMs(bytes)), together)
+  return replicated(deps, sha256, AbortSignal.timeout(copyMs(bytes)), together, onProgress)
 }
 
 /** The parts of an upload go to the same second node. A manifest ends an upload, so each large tree starts a new key. */
@@ -195,12 +205,13 @@ async function replicated(
   sha256: string,
   signal: AbortSignal,
   together?: string,
+  onProgress?: (bytes: number) => void,
 ): Promise<string[]> {
   const alone = new AbortController()
   const check = () => void (isAlone(cluster, { hasTried: false }) && alone.abort())
   check()
   const holders = await blobs
-    .replicate(sha256, AbortSignal.any([signal, alone.signal]), together)
+    .replicate(sha256, AbortSignal.any([signal, alone.signal]), together, { onProgress })
     .finally(cluster.onApplied(check))
     .catch((cause: unknown) => {
       if (cause instanceof ProblemError) throw cause

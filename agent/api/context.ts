@@ -125,6 +125,8 @@ export interface ServiceDeps {
   readonly openBaseImage: typeof openBaseImage
   /** The directory for image archives that are being uploaded in parts. It need not exist. */
   readonly uploadDirectory: string
+  /** The same for large files. It must be on the file system of the blob store. */
+  readonly partialUploadDirectory: string
   readonly version: string
   readonly demo: boolean
   /** Returns the wall-clock time in ms, for timestamps that users see. */

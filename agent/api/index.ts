@@ -7,6 +7,7 @@ import { createArtifacts } from './workloads/artifacts.ts'
 import { createAudit } from './cluster/audit.ts'
 import { createBrowserLogin } from './users/browser-login.ts'
 import { createBlobs } from './blobs.ts'
+import { ResumableUploads } from './uploads.ts'
 import { createCliInstaller } from './cluster/cli-installer.ts'
 import { createClusterService } from './cluster/cluster.ts'
 import type { ServiceDeps } from './context.ts'
@@ -63,6 +64,7 @@ export function createCoreServices(deps: ServiceDeps) {
   const clients = new OidcClients(deps.now ?? Date.now)
   const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
   const downloads = new DownloadService(deps)
+  const uploads = new ResumableUploads(deps)
   const imageUploads = new ImageUploads(deps, images)
   const imagePushes = new ImagePushes(deps)
   const runs = new RunService(deps, audit)
@@ -98,6 +100,7 @@ export function createCoreServices(deps: ServiceDeps) {
     unsaved: new UnsavedOutputs(deps),
     monitoring: createMonitoring(deps),
     blobs,
+    uploads,
     images,
     imageUploads,
     imagePushes,
@@ -122,6 +125,7 @@ export function createCoreServices(deps: ServiceDeps) {
       imagePushes.close()
       downloads.close()
       audit.close()
+      await uploads.close()
     },
   }
 }

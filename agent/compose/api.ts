@@ -153,6 +153,7 @@ export async function openApi(
     liveEventFiles,
     openBaseImage,
     uploadDirectory: join(folder.folders.blobs, 'image-uploads'),
+    partialUploadDirectory: join(folder.folders.blobs, 'uploads'),
     ...(images ? { digestNow: images.digestNow, upstream: images.upstream } : {}),
     version: agentVersion,
     demo: demoFile !== undefined,

@@ -53,7 +53,7 @@ export function createServices(given: ServiceDeps) {
   const models = new ModelService(deps, runFiles)
   const sessions = new SessionService(deps, audit)
   const mirror = new MirrorService(deps)
-  const hubImports = new HubImports(deps, blobs, mirror)
+  const hubImports = new HubImports(deps, core, mirror)
   return {
     ...core,
     resources: <K extends KindName>(kind: K) =>

@@ -69,6 +69,21 @@ describe('upload cleanup', () => {
     return [...world.log.state.blobs.keys()].toSorted()
   }
 
+  it('retains the first blobs of an upload that takes more than a day', async () => {
+    upload('first')
+    const next = {
+      type: 'blob.create',
+      sha256: 'next',
+      bytes: 2 ** 30,
+      holders: ['node-1'],
+      by: 'ana',
+    } as const
+    world.now += 20 * 3600_000
+    world.log.propose(next, system)
+    expect(await blobsAfterHours(30)).toEqual(['first', 'next'])
+    expect(await blobsAfterHours(50)).toEqual([])
+  })
+
   it('deletes an upload after one day if no current or archived job uses the upload', async () => {
     for (const sha256 of ['archived', 'live', 'unused']) upload(sha256)
     submit('old', 'archived')

@@ -1,4 +1,4 @@
-import { isFinal } from '../../contract/index.ts'
+import { isFinal, limits } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { type Chore, startChore } from '../cluster/leader-chore.ts'
 import type { Log } from '../daemon/log.ts'
@@ -28,6 +28,8 @@ const mostUploads = 1000
 const mostTasks = 2000
 /** Uploads that nothing refers to are deleted after this time. */
 const uploadRetentionMs = 24 * 3600_000
+/** The first blobs of a directory are retained for at most this long while its further blobs arrive. */
+const longestUploadMs = 14 * 24 * 3600_000
 const uploadsEveryMs = 3600_000
 
 /**
@@ -62,13 +64,30 @@ export function startArchivist({
 async function forgetUploads(cluster: Cluster, now: number): Promise<void> {
   const unused_since = new Date(now - uploadRetentionMs).toISOString()
   const sha256s: string[] = []
-  for (const sha256 of unusedUploads(cluster.state(), unused_since))
+  for (const sha256 of expiredUploads(cluster.state(), now))
     if (!(await cluster.archive().find('code', sha256, 1)).length) sha256s.push(sha256)
   for (let at = 0; at < sha256s.length; at += mostUploads)
     await cluster.propose(
       { type: 'blobs.forget', sha256s: sha256s.slice(at, at + mostUploads), unused_since },
       system,
     )
+}
+
+/** A user whose recent large blob is not in a tree yet is still uploading, which can take days. */
+function expiredUploads(state: State, now: number): string[] {
+  const ago = (ms: number) => new Date(now - ms).toISOString()
+  const unused = unusedUploads(state, '9999').flatMap((sha256) => {
+    const row = state.blobs.get(sha256)
+    return row ? { ...row, sha256 } : []
+  })
+  const recent = unused.filter(({ used_at, tree }) => !tree && used_at >= ago(uploadRetentionMs))
+  const uploading = new Set(
+    recent.flatMap(({ bytes, uploaders = [] }) => (bytes >= limits.uncountedUploadBytes ? uploaders : [])),
+  )
+  return unused.flatMap(({ sha256, used_at, tree, uploaders = [] }) => {
+    const mayBeNeeded = !tree && uploaders.some((user) => uploading.has(user))
+    return used_at < ago(mayBeNeeded ? longestUploadMs : uploadRetentionMs) ? sha256 : []
+  })
 }
 
 /** Returns the workloads to archive so that about `keep` finished tasks remain, the least recently used first. */

@@ -140,6 +140,10 @@ export function coreHandlers(services: CoreServices) {
     'blobs.create': ({ actor, query, request }) =>
       blobs.create(actor, request.raw, { ...query, bytes: Number(request.headers['content-length'] ?? 0) }),
     'blobs.missing': async ({ actor, body }) => ({ sha256s: await blobs.missing(actor, body.sha256s) }),
+    'uploads.list': ({ actor }) => services.uploads.list(actor),
+    'uploads.advance': ({ actor, params, body }) => services.uploads.advance(actor, params.upload, body),
+    'uploads.write': ({ actor, params, query, request }) =>
+      services.uploads.write(actor, params.upload, query.offset, request.raw),
     'trees.create': ({ actor, request }) => blobs.createTree(actor, request.raw),
 
     'monitorTokens.create': ({ actor, query }) => monitoring.createToken(actor, query),

@@ -11,6 +11,7 @@ import type { MlflowRoute, MlflowServices } from '../compat/mlflow/route.ts'
 import { sendFile } from './files.ts'
 import { basicPasswordOf, credentialOf } from './login-cookie.ts'
 import { type MountOptions, streamBodies } from './mount.ts'
+import { keepMlflowWaiting } from './pace.ts'
 
 const serverInfo = {
   store_type: 'SqlStore',
@@ -84,6 +85,7 @@ function fastifyRoute(
       const origin = { address: request.ip, request: request.id }
       // The token may have been revoked while the request waited for its turn.
       const actor = (request.actor = await account.actorOf(credentialOf(request)?.token ?? ''))
+      if (route.upload) keepMlflowWaiting(request, reply)
       const json = !route.upload && typeof request.body === 'object' ? request.body : null
       const fields = { ...(request.query as object), ...json, ...(request.params as object) }
       const answer = await withOrigin(origin, () =>

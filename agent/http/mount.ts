@@ -21,6 +21,7 @@ import { sendFile } from './files.ts'
 import type { Call, Credential, EventReply, FileReply, Handlers } from '../api/handlers.ts'
 import { idempotencyKey } from './headers.ts'
 import { credentialOf } from './login-cookie.ts'
+import { widenWindow } from './pace.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -135,7 +136,7 @@ export function admission(services: CoreServices) {
     request.actor = actor
     if (request.headers['content-type'] && request.method !== 'GET') checkScope(actor, route.access as Action)
     // Uploads have limits of their own.
-    if (route.upload) return
+    if (route.upload) return widenWindow(request.raw)
     const release = await (route.stream ? streams : requests).wait(actor, closed.signal)
     if (closed.signal.aborted || reply.raw.destroyed) release()
     else closed.signal.addEventListener('abort', release, { once: true })

@@ -32,3 +32,28 @@ function refuse(request: FastifyRequest, reply: FastifyReply): void {
   if (request.raw.complete || reply.sent) return
   void reply.send(new ProblemError('too_slow'))
 }
+
+const uploadWindowBytes = 512 * 1024
+
+/** HTTP/2 allows 64 KiB per round trip by default, which would limit a browser to 3 MB/s at a distance of 20 ms. */
+export function widenWindow({ stream }: FastifyRequest['raw'] & { stream?: Http2Stream }): void {
+  const session = stream?.session
+  if (!session || session.destroyed || session.pendingSettingsAck) return
+  if (session.localSettings.initialWindowSize === uploadWindowBytes) return
+  session.settings({ initialWindowSize: uploadWindowBytes })
+  session.setLocalWindowSize(4 * uploadWindowBytes)
+}
+
+/**
+ * MLflow's client sends a file again if it gets no response for two minutes, and a second copy can take longer. Python
+ * skips interim responses with the status 100, but other clients and proxies may not.
+ */
+export function keepMlflowWaiting({ raw, headers }: FastifyRequest, reply: FastifyReply): void {
+  const isDirect = raw.httpVersion === '1.1' && !headers['x-forwarded-for'] && !headers.forwarded
+  if (!isDirect || !headers['user-agent']?.startsWith('mlflow-python-client') || reply.raw.destroyed) return
+  const timer = setInterval(
+    () => raw.complete && !reply.raw.headersSent && reply.raw.writeContinue(),
+    100_000,
+  ).unref()
+  reply.raw.once('close', () => clearInterval(timer))
+}

@@ -78,6 +78,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
     key: 'A'.repeat(43),
     kdf: { name: 'argon2id', salt: 'A'.repeat(22), memory: 8192, passes: 1, parallelism: 1 },
   },
+  'uploads.advance': { bytes: 1000 },
   'imageUploads.import': { bytes: 1000 },
   'experiments.create': { name: 'x', command: 'true' },
   'experiments.edit': { description: 'as sent', tags: { seed: '7', gone: null } },

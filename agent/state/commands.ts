@@ -132,6 +132,9 @@ export type Command =
       holders: readonly string[]
       by?: string
       tree?: BlobRow['tree']
+      fingerprint?: string
+      /** The outputs that a tree with `from_outputs` was taken from. */
+      outputs?: { task: string; sha256: string }
     }
   /** Deletes the uploads that are unreferenced and were not used since `unused_since`. */
   | { type: 'blobs.forget'; sha256s: readonly string[]; unused_since: string }

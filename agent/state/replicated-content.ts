@@ -147,7 +147,7 @@ export const replicatedContent: { readonly [S in Source]: S extends KindName ? R
       replaceVolumeNodes(tx, (was) => here.holders([was])[0] ?? null, lostNodes, here.holdersOf),
   },
   upload: {
-    forms: ['blob'],
+    forms: ['blob', 'tree'],
     items: uploads,
     changeHolders(tx, change) {
       const row = tx.get('blobs', change.id)
@@ -262,7 +262,7 @@ function* uploads(state: State): Generator<StoredItem> {
     const use = claims.get(sha256) ?? { category: 'code', owner: payersOf(row)[0] ?? null, team: null }
     yield {
       source: 'upload',
-      form: 'blob',
+      form: row.tree?.from_outputs ? 'tree' : 'blob',
       id: sha256,
       sha256,
       bytes: row.bytes,

@@ -13,7 +13,7 @@ async function requestsWith(env: Record<string, string>): Promise<unknown[]> {
     const isDone = bodies.push(JSON.parse(body as string)) === 2
     return Response.json({ bytes: 0, total_bytes: 1, version: isDone ? {} : null })
   })
-  await importFromHub({ env } as Terminal, client, 'tiny', { source: 'hf://org/tiny' })
+  await importFromHub({ env } as Terminal, { client }, 'tiny', { source: 'hf://org/tiny' })
   return bodies
 }
 

@@ -4,7 +4,6 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import pMap from 'p-map'
 import { type Dispatcher, fetch } from 'undici'
-import { limits } from '../../contract/api/limits.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { bodyFrom } from '../../contract/hub/repository.ts'
@@ -136,11 +135,6 @@ export class Collection {
   async #checkSize(): Promise<void> {
     const { bavail, bsize } = await statfs(this.cache)
     const hint = 'Add fewer names at a time, or select files with hf://ORG/NAME/PATH.'
-    if (this.bytes > limits.treeBytes)
-      throw new UsageError(
-        `The content has ${formatBytes(this.bytes)}, but an import can have at most ${formatBytes(limits.treeBytes)}.`,
-        hint,
-      )
     const needed = [...this.files.values()].reduce(
       (sum, file) => sum + ('read' in file ? bytesToDownload(this.cache, file) : 0),
       0,

@@ -16,7 +16,7 @@ export async function modelFor(
   if (from === undefined) return ref
   const { terminal, connection } = context
   const { model, version } = from.startsWith('hf://')
-    ? await importFromHub(terminal, connection.client, name, {
+    ? await importFromHub(terminal, connection, name, {
         source: from,
         endpoint: { ...Deployment.parse(body), name: endpoint },
       })

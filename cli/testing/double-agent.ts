@@ -289,7 +289,7 @@ export class DoubleAgent {
 function ranged(data: Buffer, range = ''): [number, Buffer, Record<string, string>] {
   const etag = `"${createHash('sha256').update(data).digest('hex')}"`
   const [, from, to] = /^bytes=(\d+)-(\d+)?/.exec(range) ?? []
-  if (from === undefined) return [200, data, { etag }]
+  if (from === undefined) return [200, data, { etag, 'content-length': String(data.length) }]
   const last = Number(to ?? data.length - 1)
   return [
     206,

@@ -1,5 +1,4 @@
-import { hash } from 'node:crypto'
-import { rename, rm } from 'node:fs/promises'
+import { rename } from 'node:fs/promises'
 import path from 'node:path'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
@@ -7,9 +6,9 @@ import { makeDirectory } from '../connection/directory.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
-import { orInterrupt } from '../commands/experiments/follow.ts'
+import { downloadFile, type FileRequest } from './download-file.ts'
 import { PartFile } from './part-file.ts'
-import { readBody, untilComplete } from './reconnect.ts'
+import { readBody } from './reconnect.ts'
 
 export interface ArchiveSelection {
   readonly experiment: string
@@ -28,46 +27,10 @@ export async function downloadArchive(
   await learnMembers(connection)
   const target = path.resolve(terminal.cwd, file)
   await makeDirectory(path.dirname(target))
-  const progress = new ProgressLine(terminal, 'Downloading')
-  const download = async (signal: AbortSignal) => {
-    const request = (range: string) =>
-      connection.client.raw('experiments.archive', {
-        params: { experiment },
-        query,
-        headers: { range },
-        signal,
-      })
-    const probe = await request('bytes=0-0')
-    await probe.body?.cancel()
-    const version = probe.headers.get('etag')
-    const total = Number(
-      probe.headers.get('content-range')?.split('/')[1] ?? probe.headers.get('content-length'),
-    )
-    const partPath = `${target}.${hash('sha256', `${version} ${total}`).slice(0, 12)}.part`
-    const part = new PartFile(partPath, 0o666)
-    const fetchRest = async () => {
-      const response = await request(`bytes=${part.size}-`)
-      if (response.headers.get('etag') !== version) {
-        await Promise.all([response.body?.cancel(), rm(partPath)])
-        throw replaced()
-      }
-      if (response.status !== 206) part.restart()
-      await readBody(response, (chunk) => {
-        part.append(chunk)
-        progress.update(part.size, total)
-      })
-    }
-    try {
-      await part.resume(() => signal.throwIfAborted())
-      await untilComplete(() => total - part.size, fetchRest, signal)
-    } finally {
-      part.close()
-      progress.clear()
-    }
-    await rename(partPath, target)
-    terminal.err(`Downloaded ${formatBytes(total)} to ${file}.\n`)
-  }
-  await orInterrupt(download, 'Download interrupted. Run the same command to resume.')
+  const request: FileRequest = (input) =>
+    connection.client.raw('experiments.archive', { params: { experiment }, query, ...input })
+  const bytes = await downloadFile(terminal, target, request, replaced())
+  terminal.err(`Downloaded ${formatBytes(bytes)} to ${file}.\n`)
 }
 
 /** Downloads the unsaved files of one attempt as a tar file. The node packs them as it sends, so this cannot resume. */

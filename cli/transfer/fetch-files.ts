@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import pMap from 'p-map'
 import type { Client } from '../../contract/api/client.ts'
@@ -103,7 +104,8 @@ function saveSmallFile(file: Output, pieces: readonly Uint8Array[], context: Fet
     } finally {
       part.close()
     }
-    if (!commitIfIntact(file, path, part, context)) return false
+    const digest = pieces.reduce((hash, piece) => hash.update(piece), createHash('sha256')).digest('hex')
+    if (!commitIfIntact(file, path, digest === file.sha256, context)) return false
   } catch (error) {
     context.onFailed(file, error)
   }
@@ -116,17 +118,22 @@ async function fetchFile(file: Output, context: FetchContext): Promise<void> {
   const path = context.destination.partOf(file)
   for (let tries = 0; tries < 2; tries++) {
     const part = new PartFile(path, 0o600)
-    try {
-      await part.resume(context.advance)
-      await untilComplete(
+    const download = () =>
+      untilComplete(
         () => file.bytes - part.size,
         () => fetchRest(file, part, context),
         context.signal,
       )
+    let isIntact: boolean
+    try {
+      context.advance(part.size)
+      isIntact = file.unsaved
+        ? await download().then(() => part.size === file.bytes)
+        : (await part.digestAfter(download, file.bytes, context.signal)) === file.sha256
     } finally {
       part.close()
     }
-    if (commitIfIntact(file, path, part, context)) return
+    if (commitIfIntact(file, path, isIntact, context)) return
     context.advance(-part.size)
   }
   throw new NotSaved('the download failed twice: SHA-256 checksum mismatch')
@@ -152,8 +159,8 @@ async function fetchRest(file: Output, part: PartFile, context: FetchContext): P
   })
 }
 
-function commitIfIntact(file: Output, path: Buffer, part: PartFile, context: FetchContext): boolean {
-  if (file.unsaved ? part.size !== file.bytes : part.digest() !== file.sha256) {
+function commitIfIntact(file: Output, path: Buffer, isIntact: boolean, context: FetchContext): boolean {
+  if (!isIntact) {
     rmSync(path, { force: true })
     return false
   }

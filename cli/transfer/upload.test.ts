@@ -119,7 +119,7 @@ describe('uploading a directory', () => {
     expect((await upload()).text('train.py')).toBe('lr = 2')
   })
 
-  it('does not send the same data again when a failed upload is repeated', async () => {
+  it('does not send the same data again when a failed upload to an agent of version 0.3 is repeated', async () => {
     writeMany(60, MiB / 2)
     write({ 'weights.bin': noise(99, 33 * MiB) })
     agent().beforeAnswer = ({ id }) => {

@@ -39,6 +39,10 @@ export const limits = {
   uploadsPerUser: 8,
   /** Different blobs that one user uploads in 24 hours. A tree counts once more for every 16 blobs that it refers to. */
   uploadsPerDay: 10_000,
+  /** Blobs of at least this size are not counted there, because the storage quota limits their number. */
+  uncountedUploadBytes: 32 * MiB,
+  /** Large files that one user has partly sent to one agent. */
+  unfinishedUploadsPerUser: 32,
   /** A user's tasks with unsaved files. Further submissions are refused. */
   unsavedTasksPerUser: 1000,
   /** Files, directories and symlinks in a tree (uploaded code, a task's outputs, or a volume), and its manifest. */
@@ -47,9 +51,9 @@ export const limits = {
   /** Levels of directories in a tree, and characters in a path. */
   treeDepth: 4096,
   treePath: 32 * KiB,
-  /** The total size of the files of an uploaded tree, and the blobs that it refers to. */
+  /** The total size of the files of an uploaded tree, unless the storage quota is larger, and the blobs that it refers to. */
   treeBytes: 256 * 1024 * MiB,
-  treeBlobs: 8192,
+  treeBlobs: 32_768,
   /** Inputs of one experiment. */
   inputs: 256,
   /** The steps of a pipeline and the trials of a sweep. */

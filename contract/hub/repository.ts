@@ -45,6 +45,9 @@ export const offlineHint =
 const failed = (detail: string, hint = `Try again. ${offlineHint}`) =>
   new ProblemError('hub_failed', detail, { hint })
 
+export const wrongContent = ({ path }: HubFile): ProblemError =>
+  failed(`${path} does not have the size and checksum that the hub lists for it.`)
+
 /** Returns the SHA-256 of a large file. The hub hides it from users who have no access to a gated model. */
 export const sha256Of = ({ lfs }: HubFile): string | undefined => Sha256.safeParse(lfs?.oid).data
 
@@ -121,14 +124,22 @@ export class HubRepository {
   /** Yields a file, and continues after interruptions. It throws at the end if the size or digest is wrong. */
   async *download(commit: string, file: HubFile): AsyncGenerator<Buffer> {
     const hash = file.lfs ? createHash('sha256') : createHash('sha1').update(`blob ${file.size}\0`)
-    let at = 0
+    for await (const chunk of this.downloadFrom(commit, file, 0)) {
+      hash.update(chunk)
+      yield chunk
+    }
+    if (hash.digest('hex') !== (file.lfs?.oid ?? file.oid)) throw wrongContent(file)
+  }
+
+  /** Like `download`, but starts at an offset, and leaves checking the digest to the caller. */
+  async *downloadFrom(commit: string, file: HubFile, start: number): AsyncGenerator<Buffer> {
+    let at = start
     for (let failures = 0; at < file.size; failures++) {
       const before = at
       let problem = failed(`The download of ${file.path} was interrupted.`)
       try {
         for await (const chunk of this.read(commit, file, at)) {
           if ((at += chunk.length) > file.size) break
-          hash.update(chunk)
           yield chunk
         }
       } catch (error) {
@@ -140,8 +151,7 @@ export class HubRepository {
       if (problem.code !== 'hub_failed' || failures === mostFailures) throw problem
       await delay(retryDelay(failures, { first: this.#hub.retryMs }), undefined, { signal: this.#signal })
     }
-    if (at !== file.size || hash.digest('hex') !== (file.lfs?.oid ?? file.oid))
-      throw failed(`${file.path} does not have the size and checksum that the hub lists for it.`)
+    if (at !== file.size) throw wrongContent(file)
   }
 
   /** Yields a file from an offset, without retries or checks. */

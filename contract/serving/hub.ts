@@ -42,6 +42,10 @@ export type HubImport = z.output<typeof HubImport>
 export const HubProgress = z.object({
   bytes: z.int().describe('Bytes downloaded so far.'),
   total_bytes: z.int().describe('0 until the files have been listed.'),
+  replicated_bytes: z
+    .int()
+    .optional()
+    .describe('Bytes that have a second copy. Set once all files are downloaded.'),
   version: ModelVersion.nullable(),
 })
 export type HubProgress = z.output<typeof HubProgress>

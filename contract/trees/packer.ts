@@ -14,7 +14,10 @@ export class FileChanged extends Error {}
 export interface ContentSource<Entry> {
   /** Yields a file's content in pieces of `pieceBytes`; only the last is shorter. May throw FileChanged. */
   readonly read: (file: Entry, pieceBytes: number) => AsyncIterable<Uint8Array<ArrayBuffer>>
-  readonly createHash: () => { update(bytes: Uint8Array): unknown; digest(encoding: 'hex'): string }
+  readonly createHash: () => {
+    update(bytes: Uint8Array): unknown
+    digest(encoding: 'hex'): string | Promise<string>
+  }
 }
 
 export interface BlobContent {
@@ -23,13 +26,24 @@ export interface BlobContent {
   readonly bytes: number
 }
 
-/** Returns the least size in bytes of a tree's blobs. It grows with the tree, to stay below `limits.treeBlobs`. */
-export const smallestBlob = (treeBytes: number): number =>
-  Math.max(largestPackedFile, 2 ** Math.ceil(Math.log2((2 * treeBytes) / limits.treeBlobs)))
+/**
+ * Returns the least size in bytes of a tree's blobs. It grows with the tree, which has about 4,096 blobs at most until they
+ * reach 64 MiB, and always fewer than `limits.treeBlobs`.
+ */
+export function smallestBlob(treeBytes: number): number {
+  const preferred = Math.min(64 * MiB, treeBytes / 4096)
+  const needed = treeBytes / (limits.treeBlobs - 1024)
+  return 2 ** Math.ceil(Math.log2(Math.max(largestPackedFile, preferred, needed)))
+}
+
+/** Returns the size in bytes from which a file of a tree is a blob of its own. */
+export const smallestWholeFile = (treeBytes: number): number =>
+  Math.max(usualPackBytes, smallestBlob(treeBytes))
 
 /**
- * Cuts files into blobs. Whether a pack ends after a file depends on that file's path and size, not on the offset.
- * An edit therefore changes one pack and leaves the others as they were.
+ * Packs files into blobs. Whether a pack ends after a file depends on that file's path and size, not on the offset.
+ * An edit therefore changes one pack and leaves the others as they were. Large files, which only agents of version 0.3
+ * get this way, are cut into chunks.
  */
 export class Packer<Entry extends TreeEntry> {
   readonly #source: ContentSource<Entry>
@@ -52,7 +66,7 @@ export class Packer<Entry extends TreeEntry> {
   }
 
   /** Reads the files in order, and sets their `bytes`, `sha256` and `parts`. The parts are complete at the end. */
-  async *blobsOf(files: readonly Entry[]): AsyncGenerator<BlobContent> {
+  async *blobsOf(files: Iterable<Entry>): AsyncGenerator<BlobContent> {
     for (const file of files)
       for (let reads = 1; ; reads++)
         try {
@@ -76,7 +90,7 @@ export class Packer<Entry extends TreeEntry> {
       if (piece.length < pieceBytes) rest = piece
       else yield this.#chunk(piece, parts)
     }
-    const sha256 = hash.digest('hex')
+    const sha256 = await hash.digest('hex')
     const known = this.#known.get(sha256)
     Object.assign(file, { bytes, sha256, parts: known ?? parts })
     if (known) return this.#onReused(rest.length)
@@ -97,21 +111,21 @@ export class Packer<Entry extends TreeEntry> {
     return this.#pack.bytes >= chunkBytes - usualPackBytes || fractionOf(path) < bytes / usualPackBytes
   }
 
-  #chunk(piece: Uint8Array<ArrayBuffer>, parts: Part[]): BlobContent {
-    const sha256 = this.#digest([piece])
+  async #chunk(piece: Uint8Array<ArrayBuffer>, parts: Part[]): Promise<BlobContent> {
+    const sha256 = await this.#digest([piece])
     parts.push([sha256, 0, piece.length])
     return { sha256, pieces: [piece], bytes: piece.length }
   }
 
-  #closePack(): BlobContent {
+  async #closePack(): Promise<BlobContent> {
     const { pieces, parts, bytes } = this.#pack
     this.#pack = { pieces: [], parts: [], bytes: 0 }
-    const sha256 = this.#digest(pieces)
+    const sha256 = await this.#digest(pieces)
     for (const part of parts) part[0] = sha256
     return { sha256, pieces, bytes }
   }
 
-  #digest(pieces: readonly Uint8Array[]): string {
+  #digest(pieces: readonly Uint8Array[]): string | Promise<string> {
     const hash = this.#source.createHash()
     for (const piece of pieces) hash.update(piece)
     return hash.digest('hex')

@@ -1,32 +1,31 @@
 // Uploads a directory as a tree, for the CLI and the console. See docs/decisions/0016-trees.md.
 import pMap from 'p-map'
-import type { Client } from '../api/client.ts'
 import { limits } from '../api/limits.ts'
 import { failedWith, type ProblemCode, ProblemError } from '../api/problem.ts'
 import { retryDelay } from '../api/retry-delay.ts'
 import { formatBytes } from '../grammar/bytes.ts'
-import type { Tree, TreeEntry } from './entry.ts'
-import { type BlobContent, type ContentSource, Packer, smallestBlob } from './packer.ts'
+import { largestPackedFile, type Tree, type TreeEntry } from './entry.ts'
+import { findAgents, type LargeFileSource, sendLargeFiles, type UploadStage } from './large-files.ts'
+import { type BlobContent, type ContentSource, Packer, smallestBlob, smallestWholeFile } from './packer.ts'
 import { comparePaths, parentOf } from './path.ts'
 
 const parallelBlobs = 4
+/** Packs wait in memory, so fewer of the large ones are sent at a time. */
+const parallelBytes = 256 * 1024 ** 2
+const digestsPerRequest = 4096
 /** Every edit adds a small blob. With more than this many, their files are packed again. */
 const mostSmallBlobs = 64
 const passingProblems: readonly ProblemCode[] = ['busy', 'node_unreachable', 'limit_exceeded']
 
-export interface TreeUpload<Entry extends TreeEntry> extends ContentSource<Entry> {
-  readonly client: Client
+export interface TreeUpload<Entry extends TreeEntry> extends ContentSource<Entry>, LargeFileSource<Entry> {
   /** The entries, in any order. The upload sets `sha256` and `parts` of each file. A known `sha256` saves a read. */
   readonly entries: readonly Entry[]
   /** The files of an earlier upload. Their content is not sent again while the cluster has it. */
   readonly previous?: readonly Pick<TreeEntry, 'sha256' | 'parts'>[]
   /** Calls `blobs.create`, and reports the bytes sent so far. */
   readonly sendBlob: (blob: BlobContent, onSent: (bytes: number) => void) => Promise<unknown>
-  /** Reports the bytes that are done, of those that have to be read. */
-  readonly onProgress: (bytes: number, total: number) => void
-  /** Reports an error after which the upload tries again. */
-  readonly onRetry?: (problem: ProblemError) => void
-  readonly signal?: AbortSignal
+  /** Reports the bytes that are done: of all that have to be read while `sending`, and otherwise of one file. */
+  readonly onProgress: (bytes: number, total: number, stage: UploadStage) => void
 }
 
 /** Sends the content that the cluster lacks, then the manifest. Returns the tree and the content bytes sent. */
@@ -36,7 +35,7 @@ export async function uploadTree<Entry extends TreeEntry>(
   const { client, signal } = upload
   const entries = upload.entries.toSorted((a, b) => comparePaths(a.path, b.path))
   const files = entries.filter(({ type }) => type === 'file')
-  checkTreeSize(entries.length, bytesOf(files))
+  checkTreeSize(entries.length, 0)
   let sentBytes = 0
   for (let round = 1; ; round++) {
     sentBytes += await sendContent(upload, files, round === 1 ? (upload.previous ?? []) : files)
@@ -55,12 +54,11 @@ export async function uploadTree<Entry extends TreeEntry>(
 }
 
 /** Throws ProblemError `too_large` if a tree would exceed a limit. */
-export function checkTreeSize(entries: number, bytes: number): void {
-  if (entries <= limits.treeEntries && bytes <= limits.treeBytes) return
-  const most =
-    bytes > limits.treeBytes ? formatBytes(limits.treeBytes) : `${limits.treeEntries} files and directories`
+export function checkTreeSize(entries: number, bytes: number, maxBytes: number = limits.treeBytes): void {
+  if (entries <= limits.treeEntries && bytes <= maxBytes) return
+  const most = bytes > maxBytes ? formatBytes(maxBytes) : `${limits.treeEntries} files and directories`
   throw new ProblemError('too_large', `The directory is too large to upload (limit: ${most}).`, {
-    hint: 'List data and results in .submarineignore (same syntax as .gitignore).',
+    hint: `List data and results in .submarineignore (same syntax as .gitignore)${bytes > maxBytes ? ', or ask an admin to raise your storage quota' : ''}.`,
   })
 }
 
@@ -71,13 +69,21 @@ async function sendContent<Entry extends TreeEntry>(
   files: readonly Entry[],
   previous: NonNullable<TreeUpload<Entry>['previous']>,
 ): Promise<number> {
-  const smallest = smallestBlob(bytesOf(files))
+  const treeBytes = bytesOf(files)
+  const smallest = smallestBlob(treeBytes)
   const known = await reusableContent(upload, previous, smallest)
   for (const file of files) file.parts = known.get(file.sha256 ?? '')
   const pending = files.filter(({ parts }) => !parts)
+  const wholeFrom = smallestWholeFile(treeBytes)
+  const needsAgents = treeBytes > limits.treeBytes || pending.some(({ bytes }) => bytes >= wholeFrom)
+  const agents = needsAgents ? await findAgents(upload) : []
+  checkTreeSize(0, treeBytes, agents[0]?.max_tree_bytes)
+  const isWhole = ({ bytes }: Entry) => agents.length > 0 && bytes >= wholeFrom
+  const whole = pending.filter(isWhole)
+  const packed = pending.filter((file) => !isWhole(file))
   const total = bytesOf(pending)
   let [done, sent] = [0, 0]
-  const advance = (bytes: number) => upload.onProgress(Math.min((done += bytes), total), total)
+  const advance = (bytes: number) => upload.onProgress(Math.min((done += bytes), total), total, 'sending')
   const send = async (blob: BlobContent) => {
     const { sha256, bytes } = blob
     let counted = 0
@@ -92,10 +98,10 @@ async function sendContent<Entry extends TreeEntry>(
     onSent(bytes)
   }
   advance(0)
-  await pMap(new Packer(upload, known, smallest, advance).blobsOf(pending), send, {
-    concurrency: parallelBlobs,
+  await pMap(new Packer(upload, known, smallest, advance).blobsOf(packed), send, {
+    concurrency: Math.min(parallelBlobs, Math.ceil(parallelBytes / smallest)),
   })
-  return sent
+  return sent + (await sendLargeFiles(upload, agents, whole, { onSent: advance, onWait: upload.onProgress }))
 }
 
 /** Returns the parts of earlier files by digest, without those in expired blobs or in too many small ones. */
@@ -119,9 +125,12 @@ async function missingOf(
   { client, signal }: Pick<TreeUpload<TreeEntry>, 'client' | 'signal'>,
   sha256s: string[],
 ): Promise<Set<string>> {
-  if (sha256s.length === 0) return new Set()
-  const missing = await client.call('blobs.missing', { body: { sha256s }, ...(signal ? { signal } : {}) })
-  return new Set(missing.sha256s)
+  const missing = new Set<string>()
+  for (let at = 0; at < sha256s.length; at += digestsPerRequest) {
+    const body = { sha256s: sha256s.slice(at, at + digestsPerRequest) }
+    for (const sha256 of (await client.call('blobs.missing', { body, signal })).sha256s) missing.add(sha256)
+  }
+  return missing
 }
 
 async function retrying<T>(
@@ -148,7 +157,8 @@ export function* manifestLines(sorted: readonly TreeEntry[]): Generator<string> 
     const parent = parentOf(path)
     if (!directories.has(parent)) add({ path: parent, type: 'directory', mode: 0o755, mtime_us, bytes: 0 })
     if (type === 'directory') directories.add(path)
-    const content = parts?.length ? parts : undefined
+    const isWhole = bytes > largestPackedFile && parts?.[0]?.[0] === sha256
+    const content = parts?.length && !isWhole ? parts : undefined
     text += `${JSON.stringify({ path, type, mode, mtime_us, bytes, sha256, target, parts: content })}\n`
   }
   for (const entry of sorted) {

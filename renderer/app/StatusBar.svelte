@@ -2,6 +2,7 @@
   import Crown from '@lucide/svelte/icons/crown'
   import { gpuFault } from '../../contract/cluster/gpu-use.ts'
   import { connections, t } from '../messages/app.ts'
+  import { t as ui } from '../messages/ui.ts'
   import { getConsole } from './context.ts'
   import { href } from './routes.ts'
   import ProgressItem from './ProgressItem.svelte'
@@ -35,13 +36,17 @@
     </span>
   {/if}
   <span class="space"></span>
-  {#each uploads.items as { name, sent, size, stop } (stop)}
+  {#each uploads.items as { name, sent, size, wait, stop } (stop)}
     <ProgressItem
       label={t.uploading(name)}
       {name}
       done={sent}
       of={size}
-      note={sent < size ? `${Math.floor((100 * sent) / size)} %` : t.storing}
+      note={wait
+        ? `${ui[wait.stage]} ${Math.floor((100 * wait.bytes) / wait.total)} %`
+        : sent < size
+          ? `${Math.floor((100 * sent) / size)} %`
+          : t.storing}
       stopLabel={t.cancelUpload(name)}
       {stop}
     />

@@ -4,6 +4,7 @@
   import { getConsole } from '../app/context.ts'
   import { t as code } from '../messages/new-experiment.ts'
   import { t } from '../messages/resources.ts'
+  import { t as ui } from '../messages/ui.ts'
   import { folderOf, type PickedEntry } from '../pages/experiments/folder.ts'
   import { uploadCode } from '../pages/experiments/upload-code.ts'
   import Field from '../ui/Field.svelte'
@@ -55,4 +56,6 @@
 </Field>
 <label><input type="checkbox" bind:checked={isDirectory} />{t.pickDirectory}</label>
 {#if isCode && isDirectory && !inDesktop()}<p class="muted">{code.outerRules}</p>{/if}
-{#if running}<Progress sent={running.sent} size={running.size} />{/if}
+{#if running?.wait}
+  <Progress label={ui[running.wait.stage]} sent={running.wait.bytes} size={running.wait.total} />
+{:else if running}<Progress sent={running.sent} size={running.size} />{/if}

@@ -21,6 +21,8 @@ export const t = texts({
 
   file: ['File', '文件'],
   import: ['Import', '导入'],
+  verifying: ['Verifying', '正在校验'],
+  replicating: ['Storing a second copy', '正在保存第二个副本'],
   uploaded: ['Uploaded', '已上传'],
   storing: ['Uploaded. Replicating to a second node…', '已上传，正在复制到第二个节点…'],
   sentOf: [(part: string, whole: string) => `${part} of ${whole}`, (part, whole) => `${part} / ${whole}`],

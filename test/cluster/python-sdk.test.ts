@@ -330,7 +330,7 @@ describe('the Python SDK', needs.python, () => {
         expect(code).toEqual(await uploadDirectory(terminal, connection, listing))
         return sent
       }
-      expect((await uploadWithBoth('tree')).length).toBeGreaterThan(3)
+      expect((await uploadWithBoth('tree')).length).toBeGreaterThan(1)
       expect(await uploadWithBoth('tree')).toEqual([])
       await writeFile(path.join(lab.folder, 'tree/a/b'), '12345')
       expect(await uploadWithBoth('tree')).toEqual([5])

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { Readable } from 'node:stream'
@@ -10,12 +9,13 @@ import {
   type Tree,
   type TreeEntry,
 } from '../../../contract/index.ts'
-import { Packer, smallestBlob } from '../../../contract/trees/packer.ts'
+import { Packer, smallestBlob, smallestWholeFile } from '../../../contract/trees/packer.ts'
 import { comparePaths, decodeName } from '../../../contract/trees/path.ts'
 import { checkTreeSize, manifestLines } from '../../../contract/trees/upload.ts'
 import { checkStorage } from '../../state/rules/storage.ts'
+import { StreamDigest } from '../../store/blobs/stream-digest.ts'
 import { listTree } from '../../store/trees/walk.ts'
-import { createBlobs } from '../blobs.ts'
+import { createBlobs, maxTreeBytes } from '../blobs.ts'
 import type { ServiceDeps } from '../context.ts'
 
 /** Stores files as an upload of the actor, with the same limits and quota. Throws ProblemError. */
@@ -29,21 +29,40 @@ export async function storeTree(
   const sorted = entries.toSorted((a, b) => comparePaths(a.path, b.path))
   const files = sorted.filter(({ type }) => type === 'file')
   const total = files.reduce((sum, { bytes }) => sum + bytes, 0)
-  checkTreeSize(entries.length, total)
+  checkTreeSize(entries.length, total, maxTreeBytes(deps, actor))
   if (actor.kind === 'user') checkStorage(deps.cluster.state(), actor.name, total)
   const source = {
     read: (file: TreeEntry, size: number) => inPieces(read({ ...file }), size),
-    createHash: () => createHash('sha256'),
+    createHash,
+  }
+  const wholeFrom = smallestWholeFile(total)
+  for (const file of files.filter(({ bytes }) => bytes >= wholeFrom)) {
+    const body = Readable.from(read({ ...file }), { objectMode: false })
+    const { sha256, bytes } = await uploads
+      .create(actor, body, { bytes: file.bytes })
+      .finally(() => body.destroy())
+    Object.assign(file, { sha256, bytes, parts: undefined })
   }
   for await (const { pieces, ...blob } of new Packer(
     source,
     new Map(),
     smallestBlob(total),
     () => undefined,
-  ).blobsOf(files))
+  ).blobsOf(files.filter(({ bytes }) => bytes < wholeFrom)))
     if ((await uploads.missing(actor, [blob.sha256])).length)
       await uploads.create(actor, Readable.from(pieces, { objectMode: false }), blob)
   return uploads.createTree(actor, Readable.from(manifestLines(sorted), { objectMode: false }))
+}
+
+/** The packer holds the pieces in memory anyway, so they can wait for a worker thread. */
+function createHash() {
+  const pieces: Uint8Array[] = []
+  async function digest() {
+    using hash = new StreamDigest()
+    for (const piece of pieces) await hash.update(piece)
+    return await hash.digest()
+  }
+  return { update: (piece: Uint8Array) => pieces.push(piece), digest }
 }
 
 /** Stores a directory that no process can change any more. `mtime_us` replaces the times of its files. */

@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import type { ReadEntry } from 'tar'
 import type { Blobs } from '../../store/store.ts'
 import { isUnreadable, readTar } from '../../store/tar.ts'
+import { StreamDigest } from '../../store/blobs/stream-digest.ts'
 import { tooLarge } from '../blobs.ts'
 import { decompressed, notAnArchive } from './decompress.ts'
 
@@ -44,7 +44,7 @@ export async function storeArchive(
   { sha256, recognize }: ArchiveOptions = {},
 ): Promise<Stored> {
   const taker = new EntryTaker(blobs, most, recognize)
-  const hash = sha256 === undefined ? undefined : createHash('sha256')
+  using hash = sha256 === undefined ? undefined : new StreamDigest()
   source.on('error', () => undefined)
   const plain = Readable.from(
     decompressed(source, (chunk) => hash?.update(chunk)),
@@ -57,7 +57,7 @@ export async function storeArchive(
   } finally {
     plain.destroy()
   }
-  const actual = hash?.digest('hex')
+  const actual = await hash?.digest()
   if (actual !== sha256) throw notAnArchive(`its SHA-256 is ${actual}, expected ${sha256}`)
   const { files, links } = taker
   return { size: files.size, get: (at) => files.get(resolved(at, links)) }

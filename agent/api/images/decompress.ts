@@ -35,17 +35,17 @@ export const notAnArchive = (why: string): ProblemError =>
  */
 export async function* decompressed(
   source: Readable,
-  seen: (chunk: Buffer) => void = () => undefined,
+  seen: (chunk: Buffer) => Promise<void> | undefined = () => undefined,
 ): AsyncGenerator<Buffer> {
   const chunks = source.iterator({ destroyOnReturn: false }) as AsyncGenerator<Buffer>
   let head = Buffer.alloc(0)
   for (let next; head.length < 6 && !(next = await chunks.next()).done;)
     head = Buffer.concat([head, next.value])
   async function* raw() {
-    seen(head)
+    await seen(head)
     yield head
     for await (const chunk of chunks) {
-      seen(chunk)
+      await seen(chunk)
       yield chunk
     }
   }

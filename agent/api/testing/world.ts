@@ -66,6 +66,7 @@ export interface Report extends Partial<Inventory> {
 
 /** A cluster of test doubles with an admin user, for service and HTTP tests. */
 export class World {
+  readonly partialUploadDirectory = path.join(os.tmpdir(), `uploads-${crypto.randomUUID()}`)
   readonly uploadDirectory = path.join(os.tmpdir(), `image-uploads-${crypto.randomUUID()}`)
   readonly log = new LogDouble()
   readonly blobs: BlobsDouble
@@ -168,6 +169,7 @@ export class World {
         language: 'node',
         archive: Readable.from([savedArchive([{ layers: [layerOf('node')] }])]),
       }),
+      partialUploadDirectory: this.partialUploadDirectory,
       uploadDirectory: this.uploadDirectory,
       version: '0.1.0',
       demo: false,
@@ -350,6 +352,7 @@ export class World {
 
   async close(): Promise<void> {
     await this.log.close()
+    await rm(this.partialUploadDirectory, { recursive: true, force: true })
     await rm(this.uploadDirectory, { recursive: true, force: true })
   }
 }

@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http'
 import { Readable } from 'node:stream'
 import { z } from 'zod'
 import { type Actor, limits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
@@ -89,8 +90,13 @@ export class RunFiles {
   }
 
   /** Resolves when the file is on two nodes, or for a task in an outage on one. It counts against the storage quota of the run's owner. */
-  async upload(actor: Actor, ref: string, path: string, body: Readable): Promise<void> {
-    const { cluster, blobs, space, now = Date.now, maxUpload = 64 * 1024 ** 3 } = this.#deps
+  async upload(
+    actor: Actor,
+    ref: string,
+    path: string,
+    body: Readable & { headers?: IncomingHttpHeaders },
+  ): Promise<void> {
+    const { cluster, blobs, space, now = Date.now, maxUpload = Infinity } = this.#deps
     const caller = this.#runs.writer(actor)
     const { id, owner, project, start_time, end_time } = await this.#runs.find(caller, ref, 'write')
     // A running job must not lose its results because of other users' data.
@@ -100,7 +106,11 @@ export class RunFiles {
     const store = async () => {
       this.#incoming.add(incoming)
       await waitForSpace(space, spacePatienceMs)
-      const { sha256, bytes } = await blobs.put(limited(body, maxUpload, await this.#quotaCheck(incoming)))
+      const announced = Number(body.headers?.['content-length'] ?? 0)
+      const checkQuota = await this.#quotaCheck(incoming)
+      if (announced) checkQuota(announced)
+      space.check(1, announced)
+      const { sha256, bytes } = await blobs.put(limited(body, maxUpload, checkQuota))
       const copy = spooledSender(this.#deps, caller) ? copiedIfPossible : copied
       const holders = await copy(this.#deps, sha256, bytes, id)
       if (now() - (end_time ?? start_time) > lateMs)

@@ -5,6 +5,8 @@ import type { InputOf } from '../../../contract/kinds/index.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { KeyRing } from '../../pki/crypto/key-ring.ts'
+import { liveItems } from '../../state/replicated-content.ts'
+import { storageParts } from '../../state/rules/storage.ts'
 import { openForTask } from '../../state/secret-access.ts'
 import { credentialsFor, loginFor } from '../../state/storages.ts'
 import { admin, World } from '../../api/testing/world.ts'
@@ -172,6 +174,24 @@ describe('datasets', () => {
       source: { kind: 'run', experiment: id, datasets: ['ana/raw@1'] },
     })
     expect(await services.datasets.lineage(ana, 'raw', 'strong')).toMatchObject({ models: ['ana/fitted@1'] })
+  })
+
+  test('a dataset shares the blobs of outputs, outlives them, and is not granted by its manifest', async () => {
+    for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
+    const { id } = await submit(ana, {})
+    world.run(id)
+    world.finish(`${id}-worker-0`, { artifacts: world.keep({ 'd/a': 'a'.repeat(5000), 'd/b': 'b' }) })
+    const put = vi.spyOn(world.blobs, 'put')
+    const { upload = '' } = await services.datasets.put(ana, 'clean', { from: { experiment: id, path: 'd' } })
+    expect(put.mock.settledResults).toMatchObject([{ value: { sha256: upload } }])
+    await services.experiments.delete(ana, id)
+    expect([...liveItems(world.log.state, 'tree')]).toMatchObject([{ sha256: upload, category: 'datasets' }])
+    expect(storageParts(world.log.state, 'ana').uploads).toBeGreaterThan(5001)
+    expect(String(await (await (await services.datasets.download(ana, 'clean', 'b')).open()).toArray())).toBe(
+      'b',
+    )
+    await expect(services.blobs.create(ben, world.blobs.read(upload), {})).rejects.toThrow('in use')
+    await expect(services.datasets.put(ben, 'stolen', { upload })).rejects.toThrow('not found')
   })
 
   test('shows the source and consumers of a dataset, but hides private experiments', async () => {

@@ -23,7 +23,6 @@ import { authorize, authorizeOwn, mayRead, workloadTarget } from '../../api/acce
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { isOwnTree } from '../../api/data/downloads.ts'
-import { storeTree } from '../../api/data/store-tree.ts'
 import { findResource, findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
 import { type Download, fileDownload, pageOfTree } from '../../api/tree-files.ts'
 import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
@@ -36,7 +35,7 @@ import type { ResourceRow } from '../../state/state.ts'
 import { readableStorage, storageFor } from '../../state/storages.ts'
 import { uploadedTree } from '../../state/uploads.ts'
 import { TreeView } from '../../store/trees/view.ts'
-import { subtree } from '../model/register.ts'
+import { treeFromOutputs } from './from-outputs.ts'
 
 type Spec = SpecOf<'dataset'>
 const mostExperiments = 200
@@ -44,7 +43,7 @@ const mostExperiments = 200
 /** Reads and writes datasets. `ref` is `[OWNER/]NAME[@VERSION]`. */
 export class DatasetService extends ResourceService<'dataset'> {
   readonly #deps: ServiceDeps
-  readonly #copies = new UserSlots(1, 'copies of outputs in progress on one agent', 8)
+  readonly #registrations = new UserSlots(1, 'registrations of outputs in progress on one agent', 8)
   readonly #buffered = new UserSlots(
     limits.previewBytesPerUser,
     'bytes of dataset downloads open on one agent',
@@ -151,7 +150,7 @@ export class DatasetService extends ResourceService<'dataset'> {
     const location = url
       ? this.#onStorage(actor, url, storage)
       : from
-        ? await this.#copies.run(actor, () => this.#copied(actor, from))
+        ? await this.#registrations.run(actor, () => this.#fromOutputs(actor, from))
         : upload
           ? await this.#uploaded(actor, upload)
           : before?.spec
@@ -173,14 +172,13 @@ export class DatasetService extends ResourceService<'dataset'> {
     return { upload, bytes: this.#deps.cluster.state().blobs.get(upload)?.tree?.bytes }
   }
 
-  /** The files are copied, so that the dataset outlives the experiment. */
-  async #copied(actor: Actor, from: NonNullable<DatasetInput['from']>): Promise<Partial<Spec>> {
+  async #fromOutputs(actor: Actor, from: NonNullable<DatasetInput['from']>): Promise<Partial<Spec>> {
     const refuse = (text: string) =>
       new ProblemError('not_found', `${text.replace(/^e/, 'E').slice(0, 400)}.`, { hint: outputsHint })
-    const { row, view, path } = await findOutput(this.#deps, actor, from, refuse)
+    const output = await findOutput(this.#deps, actor, from, refuse)
+    const { row } = output
     authorize(actor, 'experiment:read', workloadTarget(row))
-    const entries = await Array.fromAsync(subtree(view, path))
-    const { sha256, bytes } = await storeTree(this.#deps, actor, entries, (file) => view.content.read(file))
+    const { sha256, bytes } = await treeFromOutputs(this.#deps, actor, output)
     return { upload: sha256, bytes, source: { experiment: row.id, name: row.name, path: from.path ?? null } }
   }
 

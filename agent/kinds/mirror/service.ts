@@ -90,7 +90,11 @@ export class MirrorService {
         hint: 'Finish the upgrade first.',
       })
     const tree = state.blobs.get(upload)?.tree
-    if (!tree || ![upload, ...tree.blobs].every((blob) => hasUploaded(state, actor, blob)))
+    if (
+      !tree ||
+      tree.from_outputs ||
+      ![upload, ...tree.blobs].every((blob) => hasUploaded(state, actor, blob))
+    )
       throw new ProblemError('not_found', `Tree ${upload} not found among your uploads.`, {
         hint: 'Unused uploads are deleted after a day. Import the content again.',
       })

@@ -136,7 +136,8 @@ export async function* subtree(view: TreeView, path: string): AsyncGenerator<Tre
   }
 }
 
-async function sizeOf({ blobs }: ServiceDeps, blob: string, { tree }: TreeView): Promise<number> {
+/** Returns the size of one of a tree's blobs, in bytes. */
+export async function sizeOf({ blobs }: ServiceDeps, blob: string, { tree }: TreeView): Promise<number> {
   const { bytes, body } = await blobs.open(blob, tree.holders, { start: 0, end: 0 })
   await buffer(body)
   return bytes

@@ -287,7 +287,14 @@ export interface BlobRow extends Versioned {
   /** The user who is charged for it after every uploader has released it. This grants no access. */
   readonly heir?: string
   /** Set if the blob is a valid manifest: the total size of its files, and the uploads that hold their content. */
-  readonly tree?: { readonly bytes: number; readonly blobs: readonly string[] }
+  readonly tree?: {
+    readonly bytes: number
+    readonly blobs: readonly string[]
+    /** Set if the content is in blobs that a task saved. `blobs` is then empty, and the row's size and holders cover them. */
+    readonly from_outputs?: true
+  }
+  /** The uploader's digest of a sample of the content. It only tells a client whether hashing a file is worthwhile. */
+  readonly fingerprint?: string
 }
 
 /** The result that a repeated POST returns. The key is `user:idempotency-key`. */

@@ -1,23 +1,30 @@
 import { invalidSpecField, ProblemError } from '../../../contract/index.ts'
 import type { CommandOf } from '../commands.ts'
+import { isOnStorage } from '../output-storage.ts'
 import { isReferenced } from '../references.ts'
 import type { BlobRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { withFiles } from './attempts.ts'
 import { checkStorage } from './storage.ts'
 import { manifestOf } from './upgrade.ts'
 
 /** Registers an upload, or adds replicas to a known one. */
 export function create(
   tx: Transaction,
-  { sha256, bytes, holders, by, tree }: CommandOf<'blob.create'>,
+  { sha256, bytes, holders, by, tree, fingerprint, outputs }: CommandOf<'blob.create'>,
 ): void {
   const expired = tree?.blobs.find((part) => !tx.get('blobs', part))
   if (expired)
     throw new ProblemError('not_found', `Blob ${expired} has expired.`, { hint: 'Upload it again.' })
   const row = tx.get('blobs', sha256)
+  // Uploading the manifest of such a tree must not give access to its files.
+  if (row && row.tree?.from_outputs !== tree?.from_outputs)
+    throw new ProblemError('conflict', `Blob ${sha256} is in use for another purpose.`)
+  if (outputs) checkOnNodes(tx, outputs)
   if (by?.startsWith('user:') && !row?.uploaders?.includes(by))
     checkStorage(tx.state, by.slice('user:'.length), bytes)
   const known = row?.holders ?? []
+  const sample = row?.fingerprint ?? fingerprint
   tx.put('blobs', sha256, {
     bytes,
     holders: [...known, ...holders.filter((node) => !known.includes(node))],
@@ -27,7 +34,21 @@ export function create(
     ...uploadersOf(row, by),
     ...(by === undefined && row?.heir !== undefined && { heir: row.heir }),
     ...(tree ? { tree } : row?.tree && { tree: row.tree }),
+    ...(sample && { fingerprint: sample }),
   })
+}
+
+function checkOnNodes(tx: Transaction, outputs: { task: string; sha256: string }): void {
+  const task = tx.get('tasks', outputs.task)
+  const saved = task && withFiles(task).artifacts
+  if (![saved, saved?.previous].some((tree) => tree?.sha256 === outputs.sha256 && !isOnStorage(tree)))
+    throw new ProblemError(
+      'conflict',
+      "The experiment's outputs have just been replaced, moved or deleted.",
+      {
+        hint: 'Try again.',
+      },
+    )
 }
 
 /** Marks an upload as used. Throws ProblemError `invalid_spec` if it does not exist. */

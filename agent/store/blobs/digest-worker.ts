@@ -18,6 +18,10 @@ export class FileHasher {
     return at
   }
 
+  add(data: Uint8Array): void {
+    this.#hash.update(Buffer.from(data.buffer, data.byteOffset, data.length))
+  }
+
   result() {
     return this.#hash.result()
   }

@@ -14,7 +14,7 @@ export interface DigestOptions {
 }
 
 export const digestThreads = Math.min(4, availableParallelism())
-const threads = new ThreadPool<FileHasher>(shippedFiles.digestWorker, digestThreads)
+export const threads = new ThreadPool<FileHasher>(shippedFiles.digestWorker, digestThreads)
 /** Files take turns on a thread in steps of this size. */
 const stepBytes = 16 * 1024 ** 2
 

@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import { existsSync, renameSync, rmSync, statSync, unlinkSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
@@ -6,6 +6,7 @@ import type { Readable } from 'node:stream'
 import { ProblemError } from '../../../contract/index.ts'
 import { BlockSums, Damaged, Digester, fileReader } from './block-sums.ts'
 import { diskProblem, hasCode, readBlocks, SparseWriter, syncFolder, whenAbsent } from '../disk.ts'
+import { StreamDigest } from './stream-digest.ts'
 import { streamOf } from '../peer-io.ts'
 import type { Space, Stored } from '../store.ts'
 import { digestFile, type DigestOptions, FileDigest, verifyFile } from './file-digest.ts'
@@ -36,14 +37,14 @@ export interface HeldBlob extends Use {
  * complete.
  */
 export async function* proven(sha256: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const hash = createHash('sha256')
+  using hash = new StreamDigest()
   let held: Buffer | undefined
   for await (const chunk of chunks) {
-    hash.update(chunk)
+    await hash.update(chunk)
     if (held) yield held
     held = chunk
   }
-  if (hash.digest('hex') !== sha256) throw new Damaged(`File ${sha256}`)
+  if ((await hash.digest()) !== sha256) throw new Damaged(`File ${sha256}`)
   if (held) yield held
 }
 

@@ -1,6 +1,6 @@
 import { setImmediate as immediate } from 'node:timers/promises'
 import { parseJson } from '../../../contract/grammar/json.ts'
-import { fieldErrors, formatBytes, limits, ProblemError } from '../../../contract/index.ts'
+import { fieldErrors, limits, ProblemError } from '../../../contract/index.ts'
 import { partsOf, UploadedEntry } from '../../../contract/trees/entry.ts'
 import { comparePaths, decodeName, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { checkJsonSize } from '../../../contract/api/untrusted-json.ts'
@@ -33,10 +33,10 @@ export async function validateManifest(chunks: AsyncIterable<Buffer>): Promise<V
       for (const [blob, offset, length] of partsOf(entry))
         tree.blobs.set(blob, Math.max(tree.blobs.get(blob) ?? 0, offset + length))
     }
-    if (count > limits.treeEntries || tree.bytes > limits.treeBytes || tree.blobs.size > limits.treeBlobs)
+    if (count > limits.treeEntries || tree.blobs.size > limits.treeBlobs)
       throw new ProblemError(
         'too_large',
-        `An upload can have at most ${limits.treeEntries} files, ${formatBytes(limits.treeBytes)} and ${limits.treeBlobs} blobs.`,
+        `An upload can have at most ${limits.treeEntries} files and ${limits.treeBlobs} blobs.`,
         { hint: 'List data in .submarineignore, and give it to the task with --mount or --volume.' },
       )
     await immediate()

@@ -175,8 +175,8 @@ function readVerbs(group: Command, tool: Tool): void {
     'Download a file of a dataset',
     ['<path>', 'File'],
     ({ client }, params, at = '', options: CommonOptions & { to?: string }) =>
-      downloadTo(tool, options, { name: at, isFile: true }, () =>
-        client.raw('datasets.download', { params, query: { path: at } }),
+      downloadTo(tool, options, { name: at, isFile: true }, (input) =>
+        client.raw('datasets.download', { ...input, params, query: { path: at } }),
       ),
   ).option('--to <file>', 'Local file to create (default: the same name in the working directory)')
   verb(group, 'lineage', 'Show where a dataset came from, and what was made from it')

@@ -106,7 +106,9 @@ function downloadVerb(group: Command, tool: Tool): void {
           query: { ...request.query, page_size: 1 },
         })
         const what = { name: at ?? volume, isFile: !!at && items[0]?.path === at }
-        await downloadTo(tool, options, what, () => client.raw('volumes.download', request))
+        await downloadTo(tool, options, what, (input) =>
+          client.raw('volumes.download', { ...request, ...input }),
+        )
         if (options.conflict === undefined) await noteAge(tool, connection, volume)
       }),
     )

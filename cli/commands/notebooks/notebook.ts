@@ -130,8 +130,8 @@ function readVerbs(group: Command, tool: Tool): void {
     .option('--to <file>', 'File to create (default: NAME.ipynb)')
     .action((notebook: string, options: CommonOptions & { to?: string }) =>
       connected(tool, options, ({ client }) =>
-        downloadTo(tool, options, { name: notebookFileOf(notebook), isFile: true }, () =>
-          client.raw('notebooks.content', { params: { notebook } }),
+        downloadTo(tool, options, { name: notebookFileOf(notebook), isFile: true }, (input) =>
+          client.raw('notebooks.content', { ...input, params: { notebook } }),
         ),
       ),
     )

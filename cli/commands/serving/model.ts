@@ -267,8 +267,8 @@ function fileVerbs(group: Command, tool: Tool): void {
         const [params, path] = [splitModelRef(ref), trimmed(given)]
         const { items } = await client.call('models.files', { params, query: { path, page_size: 1 } })
         const what = { name: path ?? params.model, isFile: !!path && items[0]?.path === path }
-        await downloadTo(tool, options, what, () =>
-          client.raw('models.download', { params, query: { path } }),
+        await downloadTo(tool, options, what, (input) =>
+          client.raw('models.download', { ...input, params, query: { path } }),
         )
       }),
     )

@@ -40,8 +40,7 @@ export async function registerModel(
   const { error } = ModelVersionFields.safeParse(fields)
   if (error) throw new ProblemError('invalid_request', undefined, { errors: fieldErrors(error, []) })
   const { terminal, connection } = context
-  if (from.startsWith('hf://'))
-    return importFromHub(terminal, connection.client, name, { ...fields, source: from })
+  if (from.startsWith('hf://')) return importFromHub(terminal, connection, name, { ...fields, source: from })
   const local = path.resolve(terminal.cwd, from)
   const source = isLocalPath(from) ? await uploaded(context, local) : outputOf(from)
   return connection.client

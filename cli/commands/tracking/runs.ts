@@ -1,4 +1,4 @@
-import { mkdir, rename, writeFile } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import type { Command } from 'commander'
 import type { Client } from '../../../contract/api/client.ts'
@@ -11,6 +11,7 @@ import { describeRun, keyOf, runTable } from '../../output/runs.ts'
 import { type Column, plain, table } from '../../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { windowsName } from '../../transfer/destination.ts'
+import { downloadFile } from '../../transfer/download-file.ts'
 import { describeArguments } from '../help/help.ts'
 import { integerOption, repeated } from '../options.ts'
 import { collect } from '../pages.ts'
@@ -141,20 +142,21 @@ function addFiles(runs: Command, tool: Tool): void {
         const page = await list(client, run)
         for (const [at, file] of page.items.entries()) {
           terminal.err(`Downloading ${plain(file.path)} (${at + 1} of ${page.items.length})\n`)
-          await saveFile(client, run, file.path, path.resolve(terminal.cwd, to))
+          const target = await createParents(file.path, path.resolve(terminal.cwd, to))
+          await downloadFile(terminal, target, (input) =>
+            client.raw('runs.download', { ...input, params: { run }, query: { path: file.path } }),
+          )
         }
         print(terminal, options.output, page, () => `Saved ${counted(page.items.length, 'file')} in ${to}.\n`)
       }),
     )
 }
 
-async function saveFile(client: Client, run: string, file: string, directory: string): Promise<void> {
+/** Returns the local path of a run's file. */
+async function createParents(file: string, directory: string): Promise<string> {
   if (!isInside(file)) throw new Error(`Cannot save ${plain(file)}: the path leaves the directory.`)
   const names = file.split('/').map((name) => (process.platform === 'win32' ? windowsName(name) : name))
   const target = path.join(directory, ...names)
-  const partial = path.join(path.dirname(target), `.${crypto.randomUUID()}.part`)
-  const { body } = await client.raw('runs.download', { params: { run }, query: { path: file } })
   await mkdir(path.dirname(target), { recursive: true })
-  await writeFile(partial, body ?? '')
-  await rename(partial, target)
+  return target
 }

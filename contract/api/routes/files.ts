@@ -4,6 +4,7 @@ import { Tree } from '../../trees/entry.ts'
 import { limits } from '../limits.ts'
 import { Artifact, Blob, Experiment } from '../objects.ts'
 import { page, pageOf, type Route } from '../route.ts'
+import { UnfinishedUploads, UploadRequest, UploadStatus } from '../uploads.ts'
 
 const task = z.string().max(200)
 const attempt = z.coerce.number().int().min(1).max(1_000_000_000).optional()
@@ -45,5 +46,8 @@ export const fileRoutes = {
 
   'blobs.create': { method: 'POST', path: '/blobs', summary: 'Upload a blob, such as a part of a tree or a tar archive of code; returns when it is stored on two nodes', access: 'blob:create', upload: 'bytes', query: z.object({ sha256: Sha256.optional().describe('Expected digest. The upload is rejected if it does not match.') }), status: 201, reply: Blob, problems: ['storage_quota_exceeded', 'too_large', 'disk_low', 'busy', 'node_unreachable'] },
   'blobs.missing': { method: 'POST', path: '/blobs/missing', summary: 'Return the blobs, among the given ones, that you have not uploaded', access: 'blob:create', body: Digests, status: 200, reply: Digests, problems: [] },
+  'uploads.list': { method: 'GET', path: '/uploads', summary: 'List your unfinished uploads on this agent', access: 'blob:create', status: 200, reply: UnfinishedUploads, problems: [] },
+  'uploads.advance': { method: 'POST', path: '/uploads/{upload}', summary: 'Start, resume or finish the upload of a large blob on this agent; choose an ID, and repeat the request until the state is `stored`', access: 'blob:create', body: UploadRequest, status: 200, reply: UploadStatus, problems: ['storage_quota_exceeded', 'conflict', 'disk_low', 'busy', 'node_unreachable', 'outcome_unknown'] },
+  'uploads.write': { method: 'PUT', path: '/uploads/{upload}', summary: 'Send a part of a started upload; bytes that the agent has, or that would leave a gap, are ignored', access: 'blob:create', upload: 'bytes', query: z.object({ offset: z.coerce.number().int().min(0).default(0) }), status: 200, reply: z.object({ received: z.int() }), problems: ['too_large', 'disk_low', 'busy'] },
   'trees.create': { method: 'POST', path: '/trees', summary: 'Create a tree from a manifest (JSON lines) whose blobs you have uploaded', access: 'blob:create', upload: 'bytes', status: 201, reply: Tree, problems: ['storage_quota_exceeded', 'not_found', 'too_large', 'disk_low', 'busy', 'node_unreachable'] },
 } as const satisfies Record<string, Route> // prettier-ignore

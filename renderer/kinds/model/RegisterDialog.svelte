@@ -4,6 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { modelHref } from '../../app/routes.ts'
   import { t } from '../../messages/models.ts'
+  import { t as ui } from '../../messages/ui.ts'
   import { words } from '../../messages/words.ts'
   import Choice from '../../ui/Choice.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
@@ -71,5 +72,7 @@
     {#if from === 'upload'}<UploadField label={t.files} bind:this={files} />
     {:else}<TextFields bind:form fields={fields[from]} />{/if}
   {/if}
-  {#if progress}<Progress label={t.downloaded} sent={progress.bytes} size={progress.total_bytes} />{/if}
+  {#if progress?.replicated_bytes !== undefined}
+    <Progress label={ui.replicating} sent={progress.replicated_bytes} size={progress.total_bytes} />
+  {:else if progress}<Progress label={t.downloaded} sent={progress.bytes} size={progress.total_bytes} />{/if}
 </FormDialog>

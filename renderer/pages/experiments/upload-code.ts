@@ -1,6 +1,7 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
 import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { encodeName } from '../../../contract/trees/path.ts'
+import { crc32 } from '../../api/crc32.ts'
 import { t } from '../../messages/new-experiment.ts'
 import type { UploadTools } from '../../state/uploads.svelte.ts'
 import type { PickedEntry } from './folder.ts'
@@ -10,7 +11,7 @@ type BrowserEntry = TreeEntry & { readonly file: Blob }
 /** Uploads picked files as a tree and returns its digest. Browsers do not report modes, symlinks or empty directories. */
 export async function uploadCode(
   picked: readonly PickedEntry[],
-  { clientFor, report }: UploadTools,
+  { clientFor, report, reportWait }: UploadTools,
 ): Promise<string> {
   // WebCrypto cannot hash a file in pieces, and exists only on HTTPS and loopback pages.
   const [{ sha256 }, { bytesToHex }, { uploadTree }] = await Promise.all([
@@ -34,22 +35,28 @@ export async function uploadCode(
       return { update: (bytes) => hash.update(bytes), digest: () => bytesToHex(hash.digest()) }
     },
     read: readPieces,
+    open: async (entry) => ({ read: (start, end) => readRange(entry, start, end) }),
+    crc32,
+    bodyOf: (part) => new Blob([part]),
     sendBlob: ({ sha256: digest, pieces }, onSent) =>
       clientFor(onSent).raw('blobs.create', { query: { sha256: digest } }, new Blob(pieces)),
-    onProgress: report,
+    onProgress: (bytes, total, stage) =>
+      stage === 'sending' ? report(bytes) : reportWait({ stage, bytes, total }),
   })
   return tree.sha256
 }
 
-async function* readPieces({ path, file }: BrowserEntry, pieceBytes: number) {
-  for (let at = 0; at < file.size; at += pieceBytes) {
-    // Browsers refuse to read a file that has changed since it was picked.
-    const piece = await file
-      .slice(at, at + pieceBytes)
-      .arrayBuffer()
-      .catch((cause: unknown) => {
-        throw new ProblemError('conflict', t.fileChanged(path), { hint: t.fileChangedHint, cause })
-      })
-    yield new Uint8Array(piece)
-  }
+async function* readPieces(entry: BrowserEntry, pieceBytes: number) {
+  for (let at = 0; at < entry.file.size; at += pieceBytes) yield readRange(entry, at, at + pieceBytes)
+}
+
+async function readRange({ path, file }: BrowserEntry, start: number, end: number) {
+  // Browsers refuse to read a file that has changed since it was picked.
+  const piece = await file
+    .slice(start, end)
+    .arrayBuffer()
+    .catch((cause: unknown) => {
+      throw new ProblemError('conflict', t.fileChanged(path), { hint: t.fileChangedHint, cause })
+    })
+  return new Uint8Array(piece)
 }

@@ -13,9 +13,10 @@ from typing import Any, Callable, Dict
 from urllib.parse import quote
 
 from ._config import load_config
+from ._download import Download
 from ._endpoints import ModelCalls
 from ._errors import SubmarineError
-from ._transport import Request, Transport, read_json, save_to
+from ._transport import Request, Transport, read_json
 
 Json = Dict[str, Any]
 
@@ -120,7 +121,9 @@ class Client:
         if "text/event-stream" in content:
             return self._transport.events(request)
         if content and "application/json" not in content:
-            return self._send(request, partial(save_to, Path(save_as)) if save_as else HTTPResponse.read)
+            if save_as:
+                return Download(self._transport, request, Path(save_as)).run()
+            return self._send(request, HTTPResponse.read)
         page = self._send(request)
         if not isinstance(page, dict) or "items" not in page:
             return page

@@ -12,7 +12,6 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field
 from http.client import HTTPConnection, HTTPException, HTTPResponse, IncompleteRead
 from pathlib import Path
-from shutil import copyfileobj
 from typing import Any, Callable, Generator, Iterator, Mapping, TypeVar
 from urllib.parse import urlencode
 
@@ -40,6 +39,8 @@ class Request:
     content_type: str | None = None
     #: If set, the path is below /gateway.
     is_for_gateway: bool = False
+    headers: Mapping[str, str] = field(default_factory=dict)
+    read_seconds: float = 120
 
 
 def _to_json(body: Any) -> str:
@@ -50,20 +51,6 @@ def _to_json(body: Any) -> str:
 
 def read_json(response: HTTPResponse) -> Any:
     return json.loads(response.read() or "null")
-
-
-def save_to(file: Path, response: HTTPResponse) -> Path:
-    """Writes the body to a file, which appears only when it is complete."""
-    partial = file.with_name(f".{uuid.uuid4().hex}.part")
-    file.parent.mkdir(parents=True, exist_ok=True)
-    try:
-        with partial.open("wb") as target:
-            copyfileobj(response, target)
-        if response.length:
-            raise IncompleteRead(b"", response.length)
-        return partial.replace(file)
-    finally:
-        partial.unlink(missing_ok=True)
 
 
 class Transport:
@@ -77,13 +64,16 @@ class Transport:
         with self._open(request) as response:
             return read(response)
 
-    def retry(self, action: Callable[[], T]) -> T:
-        """Repeats an action after temporary errors, for at most `config.patience` seconds."""
+    def retry(self, action: Callable[[], T], progress: Callable[[], int] = int) -> T:
+        """Repeats an action after temporary errors, for at most `config.patience` seconds since `progress` last grew."""
         deadline, pause = time.monotonic() + self.config.patience, 0.05
         while True:
+            before = progress()
             try:
                 return action()
             except SubmarineError as error:
+                if progress() > before:
+                    deadline = time.monotonic() + self.config.patience
                 if not error.is_temporary or time.monotonic() > deadline:
                     raise
             time.sleep(pause := min(2 * pause, 2))
@@ -139,7 +129,7 @@ class Transport:
     def _exchange(self, address: str, request: Request, stack: ExitStack) -> HTTPResponse:
         body = request.body
         headers = {"Authorization": f"Bearer {self.config.token}", "Idempotency-Key": request.key, "Referer": address}
-        headers["Submarine-Allow-Stale"] = "1"
+        headers.update({"Submarine-Allow-Stale": "1", **request.headers})
         if isinstance(body, (bytes, Path)):
             headers["Content-Type"] = request.content_type or "application/octet-stream"
         elif body is not None:
@@ -150,11 +140,14 @@ class Transport:
             body = stack.enter_context(body.open("rb"))
         query = {k: int(v) if isinstance(v, bool) else v for k, v in request.query.items() if v is not None}
         # A model may have to start first.
-        prefix, read_seconds = ("/gateway", 3600) if request.is_for_gateway else ("/api/v2", 120)
+        prefix, read_seconds = ("/gateway", 3600) if request.is_for_gateway else ("/api/v2", request.read_seconds)
         connection = stack.enter_context(closing(self._connect(address, read_seconds=read_seconds)))
         # An agent that rejects an upload responds without reading all of it.
         with suppress(ConnectionError, ssl.SSLEOFError):
             connection.request(request.method, f"{prefix}{request.path}?{urlencode(query, True)}", body, headers)
+            # The agent responds when it has stored a second copy, for which it allows 4 MB/s.
+            size = len(body) if isinstance(body, bytes) else int(headers.get("Content-Length", 0))
+            connection.sock.settimeout(read_seconds + size / 4e6)
         return stack.enter_context(connection.getresponse())
 
     def _connect(self, address: str, connect_seconds: float = 5, read_seconds: float = 120) -> HTTPConnection:

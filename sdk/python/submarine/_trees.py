@@ -10,6 +10,7 @@ import stat
 import struct
 from collections import Counter
 from contextlib import suppress
+from functools import cached_property
 from hashlib import sha256
 from io import BytesIO
 from pathlib import Path
@@ -17,12 +18,13 @@ from typing import Any, Dict, List
 
 from ._client import Client, Json
 from ._errors import SubmarineError
+from ._large_files import LargeFiles
 
 #: The ranges [blob, offset, length] that hold some content, by the content's SHA-256.
 _Parts = Dict[str, List[List[Any]]]
 _MIB = 1024**2
 _CHUNK_BYTES, _USUAL_PACK_BYTES = 32 * _MIB, 8 * _MIB
-_MOST_BLOBS, _MOST_SMALL_BLOBS = 8192, 64
+_MOST_BLOBS, _MOST_SMALL_BLOBS, _DIGESTS_PER_REQUEST = 32768, 64, 4096
 _ESCAPE = "%(?:[01][0-9A-F]|25|5C|7F|[89A-F][0-9A-F])"
 
 
@@ -63,11 +65,15 @@ def upload_tree(client: Client, entries: list[Json], source: str) -> str:
 
 
 def _upload(client: Client, entries: list[Json], cache: Path) -> str:
-    smallest = 2 ** math.ceil(math.log2(max(_MIB, 2 * sum(entry["bytes"] for entry in entries) / _MOST_BLOBS)))
+    total = sum(entry["bytes"] for entry in entries)
+    smallest = 2 ** math.ceil(math.log2(max(_MIB, min(64 * _MIB, total / 4096), total / (_MOST_BLOBS - 1024))))
     packer = _Packer(client, _reusable(client, _read_cache(cache), smallest), smallest)
     packed = [packer.add(entry) if "content" in entry else entry for entry in entries]
     packer.flush()
     _write_cache(cache, {entry["sha256"]: entry["parts"] for entry in packed if "parts" in entry})
+    for entry in packed:
+        if entry["bytes"] > _MIB and "parts" in entry and entry["parts"][0][0] == entry["sha256"]:
+            del entry["parts"]
     manifest = "".join(json.dumps(entry, ensure_ascii=False, separators=(",", ":")) + "\n" for entry in packed)
     return str(client.trees.create(upload=manifest.encode())["sha256"])
 
@@ -95,7 +101,9 @@ def _reusable(client: Client, known: _Parts, smallest: int) -> _Parts:
     for parts in known.values():
         for blob, _, length in parts:
             used[blob] += length
-    unusable = set(client.blobs.missing(sha256s=list(used))["sha256s"] if used else [])
+    blobs, unusable = list(used), set()
+    for at in range(0, len(blobs), _DIGESTS_PER_REQUEST):
+        unusable.update(client.blobs.missing(sha256s=blobs[at : at + _DIGESTS_PER_REQUEST])["sha256s"])
     if len(small := {blob for blob in used if used[blob] < smallest}) > _MOST_SMALL_BLOBS:
         unusable |= small
     return {digest: parts for digest, parts in known.items() if all(part[0] not in unusable for part in parts)}
@@ -113,6 +121,10 @@ class _Packer:
         """Returns a file's line of the manifest. Its `parts` are complete after `flush`."""
         entry, digest, parts = dict(file), sha256(), []
         content, piece_bytes = entry.pop("content"), max(_CHUNK_BYTES, self._smallest)
+        is_large = entry["bytes"] >= max(_USUAL_PACK_BYTES, self._smallest)
+        if is_large and isinstance(content, Path) and self._large_files.agents:
+            entry["sha256"], entry["bytes"] = self._large_files.send(file)
+            return entry
         with BytesIO(content) if isinstance(content, bytes) else content.open("rb") as stream:
             while len(piece := stream.read(piece_bytes)) == piece_bytes:
                 digest.update(piece)
@@ -129,6 +141,10 @@ class _Packer:
             for part in self._pack_parts:
                 part[0] = digest
         self._pack, self._pack_parts = bytearray(), []
+
+    @cached_property
+    def _large_files(self) -> LargeFiles:
+        return LargeFiles(self._client)
 
     def _add_rest(self, path: str, rest: bytes) -> list[Any]:
         if len(rest) >= max(_USUAL_PACK_BYTES, self._smallest):

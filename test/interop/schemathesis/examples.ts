@@ -105,6 +105,8 @@ function nativeCalls({ bodies, experiments, spares, values, ...seeded }: Seeded)
     },
     'images.import': { bytes: imageArchive('imported:1') },
     'images.remove': { params: { image: 'spare:1' } },
+    'uploads.advance': { params: { upload: 'spare-upload' }, body: { bytes: upload.length } },
+    'uploads.write': { params: { upload: 'spare-upload' }, bytes: upload },
     'imageUploads.write': { params: { upload: 'spare-upload' }, bytes: upload },
     'imageUploads.import': { params: { upload: 'spare-upload' }, body: { bytes: upload.length } },
     'registries.remove': { params: { host: 'registry.example' } },

@@ -62,6 +62,8 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   }),
   'blobs.create': () => ({ bytes: Buffer.from('print(1)') }),
   'images.import': () => ({ bytes: archive }),
+  'uploads.advance': () => ({ params: { upload: 'upload-1' }, body: { bytes: 1000 } }),
+  'uploads.write': () => ({ params: { upload: 'upload-1' }, bytes: Buffer.from('part') }),
   'imageUploads.get': () => ({ params: { upload: 'upload-1' } }),
   'imageUploads.write': () => ({ params: { upload: 'upload-1' }, bytes: archive }),
   'imageUploads.import': () => ({ params: { upload: 'upload-2' }, body: { bytes: 1000 } }),

@@ -180,6 +180,9 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'blobs.missing': '401 401 403 +   +   +   +   +   403 403',
   'trees.create': '401 401 403 +   +   +   +   +   403 403',
   'demo.run': '401 401 403 +   +   +   +   +   403 403',
+  'uploads.list': '401 401 403 +   +   +   +   +   403 403',
+  'uploads.advance': '401 401 403 +   +   +   +   +   403 403',
+  'uploads.write': '401 401 403 +   +   +   +   +   403 403',
   'blobs.create': '401 401 403 +   +   +   +   +   403 403',
   'experiments.explanation': {
     own:    '401 401 404 404 404 +   404 +   403 +',

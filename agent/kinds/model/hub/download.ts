@@ -1,39 +1,49 @@
 import { Readable } from 'node:stream'
 import pMap from 'p-map'
-import { type Actor, formatBytes, limits, ProblemError, type TreeEntry } from '../../../../contract/index.ts'
+import { type Actor, failedWith, limits, ProblemError, type TreeEntry } from '../../../../contract/index.ts'
 import { isInside } from '../../../../contract/grammar/text.ts'
 import { comparePaths, encodeName, parentOf } from '../../../../contract/trees/path.ts'
 import { hasUploaded } from '../../../api/access/authorize.ts'
 import type { BlobService } from '../../../api/blobs.ts'
 import type { ServiceDeps } from '../../../api/context.ts'
+import type { ResumableUploads } from '../../../api/uploads.ts'
 import { checkStorage } from '../../../state/rules/storage.ts'
 import { validateManifest } from '../../../store/trees/validate.ts'
-import { type HubFile, offlineHint, sha256Of } from '../../../../contract/hub/repository.ts'
+import { type HubFile, offlineHint, sha256Of, wrongContent } from '../../../../contract/hub/repository.ts'
+
+export interface UploadServices {
+  readonly blobs: BlobService
+  readonly uploads: ResumableUploads
+}
 
 export interface Download {
   readonly files: readonly HubFile[]
   /** The directory to remove from the paths, with its slash. */
   readonly prefix: string
   readonly read: (file: HubFile) => AsyncIterable<Buffer>
-  readonly onBytes: (bytes: number) => void
+  /** Yields a file from an offset, without checking its digest. */
+  readonly readFrom: (file: HubFile, start: number) => AsyncIterable<Buffer>
+  /** Reports how many bytes of a file are downloaded, and how many have a second copy. */
+  readonly onProgress: (file: HubFile, downloaded: number, replicated: number) => void
 }
 
 export const sizeOf = (files: readonly HubFile[]): number => files.reduce((sum, { size }) => sum + size, 0)
 
 /**
- * Stores files as an upload of the user, with the same limits, and returns the digest of its tree. Large files that an
- * interrupted import has stored are not downloaded again.
+ * Stores files as an upload of the user, with the same limits, and returns the digest of its tree. Large files continue
+ * where an interrupted import has left them.
  */
 export async function storeFiles(
   { cluster, space }: Pick<ServiceDeps, 'cluster' | 'space'>,
-  uploads: BlobService,
+  { blobs, uploads }: UploadServices,
   actor: Actor,
-  { files, prefix, read, onBytes }: Download,
+  download: Download,
 ): Promise<string> {
-  if (files.length > limits.hubFiles || sizeOf(files) > limits.treeBytes)
+  const { files, prefix, read, onProgress } = download
+  if (files.length > limits.hubFiles)
     throw new ProblemError(
       'too_large',
-      `The model has ${files.length} files and ${formatBytes(sizeOf(files))}, but an import can have at most ${limits.hubFiles} files and ${formatBytes(limits.treeBytes)}.`,
+      `The model has ${files.length} files, but an import can have at most ${limits.hubFiles}.`,
       { hint: 'Select fewer files with hf://ORG/REPO/PATH.' },
     )
   const digests = new Map(files.map((file) => [file, sha256Of(file) ?? '0'.repeat(64)]))
@@ -42,22 +52,54 @@ export async function storeFiles(
   })
   const missing = files.filter((file) => !hasUploaded(cluster.state(), actor, sha256Of(file) ?? ''))
   if (actor.kind === 'user') checkStorage(cluster.state(), actor.name, sizeOf(missing))
-  space.check(1, sizeOf(missing))
-  onBytes(sizeOf(files) - sizeOf(missing))
+  const begun = (await uploads.list(actor)).uploads.filter(({ id }) =>
+    missing.some((file) => sha256Of(file) === id),
+  )
+  space.check(
+    1,
+    begun.reduce((rest, { received }) => rest - received, sizeOf(missing)),
+  )
+  for (const file of files) if (!missing.includes(file)) onProgress(file, file.size, file.size)
+  const store = async (file: HubFile) => {
+    const sha256 = sha256Of(file)
+    if (sha256 && file.size) await storeLargeFile(uploads, actor, file, sha256, download)
+    else {
+      const body = Readable.from(read(file), { objectMode: false })
+      const stored = blobs.create(actor, body, { bytes: file.size })
+      digests.set(file, (await stored.finally(() => body.destroy())).sha256)
+    }
+    onProgress(file, file.size, file.size)
+  }
+  await pMap(missing, store, { concurrency: 3 })
+  return (await blobs.createTree(actor, Readable.from(manifestOf(digests, prefix)))).sha256
+}
 
-  async function* counted(file: HubFile) {
-    for await (const chunk of read(file)) {
-      onBytes(chunk.length)
+async function storeLargeFile(
+  uploads: ResumableUploads,
+  actor: Actor,
+  file: HubFile,
+  sha256: string,
+  { readFrom, onProgress }: Download,
+): Promise<void> {
+  async function* counted(start: number) {
+    let at = start
+    for await (const chunk of readFrom(file, start)) {
+      onProgress(file, (at += chunk.length), 0)
       yield chunk
     }
   }
-  const store = async (file: HubFile) => {
-    const body = Readable.from(counted(file), { objectMode: false })
-    const stored = uploads.create(actor, body, { bytes: file.size })
-    digests.set(file, (await stored.finally(() => body.destroy())).sha256)
+  for (;;) {
+    const { state, done } = await uploads
+      .advance(actor, sha256, { bytes: file.size, sha256 })
+      .catch((error: unknown) => {
+        throw failedWith(error, 'conflict') ? wrongContent(file) : error
+      })
+    if (state === 'stored') return
+    if (state === 'receiving') {
+      const body = Readable.from(counted(done), { objectMode: false })
+      await uploads.write(actor, sha256, done, body).finally(() => body.destroy())
+    } else onProgress(file, file.size, state === 'replicating' ? done : 0)
   }
-  await pMap(missing, store, { concurrency: 3 })
-  return (await uploads.createTree(actor, Readable.from(manifestOf(digests, prefix)))).sha256
 }
 
 async function* manifestOf(digests: ReadonlyMap<HubFile, string>, prefix: string): AsyncGenerator<Buffer> {

@@ -7,6 +7,7 @@ import { type Actor, ProblemError } from '../../../../contract/index.ts'
 import type { HubImport } from '../../../../contract/serving/hub.ts'
 import { createBlobs } from '../../../api/blobs.ts'
 import { admin, World } from '../../../api/testing/world.ts'
+import { ResumableUploads } from '../../../api/uploads.ts'
 import { storageOf } from '../../../state/rules/storage.ts'
 import { MirrorService } from '../../mirror/service.ts'
 import { HubImports } from './imports.ts'
@@ -72,7 +73,9 @@ describe('importing a model from the hub', () => {
 
   async function start(options: { url?: string; leaseMs?: number } = {}) {
     const url = options.url ?? (await hub.start())
-    imports = new HubImports(world.deps(), createBlobs(world.deps()), new MirrorService(world.deps()), {
+    const services = { blobs: createBlobs(world.deps()), uploads: new ResumableUploads(world.deps()) }
+    onTestFinished(() => services.uploads.close())
+    imports = new HubImports(world.deps(), services, new MirrorService(world.deps()), {
       retryMs: 1,
       leaseMs: 60_000,
       ...options,
@@ -82,6 +85,7 @@ describe('importing a model from the hub', () => {
   }
   beforeEach(async () => {
     world = await World.create(1)
+    onTestFinished(() => world.close())
     for (const name of ['ana', 'bob']) world.addUser(name)
     hub = new HubDouble()
     await start()
@@ -127,6 +131,15 @@ describe('importing a model from the hub', () => {
       'bytes=600-',
       'bytes=1200-',
     ])
+  })
+
+  it('continues a failed model download after a restart of the agent', async () => {
+    hub.send = (response, rest) => void response.end(rest === weights ? rest.slice(0, 600) : '')
+    await expect(imported(ana)).rejects.toThrow('was interrupted')
+    hub = new HubDouble()
+    await start()
+    await imported(ana)
+    expect(hub.downloads.map(({ headers }) => headers.range)).toEqual(['bytes=600-'])
   })
 
   it.each<[string, HubDouble['send'], string]>([

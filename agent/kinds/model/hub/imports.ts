@@ -10,7 +10,6 @@ import {
   parseHubSource,
 } from '../../../../contract/serving/hub.ts'
 import { UserSlots } from '../../../api/access/user-slots.ts'
-import type { BlobService } from '../../../api/blobs.ts'
 import type { ServiceDeps } from '../../../api/context.ts'
 import { authorizePut } from '../../../api/resources.ts'
 import { guarded } from '../../../net/link-local-guard.ts'
@@ -20,7 +19,7 @@ import { checkBeforeDownload } from '../../endpoint/hub-check.ts'
 import { hubFiles } from '../inspect/files.ts'
 import type { MirrorService } from '../../mirror/service.ts'
 import { addVersion, contentOf } from '../register.ts'
-import { sizeOf, storeFiles } from './download.ts'
+import { type Download, sizeOf, storeFiles, type UploadServices } from './download.ts'
 import { contentFromMirror } from './from-mirror.ts'
 import { type HubFile, HubRepository, offlineHint } from '../../../../contract/hub/repository.ts'
 import { selectFiles } from '../../../../contract/hub/selection.ts'
@@ -35,7 +34,7 @@ const withoutSlash = (url: string) => url.replace(/\/$/, '')
 /** Imports models from the agent's hub, or offline from the mirror. An import runs on this agent while its client repeats the request. */
 export class HubImports {
   readonly #deps: ServiceDeps
-  readonly #uploads: BlobService
+  readonly #uploads: UploadServices
   readonly #mirror: MirrorService
   readonly #options: typeof defaults
   readonly #slots = new UserSlots(limits.hubImportsPerUser, 'model imports in progress on one agent')
@@ -43,7 +42,7 @@ export class HubImports {
   /** The last import of each selection of files. The next one waits for it, and then finds its files. */
   readonly #latest = new Map<string, Promise<unknown>>()
 
-  constructor(deps: ServiceDeps, uploads: BlobService, mirror: MirrorService, options = defaults) {
+  constructor(deps: ServiceDeps, uploads: UploadServices, mirror: MirrorService, options = defaults) {
     this.#deps = deps
     this.#uploads = uploads
     this.#mirror = mirror
@@ -103,8 +102,9 @@ export class HubImports {
     const download = async () => {
       const read = (file: HubFile) => hub.download(commit, file)
       await checkBeforeDownload(this.#deps.cluster, actor, request, hubFiles(files, prefix, read))
-      const onBytes = (bytes: number) => (progress.bytes += bytes)
-      const upload = await storeFiles(this.#deps, this.#uploads, actor, { files, prefix, read, onBytes })
+      const readFrom = (file: HubFile, start: number) => hub.downloadFrom(commit, file, start)
+      const content = { files, prefix, read, readFrom, onProgress: addingUp(progress) }
+      const upload = await storeFiles(this.#deps, this.#uploads, actor, content)
       return (await contentOf(this.#deps, actor, { upload })).tree
     }
     return this.#inTurn(JSON.stringify(source), async () => {
@@ -138,5 +138,17 @@ export class HubImports {
       .finally(() => this.#latest.get(key) === turn && this.#latest.delete(key))
     this.#latest.set(key, turn)
     return turn
+  }
+}
+
+/** Returns a function that adds up the progress of all files in `total`. */
+function addingUp(total: Progress): Download['onProgress'] {
+  const last = new Map<HubFile, { downloaded: number; replicated: number }>()
+  let replicatedBytes = 0
+  return (file, downloaded, replicated) => {
+    total.bytes += downloaded - (last.get(file)?.downloaded ?? 0)
+    replicatedBytes += replicated - (last.get(file)?.replicated ?? 0)
+    last.set(file, { downloaded, replicated })
+    if (total.bytes === total.total_bytes) total.replicated_bytes = replicatedBytes
   }
 }
