@@ -78,7 +78,7 @@ describe('upload cleanup', () => {
       holders: ['node-1'],
       by: 'ana',
     } as const
-    world.now += 20 * 3600_000
+    world.log.clock = () => world.now + 20 * 3600_000
     world.log.propose(next, system)
     expect(await blobsAfterHours(30)).toEqual(['first', 'next'])
     expect(await blobsAfterHours(50)).toEqual([])

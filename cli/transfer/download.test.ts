@@ -88,6 +88,7 @@ describe('downloading outputs', () => {
 
   it.each([
     ['large files', [large]],
+    ['files that another thread hashes', [Buffer.concat([large], 33 * MiB)]],
     ['small files', [1, 2, 3].map((fill) => Buffer.alloc(30_000, fill))],
   ])('resumes downloading %s from another agent when the first agent dies', async (_, contents) => {
     for (const [index, content] of contents.entries()) output(`${index}`, content)

@@ -209,6 +209,9 @@ describe('the console', needs.chromium, () => {
       entries: [{ path: gitDiffPath, type: 'file', mode: 0o644, mtime_us: 0, bytes: diff.length }],
       read: () => Readable.from([diff]),
       createHash: () => createHash('sha256'),
+      open: () => expect.unreachable(),
+      crc32: () => 0,
+      bodyOf: (part) => new Blob([part]),
       sendBlob: ({ pieces }) => client.raw('blobs.create', {}, new Blob(pieces)),
       onProgress: () => undefined,
     })

@@ -106,6 +106,9 @@ describe('the mirror in the console', needs.chromium, () => {
       entries,
       read: ({ text }) => Readable.from([Buffer.from(text)]),
       createHash: () => createHash('sha256'),
+      open: () => expect.unreachable(),
+      crc32: () => 0,
+      bodyOf: (part) => new Blob([part]),
       sendBlob: ({ pieces }) => asAna.raw('blobs.create', {}, new Blob(pieces)),
       onProgress: () => undefined,
     })

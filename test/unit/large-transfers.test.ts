@@ -68,7 +68,7 @@ async function cli(...args: string[]): Promise<void> {
 const python = (script: string) => new PythonScript(script, { cwd, env }).succeeded()
 
 async function storedFile(): Promise<[string | undefined, TreeEntry['parts']]> {
-  const { upload = '' } = await served.services.datasets.get(ana, 'data', 'strong')
+  const { upload = '' } = await served.services.datasets.get(ana, 'data', { consistency: 'strong' })
   const { sha256, parts } = JSON.parse(await text(served.world.blobs.read(upload))) as TreeEntry
   return [sha256, parts]
 }
@@ -102,7 +102,7 @@ for (const { name, options, upload, download } of clients)
     test(`${name} sends and receives a large file once, despite a cut, a rerun and a new name`, async () => {
       failAfterFirstPart()
       await expect(upload('a')).rejects.toThrow('Planted failure')
-      link.cutAt = 0.9 * content.length
+      link.cutAt = 0.6 * content.length
       await upload('a')
       await rename(path.join(cwd, 'a'), path.join(cwd, 'b'))
       await upload('b')
