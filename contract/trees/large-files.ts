@@ -168,7 +168,7 @@ class FileUpload<Entry extends TreeEntry> {
         const isPassing =
           passesByItself(error) || failedWith(error, 'node_unreachable', 'limit_exceeded', 'too_slow')
         if (!isPassing || failures === mostFailures) throw error
-        if (!failures) this.#source.onRetry?.(error as ProblemError)
+        if (!failures) this.#source.onRetry?.(error)
         await new Promise((resolve) =>
           setTimeout(resolve, retryDelay(failures, { first: 250, longest: 5000 })),
         )
