@@ -5,7 +5,7 @@ import { foundCluster } from './cluster/join/create-cluster.ts'
 import { joinCluster } from './cluster/join/join-cluster.ts'
 import { fingerprint } from './pki/crypto/ca.ts'
 import { FolderInUse } from './store/data-directory/lock.ts'
-import { openFolder, removedFrom, wayBack } from './store/data-directory/data-folder.ts'
+import { initStore, openFolder, removedFrom, wayBack } from './store/data-directory/data-folder.ts'
 import type { NodeRow } from './state/state.ts'
 import { setPeer } from './peers/address-book.ts'
 import { ProblemError } from '../contract/index.ts'
@@ -18,10 +18,12 @@ import { RecentLog } from './http/recent-log.ts'
 import { within } from './node/host/deadline.ts'
 import type { AgentOptions } from './daemon/options.ts'
 import { awaitWritableDisk } from './compose/disk-recovery.ts'
+import { awaitStore, StoreMissing } from './compose/store-directory.ts'
 import { isDiskFull } from './store/space.ts'
 import { checkPort, portTaken } from './net/port-check.ts'
 
 export type { AgentOptions } from './daemon/options.ts'
+export { moveStore } from './store/data-directory/move-store.ts'
 export { openRecovery } from './recovery/recover.ts'
 export { backUpToDirectory } from './recovery/full-backup.ts'
 export { restoreBackup } from './recovery/restore.ts'
@@ -39,6 +41,7 @@ export async function startAgent(given: AgentOptions): Promise<{ stop(): Promise
   if (options.create || options.join) {
     await checkPort(host, port)
     await checkPort(host, gatewayPort, '--gateway-port')
+    await initStore(options.data, options.storeDir)
   }
   if (options.create)
     await foundCluster({
@@ -87,8 +90,10 @@ async function runOnceWritable(options: AgentOptions, log: Logger, recent: Recen
   for (;;) {
     await awaitWritableDisk(options, log, signal)
     try {
+      await awaitStore(options, log, signal)
       return await run(options, log, recent)
     } catch (error) {
+      if (error instanceof StoreMissing) continue
       if (!isDiskFull(error)) throw error
       log.warn({ err: error }, 'cannot start because the disk is full; retrying')
       await delay(1000, undefined, { signal })
@@ -112,7 +117,8 @@ async function run(options: AgentOptions, root: Logger, recent: RecentLog) {
   const onFatal = (error: Error) => {
     // After one failed write, other parts fail too, with errors that do not name the disk.
     wasFull ||= isDiskFull(error)
-    if (wasFull) restart.resolve('because its disk is full')
+    if (error instanceof StoreMissing) restart.resolve('because its store directory is missing')
+    else if (wasFull) restart.resolve('because its disk is full')
     else fail(log, error)
   }
   if (options.tieBreaker && !directory.identity.tie_breaker) {

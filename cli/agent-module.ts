@@ -8,6 +8,14 @@ export interface AgentModule {
   readonly startAgent: (options: AgentOptions) => Promise<{ stop(): Promise<void> }>
   /** Writes new member addresses to an agent's data directory. */
   readonly setPeers: (dataDir: string, entries: readonly PeerAddress[]) => Promise<void>
+  /** Moves a node's store directory, or continues an interrupted move. */
+  readonly moveStore: (options: {
+    data: string
+    to: string
+    signal: AbortSignal
+    onStep: (text: string) => void
+    onProgress: (bytes: number, total: number) => void
+  }) => Promise<void>
   /** Derives the key for one backup from a passphrase, and returns it with the derivation parameters. */
   readonly newPassphraseKey: (passphrase: string) => Promise<{ key: Uint8Array; kdf: BackupRequest['kdf'] }>
   /** Checks the integrity of a backup file. With the passphrase, also checks its contents. */
@@ -49,6 +57,7 @@ export interface RestoreOptions extends BackupReadOptions {
   file: string
   passphrase: string
   data: string
+  storeDir?: string
   name?: string
   advertise?: string
   newCluster: boolean
@@ -62,6 +71,7 @@ export interface Recovery {
 
 export interface AgentOptions {
   data: string
+  storeDir?: string
   create?: { clusterName: string }
   join?: string
   tieBreaker?: boolean

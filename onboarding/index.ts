@@ -13,6 +13,7 @@ export {
   type CheckState,
   checkTitles,
   type CheckOptions,
+  storeDirOf,
 } from './checks/check.ts'
 export { check, preflight } from './checks/preflight.ts'
 export { repair } from './checks/repair.ts'

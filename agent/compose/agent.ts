@@ -9,6 +9,7 @@ import { openApi, openMonitor } from './api.ts'
 import { openHost } from './node.ts'
 import { openBlobStores } from './blob-stores.ts'
 import { watchReplicas } from './replicas.ts'
+import { watchStore } from './store-directory.ts'
 import { openStores } from './stores.ts'
 import { openPeers } from './peers.ts'
 import { UsageMeter } from '../gateway/usage-meter.ts'
@@ -56,6 +57,7 @@ export async function compose(
     versions,
   }
   try {
+    await watchStore(context)
     const stores = await openStores(context)
     const wire = await openPeers(context, stores)
     const core = await openCluster(context, stores, wire)

@@ -57,7 +57,7 @@ export function openMonitor(
 /** Starts the API and the console. Returns its services, and the loopback address, if one was requested. */
 export async function openApi(
   context: AgentContext,
-  { space, machine }: Stores,
+  { space, stateSpace, machine }: Stores,
   wire: Wire,
   {
     cluster,
@@ -111,7 +111,7 @@ export async function openApi(
     cluster,
     ...blobStores,
     tracking,
-    space,
+    space: space.withStateDisk(),
     submitters,
     sandboxes: new Sandboxes(cluster, sandbox, sealing.open).serve(),
     verifyPassword,
@@ -138,7 +138,12 @@ export async function openApi(
     host: {
       bind: address.host,
       engine,
-      disk: () => ({ path: folder.path, free: space.free(), floor: space.floor }),
+      disks: () =>
+        [...new Set([stateSpace, space])].map((one) => ({
+          path: one.directory,
+          free: one.free(),
+          floor: one.floor,
+        })),
       paths: new PathResolver(folder.path, 5000),
       logLines: () => recent.lines(),
     },

@@ -37,7 +37,11 @@ const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
 const snapshotBytes = 2 << 20
 
 /** Starts Raft and the cluster member on top of it. */
-export async function openCluster(context: AgentContext, { machine, raftLog, space }: Stores, wire: Wire) {
+export async function openCluster(
+  context: AgentContext,
+  { machine, raftLog, stateSpace }: Stores,
+  wire: Wire,
+) {
   const { folder, log, onFatal, started } = context
   const { member } = folder.identity
   const raft = await RaftDriver.open({
@@ -75,7 +79,7 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
   const signer = new ClusterSigner(() => machine.state, keys.current)
   const certificates = await keepCertified(context, wire, raft, cluster, signer)
   const authority = new CaRotation({ cluster, keys })
-  const runs = started.add(await DiskDatabase.open(folder.path, space), (it) => it.close())
+  const runs = started.add(await DiskDatabase.open(folder.path, stateSpace), (it) => it.close())
   const backlog = await Backlog.load(started.add(new LevelSpoolFile(folder.path), (it) => it.close()))
   const tracking = started.add(new TrackingStore(cluster, runs, backlog, log), (it) => it.stop())
   const sealer = new Sealer(cluster, keys)

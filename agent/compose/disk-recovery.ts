@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { Logger } from 'pino'
 import { identityIn } from '../store/data-directory/data-folder.ts'
+import { isPresent, readLayout } from '../store/data-directory/store-directory.ts'
 import { recoverDisk } from '../node/watch/disk-recovery.ts'
 import { DockerEngine } from '../node/host/docker-engine.ts'
 import { DockerRuntime } from '../node/runtimes/docker/runtime.ts'
@@ -8,7 +9,11 @@ import { ProcessRuntime } from '../node/runtimes/process/runtime.ts'
 import type { AgentOptions } from '../daemon/options.ts'
 
 /** Resolves when the agent can write to its data directory. Runs before any other part, because they all write. */
-export function awaitWritableDisk(options: AgentOptions, log: Logger, signal: AbortSignal): Promise<void> {
+export async function awaitWritableDisk(
+  options: AgentOptions,
+  log: Logger,
+  signal: AbortSignal,
+): Promise<void> {
   const { data, docker, dockerSocket, processRuntime, diskFloor } = options
   const runtimes = async () => {
     const { cluster, node, formerly = [] } = await identityIn(data)
@@ -18,5 +23,7 @@ export function awaitWritableDisk(options: AgentOptions, log: Logger, signal: Ab
       ...(processRuntime ? [new ProcessRuntime({ folder: join(data, 'processes') })] : []),
     ]
   }
-  return recoverDisk({ dataDir: data, runtimes, floor: diskFloor, log, signal })
+  const { store } = await readLayout(data)
+  const storeDir = store && (await isPresent(store)) ? store.path : data
+  return recoverDisk({ dataDir: data, storeDir, runtimes, floor: diskFloor, log, signal })
 }

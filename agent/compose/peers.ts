@@ -18,7 +18,10 @@ const addressesIn = memoize(
 )
 
 /** Sets up the listener and the connections to other agents. The port is opened later, when the agent can respond. */
-export async function openPeers({ folder, log, started, address }: AgentContext, { nodes }: Stores) {
+export async function openPeers(
+  { folder, log, started, address }: Pick<AgentContext, 'folder' | 'log' | 'started' | 'address'>,
+  { nodes }: Pick<Stores, 'nodes'>,
+) {
   const { identity } = folder
   // Renewed while the agent runs.
   const held = { credentials: folder.credentials }

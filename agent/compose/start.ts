@@ -19,6 +19,7 @@ import { forgetFounding, readFounding } from '../cluster/join/create-cluster.ts'
 import { keepFresh } from '../cluster/freshness.ts'
 import { startLivenessLog } from '../cluster/liveness-log.ts'
 import type { DataFolder } from '../store/data-directory/data-folder.ts'
+import { serveMissingStores } from '../store/data-directory/missing-stores.ts'
 import type { Member } from '../cluster/member.ts'
 import { Membership } from '../cluster/membership.ts'
 import { type NodeWatch, startNodeWatch } from '../controllers/node-watch/watch.ts'
@@ -68,6 +69,7 @@ export async function start(
     onLeader(cluster, () => void heartbeat.leaderChanged()),
     (off) => off(),
   )
+  serveMissingStores(cluster.peers)
   const founded = found(folder, cluster)
   founded.catch(onFatal)
   resetRequestedPassword(folder.path, cluster, services.users).catch((err: unknown) =>
@@ -124,7 +126,7 @@ export async function start(
   })
   started.add(reconciler, (it) => it.flush().then(() => it.stop()))
   started.add(leases, (it) => it.stop()).start()
-  await holdUpShutdown(log)
+  await holdUpShutdown(log, folder.store === folder.path ? undefined : folder.store)
   if (isServer) await reconciler.start()
   const { replaced } = await openUpgrade(context, core, blobStores)
   started.add(cluster, (it) => handOver(it, log))

@@ -9,9 +9,13 @@ import type { AgentContext } from './context.ts'
 
 /** Opens the Raft log and the state database. */
 export async function openStores({ folder, options, log, started }: AgentContext) {
-  const { folders, identity, path } = folder
+  const { folders, identity, path, store } = folder
   const floor = options.diskFloor === undefined ? {} : { floor: options.diskFloor }
-  const space = started.add(await DiskSpace.open(path, floor), (it) => it.close())
+  const stateSpace = started.add(await DiskSpace.open(path, floor), (it) => it.close())
+  const space =
+    store === path
+      ? stateSpace
+      : started.add(await DiskSpace.open(store, { ...floor, stateSpace }), (it) => it.close())
   const raftLog = await DiskStore.open(levelDisk(folders.log), {
     id: identity.member,
     clusterId: identity.cluster,
@@ -21,7 +25,7 @@ export async function openStores({ folder, options, log, started }: AgentContext
   await useImage(path, folders.state, raftLog, log)
   const { machine, damage } = await openMachine(folders.state, log)
   started.add(machine, (it) => it.close())
-  return { space, machine, damage, raftLog, nodes: () => machine.state.nodes }
+  return { space, stateSpace, machine, damage, raftLog, nodes: () => machine.state.nodes }
 }
 
 /** Opens the state machine. A corrupt state is moved aside and rebuilt from the Raft log. */

@@ -46,13 +46,15 @@ export async function isHostStopping(): Promise<boolean> {
  * Starts a transient unit that holds up a shutdown until the agent has stopped. During a boot, it resolves when the
  * network file systems are mounted. Does nothing unless the agent runs as `submarine.service`. Never throws.
  */
-export async function holdUpShutdown(log: Log<'warn'>): Promise<void> {
+export async function holdUpShutdown(log: Log<'warn'>, storeDir?: string): Promise<void> {
   if (!(await isSystemdService())) return
   const properties = [
     'Description=Submarine tasks (grace period at shutdown)',
     'Type=oneshot',
     'RemainAfterExit=yes',
     `After=${needed.join(' ')}`,
+    // Systemd would otherwise unmount a disk with the option `nofail` early.
+    ...(storeDir ? [`RequiresMountsFor=${JSON.stringify(storeDir)}`] : []),
     `TimeoutStopSec=${longestShutdownGraceSeconds + 300}`,
     `ExecStop=/bin/sh ${scriptFile}`,
   ].map((property) => `--property=${property}`)

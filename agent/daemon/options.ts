@@ -2,6 +2,8 @@
 export interface AgentOptions {
   /** The data directory. */
   readonly data: string
+  /** The directory for stored files, working directories, volumes and caches. The data directory remembers it. */
+  readonly storeDir?: string
   /** Create a new cluster. Fails if the data directory already belongs to one. */
   readonly create?: { readonly clusterName: string; readonly adminPassword?: string }
   /** Join a cluster with this token. Fails if the data directory already belongs to one. */

@@ -24,8 +24,8 @@ function usageFamilies(usage: Usage): Family[] {
     nodeGauge('load1', 'One-minute load average.', usage.load1),
     nodeGauge('memory_used_bytes', 'Memory in use on the node.', usage.memory_used),
     nodeGauge('memory_size_bytes', 'Total memory of the node.', usage.memory_total),
-    nodeGauge('disk_free_bytes', 'Free space on the disk of the data directory.', usage.disk_free),
-    nodeGauge('disk_size_bytes', 'Size of the disk of the data directory.', usage.disk_total),
+    nodeGauge('disk_free_bytes', 'Free space on the disk of the store directory.', usage.disk_free),
+    nodeGauge('disk_size_bytes', 'Size of the disk of the store directory.', usage.disk_total),
     nodeGauge('disk_low', 'Whether the disk is too full to accept new work.', usage.disk_low ? 1 : 0),
   ]
 }

@@ -1,7 +1,7 @@
 import { message } from '../../contract/messages/cluster.ts'
 import { addressesOf, defaultName } from '../net/listen-address.ts'
 import { itemsOfTask, liveItems } from '../state/replicated-content.ts'
-import { checkUnused, initFolder } from '../store/data-directory/data-folder.ts'
+import { initFolder, initStore } from '../store/data-directory/data-folder.ts'
 import { isOnStorage } from '../state/output-storage.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { theCluster } from '../state/state.ts'
@@ -24,6 +24,8 @@ export interface Restore extends ReadOptions {
   readonly file: string
   readonly passphrase: string
   readonly data: string
+  /** The directory for the stored files. The default is `data`. */
+  readonly storeDir?: string
   /** The node name. The default is the host name. */
   readonly name?: string
   /** The HOST:PORT to advertise. */
@@ -40,7 +42,7 @@ export interface Restore extends ReadOptions {
 export async function restoreBackup(options: Restore): Promise<Restored> {
   const { file, passphrase, data, newCluster, name = defaultName(), now = new Date() } = options
   const { advertise: address } = addressesOf(options)
-  await checkUnused(data)
+  await initStore(data, options.storeDir)
   const backup = await findBackup(file, passphrase, options)
   const { header, state, clusterKey, caKey } = backup
   const old = state.cluster.get(theCluster)
@@ -65,7 +67,8 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
     credentials: await credentialsOf(authority, { cluster: cluster.id, member, name, address }),
     clusterKey: authority.clusterKey,
     prepare: async (directories) => {
-      const digests = (await backup.readFiles?.(await saverFor(data)))?.intact ?? new Set<string>()
+      const digests =
+        (await backup.readFiles?.(await saverFor(options.storeDir ?? data)))?.intact ?? new Set<string>()
       let archived = 0
       for await (const item of itemsIn(backup))
         if (isOnStorage(item) || item.isFallback) continue

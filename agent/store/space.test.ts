@@ -36,6 +36,15 @@ test.each([
   expect(space.floor).toBe(floor)
 })
 
+test('refuses new work when the system disk is low, but still saves to the data disk', async () => {
+  const stateSpace = await DiskSpace.open(directory, { ...disk(gibi), reserve: 0 })
+  stateSpace.close()
+  space = await DiskSpace.open(directory, { ...disk(900 * gibi, 1000 * gibi), reserve: 0, stateSpace })
+  expect([space.low(), space.free()]).toEqual([true, 900 * gibi])
+  space.check(1, 500 * gibi)
+  expect(() => space!.withStateDisk().check()).toThrow('1.0 GiB free')
+})
+
 test('reports an error when free disk space is below the required minimum', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setInterval', 'clearInterval'] })
   const { state, measure } = disk(10 * gibi)

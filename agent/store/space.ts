@@ -21,13 +21,17 @@ export interface DiskSpaceOptions {
   readonly floor?: number
   /** Bytes set aside so that the agent can start on a full disk. */
   readonly reserve?: number
+  /** The disk of the data directory, if this is a separate store directory. A node is low on disk if either is. */
+  readonly stateSpace?: Space
   /** Free and total bytes of the file system; a test may measure something else. */
   readonly measure?: (directory: string) => { free: number; total: number }
 }
 
-/** Monitors the free space of the data directory, and holds a reserve for when the disk is full. */
+/** Monitors the free space of the data or store directory, and holds a reserve for when the disk is full. */
 export class DiskSpace implements Space {
+  readonly directory: string
   readonly floor: number
+  readonly #stateSpace: Space | undefined
   readonly #measure: () => { free: number; total: number }
   readonly #reserveFile: string
   readonly #reserveBytes: number
@@ -40,6 +44,8 @@ export class DiskSpace implements Space {
 
   private constructor(directory: string, options: DiskSpaceOptions) {
     const measure = options.measure ?? measureDataDisks
+    this.directory = directory
+    this.#stateSpace = options.stateSpace
     this.#measure = () => measure(directory)
     this.#reserveFile = reserveFile(directory)
     this.#reserveBytes = options.reserve ?? reserveBytes
@@ -72,7 +78,18 @@ export class DiskSpace implements Space {
   }
 
   low(): boolean {
-    return this.#hasFailedSave || this.#free < this.floor
+    return this.#hasFailedSave || this.#free < this.floor || !!this.#stateSpace?.low()
+  }
+
+  /** Returns the limits for new work, which needs both disks. Saving finished work needs only this one. */
+  withStateDisk(): Space {
+    return {
+      low: () => this.low(),
+      check: (share, bytes) => {
+        this.#stateSpace?.check(share)
+        this.check(share, bytes)
+      },
+    }
   }
 
   noteFailedSave(): void {

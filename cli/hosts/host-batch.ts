@@ -24,11 +24,12 @@ import { installAgent } from './install.ts'
 import { type BundleOptions, bundlesFor } from './bundles.ts'
 import { readCredentials, sshLogin, type SshOptions, firstLine } from './ssh-login.ts'
 import { savedLogin, firstLogin } from './first-login.ts'
-import { runPreflight, requireChecksPassed } from './preflight.ts'
+import { type HostPlan, planInstall, runPreflight, requireChecksPassed } from './preflight.ts'
 
 export interface HostBatchOptions extends SshOptions, BundleOptions {
   readonly fix?: boolean
   readonly tieBreaker?: boolean
+  readonly storeDir?: string
   readonly yes?: boolean
   readonly ignore?: readonly string[]
   readonly name?: string
@@ -87,7 +88,12 @@ export const checkAll = (
       const ours = contexts.find((context) => context.cluster.id === cluster)?.cluster.id
       const tieBreaker = !!(options.tieBreaker ?? there?.tieBreaker)
       const checkWith = (nodes: string[]) =>
-        runPreflight(terminal, host, { ...(ours && { cluster: ours }), nodes, tieBreaker }, options)
+        runPreflight(
+          terminal,
+          host,
+          { ...(ours && { cluster: ours }), nodes, tieBreaker, storeDir: options.storeDir },
+          options,
+        )
       const members = await membersOf(terminal, ours)
       const checks = await checkWith(members ?? addressesOf(hosts))
       // The host's firewall may have been what hid the cluster, and it must admit the other nodes too.
@@ -116,20 +122,21 @@ export async function createAll(
     const common = { platforms: [...bundles.keys()], nodes: [...addressesOf(hosts), ...(members ?? [])] }
     const wanted = { ...common, ...(there ? { cluster: there.cluster.id } : {}) }
     // The first host is checked again, because its firewall must admit hosts that the earlier run did not have.
-    const checks = await runPreflight(terminal, first, done ? wanted : common, options)
-    for (const host of rest) checks.push(...(await runPreflight(terminal, host, wanted, options)))
-    requireChecksPassed(checks, options)
+    const { checks, storeDir } = await planInstall(terminal, first, done ? wanted : common, options)
+    const plans: HostPlan[] = []
+    for (const host of rest) plans.push(await planInstall(terminal, host, wanted, options))
+    requireChecksPassed([...checks, ...plans.flatMap((plan) => plan.checks)], options)
     const result: { created?: CreatedCluster } = {}
     const logIn = async (created: CreatedCluster) => {
       await firstLogin(terminal, created, password)
       result.created = created
     }
-    const installFirst = (mode: InstallMode) => installAgent(terminal, first, { bundles, mode })
+    const installFirst = (mode: InstallMode) => installAgent(terminal, first, { bundles, mode, storeDir })
     const founder = done
       ? await withJoinMode(terminal, there.cluster.id, installFirst)
       : await installFirst({ kind: 'create', clusterName: options.name ?? 'lab', logIn })
     const others = await withJoinMode(terminal, founder.cluster.id, (mode, connection) =>
-      joinEach(terminal, connection, rest, { mode, bundles }),
+      joinEach(terminal, connection, plans, { mode, bundles }),
     )
     const { ca = '', name, ssh } = await savedContext(terminal, founder.cluster.id)
     return {
@@ -153,16 +160,21 @@ export async function joinAll(
   const { tieBreaker = false } = options
   if (tieBreaker && targets.length > 1)
     throw new UsageError('A cluster has one tie-breaker. Specify one host.')
+  if (tieBreaker && options.storeDir)
+    throw new UsageError('A tie-breaker stores no files. Remove --store-dir.')
   const bundles = await bundlesFor(terminal, options)
   const { id } = await connection.client.call('cluster.get', { query: {} })
   const mode = joinMode(id, (job) => job(connection.client))
   return withHosts(terminal, targets, options, async (hosts) => {
     const [members, added] = [await nodeAddresses(connection.client), addressesOf(hosts)]
     const wanted = { platforms: [...bundles.keys()], cluster: id, nodes: [...members, ...added], tieBreaker }
-    const checks = []
-    for (const host of hosts) checks.push(...(await runPreflight(terminal, host, wanted, options)))
-    requireChecksPassed(checks, options)
-    const joined = await joinEach(terminal, connection, hosts, { mode, bundles, tieBreaker })
+    const plans = []
+    for (const host of hosts) plans.push(await planInstall(terminal, host, wanted, options))
+    requireChecksPassed(
+      plans.flatMap(({ checks }) => checks),
+      options,
+    )
+    const joined = await joinEach(terminal, connection, plans, { mode, bundles, tieBreaker })
     const others = members.filter((address) => !added.includes(address)).map((address) => `USER@${address}`)
     if (others.length && !tieBreaker)
       terminal.err(
@@ -176,10 +188,12 @@ export async function joinAll(
 async function joinEach(
   terminal: Terminal,
   connection: Connection,
-  hosts: readonly Host[],
+  plans: readonly HostPlan[],
   installation: Installation,
 ): Promise<Installed[]> {
-  const ended = await Promise.allSettled(hosts.map((host) => installAgent(terminal, host, installation)))
+  const ended = await Promise.allSettled(
+    plans.map(({ host, storeDir }) => installAgent(terminal, host, { ...installation, storeDir })),
+  )
   // The saved login needs the new nodes' addresses to survive the loss of the first node.
   await refreshMembers(terminal, connection).catch(() => undefined)
   return ended.map((one) => {

@@ -3,15 +3,18 @@ import { counted } from '../../contract/grammar/counted.ts'
 import {
   blocksInstall,
   type Check,
+  check as runCheck,
   type Host,
   preflight,
   repair,
   type CheckOptions,
+  storeDirOf,
 } from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
 import { plain } from '../output/table.ts'
-import { confirm } from '../prompt.ts'
+import { askText, confirm } from '../prompt.ts'
 import type { Style, Terminal } from '../terminal.ts'
+import { readStoreDir } from './store-dir.ts'
 
 const marks: Readonly<Record<Check['state'], readonly [string, Style]>> = {
   ok: ['ok', 'green'],
@@ -61,6 +64,31 @@ export async function runPreflight(
     } else after.push(check)
   }
   return after
+}
+
+/** Runs the checks before an installation. On a terminal, the user can replace the proposed store directory. */
+export async function planInstall(
+  terminal: Terminal,
+  host: Host,
+  wanted: CheckOptions,
+  options: Parameters<typeof runPreflight>[3] & { storeDir?: string },
+): Promise<HostPlan> {
+  const checks = await runPreflight(terminal, host, { ...wanted, storeDir: options.storeDir }, options)
+  const proposed = options.storeDir ?? storeDirOf(checks)
+  const asks = proposed && !options.storeDir && terminal.interactive && !options.yes
+  const question = `Store directory (/var/lib/submarine for the system disk) [${proposed}]: `
+  const answer = asks && (await askText(terminal, question))
+  if (!answer || /^y(es)?$/i.test(answer)) return { host, checks, storeDir: proposed }
+  const storeDir = readStoreDir(answer)
+  const again = await runCheck(host, 'storage', { ...wanted, storeDir })
+  terminal.err(checkLine(terminal, again))
+  return { host, checks: checks.map((one) => (one.id === 'storage' ? again : one)), storeDir }
+}
+
+export interface HostPlan {
+  readonly host: Host
+  readonly checks: readonly Check[]
+  readonly storeDir: string | undefined
 }
 
 /** Shows a line of a fix's output every few seconds. A package manager prints hundreds. */

@@ -64,11 +64,56 @@ const checks = templates({
     ({ size }) => `至少需要 ${size} 可用空间。磁盘将满的节点不接受任务。`,
   ],
   'disk.low': ['Container images often take 10 GiB or more.', '容器镜像往往有 10 GiB 甚至更大。'],
-  'storage.separate': ['on a separate file system from task files', '与任务文件位于不同的文件系统'],
-  'storage.shared': ['on the same file system as task files', '与任务文件位于同一文件系统'],
-  'storage.why': [
-    'Recommended: put /var/lib/submarine on its own file system, so that a task that fills the disk cannot interrupt the agent. See "Disks and volumes" in the admin guide.',
-    '建议将 /var/lib/submarine 放在独立的文件系统上，这样任务写满磁盘时不会中断 Agent。参见管理员指南中的“Disks and volumes”。',
+  'storage.missing': [({ path }: Named<'path'>) => `${path} is missing`, ({ path }) => `找不到 ${path}`],
+  'storage.mount': ['The node is offline until its disk is mounted.', '挂载该磁盘之前，节点保持离线。'],
+  'storage.unmounted': [
+    ({ path }: Named<'path'>) => `${path} is not mounted.`,
+    ({ path }) => `${path} 未挂载。`,
+  ],
+  'storage.noParent': [
+    ({ path }: Named<'path'>) => `${path} does not exist.`,
+    ({ path }) => `${path} 不存在。`,
+  ],
+  'storage.unsupported': [
+    ({ path }: Named<'path'>) =>
+      `${path} must be a writable ext4, XFS, Btrfs or ZFS file system without noexec.`,
+    ({ path }) => `${path} 必须是可写且未设置 noexec 的 ext4、XFS、Btrfs 或 ZFS 文件系统。`,
+  ],
+  'storage.notEmpty': [
+    ({ path }: Named<'path'>) => `${path} is not empty. Choose a new directory.`,
+    ({ path }) => `${path} 不是空目录。请选择一个新目录。`,
+  ],
+  'storage.otherNode': [
+    ({ path }: Named<'path'>) =>
+      `${path} holds the files of an earlier node. Delete it if they are no longer needed.`,
+    ({ path }) => `${path} 中存有先前节点的文件。如不再需要，请将其删除。`,
+  ],
+  'storage.owned': [
+    ({ path }: Named<'path'>) =>
+      `${path} does not belong to root, so its owner could replace the store directory.`,
+    ({ path }) => `${path} 不属于 root，其所有者可以替换存储目录。`,
+  ],
+  'storage.writable': [
+    ({ path }: Named<'path'>) =>
+      `${path} has no sticky bit, so other users could replace the store directory.`,
+    ({ path }) => `${path} 未设置粘滞位，其他用户可以替换存储目录。`,
+  ],
+  'storage.temporary': [
+    ({ path }: Named<'path'>) =>
+      `${path} looks like a cloud's temporary disk, which is erased when the host stops.`,
+    ({ path }) => `${path} 似乎是云主机的临时磁盘，主机停止时会被清空。`,
+  ],
+  'storage.notAtBoot': [
+    ({ path }: Named<'path'>) => `${path} is not mounted at boot. Add it to /etc/fstab.`,
+    ({ path }) => `${path} 不会在开机时挂载。请将其加入 /etc/fstab。`,
+  ],
+  'storage.passedOver': [
+    (a: Named<'path' | 'size' | 'cause'>) => `${a.path} would have ${a.size} free, but ${a.cause}`,
+    (a) => `${a.path} 剩余 ${a.size}，但 ${a.cause}`,
+  ],
+  'storage.move': [
+    (a: Named<'path' | 'size'>) => `To use ${a.path} (${a.size} free), drain the node and move its files.`,
+    (a) => `要使用 ${a.path}（剩余 ${a.size}），请先排空节点，再迁移其文件。`,
   ],
 
   'port.free': ['available', '可用'],

@@ -60,8 +60,8 @@ export const mounts = templates({
   ],
   'path.forbidden': [
     ({ path }: Path) =>
-      `${path} is a special file, or overlaps a system directory or the agent's data directory`,
-    ({ path }) => `${path} 是特殊文件，或与系统目录、Agent 的数据目录重叠`,
+      `${path} is a special file, or overlaps a system directory or the agent's data or store directory`,
+    ({ path }) => `${path} 是特殊文件，或与系统目录、Agent 的数据目录或存储目录重叠`,
   ],
   'path.unresponsive': [
     ({ path }: Path) => `the file system of ${path} is not responding`,

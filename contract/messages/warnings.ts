@@ -111,6 +111,12 @@ export const warnings = templates({
     ({ nodes }: Nodes) => `${verb(nodes, 'is', 'are')} low on disk space. No new tasks are placed there.`,
     ({ nodes }) => `${nodes.join('、')} 磁盘空间不足，不会再向其调度新任务。`,
   ],
+  'warning.store_missing': [
+    ({ name, path }: Args<'name' | 'path'>) =>
+      `${name} is offline because its store directory ${path} is missing. Mount its disk, and the node starts by itself. If the disk is lost, see "Disks and volumes" in the admin guide.`,
+    ({ name, path }) =>
+      `${name} 已离线，因为找不到其存储目录 ${path}。挂载该磁盘后节点会自动启动。如果磁盘已损坏，请参阅管理员指南中的“Disks and volumes”。`,
+  ],
   'warning.start_failures': [
     ({ name, count, cause }: Args<'name', 'count'> & { cause: string | null }) =>
       `${name} failed to start the last ${count} experiments that were placed on it${cause === null ? '.' : `: ${cause}`}`,

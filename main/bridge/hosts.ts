@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import type { Message } from '../../contract/messages/catalog.ts'
+import { isStorePath } from '../../contract/cluster/store-path.ts'
 import { Name } from '../../contract/grammar/text.ts'
 
 /** `user@host` or `user@host:port`, which identifies a host in the list. */
@@ -18,6 +19,7 @@ export const HostCheck = z.strictObject({
   why: text.nullable(),
   command: z.string().nullable(),
   fixable: z.boolean(),
+  storeDir: z.string().optional(),
 })
 export type HostCheck = z.infer<typeof HostCheck>
 
@@ -69,6 +71,8 @@ export const HostView = z.strictObject({
   cluster: JoinedCluster.nullable(),
   /** Whether the host joins as a node that only votes. */
   tieBreaker: z.boolean().optional(),
+  /** The store directory that the user chose instead of the proposed one. */
+  storeDir: z.string().optional(),
   question: HostQuestion.nullable(),
   failure: HostFailure.nullable(),
   checks: z.array(HostCheck),
@@ -114,6 +118,7 @@ export const hostChannels = {
       identity: z.string().max(1000).optional(),
       password: secret.optional(),
       tieBreaker: z.boolean().optional(),
+      storeDir: z.string().max(1000).refine(isStorePath).optional(),
     }),
     out: nothing,
   },

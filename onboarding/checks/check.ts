@@ -9,7 +9,7 @@ export const checkTitles = {
   cpu: 'CPU',
   memory: 'Memory',
   disk: 'Disk',
-  storage: 'Agent storage',
+  storage: 'Store directory',
   port: 'Ports 7460-7461',
   firewall: 'Firewall',
   service: 'Service manager',
@@ -38,10 +38,12 @@ export interface Check {
   readonly command: string | null
   /** Whether `repair` may run the command. Such commands stop no running process and delete nothing. */
   readonly fixable: boolean
+  /** Only for the `storage` check: the store directory to install with, unless it is the data directory. */
+  readonly storeDir?: string
 }
 
 export type Finding = Pick<Check, 'state' | 'what'> &
-  Partial<Pick<Check, 'why' | 'command' | 'fixable'>> & {
+  Partial<Pick<Check, 'why' | 'command' | 'fixable' | 'storeDir'>> & {
     /** The shell commands that revert `command`. They run when the agent is uninstalled. */
     readonly undo?: string
   }
@@ -56,6 +58,8 @@ export interface CheckOptions {
   readonly nodes?: readonly string[]
   /** Whether the host will only vote. It then needs no Docker, no GPUs and few resources. */
   readonly tieBreaker?: boolean
+  /** The store directory that the admin has chosen. Default: the check proposes one. */
+  readonly storeDir?: string | undefined
 }
 
 /** `address` is the IP address at which the host was reached. */
@@ -73,6 +77,10 @@ export interface RoundTrip {
   readonly asked: number
   readonly answered: number
 }
+
+/** Returns the store directory that a host's checks propose or have examined. */
+export const storeDirOf = (checks: readonly { storeDir?: string | undefined }[]): string | undefined =>
+  checks.find(({ storeDir }) => storeDir)?.storeDir
 
 /** Returns whether a check prevents the installation. `ignored` has the IDs of the checks that the user overrides. */
 export const blocksInstall = (

@@ -112,23 +112,6 @@ export const disk: Probe = {
   },
 }
 
-/** Tasks write below the data directory's `tasks` and Docker's root. A path that does not exist yet is on its parent's disk. */
-export const storage: Probe = {
-  script: `device() { at=$1; while [ ! -e "$at" ]; do at=$(dirname "$at"); done; stat -Lc %d "$at"; }
-    echo "state=$(device /var/lib/submarine)"
-    echo "tasks=$(device /var/lib/submarine/tasks)"
-    root=$(timeout 10 docker info --format '{{.DockerRootDir}}' 2>/dev/null)
-    timeout 10 docker info --format '{{.DriverStatus}}' 2>/dev/null | grep -q containerd.snapshotter &&
-      root=$(containerd config dump 2>/dev/null | sed -n "s/^root = .\\(.*\\).$/\\1/p")
-    echo "docker=$(device "\${root:-/var/lib/docker}")"`,
-  evaluate: (output) => {
-    const fact = factsOf(output)
-    if (![fact('tasks'), fact('docker')].includes(fact('state')))
-      return { state: 'ok', what: message('storage.separate') }
-    return { state: 'warn', what: message('storage.shared'), why: message('storage.why') }
-  },
-}
-
 /** Checks the clock. Certificates are backdated by one hour, so a host that is further behind cannot join. */
 export const clock: Probe = {
   script: `echo "now=$(date +%s.%N)"; [ "$(timedatectl show -p CanNTP --value 2>/dev/null)" = yes ] && echo ntp=yes`,

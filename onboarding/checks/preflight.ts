@@ -12,9 +12,11 @@ import {
 import { gpu, toolkit } from './containers.ts'
 import { docker } from './docker.ts'
 import { firewall } from './firewall.ts'
-import { architecture, clock, cpu, disk, memory, platformOf, storage, system } from './machine.ts'
+import { architecture, clock, cpu, disk, memory, platformOf, system } from './machine.ts'
 import { port } from './network.ts'
 import { agent, service } from './presence.ts'
+import { storage } from './storage.ts'
+import { quoted } from '../install/on-host.ts'
 
 const probes: Readonly<Record<Exclude<CheckId, 'sudo'>, Probe>> = {
   system,
@@ -65,14 +67,17 @@ export async function preflight(
     asked = Date.now()
   }
   const script = probed.map((id) => `(${probes[id].script}\n) 2>&1\necho "${endOf(id)}"`)
-  await host.run(script.join('\n'), { onLine, timeoutMs: 120_000 }).catch((error: unknown) => {
-    if (!(error instanceof HostError) || error.code !== 'not_answering') throw error
-    for (const id of probed.slice(checks.length - 1))
-      add(id, { state: 'unknown', what: message('check.timeout') })
-  })
+  await host
+    .run(variablesOf(wanted) + script.join('\n'), { onLine, timeoutMs: 120_000 })
+    .catch((error: unknown) => {
+      if (!(error instanceof HostError) || error.code !== 'not_answering') throw error
+      for (const id of probed.slice(checks.length - 1))
+        add(id, { state: 'unknown', what: message('check.timeout') })
+    })
   return checks
 }
 
+const variablesOf = ({ storeDir = '' }: CheckOptions) => `store_dir=${quoted(storeDir)}\n`
 const endOf = (id: CheckId) => `--- end of ${id} ---`
 
 /** Runs a single check. */
@@ -85,7 +90,7 @@ export const findingOf = async (host: Host, id: CheckId, wanted: CheckOptions): 
 
 export const asCheck = (
   id: CheckId,
-  { state, what, why = null, command = null, fixable = false }: Finding,
+  { state, what, why = null, command = null, fixable = false, storeDir }: Finding,
 ): Check => ({
   id,
   title: checkTitles[id],
@@ -94,12 +99,13 @@ export const asCheck = (
   why,
   command,
   fixable,
+  ...(storeDir && { storeDir }),
 })
 
 async function runProbe(host: Host, { script, evaluate }: Probe, wanted: CheckOptions): Promise<Finding> {
   const asked = Date.now()
   try {
-    const { out, err } = await host.run(script)
+    const { out, err } = await host.run(variablesOf(wanted) + script)
     return out || !err
       ? evaluate(out, { ...wanted, address: host.address }, { asked, answered: Date.now() })
       : { state: 'unknown', what: verbatim(err.trim()) }

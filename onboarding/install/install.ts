@@ -121,6 +121,7 @@ async function configure({
   advertise,
   options = '',
   tieBreaker,
+  storeDir,
   setDetail: tell,
 }: StepContext): Promise<boolean> {
   const state = factsOf((await host.run(stateScript)).out)
@@ -129,10 +130,11 @@ async function configure({
     return false
   }
   const own = [`--advertise ${advertise}`, name === undefined ? '' : `--name ${name}`, options]
-  const firstStart =
+  const how =
     mode.kind === 'create'
       ? `--create --cluster-name ${mode.clusterName}`
       : `--join ${await mode.token()}${tieBreaker ? ' --tie-breaker' : ''}`
+  const firstStart = storeDir ? `${how} --store-dir ${storeDir}` : how
   const password = mode.kind === 'create' ? { password: state('password') || newPassword() } : {}
   const script = settingsScript({ firstStart, options: own.filter(Boolean).join(' '), ...password })
   await asRoot(host, 'settings', script)

@@ -8,6 +8,8 @@ export interface Installation {
   readonly mode: InstallMode
   /** Whether the host joins as a node that only votes. */
   readonly tieBreaker?: boolean
+  /** A path that `isStorePath` accepts. Default: the data directory. */
+  readonly storeDir?: string | undefined
   /** The node's name. Default: the host name. */
   readonly name?: string
   /** The `host:port` at which other nodes reach this one. Default: the host's address in the SSH connection, port 7460. */

@@ -119,12 +119,25 @@ rm -rf ${quoted(uploadDirectory)}
 rm -f ${marker}
 sync -f /etc/submarine`
 
-/** Uninstalls the agent, and closes the ports that fixes have opened. With `whole`, it also deletes the data directory. */
+/** Deletes the agent's own entries of the store directories that `$data` names. The Debian package's postrm does the same. */
+export const deleteStoreScript = `sed -n 's/^ *"path": "\\(.*\\)",$/\\1/p' "$data/store.json" 2>/dev/null | while read -r store; do
+  if id=$(cat "$store/submarine-store.id" 2>/dev/null) && grep -qF "\\"$id\\"" "$data/store.json"; then
+    for name in blobs streams tasks trees sandbox scratch node reserve submarine-store.id; do
+      rm -rf --one-file-system "\${store:?}/$name"
+    done
+    rmdir "$store" 2>/dev/null || true
+  else
+    echo "The store directory $store was not found, and was not deleted. Its disk may not be mounted."
+  fi
+done`
+
+/** Uninstalls the agent, and closes the ports that fixes have opened. With `whole`, it also deletes the data and store directories. */
 export const removeScript = (uploadDirectory: string, whole: boolean): string => `${withLock}
 ${stopped}
 [ ! -e ${undoFile} ] || sh ${undoFile} >/dev/null || true
 if dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1; then apt-get purge -y submarine-agent
 elif [ -x ${lib}/uninstall.sh ]; then ${lib}/uninstall.sh >/dev/null; fi
 rm -rf ${quoted(uploadDirectory)} /etc/submarine ${lib} ${lib}.new ${lib}.old ${log} ${log}.* ${fixLog}
-${whole ? deleteData('') : ''}
+data=${data}
+${whole ? `${deleteStoreScript}\n${deleteData('')}` : ''}
 rm -f /run/lock/submarine-onboarding`

@@ -139,6 +139,15 @@ export const t = texts({
 
   addAs: ['Add as', '添加为'],
   server: ['server', '服务器'],
+  storeDir: ['Store directory (optional)', '存储目录（可选）'],
+  storeDirHint: [
+    'Holds stored files, working directories, volumes and caches. By default, an installation over SSH proposes the largest suitable disk, and a manual one uses the system disk.',
+    '用于存放已存储的文件、工作目录、卷和缓存。默认情况下，通过 SSH 安装时会建议最大的合适磁盘，手动安装则使用系统盘。',
+  ],
+  storeDirWrong: [
+    'Enter an absolute path without spaces, special characters or a final slash.',
+    '请输入不含空格、特殊字符和末尾斜杠的绝对路径。',
+  ],
   tieBreakerWhy: [
     'A tie-breaker is a small machine that only votes, so that two servers tolerate the failure of either. It needs no Docker, runs no tasks and stores no files.',
     '仲裁节点是一台只参与投票的小型机器，使两台服务器可以容忍其中任意一台故障。它不需要 Docker，不运行任务，也不存储文件。',
@@ -168,7 +177,7 @@ export const checkNames = texts({
   cpu: ['CPU', 'CPU'],
   memory: ['Memory', '内存'],
   disk: ['Disk', '磁盘'],
-  storage: ['Agent storage', 'Agent 存储'],
+  storage: ['Store directory', '存储目录'],
   clock: ['Clock', '时钟'],
   port: ['Ports', '端口'],
   firewall: ['Firewall', '防火墙'],

@@ -15,6 +15,7 @@ export const systemPackages = [
   ...['python3', 'python3-venv'], // the demo experiment and the test images
   ...['git', 'ca-certificates', 'openssl', 'curl'],
   ...['tmux', 'e2fsprogs'], // a real terminal, and small disks for tasks to fill (test/isolation)
+  'rsync', // moves a store directory
   'docker-registry', // a private registry with a password (test/docker/images.test.ts)
   ...['strace', 'libfaketime'], // disk errors and clock jumps (test/chaos)
   ...['krb5-kdc', 'krb5-admin-server', 'krb5-user'], // Kerberos tickets in containers (test/docker/agent.test.ts)

@@ -8,6 +8,7 @@ import { pathFaults } from '../../state/host-paths.ts'
 import { livenessOf } from '../views.ts'
 import { publicAccessOf } from '../../state/public-access.ts'
 import { isFinal } from '../../../contract/index.ts'
+import { missingStoreOf } from '../../store/data-directory/missing-stores.ts'
 import { unsavedOf } from '../../state/unsaved.ts'
 
 /** Warnings about the cluster's health, the most serious first. Only admins get the errors of others' tasks. */
@@ -16,6 +17,7 @@ export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
   const error = cluster.state().backups.get('scheduled')?.error
   return [
     ...aboutLeader(cluster, nodes),
+    ...nodes.flatMap((node) => missingStoreOf(cluster.peers, node) ?? []),
     ...aboutSize(cluster, nodes),
     ...aboutNodes(cluster, nodes, isAdmin),
     ...(isAdmin ? aboutUnsaved(cluster.state()) : []),

@@ -1,6 +1,6 @@
 // The part of the doctor that runs on each node. It only measures; the agent that serves the request judges.
 import { once } from 'node:events'
-import { readFile, statfs } from 'node:fs/promises'
+import { statfs } from 'node:fs/promises'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { json } from 'node:stream/consumers'
 import type { DoctorPort } from '../../../contract/cluster/doctor.ts'
@@ -12,6 +12,7 @@ import type { DockerEngine } from '../../node/host/docker-engine.ts'
 import type { PathResolver } from '../../node/host/mounts/resolver.ts'
 import { dialTcp } from '../../node/host/sockets.ts'
 import type { PathStatus } from '../../state/rows/cluster.ts'
+import { unmountedPoints } from '../../store/data-directory/mount-table.ts'
 import { floorOf } from '../../store/space.ts'
 import { timeLimited } from '../../time/time-limit.ts'
 import { readAgentLog } from './agent-log.ts'
@@ -21,7 +22,7 @@ export interface ProbedHost {
   readonly bind: string
   /** Null if containers are switched off. */
   readonly engine: DockerEngine | null
-  readonly disk: () => Disk
+  readonly disks: () => Disk[]
   /** It examines host paths in a child process, because they can hang. */
   readonly paths: Pick<PathResolver, 'resolve'>
   /** Returns the JSON lines that the agent has logged since it started. */
@@ -93,13 +94,12 @@ function localProbes(host: ProbedHost, certificate: () => string) {
     /** `paths` are the host paths to examine. */
     async facts(paths: readonly string[]): Promise<HostFacts> {
       const [{ docker, disk }, mounts] = await Promise.all([dockerFacts(host.engine), statusesOf(paths)])
-      const read = (file: string) => readFile(file, 'utf8').catch(() => '')
       return {
         docker,
         mounts,
         certificate: certificate(),
-        disks: disk ? [host.disk(), disk] : [host.disk()],
-        unmounted: unmountedIn(await read('/etc/fstab'), await read('/proc/self/mounts')),
+        disks: disk ? [...host.disks(), disk] : host.disks(),
+        unmounted: await unmountedPoints().catch(() => []),
         ports: await listen(),
       }
     },
@@ -130,18 +130,6 @@ async function dockerFacts(
   return within(10_000, query(engine), 'the Docker Engine').catch((error: Error) => ({
     docker: { error: error.message },
   }))
-}
-
-/** Compares two tables in the format of fstab(5), so that no mount point is touched: it could hang. */
-function unmountedIn(fstab: string, mounts: string): string[] {
-  const pointsOf = (table: string) =>
-    table
-      .split('\n')
-      .map((line) => line.trim().split(/\s+/))
-      .flatMap(([source = '', point = '']) => (!source.startsWith('#') && point.startsWith('/') ? point : []))
-      .map((point) => point.replaceAll('\\040', ' ').replace(/(?<=.)\/$/, ''))
-  const mounted = new Set(pointsOf(mounts))
-  return pointsOf(fstab).filter((point) => !mounted.has(point))
 }
 
 /** Returns a function that opens one port of each range. They close a minute after its last call. */

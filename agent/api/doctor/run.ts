@@ -11,6 +11,7 @@ import { environmentSettingsOf } from '../../state/kernels.ts'
 import { deviceFaults } from '../../state/rules/devices.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { NodeRow } from '../../state/state.ts'
+import { missingStoreOf } from '../../store/data-directory/missing-stores.ts'
 import { aboutCertificate } from '../cluster/warnings.ts'
 import { livenessOf } from '../views.ts'
 import { checkContainers } from './container-checks.ts'
@@ -104,7 +105,9 @@ export class DoctorRun {
       checkHost(this.#tell, state, node, facts, livenessOf(this.#cluster, node.id).usage)
       return { node, facts, offsetMs }
     } catch (error) {
-      const text = message('doctor.no_agent', { cause: (error as Error).message })
+      const text =
+        missingStoreOf(this.#cluster.peers, node) ??
+        message('doctor.no_agent', { cause: (error as Error).message })
       this.#tell(node, 'agent', failed(text, message('doctor.fix.agent', { address: node.address })))
       return { node }
     }

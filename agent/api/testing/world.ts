@@ -159,7 +159,7 @@ export class World {
       host: {
         bind: '127.0.0.1',
         engine: null,
-        disk: () => ({ path: '/data', free: 2, floor: 1 }),
+        disks: () => [{ path: '/data', free: 2, floor: 1 }],
         paths: { resolve: async () => [] },
         logLines: () => [],
       },

@@ -78,10 +78,10 @@ async function pinMounts(
   return binds
 }
 
-function sourceOf({ path, root, pin }: PathRequest, { real, error }: PathResult): string {
+function sourceOf({ path, root, pin }: PathRequest, { real, error, hidden }: PathResult): string {
   if (pin && !error) return pin
   // Tasks cannot replace the allowed directory itself, so it is safe without a pin.
-  if (path === root) return real ?? path
+  if (path === root && !hidden) return real ?? path
   if (error) failed(path)(new Error(error))
   throw new StartFailure('mount_failed', message('mount.needs_root', { path, allowed: root }))
 }

@@ -14,6 +14,7 @@ import { UnsavedDirectories } from '../attempt/unsaved-directories.ts'
 
 export interface RecoveryOptions {
   readonly dataDir: string
+  readonly storeDir: string
   /** Called only when the disk is full. */
   readonly runtimes: () => Promise<readonly Runtime[]>
   readonly floor?: number | undefined
@@ -26,9 +27,9 @@ export interface RecoveryOptions {
  * only then releases the reserve, which they would take too. If nothing helps, it waits for space.
  */
 export async function recoverDisk(options: RecoveryOptions): Promise<void> {
-  const { dataDir, log, signal } = options
-  if (await isWritable(dataDir)) return
-  log.warn({ dataDir }, 'the disk is full; freeing space before the agent starts')
+  const { dataDir, storeDir, log, signal } = options
+  if ((await isWritable(dataDir)) && (await isWritable(storeDir))) return
+  log.warn({ dataDir, storeDir }, 'the disk is full; freeing space before the agent starts')
   const runtimes = await options.runtimes()
   for (let round = 0; !(await freeSpace(runtimes, options)); round++) {
     if (round === 0)
@@ -39,16 +40,16 @@ export async function recoverDisk(options: RecoveryOptions): Promise<void> {
 
 async function freeSpace(
   runtimes: readonly Runtime[],
-  { dataDir, floor, log }: RecoveryOptions,
+  { dataDir, storeDir, floor, log }: RecoveryOptions,
 ): Promise<boolean> {
-  const directories = new AttemptFolders(dataDir)
+  const directories = new AttemptFolders(storeDir)
   const records = new AttemptRecords(path.join(dataDir, 'node'))
   const layers = await layersFolder(runtimes)
   const diskGuard = new DiskGuard(() => readLevels(directories.root, layers, floor), 1000)
   const unknown = { hasTasks: () => false, isDeleted: () => false }
   const caches = new Caches({ tasks: directories.root, diskGuard, measureMs: Infinity, ...unknown })
   await caches.load()
-  const unsaved = new UnsavedDirectories(dataDir)
+  const unsaved = new UnsavedDirectories(dataDir, storeDir)
   await unsaved.load()
   const done = new AbortController()
   const changed = new Set<{ record: AttemptRecord }>()
@@ -75,7 +76,9 @@ async function freeSpace(
   try {
     await diskGuard.check()
     await caches.reclaim()
-    if (!(await isWritable(dataDir)) && (await releaseReserve(dataDir))) log.warn('released the disk reserve')
+    for (const directory of new Set([dataDir, storeDir]))
+      if (!(await isWritable(directory)) && (await releaseReserve(directory)))
+        log.warn({ directory }, 'released the disk reserve')
     while (!(await isWritable(dataDir))) if (!(await diskGuard.evictAny())) return false
     return true
   } finally {

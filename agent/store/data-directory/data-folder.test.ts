@@ -8,6 +8,7 @@ import { createCa, createKeyAndRequest, type Pair, signNode } from '../../pki/cr
 import {
   checkUnused,
   initFolder,
+  initStore,
   type NewFolder,
   openFolder,
   raiseFormat,
@@ -41,6 +42,30 @@ async function contents(more: { ca?: Pair; cluster?: string; member?: number } =
 }
 
 const modeOf = async (path: string) => ((await stat(path)).mode & 0o777).toString(8)
+
+test('remembers a separate store directory, in a format that version 0.3 refuses', async () => {
+  const store = join(root, 'store')
+  // The first attempt stands for a join that failed.
+  for (const _ of [1, 2]) await initStore(data, store)
+  await initFolder(data, await contents())
+  const directory = await openFolder(data)
+  await directory.close()
+  expect(directory.folders).toMatchObject({ blobs: join(store, 'blobs'), log: join(data, 'log') })
+  expect(await modeOf(store)).toBe('700')
+  expect(await readFile(join(data, 'identity.json'), 'utf8')).toContain('"version": 3')
+  await expect(initStore(join(root, 'second'), store)).rejects.toThrow("another node's files")
+})
+
+test.each([
+  ['.', 'it is not empty'],
+  ['data/store', 'inside the data directory'],
+  ['missing/store', 'missing does not exist'],
+  ['open/store', 'other users can rename'],
+])('refuses %s as a store directory: %s', async (name, why) => {
+  await mkdir(join(root, 'open'))
+  await chmod(join(root, 'open'), 0o777)
+  await expect(initStore(data, join(root, name))).rejects.toThrow(why)
+})
 
 test('creates and reopens a data directory, with keys readable only by their owner', async () => {
   const initial = await contents()
@@ -152,8 +177,8 @@ test.each([
   ],
   [
     'a newer format',
-    /format 3, but this agent supports formats up to 2/,
-    inDirectory(() => writeFile(join(data, 'identity.json'), '{"version":3,"all":"new"}')),
+    /format 4, but this agent supports formats up to 3/,
+    inDirectory(() => writeFile(join(data, 'identity.json'), '{"version":4,"all":"new"}')),
   ],
   [
     "another cluster's identity",

@@ -6,9 +6,12 @@ import { belongTogether, type Credentials, memberOf } from '../../pki/crypto/ca.
 import { hasCode, syncFolder, whenAbsent } from '../disk.ts'
 import { makeFolder, writeFileDurably } from './files.ts'
 import { lockFolder } from './lock.ts'
+import { chooseStore, isPresent, layoutFile, readLayout, storeParts } from './store-directory.ts'
 
+/** Version 0.3 must refuse a directory whose store is elsewhere, because it would find no files. */
+export const separateStoreFormat = 3
 /** The newest format. A directory has format 1 for as long as version 0.2 may have to open it again. */
-const formatVersion = 2
+const formatVersion = separateStoreFormat
 
 const Identity = z.object({
   version: z.int(),
@@ -70,8 +73,12 @@ const ours = new Set<string>([
   'peers-learned.json',
   ...parts,
 ])
-const pathsOf = (data: string) =>
-  Object.fromEntries(parts.map((part) => [part, join(data, part)])) as Record<Part, string>
+const inStore = new Set<string>(storeParts)
+const pathsOf = (data: string, store: string) =>
+  Object.fromEntries(parts.map((part) => [part, join(inStore.has(part) ? store : data, part)])) as Record<
+    Part,
+    string
+  >
 
 /** Throws ProblemError `conflict` unless the directory is new or empty. */
 export async function checkUnused(data: string): Promise<void> {
@@ -80,7 +87,7 @@ export async function checkUnused(data: string): Promise<void> {
   // An admin may have mounted empty file systems on the directory and on its `tasks`.
   const noTasks = (await contentOf(join(data, 'tasks'))).length === 0
   const names = (await contentOf(data)).filter(
-    (name) => !name.startsWith(lockFile) && !(name === 'tasks' && noTasks),
+    (name) => !name.startsWith(lockFile) && !name.startsWith(layoutFile) && !(name === 'tasks' && noTasks),
   )
   if (names.includes(removedFile)) throw removedFrom(data, await readIdentity(join(data, identityFile)))
   if (names.includes(recoveryFolder)) throw halfRecovered(data)
@@ -105,6 +112,14 @@ export async function makeData(data: string): Promise<void> {
   })
 }
 
+/** Chooses the store directory of a new node. Call it before `initFolder`. Throws ProblemError `conflict`. */
+export async function initStore(data: string, store: string | undefined): Promise<void> {
+  await checkUnused(data)
+  if (!store && !(await readLayout(data)).store) return
+  await makeData(data)
+  await chooseStore(data, store)
+}
+
 /** Writes a member's identity and credentials. `identity.json` is written last, and marks the directory as complete. */
 export async function initFolder(data: string, contents: NewFolder): Promise<void> {
   // Do not touch a directory that is not ours, not even to lock it.
@@ -113,13 +128,16 @@ export async function initFolder(data: string, contents: NewFolder): Promise<voi
   const unlock = await lockFolder(join(data, lockFile))
   try {
     await checkUnused(data)
-    const directories = pathsOf(data)
-    for (const path of [join(data, 'tls'), ...Object.values(directories)]) await makeFolder(path, 0o700)
+    const { store } = await readLayout(data)
+    const directories = pathsOf(data, store?.path ?? data)
+    // A separate store directory stays empty, so that it can be used again if this is interrupted.
+    for (const part of ['tls', ...parts])
+      if (!store || !inStore.has(part)) await makeFolder(join(data, part), 0o700)
     await writeCredentials(data, contents.credentials)
     if (contents.clusterKey) await writeClusterKeys(data, [contents.clusterKey])
     await contents.prepare?.(directories)
     await syncFolder(data)
-    await writeIdentity(data, contents.identity)
+    await writeIdentity(data, contents.identity, store ? separateStoreFormat : 1)
   } finally {
     await unlock()
   }
@@ -130,9 +148,12 @@ export async function writeIdentity(data: string, identity: Identity, version = 
 }
 
 /** Makes older versions refuse an open directory, whose state they would misread. */
-export async function raiseFormat({ path, identity }: Pick<DataFolder, 'path' | 'identity'>): Promise<void> {
+export async function raiseFormat(
+  { path, identity }: Pick<DataFolder, 'path' | 'identity'>,
+  format = 2,
+): Promise<void> {
   const { version } = Identity.parse(JSON.parse(await readFile(join(path, identityFile), 'utf8')))
-  if (version < formatVersion) await writeIdentity(path, identity, formatVersion)
+  if (version < format) await writeIdentity(path, identity, format)
 }
 
 /** The identity in a data directory, read without its lock, which cannot be written on a full disk. */
@@ -158,10 +179,16 @@ export async function openFolder(data: string): Promise<DataFolder> {
     if (names.includes(removedFile)) throw removedFrom(data, identity)
     const credentials = await readCredentials(data)
     checkBelongs(data, identity, credentials)
-    const folders = pathsOf(data)
-    for (const path of Object.values(folders)) await mkdir(path, { recursive: true, mode: 0o700 })
+    const { store: location } = await readLayout(data)
+    const store = location?.path ?? data
+    const folders = pathsOf(data, store)
+    if (location) await raiseFormat({ path: data, identity }, separateStoreFormat)
+    // Nothing may be written to the mount point of a missing disk.
+    if (await isPresent(location))
+      for (const path of [...Object.values(folders), join(store, 'node')])
+        await mkdir(path, { recursive: true, mode: 0o700 })
     const clusterKeys = await readClusterKeys(data)
-    return { path: data, store: data, identity, credentials, clusterKeys, folders, close: unlock }
+    return { path: data, store, identity, credentials, clusterKeys, folders, close: unlock }
   } catch (error) {
     await unlock()
     throw error

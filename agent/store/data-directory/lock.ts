@@ -74,12 +74,15 @@ async function generations(path: string): Promise<number[]> {
 
 /** Another agent holds the lock on the data directory. */
 export class FolderInUse extends ProblemError {
+  readonly pid: number | undefined
+
   constructor(path: string, pid: number | undefined) {
     super(
       'busy',
       `Data directory ${dirname(path)} is in use by another agent${pid ? ` (pid ${pid})` : ''}.`,
       { hint: 'Stop that agent first, or set --data to another directory.' },
     )
+    this.pid = pid
   }
 }
 

@@ -8,6 +8,7 @@ import { UsageError } from '../../failure.ts'
 import type { Tool } from '../../tool.ts'
 import { bytesOption, durationOption, hostPortOption, integerOption } from '../options.ts'
 import { cpuOption, nameOption } from '../schema-options.ts'
+import { moveStoreVerb } from './move-store.ts'
 
 export interface StartOptions extends Omit<AgentOptions, 'create' | 'processRuntime'> {
   create?: boolean
@@ -31,6 +32,7 @@ export function agentVerbs(program: Command, tool: Tool): void {
       'Join as a node that only votes: it needs no Docker, runs no tasks and stores no files',
     )
     .action((options: StartOptions) => start(tool, options))
+  moveStoreVerb(agent, tool)
   agent
     .command('set-peer')
     .argument('<peers...>', 'New addresses as NODE=HOST:PORT, such as node-2=10.0.0.7:7460')
@@ -51,6 +53,10 @@ export function agentVerbs(program: Command, tool: Tool): void {
 function startOptions(command: Command): Command {
   return command
     .requiredOption('--data <dir>', 'Data directory, which must persist across restarts')
+    .option(
+      '--store-dir <dir>',
+      'Directory of a new node for stored files, working directories, volumes and caches (default: the data directory)',
+    )
     .option('--cluster-name <name>', 'Name of the new cluster (default: submarine)', nameOption)
     .option('--name <name>', 'Node name (default: the hostname)', nameOption)
     .option(
@@ -139,6 +145,7 @@ export function readStartOptions(options: StartOptions, cwd: string): AgentOptio
   return {
     ...rest,
     data: path.resolve(cwd, options.data),
+    ...(options.storeDir && { storeDir: path.resolve(cwd, options.storeDir) }),
     create: options.create ? { clusterName: clusterName ?? 'submarine' } : undefined,
     share: shareOf(shareCpu, shareMemory, visibleGpus),
     sharedGpus: shareGpu,

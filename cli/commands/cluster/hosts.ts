@@ -4,6 +4,7 @@ import { counted } from '../../../contract/grammar/counted.ts'
 import type { Check, Installed } from '../../../onboarding/index.ts'
 import { Exit, exitCode } from '../../failure.ts'
 import type { HostBatchOptions } from '../../hosts/host-batch.ts'
+import { readStoreDir } from '../../hosts/store-dir.ts'
 import { createdSummary } from '../../hosts/summary.ts'
 import { print } from '../../output/print.ts'
 import { plain, table } from '../../output/table.ts'
@@ -48,12 +49,13 @@ export function hostVerbs(cluster: Command, tool: Tool): void {
   sshOptions(withOutput(host.command('check <hosts...>')))
     .description('Check that hosts meet the requirements for a node, and suggest fixes')
     .option(...fixOption)
+    .option(...storeOption)
     .option('--tie-breaker', 'Check only the requirements for a tie-breaker')
     .action((targets: string[], options: HostOptions) => checkHosts(tool, targets, options))
   sshOptions(host.command('clean <hosts...>'))
     .description('Uninstall the agent from hosts, and delete its settings, data and firewall rules')
     .option(...yesOption)
-    .option('--keep-data', 'Keep the data directory for a later installation')
+    .option('--keep-data', 'Keep the data and store directories for a later installation')
     .action((targets: string[], options: HostOptions) => clean(tool, targets, options))
   const targets = {
     hosts: 'SSH destinations, such as user@host or an alias from ~/.ssh/config',
@@ -62,6 +64,12 @@ export function hostVerbs(cluster: Command, tool: Tool): void {
 }
 
 const fixOption = ['--fix', 'Fix failed checks automatically where this does not interrupt anything'] as const
+
+const storeOption = [
+  '--store-dir <dir>',
+  "Directory for stored files, working directories, volumes and caches (default: on each host's largest suitable file system)",
+  readStoreDir,
+] as const
 
 const sshOptions = (command: Command): Command =>
   command
@@ -88,6 +96,7 @@ const installOptions = (command: Command): Command =>
       repeated,
     )
     .option('--key <file>', "Public key that verifies the package (default: this program's release key)")
+    .option(...storeOption)
     .option(...fixOption)
     .option('--ignore <check>', 'Continue even if this check fails (repeatable)', repeated)
     .option(...yesOption)

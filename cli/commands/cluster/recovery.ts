@@ -14,6 +14,7 @@ import { nameOption } from '../schema-options.ts'
 
 interface RestoreOptions extends SourceOptions, PassphraseOptions {
   data: string
+  storeDir?: string
   name?: string
   advertise?: string
   newCluster?: boolean
@@ -34,6 +35,10 @@ export function recoveryVerbs(cluster: Command, tool: Tool): void {
       "Restore a cluster from a backup (offline)\n\nRun this on the host that will be the first node. It creates that node's data directory.",
     )
     .requiredOption('--data <dir>', 'Data directory to create')
+    .option(
+      '--store-dir <dir>',
+      'Directory for stored files, working directories, volumes and caches (default: the data directory)',
+    )
     .option('--name <name>', 'Node name (default: the hostname)', nameOption)
     .option('--advertise <host:port>', 'Address that other nodes will use to reach this one', hostPortOption)
     .option(
@@ -77,6 +82,7 @@ async function restore(tool: Tool, file: string, options: RestoreOptions): Promi
       file: at,
       passphrase,
       data: path.resolve(terminal.cwd, options.data),
+      ...(options.storeDir && { storeDir: path.resolve(terminal.cwd, options.storeDir) }),
       newCluster,
       ...(name ? { name } : {}),
       ...(advertise ? { advertise } : {}),

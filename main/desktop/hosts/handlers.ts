@@ -16,12 +16,12 @@ export function hostHandlers(hosts: Hosts): HandlersOf<'hosts'> {
   return {
     'hosts.watch': ({ after }) => hosts.list.watch(after),
     'hosts.begin': async ({ mode }) => done(hosts.begin(mode)),
-    'hosts.add': async ({ targets, identity, password, tieBreaker }) => {
+    'hosts.add': async ({ targets, identity, password, tieBreaker, storeDir }) => {
       const login = {
         ...(identity ? { identity: path.resolve(os.homedir(), expandHome(identity)) } : {}),
         ...(password ? { password } : {}),
       }
-      for (const target of targets) hosts.add({ target, ...login }, { tieBreaker })
+      for (const target of targets) hosts.add({ target, ...login }, { tieBreaker, storeDir })
       return {}
     },
     'hosts.answer': async (answer) => done(hosts.answer(answer)),

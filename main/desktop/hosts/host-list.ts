@@ -9,16 +9,17 @@ const batchMs = 60
 const maxLines = 300
 
 /** The choices for a host that are saved across restarts of the app. */
-export type HostChoices = Partial<Pick<HostView, 'cluster' | 'ignored' | 'tieBreaker'>>
+export type HostChoices = Partial<Pick<HostView, 'cluster' | 'ignored' | 'tieBreaker' | 'storeDir'>>
 
 export const newHost = (
   target: string,
-  { cluster = null, ignored = [], tieBreaker }: HostChoices = {},
+  { cluster = null, ignored = [], tieBreaker, storeDir }: HostChoices = {},
 ): HostView => ({
   target,
   cluster,
   ignored,
   ...(tieBreaker && { tieBreaker }),
+  ...(storeDir && { storeDir }),
   phase: 'connecting',
   question: null,
   failure: null,

@@ -9,6 +9,7 @@ import {
   type CheckOptions,
   type Host,
   HostError,
+  type Installation,
   type Login,
   type Progress,
   type InstallMode,
@@ -134,6 +135,25 @@ beforeEach(async () => {
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
 describe('host installation', () => {
+  it('installs with the proposed store directory, unless the user chose another', async () => {
+    const { install } = double.engine
+    const used: unknown[] = []
+    Object.assign(double.engine, {
+      preflight: async (_: Host, __: CheckOptions, show: (check: Check) => void) =>
+        show({ ...good, id: 'storage', storeDir: '/raid/submarine' }),
+      install: (host: Host, how: Installation) => (used.push(how.storeDir), install(host, how)),
+    })
+    shown = { id: 'c1', name: 'lab' }
+    const hosts = open()
+    hosts.begin('join')
+    hosts.add({ target: 'lab@10.0.0.5' })
+    hosts.add({ target: 'lab@10.0.0.6' }, { storeDir: '/data/store' })
+    await settle(hosts, 'ready', 'ready')
+    hosts.install()
+    await settle(hosts, 'done', 'done')
+    expect(used).toEqual(['/raid/submarine', '/data/store'])
+  })
+
   it('checks a firewall again when another host is added, so that the fix admits that host', async () => {
     const firewall = async (_: Host, { nodes = [] }: CheckOptions = {}): Promise<Check> => ({
       ...bad,

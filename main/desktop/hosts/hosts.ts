@@ -52,8 +52,8 @@ export class Hosts {
     if (!before) return
     this.#clusterName = before.clusterName
     this.list.set({ mode: before.mode, founder: before.founder ?? null })
-    for (const { cluster = null, ignored = [], tieBreaker, ...login } of before.logins)
-      this.add(login, { cluster, ignored, tieBreaker })
+    for (const { cluster = null, ignored = [], tieBreaker, storeDir, ...login } of before.logins)
+      this.add(login, { cluster, ignored, tieBreaker, storeDir })
     for (const { target } of before.logins) this.#chosen.add(target)
   }
 
@@ -185,13 +185,14 @@ export class Hosts {
     return {
       platforms,
       nodes: [...members, ...listed],
-      ...this.#role(target),
+      ...this.#choices(target),
       ...(cluster === undefined ? {} : { cluster }),
     }
   }
 
-  #role(target: string): { tieBreaker?: true } {
-    return this.list.host(target)?.tieBreaker ? { tieBreaker: true } : {}
+  #choices(target: string): { tieBreaker?: true; storeDir?: string } {
+    const { tieBreaker, storeDir } = this.list.host(target) ?? {}
+    return tieBreaker ? { tieBreaker } : storeDir ? { storeDir } : {}
   }
 
   /** Cancels a host's installation, so that another host can create the cluster. */
@@ -243,12 +244,13 @@ export class Hosts {
     this.list.change(target, { phase: 'installing', failure: null, steps: [], sent: null })
     try {
       const bundles = await this.#ports.bundles()
+      const storeDir = onboarding.storeDirOf(this.list.host(target)?.checks ?? [])
       const installed = await this.#engine.install(
         host,
-        { bundles, mode: this.#mode(target), ...this.#role(target) },
+        { bundles, mode: this.#mode(target), storeDir, ...this.#choices(target) },
         showProgress(this.list, target),
       )
-      if (!this.#role(target).tieBreaker) await this.#ports.membership.saveAddress(installed)
+      if (!this.#choices(target).tieBreaker) await this.#ports.membership.saveAddress(installed)
       this.list.change(target, { phase: 'done', node: installed.name })
       this.#chosen.delete(target)
       this.#logins.forget(target)
@@ -297,7 +299,7 @@ export class Hosts {
         ...this.#logins.withoutSecrets(target),
         cluster,
         ignored,
-        ...this.#role(target),
+        ...this.#choices(target),
       }))
     const mode = this.#password ? 'create' : this.list.view.mode
     const { founder } = this.list.view

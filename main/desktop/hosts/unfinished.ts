@@ -16,6 +16,7 @@ const PendingInstall = z.strictObject({
         identity: z.string().optional(),
         cluster: JoinedCluster.nullable().optional(),
         tieBreaker: z.boolean().optional(),
+        storeDir: z.string().optional(),
         ignored: z.array(z.string()).optional(),
       }),
     )

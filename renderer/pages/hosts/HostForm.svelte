@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { ProblemError } from '../../../contract/api/problem.ts'
+  import { isStorePath } from '../../../contract/cluster/store-path.ts'
   import { problemFrom } from '../../api/client.ts'
   import { askDesktop } from '../../api/desktop.ts'
   import { t } from '../../messages/hosts.ts'
@@ -9,9 +10,11 @@
   import TextField from '../../ui/TextField.svelte'
   import { addressesIn } from './hosts.ts'
   import RoleChoice from './RoleChoice.svelte'
+  import StoreField from './StoreField.svelte'
 
   const { first, joins }: { first: boolean; joins: boolean } = $props()
   let tieBreaker = $state(false)
+  let storeDir = $state('')
   let typed = $state('')
   let way = $state<'agent' | 'file' | 'password'>('agent')
   let identity = $state('~/.ssh/id_ed25519')
@@ -30,11 +33,13 @@
     const found = addressesIn(typed)
     wrong = found.wrong === undefined ? undefined : t.addressWrong(found.wrong)
     if (wrong !== undefined || !found.targets.length) return
+    if (!tieBreaker && storeDir && !isStorePath(storeDir)) return
+    const choices = tieBreaker ? { tieBreaker } : storeDir ? { storeDir } : {}
     const login = way === 'file' ? { identity } : way === 'password' ? { password } : {}
     // Do not retain the password in the page.
     password = ''
     try {
-      await askDesktop('hosts.add', { targets: found.targets, ...login, ...(tieBreaker && { tieBreaker }) })
+      await askDesktop('hosts.add', { targets: found.targets, ...login, ...choices })
       typed = ''
       problem = undefined
     } catch (error) {
@@ -63,6 +68,7 @@
   {:else if way === 'password'}
     <TextField label={t.password} hint={t.passwordReuse} bind:value={password} type="password" required />
   {/if}
+  {#if !tieBreaker}<StoreField bind:value={storeDir} />{/if}
   {#if problem}<ProblemView {problem} />{/if}
   <div><Button kind={first ? 'primary' : 'plain'} type="submit">{t.connect}</Button></div>
 </form>

@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { isStorePath } from '../../../contract/cluster/store-path.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/hosts.ts'
   import Button from '../../ui/Button.svelte'
@@ -9,22 +10,27 @@
   import Time from '../../ui/Time.svelte'
   import CodeBlock from '../../ui/CodeBlock.svelte'
   import RoleChoice from './RoleChoice.svelte'
+  import StoreField from './StoreField.svelte'
 
   const { api } = getConsole()
   let tieBreaker = $state(false)
-  const role = $derived(tieBreaker ? ' --tie-breaker' : '')
+  let storeDir = $state('')
+  const options = $derived(
+    tieBreaker ? ' --tie-breaker' : isStorePath(storeDir) ? ` --store-dir ${storeDir}` : '',
+  )
   // Create the join token only on request, so that viewing the page leaves no unused token.
   const fresh = new Reading(() => api.call('joinTokens.create', {}))
 </script>
 
 <div class="ways">
   <RoleChoice bind:tieBreaker />
+  {#if !tieBreaker}<StoreField bind:value={storeDir} />{/if}
   <Card title={t.fromTerminal}>
     <p>{t.fromTerminalWhy}</p>
     <CodeBlock
       code={tieBreaker
         ? 'submarine cluster join --tie-breaker lab@10.0.0.5'
-        : 'submarine cluster join lab@10.0.0.5 lab@10.0.0.6'}
+        : `submarine cluster join${options} lab@10.0.0.5 lab@10.0.0.6`}
     />
   </Card>
   <Card title={t.manual}>
@@ -36,7 +42,7 @@
       <CodeBlock
         code={[
           'apt install ./submarine-agent_*.deb',
-          `echo 'SUBMARINE_FIRST_START="--join ${token}${role}"' >> /etc/submarine/agent.env`,
+          `echo 'SUBMARINE_FIRST_START="--join ${token}${options}"' >> /etc/submarine/agent.env`,
           'systemctl enable --now submarine',
         ].join('\n')}
       />

@@ -10,4 +10,5 @@ fi
 rm -rf "$root/usr/lib/submarine"
 rm -f "$root/usr/local/bin/submarine"
 echo "Uninstalled. The data directory ($root/var/lib/submarine) and the configuration ($root/etc/submarine) were not deleted."
+sed -n 's/^ *"path": "\(.*\)",$/The store directory \1 was not deleted either./p' "$root/var/lib/submarine/store.json" 2>/dev/null || true
 echo "Delete them only after removing the node from its cluster (submarine node remove NAME). This cannot be undone."

@@ -23,7 +23,8 @@ export async function newPin(directory: string, name: string): Promise<string | 
   if (process.getuid?.() !== 0) return undefined
   await mkdir(directory, { recursive: true, mode: 0o700 })
   // A start is repeated after an error or a restart of the agent.
-  if ((await readdir(directory)).includes(name)) await removePin(path.join(directory, name))
+  for (const old of await readdir(directory))
+    if (old === name || old === `${name}.draft`) await removePin(path.join(directory, old))
   return path.join(directory, name)
 }
 

@@ -4,6 +4,8 @@ import { createInterface } from 'node:readline'
 import pLimit, { type LimitFunction } from 'p-limit'
 import { isWithin, systemDirectories } from '../../../../contract/index.ts'
 import { shippedFiles } from '../../../daemon/shipped-files.ts'
+import { aliasesOf, readMounts } from '../../../store/data-directory/mount-table.ts'
+import { readLayout } from '../../../store/data-directory/store-directory.ts'
 import { unlessAborted } from '../../../store/peer-io.ts'
 import type { PathRequest, PathResult, WalkerInput, WalkerLine } from './walker.ts'
 
@@ -21,7 +23,7 @@ export class PathResolver {
   /** By UID. Users can suspend the commands that run as them, so each gets only some of the slots. */
   readonly #ownerSlots = new Map<number, LimitFunction>()
 
-  /** No path may overlap `dataDir`. `timeoutMs` applies to each component of a path. */
+  /** No path may overlap `dataDir`, or show its store directory. `timeoutMs` applies to each component of a path. */
   constructor(dataDir?: string, timeoutMs = 10_000) {
     this.#dataDir = dataDir
     this.#timeoutMs = timeoutMs
@@ -36,13 +38,22 @@ export class PathResolver {
     const walk = async () => {
       for (let open = requests.filter(isOpen); open.length; open = open.filter(isOpen)) {
         signal.throwIfAborted()
-        const answers = await this.#run({ requests: open, forbidden }, signal)
+        const answers = await this.#run({ requests: open, forbidden, hidden: await this.#hidden() }, signal)
         for (const [at, request] of open.entries()) if (answers[at]) results.set(request, answers[at])
       }
     }
     if (requests.some(isOpen)) await unlessAborted(this.#inSlot(requests, walk), signal)
     signal.throwIfAborted()
     return requests.map((request) => results.get(request) ?? { status: 'unresponsive' })
+  }
+
+  /** A move creates a second store directory while the agent runs, so the layout is read each time. */
+  async #hidden(): Promise<WalkerInput['hidden']> {
+    if (!this.#dataDir) return []
+    const { store, copy } = await readLayout(this.#dataDir)
+    const stores = [store, copy].flatMap((one) => one?.path ?? [])
+    const mounts = stores.length ? await readMounts() : []
+    return stores.flatMap((of) => aliasesOf(mounts, of).map((path) => ({ path, of })))
   }
 
   #inSlot(requests: readonly PathRequest[], walk: () => Promise<void>): Promise<void> {

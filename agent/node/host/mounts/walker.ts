@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import type { PathStatus } from '../../../state/rows/cluster.ts'
 import { agentUid, asUser, type Identity } from './as-user.ts'
+import { type Hidden, isExposed, pinWithout } from './hide.ts'
 import { openVolume, type VolumeRequest, type VolumeResult } from './volume-steps.ts'
 
 export interface PathRequest {
@@ -15,6 +16,7 @@ export interface PathRequest {
   readonly user?: Identity | undefined
   /** A path to create, and to bind-mount the result on. */
   readonly pin?: string | undefined
+  readonly read_only?: boolean
   /** Makes the result a volume in `root`. */
   readonly volume?: VolumeRequest
 }
@@ -26,6 +28,8 @@ export interface PathResult extends VolumeResult {
   readonly isDirectory?: boolean
   /** If it was denied: the file or directory that the user cannot access. */
   readonly owner?: Pick<fs.Stats, 'uid' | 'gid' | 'mode'> & { readonly isDirectory: boolean }
+  /** The relative paths of the store directories below it. Only its pin hides them. */
+  readonly hidden?: readonly string[]
   /** Why it could not be pinned. */
   readonly error?: string
 }
@@ -34,6 +38,8 @@ export interface WalkerInput {
   readonly requests: readonly PathRequest[]
   /** Directories that a result must neither be in nor contain. */
   readonly forbidden: readonly string[]
+  /** Directories that a result must not be in, but may contain. */
+  readonly hidden: readonly Hidden[]
 }
 
 /** Each request prints the paths that it is about to touch, and then its result. */
@@ -132,7 +138,7 @@ function openEntry(entry: string): number {
 /** Unlike a lookup, statfs is never answered from a cache, so it shows that the server is alive. */
 const ping = (fd: number) => void fs.statfsSync(`/proc/self/fd/${fd}`)
 
-async function resolve(walk: Walk, request: PathRequest, forbidden: readonly string[]): Promise<PathResult> {
+async function resolve(walk: Walk, request: PathRequest, input: WalkerInput): Promise<PathResult> {
   const { root, path, user, volume } = request
   print({ at: root })
   walk.follow(root)
@@ -158,9 +164,14 @@ async function resolve(walk: Walk, request: PathRequest, forbidden: readonly str
     if (user) tryReading(walk.fd)
   })
   const [stats, real] = [fs.fstatSync(walk.fd), walk.real]
-  const isForbidden = forbidden.some((one) => isWithin(real, one) || isWithin(one, real))
+  const overlaps = (one: string) => isWithin(real, one) || isWithin(one, real)
+  const stores = input.hidden.filter((one) => overlaps(one.path) && isExposed(one))
+  // Only root can mount something over them.
+  const isForbidden =
+    input.forbidden.some(overlaps) || stores.some((one) => agentUid !== 0 || isWithin(real, one.path))
   if (isForbidden || !(stats.isDirectory() || stats.isFile())) return { status: 'forbidden' }
-  return { status: 'found', real, isDirectory: stats.isDirectory() }
+  const hidden = stores.map((one) => one.path.slice(real.length + 1))
+  return { status: 'found', real, isDirectory: stats.isDirectory(), ...(hidden.length && { hidden }) }
 }
 
 /** Throws EACCES if a directory cannot be entered, or a file cannot be read. */
@@ -181,7 +192,8 @@ function denied(fd: number): PathResult {
   }
 }
 
-function pin(fd: number, at: string, found: PathResult): PathResult {
+function pin(fd: number, target: string, found: PathResult, isReadOnly?: boolean): PathResult {
+  const at = found.hidden ? `${target}.draft` : target
   try {
     if (found.isDirectory) fs.mkdirSync(at)
     else fs.writeFileSync(at, '', { flag: 'wx' })
@@ -189,18 +201,19 @@ function pin(fd: number, at: string, found: PathResult): PathResult {
     execFileSync('mount', ['--no-canonicalize', '--rbind', '--make-rprivate', '/proc/self/fd/3', at], {
       stdio: ['ignore', 'ignore', 'pipe', fd],
     })
+    if (found.hidden) pinWithout(found.hidden, at, target, isReadOnly)
     return found
   } catch (error) {
     return { ...found, error: (error as Error).message }
   }
 }
 
-async function handle(request: PathRequest, forbidden: readonly string[]): Promise<PathResult> {
+async function handle(request: PathRequest, input: WalkerInput): Promise<PathResult> {
   const walk = new Walk()
   try {
-    const result = await resolve(walk, request, forbidden)
+    const result = await resolve(walk, request, input)
     return request.pin && result.status === 'found' && !result.refusal
-      ? pin(walk.fd, request.pin, result)
+      ? pin(walk.fd, request.pin, result, request.read_only)
       : result
   } catch (error) {
     if (error instanceof Refused) return { status: error.status }
@@ -215,4 +228,4 @@ async function handle(request: PathRequest, forbidden: readonly string[]): Promi
 }
 
 const input = JSON.parse(fs.readFileSync(0, 'utf8')) as WalkerInput
-for (const request of input.requests) print(await handle(request, input.forbidden))
+for (const request of input.requests) print(await handle(request, input))
