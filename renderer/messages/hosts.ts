@@ -139,7 +139,7 @@ export const t = texts({
 
   addAs: ['Add as', '添加为'],
   server: ['server', '服务器'],
-  storeDir: ['Store directory (optional)', '存储目录（可选）'],
+  storeDir: ['Store directory', '存储目录'],
   storeDirHint: [
     'Holds stored files, working directories, volumes and caches. By default, an installation over SSH proposes the largest suitable disk, and a manual one uses the system disk.',
     '用于存放已存储的文件、工作目录、卷和缓存。默认情况下，通过 SSH 安装时会建议最大的合适磁盘，手动安装则使用系统盘。',

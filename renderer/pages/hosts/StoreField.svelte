@@ -13,4 +13,5 @@
   bind:value
   example="/raid/submarine"
   class="mono"
+  optional
 />
