@@ -20,8 +20,8 @@ export interface PushOptions {
   readonly onArrived?: (bytes: number) => void
 }
 
-/** A node that has a part of a file is awaited for as long as that part would take at 2 MiB/s, within these limits. */
-const resumeMs = (bytes: number, spentMs: number) => Math.min(bytes / 2048, Math.max(120_000, spentMs))
+/** A node that has a part of a file is awaited for two minutes, or as long as the part took. A small part is not worth that. */
+const resumeMs = (bytes: number, spentMs: number) => Math.min(bytes / 256, Math.max(120_000, spentMs))
 
 /** Gives a node a local file, and returns the outcome. Throws Damaged, because another node would not help. */
 export async function push(node: string, options: PushOptions): Promise<'stored' | 'full' | 'failed'> {
