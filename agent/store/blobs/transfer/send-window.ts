@@ -1,15 +1,18 @@
 /** A transfer adds at most about this many ms to the queues of the network. */
 const queueMs = 50
+/** The best rate counts for this many ms, because a pause of a busy CPU or disk says nothing about the link. */
+const peakMs = 2000
 const [smallest, largest] = [32 * 1024, 4 * 1024 ** 2]
 
 /**
- * Limits the unacknowledged bytes of a transfer to those that arrived in the last two round trips and 50 ms. TCP alone
+ * Limits the unacknowledged bytes of a transfer to those that arrive in two round trips and 50 ms. TCP alone
  * fills the queue of a slow link until it drops packets, and Raft's heartbeats wait in that queue. The aim is that of
  * LEDBAT (RFC 6817). Times are in ms.
  */
 export class SendWindow {
   #sent = 0
   #acknowledged = 0
+  #peak = { bytes: 0, time: 0 }
   #roundTrip = Infinity
   /** The write whose round trip is being measured. */
   #probe: { from: number; time: number } | undefined
@@ -24,7 +27,9 @@ export class SendWindow {
   room(now: number): number {
     while (now - (this.#recent[0]?.time ?? now) > 2 * this.#roundTrip + queueMs) this.#recent.shift()
     const arrived = this.#acknowledged - (this.#recent[0]?.before ?? this.#acknowledged)
-    return Math.max(0, Math.min(largest, Math.max(smallest, arrived)) - this.unacknowledged)
+    if (arrived >= this.#peak.bytes || now - this.#peak.time > peakMs)
+      this.#peak = { bytes: arrived, time: now }
+    return Math.max(0, Math.min(largest, Math.max(smallest, this.#peak.bytes)) - this.unacknowledged)
   }
 
   send(bytes: number, now: number): void {
