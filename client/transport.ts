@@ -53,6 +53,9 @@ const leaderSearchMs = { timeout: 700, every: 10_000 }
 const timeoutsMs = {
   read: 10_000,
   write: 60_000,
+  // An agent reads the whole list of files first, which can have millions of entries.
+  listing: 60_000,
+  archive: 300_000,
   upload: 120_000,
   // An agent responds to an upload only after it has replicated it, which can take many minutes.
   largeUpload: 3600_000,
@@ -178,7 +181,7 @@ export class Transport {
       const at = this.#at
       if (tries > 1 && isLarge(init.body))
         this.#options.onWait?.(`The upload failed (${whyOf(failures)}). Sending it again from the start.`)
-      const timeoutMs = timeoutOf(init, patienceMs === 0 ? Infinity : deadline)
+      const timeoutMs = timeoutOf(path, init, patienceMs === 0 ? Infinity : deadline)
       const answer = await this.#attempt(path, init, timeoutMs, failures)
       // Unsaved files can keep one node's disk low for days, while the others have space.
       const isFull = answer?.response.status === 507 && submission.test(path) && tries < this.#known.length
@@ -300,8 +303,10 @@ interface Failures {
 const isLarge = (body: HttpRequest['body']) => body instanceof Blob && body.size > imagePartBytes
 
 /** A read is abandoned at the deadline. The result of a write is worth waiting for. */
-function timeoutOf({ method, body }: HttpRequest, deadline: number): number {
+function timeoutOf(path: string, { method, body }: HttpRequest, deadline: number): number {
   if (body instanceof Blob) return isLarge(body) ? timeoutsMs.largeUpload : timeoutsMs.upload
+  if (/\/archive(\?|$)/.test(path)) return timeoutsMs.archive
+  if (/\/(artifacts|files)(\?|$)/.test(path)) return timeoutsMs.listing
   return method === 'GET'
     ? Math.min(timeoutsMs.read, Math.max(1000, deadline - Date.now()))
     : timeoutsMs.write

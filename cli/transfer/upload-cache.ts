@@ -1,4 +1,4 @@
-import { hash, randomUUID } from 'node:crypto'
+import { createHash, hash, randomUUID } from 'node:crypto'
 import { readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -7,6 +7,7 @@ import { makeDirectory } from '../connection/directory.ts'
 import type { Terminal } from '../terminal.ts'
 import type { LocalEntry } from './scan.ts'
 
+const filesPerLine = 1000
 const retentionMs = 30 * 86_400_000
 
 export interface CachedFile {
@@ -50,14 +51,13 @@ export class UploadCache {
   }
 
   async save(account: string, entries: readonly LocalEntry[]): Promise<void> {
-    const files = entries
-      .filter(({ type }) => type === 'file')
-      .map(({ path: at, stamp, sha256, parts }): CachedFile => ({ path: at, stamp, sha256, parts }))
+    const files = entries.filter(({ type }) => type === 'file')
     const temporary = path.join(this.#directory, randomUUID())
     try {
       await makeDirectory(this.#directory, 0o700)
-      const json = JSON.stringify(files)
-      await writeFile(temporary, `${hash('sha256', json)}${json}`, { mode: 0o600 })
+      const lines = [...linesOf(files)]
+      const digest = lines.reduce((all, line) => all.update(line), createHash('sha256')).digest('hex')
+      await writeFile(temporary, [digest, ...lines], { mode: 0o600 })
       await rename(temporary, path.join(this.#directory, this.#prefix + shortHash(account)))
       for (const { name, savedAt } of await this.#stored(''))
         if (Date.now() - savedAt > retentionMs) await rm(path.join(this.#directory, name), { force: true })
@@ -72,8 +72,14 @@ export class UploadCache {
     const stored = await readFile(path.join(this.#directory, name)).catch(() => Buffer.alloc(0))
     // The file starts with the SHA-256 of its JSON. Damaged parts would give a task the wrong content.
     const isIntact = hash('sha256', stored.subarray(64)) === stored.toString('latin1', 0, 64)
-    const files = isIntact ? (JSON.parse(stored.toString('utf8', 64)) as CachedFile[]) : []
-    const byPath = new Map(files.map((file) => [file.path, file]))
+    const byPath = new Map<string, CachedFile>()
+    for (let at = 64, end = 0; isIntact && at < stored.length; at = end) {
+      end = stored.indexOf('\n', at) + 1 || stored.length
+      for (const file of JSON.parse(
+        `[${stored.toString('utf8', at + 1, end).replace(/]$/, '')}]`,
+      ) as CachedFile[])
+        byPath.set(file.path, file)
+    }
     this.#loaded.set(name, byPath)
     return byPath
   }
@@ -84,6 +90,17 @@ export class UploadCache {
       (await stat(path.join(this.#directory, name)).catch(() => undefined))?.mtimeMs ?? 0
     return Promise.all(names.map(async (name) => ({ name, savedAt: await savedAt(name) })))
   }
+}
+
+/** Yields a JSON array in lines of many files, because millions of them do not fit into one string. */
+function* linesOf(files: readonly LocalEntry[]): Generator<Buffer> {
+  for (let from = 0; from === 0 || from < files.length; from += filesPerLine) {
+    const records = files
+      .slice(from, from + filesPerLine)
+      .map(({ path: at, stamp, sha256, parts }) => JSON.stringify({ path: at, stamp, sha256, parts }))
+    yield Buffer.from(`${from ? '\n,' : '['}${records.join()}`)
+  }
+  yield Buffer.from(']')
 }
 
 /** Returns the cached record of a file that has not changed since. */

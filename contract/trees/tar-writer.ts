@@ -23,6 +23,12 @@ export function tarHeader(fields: TarFields): Buffer {
   return Buffer.concat([...longLink, ...longPath, headerBlock({ ...fields, path, linkpath })])
 }
 
+const shortName = /^[ -$&-~]{0,99}$/
+
+/** Returns the length of `tarHeader`, usually without building it. */
+export const tarHeaderBytes = (fields: TarFields): number =>
+  shortName.test(fields.path) && !fields.linkpath ? tarBlockBytes : tarHeader(fields).length
+
 /** Returns a complete archive of entries that fit in memory. */
 export function tarArchive(entries: readonly (TarFields & { readonly content?: Buffer })[]): Buffer {
   const blocks = entries.flatMap(({ content = Buffer.alloc(0), ...fields }) => [
@@ -41,7 +47,7 @@ function headerBlock(fields: TarFields): Buffer {
 
 /** Long and binary names go into a GNU tar extension record, which takes any bytes. */
 function splitName(text: string, type: TarFields['type']): [short: string, record: Buffer[]] {
-  if (/^[ -$&-~]{0,99}$/.test(text)) return [text, []]
+  if (shortName.test(text)) return [text, []]
   const name = Buffer.concat([decodeName(text), Buffer.alloc(1)])
   const record = headerBlock({
     path: '././@LongLink',

@@ -178,9 +178,12 @@ export class SizeWatch implements Writer {
     for (const tests of [[...large, '-newermt', since], large, []]) {
       if (await isEnough()) break
       const words = ['-xdev', '-mindepth', '1', '-newerct', since, ...tests, '-delete']
-      const printed = await this.#files.find([...words, '-printf', '%.100P\\0'])
-      const deleted = printed?.split('\0').slice(0, -1) ?? []
-      count += deleted.length
+      // The names of millions of small files would exceed the limit for the output, so each prints one byte.
+      const first = tests.length ? '' : await this.#files.find([...words, '-printf', '%.100P\\0', '-quit'])
+      const rest = await this.#files.find([...words, '-printf', tests.length ? '%.100P\\0' : '.'])
+      const deleted = `${first ?? ''}${rest ?? ''}`.split('\0')
+      const unnamed = deleted.pop()?.length ?? 0
+      count += deleted.length + unnamed
       names.push(...deleted.slice(0, 5 - names.length).map((name) => JSON.stringify(name)))
     }
     return count ? [message('volume.trimmed', { names, more: count - names.length })] : []

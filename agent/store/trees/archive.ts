@@ -1,35 +1,46 @@
 import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
-import { tarEnd, tarHeader, tarPadding } from '../../../contract/trees/tar-writer.ts'
+import {
+  tarEnd,
+  type TarFields,
+  tarHeader,
+  tarHeaderBytes,
+  tarPadding,
+} from '../../../contract/trees/tar-writer.ts'
 import type { Range } from '../blobs/local-blobs.ts'
 import { Cursor } from './manifest.ts'
 import type { TreeView } from './view.ts'
 
 const types = { file: 'File', directory: 'Directory', symlink: 'SymbolicLink', deleted: 'File' } as const
 
-function headersOf({ type, mode, bytes, mtime_us, target }: TreeEntry, name: string): Buffer {
+function fieldsOf({ type, mode, bytes, mtime_us, target }: TreeEntry, name: string): TarFields {
   const path = type === 'directory' ? `${name}/` : name
   const mtime = new Date(Math.max(0, Math.floor(mtime_us / 1e6)) * 1000)
-  return tarHeader({ path, linkpath: target, type: types[type], mode, size: bytes, mtime })
+  return { path, linkpath: target, type: types[type], mode, size: bytes, mtime }
 }
 
-async function* piecesOf(view: TreeView, path: string): AsyncGenerator<Buffer | TreeEntry> {
+/** A header is built only when it is sent, because sizes and ranges pass over millions of them. */
+type Piece = Buffer | TreeEntry | { readonly header: TarFields }
+
+async function* piecesOf(view: TreeView, path: string): AsyncGenerator<Piece[]> {
   const start = parentOf(path) ? parentOf(path).length + 1 : 0
   const top = path ? await view.find(path) : undefined
-  if (top?.type === 'directory') yield headersOf(top, path.slice(start))
+  if (top?.type === 'directory') yield [{ header: fieldsOf(top, path.slice(start)) }]
   for await (const { entry } of view.list(path)) {
-    yield headersOf(entry, entry.path.slice(start))
-    if (entry.bytes) yield* [entry, tarPadding(entry.bytes)]
+    yield [{ header: fieldsOf(entry, entry.path.slice(start)) }, entry, tarPadding(entry.bytes)]
   }
-  yield tarEnd
+  yield [tarEnd]
 }
 
-const sizeOf = (piece: Buffer | TreeEntry) => (Buffer.isBuffer(piece) ? piece.length : piece.bytes)
+function sizeOf(piece: Piece): number {
+  if (Buffer.isBuffer(piece)) return piece.length
+  return 'header' in piece ? tarHeaderBytes(piece.header) : piece.bytes
+}
 
 /** Returns the size in bytes of what `tarOf` yields. */
 export async function tarSize(view: TreeView, path: string): Promise<number> {
   let bytes = 0
-  for await (const piece of piecesOf(view, path)) bytes += sizeOf(piece)
+  for await (const pieces of piecesOf(view, path)) for (const piece of pieces) bytes += sizeOf(piece)
   return bytes
 }
 
@@ -40,13 +51,16 @@ export async function* tarOf(
   range: Range = { start: 0, end: Infinity },
 ): AsyncGenerator<Buffer> {
   let at = 0
-  for await (const piece of piecesOf(view, path)) {
-    const [start, end] = [Math.max(0, range.start - at), Math.min(sizeOf(piece) - 1, range.end - at)]
-    if (start <= end)
-      yield* Buffer.isBuffer(piece)
-        ? [piece.subarray(start, end + 1)]
-        : view.content.read(piece, { start, end })
-    at += sizeOf(piece)
+  for await (const pieces of piecesOf(view, path)) {
+    for (const piece of pieces) {
+      const size = sizeOf(piece)
+      const [start, end] = [Math.max(0, range.start - at), Math.min(size - 1, range.end - at)]
+      at += size
+      if (start > end) continue
+      if (Buffer.isBuffer(piece)) yield piece.subarray(start, end + 1)
+      else if ('header' in piece) yield tarHeader(piece.header).subarray(start, end + 1)
+      else yield* view.content.read(piece, { start, end })
+    }
     if (at > range.end) return
   }
 }
@@ -59,7 +73,7 @@ export async function* tarOfChanges(view: TreeView, other: TreeView | null): Asy
       while (known.isBefore(entry.path)) await known.take(known.head?.path ?? '')
       const { type, sha256, target } = (await known.take(entry.path)) ?? {}
       if (type === entry.type && sha256 === entry.sha256 && target === entry.target) continue
-      yield headersOf(entry, entry.path)
+      yield tarHeader(fieldsOf(entry, entry.path))
       if (entry.bytes) yield* view.content.read(entry)
       yield tarPadding(entry.bytes)
     }
