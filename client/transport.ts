@@ -305,7 +305,7 @@ const isLarge = (body: HttpRequest['body']) => body instanceof Blob && body.size
 /** A read is abandoned at the deadline. The result of a write is worth waiting for. */
 function timeoutOf(path: string, { method, body }: HttpRequest, deadline: number): number {
   if (body instanceof Blob) return isLarge(body) ? timeoutsMs.largeUpload : timeoutsMs.upload
-  if (/\/archive(\?|$)/.test(path)) return timeoutsMs.archive
+  if (/\/(archive|download)(\?|$)/.test(path)) return timeoutsMs.archive
   if (/\/(artifacts|files)(\?|$)/.test(path)) return timeoutsMs.listing
   return method === 'GET'
     ? Math.min(timeoutsMs.read, Math.max(1000, deadline - Date.now()))

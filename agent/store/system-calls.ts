@@ -14,9 +14,11 @@ type Call = (...args: unknown[]) => number
 
 function load() {
   try {
-    const libc = (createRequire(import.meta.url)(shippedFiles.koffi) as typeof Koffi).load('libc.so.6')
+    const koffi = createRequire(import.meta.url)(shippedFiles.koffi) as typeof Koffi
+    const libc = koffi.load('libc.so.6')
     const copy = libc.func('long copy_file_range(int, int64_t *, int, int64_t *, size_t, unsigned int)')
     return {
+      errno: () => koffi.errno(),
       fcntl: libc.func('int fcntl(int, int, ...)') as Call,
       listAttributes: libc.func('long flistxattr(int, void *, size_t)') as Call,
       copy: promisify(copy.async) as (...args: unknown[]) => Promise<number>,
@@ -34,13 +36,23 @@ const libc = () => (loaded ??= load())
  * Returns false if the kernel shows that no process has the file open or mapped for writing. Only then does it grant a
  * read lease (fcntl(2)). The handle must be read-only.
  */
-export function mayHaveWriter({ fd }: FileHandle): boolean {
+export const mayHaveWriter = (file: FileHandle): boolean =>
+  takeLease(file) !== 'granted' || !releaseLease(file)
+
+/** Takes a read lease, which delays programs that open the file for writing. `busy` means that one has it open. */
+export function takeLease({ fd }: FileHandle): 'granted' | 'busy' | 'unsupported' {
   const calls = libc()
-  if (!calls) return true
   // A writer that arrives during the lease causes a signal. The default, SIGIO, would end this process.
-  if (calls.fcntl(fd, command.setSignal, 'int', constants.signals.SIGURG) !== 0) return true
-  if (calls.fcntl(fd, command.setLease, 'int', lease.read) !== 0) return true
-  return calls.fcntl(fd, command.setLease, 'int', lease.none) !== 0
+  if (!calls || calls.fcntl(fd, command.setSignal, 'int', constants.signals.SIGURG) !== 0)
+    return 'unsupported'
+  if (calls.fcntl(fd, command.setLease, 'int', lease.read) === 0) return 'granted'
+  return calls.errno() === constants.errno.EAGAIN ? 'busy' : 'unsupported'
+}
+
+/** Returns false if the handle had no lease. */
+export function releaseLease({ fd }: FileHandle): boolean {
+  const calls = libc()
+  return calls && calls.fcntl(fd, command.setLease, 'int', lease.none) === 0
 }
 
 /** Whether a file has an ACL or attributes of a user, which every link to it would share. */

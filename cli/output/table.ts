@@ -9,7 +9,7 @@ export interface Column<T> {
 /** Formats items as left-aligned columns separated by two spaces. Pass untrusted cell text through `plain`. */
 export function table<T>(columns: readonly Column<T>[], items: readonly T[]): string {
   const rows = [columns.map((c) => c.title), ...items.map((item) => columns.map((c) => c.cell(item)))]
-  const widths = columns.map((_, i) => Math.max(...rows.map((row) => width(row[i] ?? ''))))
+  const widths = columns.map((_, i) => rows.reduce((max, row) => Math.max(max, width(row[i] ?? '')), 0))
   const lines = rows.map((row) =>
     row
       .map((cell, i) => cell + ' '.repeat((widths[i] ?? 0) - width(cell)))

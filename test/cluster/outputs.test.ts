@@ -137,17 +137,24 @@ describe('task outputs', () => {
     expect((await lab.get(id)).tasks[0]).toMatchObject({ state: 'Running', artifacts: { copies: 2 } })
   })
 
-  it('logs a warning for an output file that changes too often to be synced', async () => {
+  it('syncs a growing table, also in a volume, and warns of a checkpoint that is never complete', async () => {
     const lab = await cluster()
-    const script = 'while :; do echo step >> train.log; sleep 0.02; done'
-    const { id } = await lab.submit(job('busy', script, { sync_interval: 1 }))
+    const script = `exec 3> model.pt
+      while :; do echo part >&3; echo 1,2 >> loss.csv; echo 1,2 >> ~/loss.csv; sleep 0.02; done`
+    const { id } = await lab.submit(job('busy', script, { sync_interval: 1, home: true }))
     onTestFinished(async () => {
       await lab.client().call('experiments.stop', { params: { experiment: id } })
       await lab.ended(id)
     })
     await expect
       .poll(() => lab.logOf(id), { timeout: 60_000, interval: 500 })
-      .toEqual(['[submarine] /code/train.log changes constantly, so it is saved only when the task ends'])
+      .toContain('[submarine] /code/model.pt changes constantly, so it may be saved only when the task ends')
+    const patiently = { timeout: 60_000, interval: 500 }
+    await expect.poll(() => filesOf(lab, id), patiently).toEqual(['loss.csv'])
+    expect(await read(lab, id, 'loss.csv')).toMatch(/^(1,2\n)+$/)
+    await expect
+      .poll(() => lab.client().call('volumes.files', { params: { volume: 'home' } }), patiently)
+      .toMatchObject({ items: [{ path: 'loss.csv' }] })
   })
 
   it('a job resumes from its last synced output files after its node is lost', async () => {

@@ -42,15 +42,22 @@ export async function locateLayer(attempt: Attempt, { runtime }: RunnerContext):
 export async function syncOutputs(
   attempt: Attempt,
   context: RunnerContext,
-  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'signal'>,
+  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'history' | 'mayWatch' | 'signal'>,
 ): Promise<SavedOutputs> {
   await locateLayer(attempt, context)
   const pulling = attempt.found && context.runtime.pullOutputs?.(attempt.found, options)
   const notes = pulling && (await unlessAborted(pulling, options.signal))
   // Pulled files are new on this host, but have settled where they were written.
   if (pulling) await delay(20, undefined, { signal: options.signal })
-  const saved = await save(attempt, context, pulling ? { ...options, stableMs: 1, fillMs: 0 } : options)
-  return replicated({ ...saved, notes: [...(notes ?? []), ...saved.notes] }, attempt, context, options.signal)
+  const settled = { ...options, stableMs: 1, fillMs: 0, history: undefined }
+  const saved = await save(attempt, context, pulling ? settled : options)
+  return replicated(
+    { ...saved, notes: [...(notes ?? []), ...saved.notes] },
+    attempt,
+    context,
+    options.signal,
+    'sync',
+  )
 }
 
 /**
@@ -179,9 +186,11 @@ async function replicated(
   { task, transfer }: Attempt,
   { blobs, cluster, timing }: RunnerContext,
   signal: AbortSignal,
+  priority?: 'sync',
 ) {
   const holders = await replicateTree(saved.tree, {
     blobs,
+    priority,
     key: task.workload,
     preferred: cluster.state().tasks.get(task.id)?.artifacts?.holders,
     patienceMs: timing.copyPatience,

@@ -1,17 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { defaultSyncSeconds } from '../../../contract/workload/inputs.ts'
+import { SyncHistory } from '../../store/trees/live/history.ts'
+import { followUpMs, syncTiming } from '../../store/trees/live/timing.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { appendNotes } from '../attempt/notes.ts'
 import { type SavedOutputs, syncOutputs } from './outputs.ts'
 import { taskPath } from '../attempt/output-rules.ts'
 
-/** A file is synced when it has not changed for this many ms, or for a quarter of a short interval. */
-const longestStableMs = 5000
-/** A new directory waits for its last file for up to this many ms. */
-const longestFillMs = 120_000
-/** Files that were still changing get a second try after this many ms. */
-const followUpMs = 30_000
 /** Syncs that users ask for by listing the files take at most a fifth of the time. */
 const restAfter = (tookMs: number) => Math.max(1000, 4 * tookMs)
 
@@ -47,6 +43,7 @@ class Syncer {
   readonly #intervalMs: number
   readonly #signal: AbortSignal
   readonly #noted = new Set<string>()
+  readonly #history = new SyncHistory()
   #restUntil = 0
   /** The time since which every scheduled sync has found a file changing, by path. */
   #changingSince = new Map<string, number>()
@@ -59,26 +56,27 @@ class Syncer {
   }
 
   async request(): Promise<void> {
-    await (performance.now() < this.#restUntil ? this.running : this.sync())
+    await (performance.now() < this.#restUntil ? this.running : this.sync(false))
   }
 
   /** Syncs, and names in the task's log the files that several syncs in a row could not take. */
   async syncOnSchedule(): Promise<SavedOutputs | undefined> {
-    const saved = await this.sync()
+    await this.running
+    const saved = await this.sync(true)
     const [changing, now] = [saved?.changing ?? [], performance.now()]
     const since = (path: string) => this.#changingSince.get(path) ?? now
     const busy = changing.filter((path) => now - since(path) >= Math.min(followUpMs, 5 * this.#intervalMs))
     this.#changingSince = new Map(changing.map((path) => [path, since(path)]))
     await this.note(
-      busy.map((path) => `${taskPath(path)} changes constantly, so it is saved only when the task ends`),
+      busy.map((path) => `${taskPath(path)} changes constantly, so it may be saved only when the task ends`),
     )
     return saved
   }
 
   /** Starts a sync, or joins the one in progress. Resolves to undefined if it failed. */
-  sync(): Promise<SavedOutputs | undefined> {
+  sync(mayWatch: boolean): Promise<SavedOutputs | undefined> {
     const began = performance.now()
-    return (this.running ??= this.#sync()
+    return (this.running ??= this.#sync(mayWatch)
       .catch(async (error: unknown) => {
         if (this.#signal.aborted) return undefined
         this.#context.log.warn({ err: error }, 'failed to sync the outputs')
@@ -99,15 +97,14 @@ class Syncer {
     await appendNotes(this.#context, this.#attempt.task.id, this.#attempt.task.attempt, fresh)
   }
 
-  async #sync(): Promise<SavedOutputs | undefined> {
+  async #sync(mayWatch: boolean): Promise<SavedOutputs | undefined> {
     const { cluster, reports, node } = this.#context
     const { id: task, attempt } = this.#attempt.task
     if (reports.current(task, attempt)?.state !== 'Running') return undefined
-    const stableMs = Math.min(longestStableMs, this.#intervalMs / 4)
     const options = {
-      stableMs,
-      fillMs: Math.min(longestFillMs, this.#intervalMs),
-      retainMs: Math.max(this.#intervalMs, 2 * followUpMs),
+      ...syncTiming(this.#intervalMs),
+      history: this.#history,
+      mayWatch,
       signal: this.#signal,
     }
     const saved = await syncOutputs(this.#attempt, this.#context, options)

@@ -50,7 +50,6 @@ export async function recoverVolume(
     row,
     directory: directories.data(copy),
     previous,
-    stableMs: 0,
     budget: 2 * row.spec.size,
     signal,
   })

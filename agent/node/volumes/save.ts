@@ -8,7 +8,7 @@ import { chargedBytes, volumeKey, type VolumeRow } from '../../state/volumes.ts'
 import type { Blobs, Space } from '../../store/store.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
-import { saveTree } from '../../store/trees/save.ts'
+import { type SaveOptions, saveTree } from '../../store/trees/save.ts'
 import type { RunnerTiming } from '../attempt/context.ts'
 
 export interface SaveContext {
@@ -23,8 +23,8 @@ export interface SaveRequest {
   readonly row: VolumeRow
   readonly directory: string
   readonly previous: StoredTree | null
-  /** See `saveTree`. */
-  readonly stableMs: number
+  /** Set while tasks can write to the volume. */
+  readonly live?: Pick<SaveOptions, 'stableMs' | 'fillMs' | 'retainMs' | 'history' | 'mayWatch'> | undefined
   readonly budget: number
   readonly signal: AbortSignal
 }
@@ -38,7 +38,7 @@ export function allowedBytes(state: State, row: VolumeRow): number {
 /** Saves a copy of a volume as a tree, on two nodes if possible. `warning` names the files that it lacks. */
 export async function saveVolume(
   { blobs, space, scratch, timing }: SaveContext,
-  { row, directory, previous, stableMs, budget, signal }: SaveRequest,
+  { row, directory, previous, live, budget, signal }: SaveRequest,
 ): Promise<{ tree: StoredTree; warning: Message | null }> {
   // A socket that a shell left behind must not keep the volume on its node.
   const options = {
@@ -47,9 +47,9 @@ export async function saveVolume(
     scratch,
     signal,
     budget,
-    stableMs,
+    stableMs: 0,
     skipSpecial: true,
-    retainMs: stableMs && 60_000,
+    ...live,
   }
   const saved = await saveTree(directory, { ...options, previous: previous ?? undefined }).catch(
     (error: unknown) => {
@@ -60,6 +60,7 @@ export async function saveVolume(
   )
   const holders = await replicateTree(saved.tree, {
     blobs,
+    priority: live && 'sync',
     key: volumeKey(row),
     preferred: previous?.holders,
     patienceMs: timing.copyPatience,

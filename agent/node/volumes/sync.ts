@@ -5,12 +5,14 @@ import type { Command } from '../../state/commands.ts'
 import { usersOf } from '../../state/rules/volume-use.ts'
 import type { VolumeConflict } from '../../state/state.ts'
 import { allVolumes, isDirty, volumeKey, type VolumeRow } from '../../state/volumes.ts'
+import { SyncHistory } from '../../store/trees/live/history.ts'
+import { followUpMs, syncTiming } from '../../store/trees/live/timing.ts'
 import { du } from '../host/disk/usage.ts'
 import type { PathResolver } from '../host/mounts/resolver.ts'
 import type { AttemptRecords } from '../attempt/records.ts'
 import { recoverVolume, type RecoveryContext } from './crash-recovery.ts'
 import { copyName } from './directories.ts'
-import { allowedBytes, haveSameFiles, saveVolume } from './save.ts'
+import { allowedBytes, haveSameFiles, type SaveRequest, saveVolume } from './save.ts'
 import { VolumeTrash } from './trash.ts'
 
 export interface SyncContext extends RecoveryContext {
@@ -26,9 +28,17 @@ interface Job {
   readonly done: Promise<void>
 }
 
+interface Schedule {
+  /** When the last sync began, or the first writer was seen, in ms of `performance.now()`. */
+  syncedAt: number
+  /** The next sync is an early second try for files that were changing. */
+  isFollowUp?: boolean
+  /** A sync was cancelled for the final one, and none has finished since. */
+  wasCancelled?: boolean
+  readonly history: SyncHistory
+}
+
 const mostJobs = 4
-/** A file is synced when it has not changed for this many ms, or for a quarter of a short interval. */
-const longestStableMs = 5000
 const shortestRetryMs = 2000
 
 /** Returns whether an attempt on this node may still have a directory mounted. The state forgets lost attempts earlier. */
@@ -49,8 +59,7 @@ export class VolumeSync {
   readonly #trash: VolumeTrash
   /** By the name of the copy, as are the other maps. */
   readonly #jobs = new Map<string, Job>()
-  /** When the last sync began, or the first writer was seen, in ms of `performance.now()`. */
-  readonly #syncedAt = new Map<string, number>()
+  readonly #schedules = new Map<string, Schedule>()
   /** When a job may run again. A change of `cause` ends the wait. */
   readonly #resting = new Map<string, { until: number; cause: string }>()
   readonly #recoveries = new Map<string, Promise<boolean>>()
@@ -107,7 +116,7 @@ export class VolumeSync {
         )
       }
     }
-    for (const map of [this.#syncedAt, this.#resting])
+    for (const map of [this.#schedules, this.#resting])
       for (const copy of map.keys()) if (!wanted.has(copy)) map.delete(copy)
     for (const [copy, { stop }] of this.#jobs) if (!wanted.has(copy)) stop.abort()
     clearTimeout(this.#timer)
@@ -121,13 +130,24 @@ export class VolumeSync {
     const cause = `${row.status.writers} ${writers.length > 0} ${row.spec.size}`
     const seconds = writers.map(({ workload }) => workload.spec.sync_interval_seconds ?? defaultSyncSeconds)
     const intervalMs = seconds.length ? 1000 * Math.min(...seconds) : 0
-    const last = this.#syncedAt.get(copy) ?? performance.now()
-    this.#syncedAt.set(copy, last)
-    if (performance.now() < last + intervalMs) return last + intervalMs
+    const schedule = this.#schedules.get(copy) ?? { syncedAt: performance.now(), history: new SyncHistory() }
+    this.#schedules.set(copy, schedule)
+    const running = this.#jobs.get(copy)
+    // The final sync does not wait. With one short task after another, cancelling every sync would let none finish.
+    if (!writers.length && running?.isExclusive === false && !schedule.wasCancelled) {
+      schedule.wasCancelled = true
+      running.stop.abort()
+    }
+    const due = schedule.syncedAt + Math.min(intervalMs, schedule.isFollowUp ? followUpMs : Infinity)
+    if (performance.now() < due) return due
     return this.#run(copy, cause, !writers.length, async (signal) => {
       const began = performance.now()
-      const restMs = await this.#sync(row, Math.min(longestStableMs, intervalMs / 4), signal)
-      this.#syncedAt.set(copy, began)
+      const { history } = schedule
+      const live = writers.length ? { ...syncTiming(intervalMs), history, mayWatch: true } : undefined
+      const restMs = await this.#sync(row, live, signal)
+      schedule.syncedAt = began
+      schedule.isFollowUp = history.isBehind && !schedule.isFollowUp
+      schedule.wasCancelled = false
       return restMs
     })
   }
@@ -158,20 +178,19 @@ export class VolumeSync {
     return Infinity
   }
 
-  /** `stableMs` is 0 for the sync after the last writer. */
-  async #sync(row: VolumeRow, stableMs: number, signal: AbortSignal): Promise<number> {
+  /** `live` is undefined for the sync after the last writer. */
+  async #sync(row: VolumeRow, live: SaveRequest['live'], signal: AbortSignal): Promise<number> {
     const { cluster, directories, records } = this.#context
     const { generation, syncs, writers, tree: previous } = row.status
     const directory = directories.data(copyName(row))
-    if (!stableMs && (await isMounted(records, directory, true))) return shortestRetryMs
+    if (!live && (await isMounted(records, directory, true))) return shortestRetryMs
     if (await this.recover(row, signal)) return 0
-    const report = { id: row.id, key: volumeKey(row), generation, syncs, writers: stableMs ? null : writers }
+    const report = { id: row.id, key: volumeKey(row), generation, syncs, writers: live ? null : writers }
     if (!(await directories.exists(copyName(row)))) {
-      if (!stableMs)
-        await this.#propose({ type: 'volume.sync', ...report, tree: null, bytes: 0, warning: null })
+      if (!live) await this.#propose({ type: 'volume.sync', ...report, tree: null, bytes: 0, warning: null })
       return shortestRetryMs
     }
-    if (!stableMs) await directories.endWriting(copyName(row), signal)
+    if (!live) await directories.endWriting(copyName(row), signal)
     // A writer that version 0.2 has started has left no record.
     else if (await isMounted(records, directory, true)) await directories.beginWriting(copyName(row))
     // A volume that is somewhat over its size is still protected.
@@ -180,7 +199,7 @@ export class VolumeSync {
       row,
       directory,
       previous,
-      stableMs,
+      live,
       budget,
       signal,
     }).catch((error: unknown) => {
@@ -189,8 +208,8 @@ export class VolumeSync {
     })
     const bytes = 1024 * (await du('-k', [directory], signal))
     await this.#propose({ type: 'volume.sync', ...report, ...saved, bytes })
-    if (!saved.warning) return stableMs
-    return saved.tree && !stableMs ? 1000 * defaultSyncSeconds : 30_000
+    if (!saved.warning) return live?.stableMs ?? 0
+    return saved.tree && !live ? 1000 * defaultSyncSeconds : 30_000
   }
 
   async #saveConflict(
@@ -203,7 +222,7 @@ export class VolumeSync {
     const directory = directories.data(copy)
     if (await isMounted(records, directory, true)) return shortestRetryMs
     // The quota must not keep the only copy of these files from being saved.
-    const request = { row, directory, previous: base, stableMs: 0, budget: 2 * row.spec.size, signal }
+    const request = { row, directory, previous: base, budget: 2 * row.spec.size, signal }
     const saved = (await directories.exists(copy)) && (await saveVolume(this.#context, request))
     const isNewer = saved && (saved.warning || !(await haveSameFiles(blobs, saved.tree, base)))
     const report = { id: row.id, key: volumeKey(row), generation }

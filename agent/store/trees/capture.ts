@@ -26,6 +26,8 @@ export interface CaptureOptions {
   readonly sharesInodes?: boolean
   /** Called with each further number of bytes that have been read. */
   readonly onProgress?: ((bytes: number) => void) | undefined
+  /** Called when the file is no longer needed, before its copy is hashed. It can throw to discard the copy. */
+  readonly afterCopy?: () => Promise<void>
   readonly signal: AbortSignal
 }
 
@@ -46,18 +48,22 @@ export const needsFlush = ({ stats }: Found, { stableMs }: CaptureOptions): bool
  * Throws Changed, or ProblemError `disk_low`.
  */
 export async function capture(found: Found, options: CaptureOptions): Promise<Buffer | string> {
-  const { bytes } = found.entry
-  if (bytes === 0) return Buffer.alloc(0)
+  if (found.entry.bytes === 0) return Buffer.alloc(0)
   // The task may have swapped the file for a symlink or a pipe.
-  const file = await open(found.at, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
-  try {
-    if (needsFlush(found, options)) await file.datasync()
-    if (bytes <= largestPackedFile) return await readSmall(file, found, options)
-    await checkUnchanged(file, found.stats, options)
-    return await storeLarge(file, found, options)
-  } finally {
-    await file.close()
-  }
+  await using file = await open(found.at, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+  if (needsFlush(found, options)) await file.datasync()
+  return await captureOpen(file, found, options)
+}
+
+/** Like `capture`, for a file that is open already, and flushed if it needs that. */
+export async function captureOpen(
+  file: FileHandle,
+  found: Found,
+  options: CaptureOptions,
+): Promise<Buffer | string> {
+  if (found.entry.bytes <= largestPackedFile) return readSmall(file, found, options)
+  await checkUnchanged(file, found.stats, options)
+  return storeLarge(file, found, options)
 }
 
 async function storeLarge(file: FileHandle, found: Found, options: CaptureOptions): Promise<string> {
@@ -67,11 +73,13 @@ async function storeLarge(file: FileHandle, found: Found, options: CaptureOption
 async function checkUnchanged(
   file: FileHandle,
   before: Found['stats'],
-  { sharesInodes }: CaptureOptions,
+  { sharesInodes, stableMs }: CaptureOptions,
 ): Promise<void> {
   const now = await file.stat({ bigint: true })
+  // A rename or deletion sets only the change time, and must not spoil a sync. The next save reads the file again.
+  const own = stableMs ? (['mtimeNs'] as const) : (['mtimeNs', 'ctimeNs'] as const)
   // The times of a shared inode change whenever it gets another name.
-  const times = sharesInodes && before.nlink > 1n ? [] : (['mtimeNs', 'ctimeNs'] as const)
+  const times = sharesInodes && before.nlink > 1n ? [] : own
   if ((['ino', 'size', ...times] as const).some((key) => now[key] !== before[key])) throw new Changed()
 }
 
@@ -87,6 +95,7 @@ async function readSmall(
   })
   await checkUnchanged(file, stats, options)
   if (read.bytesRead !== content.length) throw new Changed()
+  await options.afterCopy?.()
   return content
 }
 
@@ -105,6 +114,7 @@ function copyLarge(file: FileHandle, { entry, stats }: Found, options: CaptureOp
       yield block
     }
     await check()
+    await options.afterCopy?.()
   }
   let unflushed = 0
   const write = (to: FileHandle) =>
@@ -113,7 +123,7 @@ function copyLarge(file: FileHandle, { entry, stats }: Found, options: CaptureOp
       if ((unflushed += bytes) < flushBytes) return
       unflushed = 0
       await to.datasync()
-    })
+    }).then(options.afterCopy)
   // Progress follows the hashing, which takes longer than the copy.
   return blobs.putFile?.(write, options) ?? blobs.put(Readable.from(blocks()))
 }

@@ -2,7 +2,8 @@ import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { blobsOfTree, Cursor, readManifest } from './manifest.ts'
-import { type SaveOptions, storedBytes } from './save.ts'
+import type { SaveOptions } from './save.ts'
+import { storedBytes } from './stored-tree.ts'
 import { TreeWriter } from './writer.ts'
 
 export interface RollBackOptions extends Pick<SaveOptions, 'blobs' | 'scratch'> {

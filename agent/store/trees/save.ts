@@ -1,11 +1,18 @@
 import { failedWith, formatBytes } from '../../../contract/index.ts'
-import { largestPackedFile, type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
+import { largestPackedFile, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { isBelow } from '../../../contract/trees/path.ts'
 import type { StoredTree } from '../../state/state.ts'
 import type { Blobs } from '../store.ts'
+import { Budget } from './budget.ts'
 import { capture, type CaptureOptions, Changed } from './capture.ts'
-import { blobsOfTree, Cursor, readManifest, type TreeRef } from './manifest.ts'
+import type { OpenFile } from './live/growing.ts'
+import { LiveFiles, type LiveOptions } from './live/live-files.ts'
+import { isCheckpointDirectory } from './live/names.ts'
+import { isBeingFilled, isNew } from './live/new-directories.ts'
+import { Cursor, readManifest, type TreeRef } from './manifest.ts'
 import { SmallFileReader } from './small-files.ts'
+import { type Step, stepOf, StepQueue } from './step-queue.ts'
+import { finishTree, type LocalTree, withoutRetained } from './stored-tree.ts'
 import {
   type Found,
   type Obstacle,
@@ -17,7 +24,7 @@ import {
 } from './walk.ts'
 import { TreeWriter } from './writer.ts'
 
-export interface SaveOptions extends CaptureOptions, WalkOptions {
+export interface SaveOptions extends CaptureOptions, WalkOptions, LiveOptions {
   readonly blobs: Pick<Blobs, 'put' | 'open' | 'size' | 'device' | 'putFile'>
   /** A directory for temporary files. */
   readonly scratch: string
@@ -32,7 +39,7 @@ export interface SaveOptions extends CaptureOptions, WalkOptions {
   readonly reused?: { readonly tree: TreeRef; readonly has: (path: string) => boolean } | undefined
   /** Lists what the directory held at `as_of`. The tree then has only the differences, with `deleted` entries. */
   readonly baseline?: { readonly entries: () => AsyncIterable<TreeEntry>; readonly as_of: string } | undefined
-  /** A file that changed within this many ms stays at its previous version. 0 means that nothing writes any more. */
+  /** A version of a file counts as complete after this many ms without a write. 0 means that nothing writes any more. */
   readonly stableMs: number
   /**
    * While any file is still changing, deleted files are retained for this many ms. A program that replaces its
@@ -49,13 +56,7 @@ export interface SaveOptions extends CaptureOptions, WalkOptions {
   readonly skipContent?: (path: string, content: Buffer) => boolean
 }
 
-type BlobSize = readonly [sha256: string, bytes: number]
-
-export interface Saved {
-  /** The tree, stored on this node only. Its `holders` are empty. */
-  readonly tree: StoredTree
-  /** The tree's blobs, including its manifest. */
-  readonly blobs: readonly BlobSize[]
+export interface Saved extends LocalTree {
   /** The first files that could not be saved, as `PATH (reason)`, and the number of all of them. */
   readonly notes: readonly string[]
   readonly unsaved: number
@@ -69,8 +70,6 @@ export interface Saved {
 }
 
 const mostNamed = 20
-/** Holes are read, sent and counted like data, so a file may have this many bytes of them, and a save twice as many. */
-export const mostHoleBytes = 16 * 1024 ** 3
 /** File times lag the clock by up to a scheduler tick. */
 const tickMs = 20
 
@@ -79,17 +78,14 @@ const tickMs = 20
  * cannot be saved is named in the result. Throws if the tree itself cannot be stored.
  */
 export async function saveTree(directory: string | Roots, options: SaveOptions): Promise<Saved> {
-  const first = await new Pass(options).run(directory)
-  if (first.unstable || !first.retained || options.retainMs === Infinity) return first
-  const second = await new Pass({ ...options, previous: first.tree, retainMs: 0 }).run(directory)
-  return second.unstable ? first : second
+  const { blobs, scratch, retainMs, history, signal } = options
+  const { retained, ...saved } = await new Pass(options).run(directory)
+  history?.endSync(saved.unstable > 0)
+  if (saved.unstable || saved.firstMissing || !retained || retainMs === Infinity) return saved
+  return { ...saved, ...(await withoutRetained(saved.tree, blobs, scratch, signal)) }
 }
 
-interface Step {
-  readonly entry: TreeEntry
-  readonly content?: Buffer
-  readonly isImplied?: boolean
-}
+const obstacleOf = (error: unknown) => (error instanceof Changed ? 'changed' : reasonOf(error))
 
 const sameStat = (a: TreeEntry, b: TreeEntry) =>
   a.type === b.type &&
@@ -109,25 +105,29 @@ class Pass {
   readonly #result = { notes: [] as string[], unsaved: 0, changing: [] as string[], unstable: 0, retained: 0 }
   readonly #missing: { firstMissing?: string; isDiskLow?: boolean } = {}
   readonly #isLocal = new Map<string, Promise<boolean>>()
-  #steps: Promise<Step | undefined>[] = []
-  #queuedBytes = 0
+  readonly #queue = new StepQueue()
+  /** The paths in the queue that the previous tree lacks. */
+  readonly #fresh = new Set<string>()
+  readonly #live: LiveFiles
   readonly #smallFiles = new SmallFileReader()
   #writer!: TreeWriter
   #previous = new Cursor()
   #baseline = new Cursor()
-  /** The total size of the files, if the rest of the previous tree is unchanged. */
-  #total: number
-  #holes = 0
+  /** Assumes that the rest of the previous tree is unchanged. */
+  readonly #budget: Budget
   /** The last path whose contents are not walked, and whether their previous versions stay. */
   #closed: { path: string; keeps: boolean; isOutdated?: boolean } = { path: '/', keeps: false }
 
   /** The last new directory that is left out as a whole, and the last one that was found complete. */
   #withheld = '/'
   #complete = '/'
+  /** The last deleted path that is retained until its successor has been synced. */
+  #predecessor = '/'
 
   constructor(options: SaveOptions) {
     this.#options = options
-    this.#total = options.previous?.bytes ?? 0
+    this.#budget = new Budget(options.budget - (options.previous?.bytes ?? 0))
+    this.#live = new LiveFiles(options)
   }
 
   async run(directory: string | Roots): Promise<Saved & { retained: number }> {
@@ -139,15 +139,17 @@ class Pass {
       )
       this.#baseline = await Cursor.open(baseline?.entries())
       await this.#merge(directory)
-      const { files, bytes } = this.#writer
-      const sha256 = await this.#writer.finish()
       const known = previous ? Date.parse(previous.as_of) : 0
       const as_of = Math.max(Math.min(known, this.#began), this.#began - Math.max(stableMs, tickMs))
-      const tree = { sha256, files, bytes, as_of: new Date(as_of).toISOString(), holders: [] }
-      const sizes = await blobSizes(blobs, sha256, this.#writer.parts.values())
-      return { ...this.#result, ...this.#missing, blobs: sizes, tree: { ...tree, stored: totalOf(sizes) } }
+      const stored = await finishTree(this.#writer, blobs, new Date(as_of).toISOString())
+      return { ...this.#result, ...this.#missing, ...stored }
     } finally {
-      await Promise.all([this.#writer.close(), this.#previous.close(), this.#baseline.close()])
+      await Promise.all([
+        this.#writer.close(),
+        this.#previous.close(),
+        this.#baseline.close(),
+        this.#live.close(),
+      ])
     }
   }
 
@@ -157,10 +159,9 @@ class Pass {
     for await (const batch of walk(directory, { ...this.#options, skip: isSkipped }))
       try {
         for (const one of batch) await this.#visit(one)
-        await this.#write()
       } finally {
         // The host paths of a batch must not be used after the walk has moved on.
-        await Promise.allSettled(this.#steps)
+        await this.#queue.settle()
       }
     await this.#passGone(undefined)
     await this.#write()
@@ -169,11 +170,12 @@ class Pass {
   async #visit(one: Found | Omitted): Promise<void> {
     const path = 'entry' in one ? one.entry.path : one.path
     await this.#passGone(path)
+    if (this.#queue.isFullAt(path)) await this.#write()
     const [before, base] = [await this.#previous.take(path), await this.#baseline.take(path)]
     if (this.#options.reused?.has(path)) {
       if (!before) throw new Error(`The reused tree has no entry for ${path}.`)
       this.#closed = { path, keeps: true }
-      return this.#queue(this.#carry(before))
+      return this.#queue.add(this.#carry(before))
     }
     if (!('entry' in one)) {
       const why = one.why === 'skipped' && this.#options.isAddition ? 'absent' : one.why
@@ -183,100 +185,112 @@ class Pass {
         keeps,
         isOutdated: why === 'changed' ? !this.#options.stableMs : why !== 'absent',
       }
-      if (why === 'absent') return this.#queue(before && this.#carry(before))
-      return this.#queue(why === 'skipped' ? undefined : this.#omit(path, why, before))
+      if (why === 'absent') return this.#queue.add(before && this.#carry(before))
+      return this.#queue.add(why === 'skipped' ? undefined : this.#omit(path, why, before))
     }
     const { entry } = one
     if (isBelow(path, this.#withheld)) return
-    if (entry.type === 'directory' && !before && !base && (await this.#isBeingFilled(one))) {
+    if (!before && !base && this.#options.history) this.#fresh.add(path)
+    if (entry.type === 'directory' && !before && !base && !(await this.#mayEnter(one))) {
       this.#withheld = path
-      return this.#queue(this.#omit(path, 'changed', undefined))
+      return this.#queue.add(this.#omit(path, 'changed', undefined))
     }
     if (this.#writer.isFull) {
       // The files that are stored already must stay in the tree.
       if (!isBelow(path, this.#closed.path)) this.#closed = { path, keeps: true, isOutdated: true }
-      return this.#queue(this.#omit(path, { problem: 'too many files' }, before))
+      return this.#queue.add(this.#omit(path, { problem: 'too many files' }, before))
     }
     if (entry.type !== 'directory') this.#closed = { path, keeps: false }
     if (entry.type === 'file') return this.#visitFile(one, before, base)
     // The mode of a top-level directory is the agent's choice.
     const isSameDirectory = base?.type === 'directory' && (base.mode === entry.mode || !path.includes('/'))
     if (entry.type === 'directory')
-      this.#queue({ entry, isImplied: isSameDirectory || !!this.#options.isImplied?.(path) })
-    else if (!base || !sameStat(entry, base)) this.#queue({ entry })
+      this.#queue.add({ entry, isImplied: isSameDirectory || !!this.#options.isImplied?.(path) })
+    else if (!base || !sameStat(entry, base)) this.#queue.add({ entry })
   }
 
-  /** A checkpoint often is a new directory of several files, and is useless until it has them all. */
-  async #isBeingFilled({ entry, at, stats }: Found): Promise<boolean> {
-    const { stableMs, fillMs = 0, signal } = this.#options
-    if (Date.now() - Number(stats.birthtimeMs) >= fillMs || isBelow(entry.path, this.#complete)) return false
-    try {
-      for await (const batch of walk(at, { signal }))
-        if (batch.some((one) => 'stats' in one && Date.now() - Number(one.stats.ctimeMs) < stableMs))
-          return true
-    } catch {
-      return true
-    }
-    this.#complete = entry.path
-    return false
-  }
-
-  async #visitFile(found: Found, before: TreeEntry | undefined, base: TreeEntry | undefined): Promise<void> {
-    const { previous, baseline, stableMs, budget } = this.#options
-    const { entry, stats } = found
-    if (!before && isUnchanged(found, base, baseline?.as_of)) return
-    if (before && isUnchanged(found, before, previous?.as_of) && (await this.#hasLocally(before)))
-      return this.#queue({ entry: { ...before, missing_since: undefined } })
-    const omit = (why: Obstacle) =>
-      this.#omit(entry.path, why, before?.type === 'directory' ? undefined : before)
-    if (Math.abs(Date.now() - Number(stats.ctimeMs)) < stableMs) return this.#queue(omit('changed'))
-    const size = formatBytes(entry.bytes)
-    if (!this.#admitHoles(found))
-      return this.#queue(
-        omit({ problem: `${stats.nlink > 1n ? 'sparse or hard-linked' : 'sparse'} file of ${size}` }),
+  /** Returns false for a new directory that is still being filled. */
+  async #mayEnter(found: Found): Promise<boolean> {
+    const { path } = found.entry
+    if (!isNew(found, this.#options.fillMs)) return true
+    if (isCheckpointDirectory(path)) this.#queue.beginGroup(path)
+    if (isBelow(path, this.#complete)) return true
+    if (await isBeingFilled(found, this.#options)) {
+      const watch = await this.#live.watch(found)
+      if (!watch) return false
+      this.#queue.beginGroup(path)
+      this.#queue.defer(async () =>
+        (await watch.isComplete) ? undefined : this.#omit(path, 'changed', undefined),
       )
-    const growth = entry.bytes - (before?.bytes ?? 0)
-    if (growth > 0 && this.#total + growth > budget)
-      return this.#queue(omit({ problem: `${size}, over the storage quota` }))
-    this.#total += growth
-    const step = this.#read(found).catch((error: unknown) => {
-      this.#options.signal.throwIfAborted()
-      this.#total -= growth
-      if (!failedWith(error, 'disk_low')) return omit(error instanceof Changed ? 'changed' : reasonOf(error))
-      this.#missing.isDiskLow = true
-      return omit({ problem: `${size}, not enough disk space` })
-    })
-    this.#queue(step)
-    this.#queuedBytes += entry.bytes
-    if (entry.bytes > largestPackedFile || this.#queuedBytes > 4 * largestPackedFile) await this.#write()
-  }
-
-  /** Many sparse files, or many links to one file, cost a task nothing and would take hours to read. */
-  #admitHoles({ entry: { bytes }, stats }: Found): boolean {
-    const allocated = Number(stats.blocks) * 512
-    if (bytes - allocated > mostHoleBytes) return false
-    // Compression and a few links are normal.
-    if (allocated / Number(stats.nlink) >= bytes / 16) return true
-    if (this.#holes + bytes > 2 * mostHoleBytes) return false
-    this.#holes += bytes
+    }
+    this.#complete = path
     return true
   }
 
-  async #read(found: Found): Promise<Step | undefined> {
-    const { entry } = found
+  async #visitFile(found: Found, before: TreeEntry | undefined, base: TreeEntry | undefined): Promise<void> {
+    const { previous, baseline } = this.#options
+    const { path, bytes } = found.entry
+    if (!before && isUnchanged(found, base, baseline?.as_of)) return
+    if (before && isUnchanged(found, before, previous?.as_of) && (await this.#hasLocally(before)))
+      return this.#queue.add({ entry: { ...before, missing_since: undefined } })
+    const old = before?.type === 'directory' ? undefined : before
+    if (this.#live.accepts(found, old)) return this.#visitLive(found, old)
+    if (this.#live.isRecent(found)) return this.#queue.add(this.#omit(path, 'changed', old))
+    this.#queue.add(this.#saveFile(found, old), bytes)
+    if (bytes > largestPackedFile) await this.#write()
+  }
+
+  async #visitLive(found: Found, before: TreeEntry | undefined): Promise<void> {
+    const { path } = found.entry
+    const isLocal = !!before && (await this.#hasLocally(before))
+    try {
+      const open = await this.#live.open({ ...found, before, isLocal })
+      const save = async () => (this.#queue.isDropped(path) ? undefined : this.#saveFile(open, before))
+      const packed = open.entry.bytes > largestPackedFile ? 0 : open.entry.bytes
+      this.#queue.defer(() => save().finally(() => this.#live.release(open)), packed)
+    } catch (error) {
+      this.#queue.add(this.#omit(path, obstacleOf(error), before))
+    }
+  }
+
+  /** Returns the new version of a file, or its previous one if that cannot be stored. */
+  async #saveFile(found: Found | OpenFile, before: TreeEntry | undefined): Promise<Step | undefined> {
+    const { path, bytes } = found.entry
+    const refusal = this.#budget.charge(found, before?.bytes ?? 0)
+    if (refusal) return this.#omit(path, this.#live.isRecent(found) ? 'changed' : refusal, before)
+    let charged = bytes
+    const admit = (later: Found) => {
+      if (this.#budget.charge(later, charged)) return false
+      charged = later.entry.bytes
+      return true
+    }
+    try {
+      const step = await ('file' in found ? this.#live.save(found, admit) : this.#read(found))
+      if (!step.content) return step
+      this.#options.onProgress?.(step.content.length)
+      return this.#options.skipContent?.(path, step.content) ? undefined : step
+    } catch (error) {
+      this.#options.signal.throwIfAborted()
+      this.#budget.refund(charged - (before?.bytes ?? 0))
+      if (!failedWith(error, 'disk_low')) return this.#omit(path, obstacleOf(error), before)
+      this.#missing.isDiskLow = true
+      return this.#omit(path, { problem: `${formatBytes(bytes)}, not enough disk space` }, before)
+    }
+  }
+
+  async #read(found: Found): Promise<Step> {
     const small = await this.#smallFiles.read(found, this.#options)
-    if (small) entry.sha256 = small.sha256
-    const content = small?.content ?? (await capture(found, this.#options))
-    if (typeof content === 'string') return { entry: { ...entry, sha256: content } }
-    this.#options.onProgress?.(content.length)
-    return this.#options.skipContent?.(entry.path, content) ? undefined : { entry, content }
+    if (small) found.entry.sha256 = small.sha256
+    return stepOf(found.entry, small?.content ?? (await capture(found, this.#options)))
   }
 
   /** Records why a path is not saved now, and returns its previous version. */
   #omit(path: string, why: Obstacle, before: TreeEntry | undefined) {
     const result = this.#result
     const shown = path.length > 200 ? `${path.slice(0, 200)}…` : path
+    const group = why === 'changed' || !why.isSpecial ? this.#queue.dropGroupOf(path) : undefined
     if (why === 'changed' && this.#options.stableMs > 0) {
+      if (!before) this.#options.history?.note(group ?? path, false)
       if (result.unstable++ < mostNamed) result.changing.push(shown)
       return before && this.#carry(before)
     }
@@ -293,9 +307,9 @@ class Pass {
       const path = (previous.isBefore(baseline.head?.path) ? previous : baseline).head?.path ?? ''
       const [before, base] = [await previous.take(path), await baseline.take(path)]
       const step = this.#gone(path, before, base)
-      if (!step) this.#total -= before?.bytes ?? 0
-      this.#queue(step)
-      if (this.#steps.length >= 64) await this.#write()
+      if (!step) this.#budget.refund(before?.bytes ?? 0)
+      this.#queue.add(step)
+      if (this.#queue.isFullAt(path)) await this.#write()
     }
   }
 
@@ -306,12 +320,13 @@ class Pass {
       return keeps && before ? this.#carry(isOutdated ? { ...before, outdated: true } : before) : undefined
     if (isAddition) return before && this.#carry(before)
     const missing_since = before?.missing_since ?? this.#began
-    const { retainMs = 0 } = this.#options
+    const { retainMs = 0, history } = this.#options
+    if (!isBelow(path, this.#predecessor)) this.#predecessor = history?.awaitsSuccessor(path) ? path : '/'
     if (
       before &&
       before.type !== 'deleted' &&
       (!base || retainMs === Infinity) &&
-      this.#began - missing_since < retainMs
+      (this.#began - missing_since < retainMs || this.#predecessor !== '/')
     ) {
       this.#result.retained++
       return this.#carry({ ...before, missing_since })
@@ -343,39 +358,10 @@ class Pass {
     return now
   }
 
-  /** Steps run concurrently, and are written in order. */
-  #queue(step: Step | undefined | Promise<Step | undefined>): void {
-    if (!step) return
-    const queued = Promise.resolve(step)
-    queued.catch(() => undefined)
-    this.#steps.push(queued)
-  }
-
   async #write(): Promise<void> {
-    for (const step of await Promise.all(this.#steps))
-      if (step?.isImplied) this.#writer.imply(step.entry)
-      else if (step) await this.#writer.add(step.entry, step.content)
-    this.#steps = []
-    this.#queuedBytes = 0
+    await this.#queue.writeTo(this.#writer, ({ path }) => {
+      if (this.#fresh.has(path)) this.#options.history?.note(path, true)
+    })
+    this.#fresh.clear()
   }
-}
-
-/** Returns the bytes of a tree's blobs. A pack counts in full, also if the tree uses only a part of it. */
-export async function storedBytes(
-  blobs: SaveOptions['blobs'],
-  tree: Pick<StoredTree, 'sha256' | 'holders'>,
-): Promise<number> {
-  return totalOf(await blobSizes(blobs, tree.sha256, blobsOfTree(blobs, tree)))
-}
-
-const totalOf = (sizes: readonly BlobSize[]) => sizes.reduce((sum, [, bytes]) => sum + bytes, 0)
-
-async function blobSizes(
-  blobs: SaveOptions['blobs'],
-  manifest: string,
-  parts: Iterable<Part> | AsyncIterable<Part>,
-): Promise<BlobSize[]> {
-  const sizes: BlobSize[] = [[manifest, (await blobs.size(manifest)) ?? 0]]
-  for await (const [blob, , length] of parts) sizes.push([blob, (await blobs.size(blob)) ?? length])
-  return sizes
 }

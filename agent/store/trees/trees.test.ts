@@ -283,7 +283,9 @@ describe('saving during writes', () => {
     const stableMs = Date.now() - fs.statSync(path.join(from, 'step2/weights')).ctimeMs + 2
     const during = await save(from, { stableMs, fillMs: 120_000 })
     expect([await pathsOf(during.tree), during.changing]).toEqual([['step1', 'step1/config'], ['step2']])
-    expect(await pathsOf((await save(from, { stableMs, fillMs: 1000 })).tree)).toContain('step2/config')
+    expect(await pathsOf((await save(from, { stableMs, fillMs: 1000 })).tree)).not.toContain('step2/config')
+    sh(from, 'mv step2 results')
+    expect(await pathsOf((await save(from, { stableMs, fillMs: 1000 })).tree)).toContain('results/config')
   })
 
   test('saving a directory skips a file that changes while it is copied', async () => {

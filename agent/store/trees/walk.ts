@@ -20,7 +20,7 @@ export interface Found {
   readonly at: Buffer
   readonly stats: FileStats
   /** The names in a directory. */
-  readonly names?: Pick<SortedNames, 'length' | 'includes'>
+  names?: Pick<SortedNames, 'length' | 'includes'>
 }
 
 /** A path that a walk leaves out, with everything below it. */
@@ -42,6 +42,8 @@ export interface WalkOptions {
   readonly skipSpecial?: boolean
   /** Regular files with other names are treated as absent, which is much faster than skipping them. */
   readonly onlyFiles?: (name: string) => boolean
+  /** Replaces `limits.treeEntries`. */
+  readonly maxEntries?: number
   readonly signal: AbortSignal
 }
 
@@ -64,7 +66,8 @@ export async function* walk(
   options: WalkOptions,
 ): AsyncGenerator<(Found | Omitted)[]> {
   const stack: Level[] = []
-  let left: number = limits.treeEntries
+  const { maxEntries = limits.treeEntries } = options
+  let left = maxEntries
   const enter = async (at: Buffer | string, found?: Found): Promise<Omitted['why'] | undefined> => {
     if (stack.length > limits.treeDepth) return { problem: `more than ${limits.treeDepth} levels deep` }
     const directory = await Directory.open(at)
@@ -72,7 +75,8 @@ export async function* walk(
       const bytes = stack.reduce((rest, level) => rest - level.names.bytes, maxNameBytes)
       const names = await namesIn(directory, { length: left, bytes }, options)
       if ('problem' in names) return names
-      if (found && options.skip?.({ ...found, names })) return 'skipped'
+      if (found) found.names = names
+      if (found && options.skip?.(found)) return 'skipped'
       left -= names.length
       stack.push({ directory, prefix: found ? `${found.entry.path}/` : '', names, examined: [] })
       return undefined
@@ -87,7 +91,7 @@ export async function* walk(
     } else stack.push(await levelOf(root, options))
     for (let level = stack.at(-1); level; level = stack.at(-1)) {
       options.signal.throwIfAborted()
-      const batch = await nextBatch(level, limits.treeEntries - left > 4 * filesWithoutThread, options)
+      const batch = await nextBatch(level, maxEntries - left > 4 * filesWithoutThread, options)
       const last = batch.at(-1)
       if (last && isDirectory(last)) {
         const why = await enter(last.at, last).catch(reasonOf)
@@ -178,7 +182,8 @@ export async function examine(
   }
 }
 
-function entryOf(path: string, stats: FileStats): TreeEntry | undefined {
+/** Returns an entry without its content and target, or undefined for a socket, a pipe or a device. */
+export function entryOf(path: string, stats: FileStats): TreeEntry | undefined {
   const most = Number.MAX_SAFE_INTEGER
   const mtime_us = Math.max(-most, Math.min(most, Number(stats.mtimeNs / 1000n)))
   const kind = Number(stats.mode) & constants.S_IFMT

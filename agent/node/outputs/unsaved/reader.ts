@@ -17,7 +17,7 @@ import {
   type RootOf,
   shownName,
 } from '../../../store/trees/output-names.ts'
-import { mostHoleBytes } from '../../../store/trees/save.ts'
+import { mostHoleBytes } from '../../../store/trees/budget.ts'
 import { TreeView } from '../../../store/trees/view.ts'
 import { examine, type Roots } from '../../../store/trees/walk.ts'
 import { absent } from '../../host/files.ts'

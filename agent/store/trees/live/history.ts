@@ -1,0 +1,52 @@
+import { seriesOf } from './names.ts'
+
+/** A file that has only grown since `since` (ms since 1970), when it had `firstBytes`. */
+export interface Growth {
+  readonly inode: bigint
+  readonly bytes: number
+  /** See `tailOf`. */
+  readonly tail: number
+  readonly since: number
+  readonly firstBytes: number
+}
+
+const maxPaths = 1024
+
+/** Holds the values of the paths that were set last. */
+class RecentPaths<T> extends Map<string, T> {
+  override set(path: string, value: T): this {
+    this.delete(path)
+    if (this.size >= maxPaths) this.delete(this.keys().next().value ?? '')
+    return path.length > 1024 ? this : super.set(path, value)
+  }
+}
+
+/** The observations of earlier syncs of one directory. Without them, some files arrive one sync later. */
+export class SyncHistory {
+  readonly growth = new RecentPaths<Growth>()
+  /** The number of syncs in a row that could not copy a file. */
+  readonly misses = new RecentPaths<number>()
+  /** Whether the last sync left out files that were changing. */
+  isBehind = false
+  #awaited = new Set<string>()
+  readonly #missed = new RecentPaths<true>()
+  readonly #saved = new RecentPaths<true>()
+
+  /** Records whether this sync could take a new path. */
+  note(path: string, isSaved: boolean): void {
+    const all = isSaved ? this.#saved : this.#missed
+    all.set(seriesOf(path), true)
+  }
+
+  endSync(isBehind: boolean): void {
+    this.isBehind = isBehind
+    this.#awaited = new Set(this.#missed.keys()).difference(this.#saved)
+    this.#missed.clear()
+    this.#saved.clear()
+  }
+
+  /** Whether the last sync saw a successor of this path, such as `ckpt-2` for `ckpt-1`, and could take none. */
+  awaitsSuccessor(path: string): boolean {
+    return this.#awaited.size > 0 && this.#awaited.has(seriesOf(path))
+  }
+}
