@@ -91,7 +91,7 @@ describe('large files of containers', needs.engine, () => {
 
     const late = await submit(
       python('print("ready")\nwhile open("/in/model", "rb").read(6) != b"damage": time.sleep(0.05)'),
-      { inputs },
+      { inputs, retries: 1 },
     )
     await expect.poll(() => lab.logOf(late), { timeout: 60_000 }).toContain('ready')
     await writeFile(await blobOf(writer), 'damage', { flag: 'r+' })

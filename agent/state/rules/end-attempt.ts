@@ -9,6 +9,7 @@ import { type End, finish, requeue } from './attempts.ts'
 import { evictPeers } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { completeGang, withRank } from './ranks.ts'
+import { supportsLevel } from './upgrade.ts'
 
 /** A retry would fail in the same way. For example, files that filled the disk are restored to /output. */
 const notRetried = new Set([
@@ -56,7 +57,7 @@ export function rankExited(tx: Transaction, task: TaskRow, { state, reason, fini
   if (state !== 'Failed') return
   const { text } = withRank(tx, task, reason ?? unexplained)
   const { retried } = nextTry(tx, { ...task, finished_at: finished_at ?? null }, workload)
-  const next = isRetried(workload, retried, reason ?? unexplained)
+  const next = isRetried(tx, workload, retried, reason ?? unexplained)
     ? ({ cause: 'retry', reason: { code: 'peer_retried', text }, then: 'queue' } as const)
     : ({ cause: 'peer_failed', reason: { code: 'peer_failed', text }, then: 'stop' } as const)
   evictPeers(tx, task, { ...next, grace_seconds: workload.grace_seconds })
@@ -73,14 +74,17 @@ export function requeueUnstarted(tx: Transaction, task: TaskRow, reason: StoredR
   else requeueGang(tx, task, reason)
 }
 
-const isRetried = ({ retries }: Workload, retried: number, { code }: StoredReason) =>
-  retried <= retries.limit && !notRetried.has(code)
+function isRetried(tx: Transaction, { retries, restart }: Workload, retried: number, { code }: StoredReason) {
+  // A job would continue from checkpoints that it has computed from the damaged input.
+  if (code === 'input_damaged' && restart === 'never' && supportsLevel(tx.state, 3)) return false
+  return retried <= retries.limit && !notRetried.has(code)
+}
 
 /** Retries a failed task with its gang, or fails it if no retries are left. A gang's failure counts once. */
 export function retryOrFail(tx: Transaction, task: TaskRow, workload: Workload, reason: StoredReason): void {
   const { limit } = workload.retries
   const { retried, not_before, pause } = nextTry(tx, task, workload)
-  if (!isRetried(workload, retried, reason)) return finish(tx, task, { state: 'Failed', reason })
+  if (!isRetried(tx, workload, retried, reason)) return finish(tx, task, { state: 'Failed', reason })
   const text = message('end.retry', {
     cause: reason.text,
     seconds: pause,

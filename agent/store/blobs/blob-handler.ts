@@ -99,7 +99,8 @@ export async function sendBlob(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const isLarge = held(local, sha256) > smallBlobBytes
+  // A read is no use of the file. Otherwise it would stay for up to a day after its deletion.
+  const isLarge = ((await local.size(sha256)) ?? held(local, sha256)) > smallBlobBytes
   if (isLarge && 'x-sums' in request.headers) return sendSums(local, sha256, response)
   const rangeMatch = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? 'bytes=0-')
   if (!rangeMatch)

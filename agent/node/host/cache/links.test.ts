@@ -80,6 +80,13 @@ test('retains the age of a blob of version 0.3 when it is linked', async () => {
   expect(blobs.local.touchedAt(sha256)).toBe(5e6)
 })
 
+test('does not delay the collection of a blob that another node has fetched', async () => {
+  const [tree, { local }] = [await output(), rig.agent('a').blobs]
+  const touched = local.touchedAt(sha256)
+  await input('b', tree)
+  expect(local.touchedAt(sha256)).toBe(touched)
+})
+
 test.for([
   ['touch -d @2000 model', { mtimeMs: 2e6, mode: 0o100644 }],
   ['chmod u+x model', { mtimeMs: 1e6, mode: 0o100755 }],
