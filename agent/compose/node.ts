@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Usage } from '../../contract/index.ts'
+import type { Prefetch, Usage } from '../../contract/index.ts'
 import { isLoopback } from '../net/listen-address.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { policyOf } from '../state/rules/policy.ts'
@@ -73,6 +73,7 @@ export async function openHost(
   const runtimes: Runtime[] = []
   const uses: TaskUses = new Map()
   const transfers = new Map<string, TransferMeter>()
+  const prefetches = new Map<string, Prefetch>()
   const unsentReports: UnsentReports = new Map()
   const syncRequests: SyncRequests = new Map()
   const owner = { cluster: folder.identity.cluster, node: cluster.self.node }
@@ -133,6 +134,7 @@ export async function openHost(
   const load = new LoadHistory()
   const measure = () => {
     measured = { ...usage.read(), ...(firewallFault && { firewall_fault: firewallFault() }) }
+    if (prefetches.size) measured.prefetches = structuredClone([...prefetches.values()])
     load.note(measured)
     return measured
   }
@@ -238,6 +240,7 @@ export async function openHost(
     confirm,
     uses,
     transfers,
+    prefetches,
     unsentReports,
     syncRequests,
     liveEventFiles: new LiveEventFiles(cluster),

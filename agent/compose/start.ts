@@ -28,6 +28,7 @@ import { departure } from '../cluster/departure.ts'
 import type { Monitor } from '../monitoring/monitor.ts'
 import { appendNotes } from '../node/attempt/notes.ts'
 import { NodeReconciler } from '../node/reconcile.ts'
+import { startForecaster } from '../scheduler/forecaster.ts'
 import { Planner } from '../scheduler/planner.ts'
 import { surroundingsOf } from '../scheduler/surroundings.ts'
 import { Replicator } from '../store/upkeep/replicator.ts'
@@ -168,6 +169,7 @@ function startServerWork(
   for (const chore of startMaintenance(cluster, tracking, log)) started.add(chore, (it) => it.stop())
   const surroundings = () => ({ ...surroundingsOf(cluster, Date.now), replaceable: nodeWatch.replaceable() })
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
+  started.add(startForecaster(cluster, log), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...blobStores, tracking, log }), (it) => it.stop()).start()
   const scrubber = new Scrubber({ cluster, ...blobStores, tracking, log })
   started.add(new Replicator({ cluster, tracking, scrubber, log }), (it) => it.stop()).start()

@@ -33,12 +33,14 @@ import type { RunnerContext } from './attempt/context.ts'
 import { AttemptFolders } from './attempt/folders.ts'
 import { AttemptRecords, bootOf, newRecord } from './attempt/records.ts'
 import { TreeCache } from './host/cache/tree-cache.ts'
+import { Prefetcher, type PrefetcherOptions } from './prefetch/prefetcher.ts'
+import { diskOf } from './prefetch/space.ts'
 import { Reports } from './attempt/reports.ts'
 import { Volumes } from './volumes/volumes.ts'
 import { UnsavedDirectories } from './attempt/unsaved-directories.ts'
 import { type UnsavedOptions, UnsavedReconciler } from './outputs/unsaved/reconcile.ts'
 
-export interface ReconcilerOptions extends NodeServices {
+export interface ReconcilerOptions extends NodeServices, Pick<PrefetcherOptions, 'images' | 'prefetches'> {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'> &
     RunnerContext['cluster']
   /** Overrides the free bytes below which a disk takes no new work. */
@@ -84,6 +86,7 @@ export class NodeReconciler {
   readonly #unsaved: UnsavedDirectories
   readonly #unsavedReconciler: UnsavedReconciler
   readonly #trees: TreeCache
+  readonly #prefetcher: Prefetcher
   readonly #diskGuard: DiskGuard
   readonly #caches: Caches
   readonly #volumes: Volumes
@@ -112,10 +115,18 @@ export class NodeReconciler {
     this.#records = new AttemptRecords(path.join(dataDir, 'node'))
     this.#directories = new AttemptFolders(storeDir)
     this.#trees = new TreeCache(storeDir, this.#records, options.space, options.blobs.files)
+    this.#prefetcher = new Prefetcher({
+      ...options,
+      node: options.nodeId,
+      trees: this.#trees,
+      folders: this.#directories,
+      diskOf: (directory) => diskOf(directory, options.diskFloor),
+      imageDirectory: () => layersFolder(options.runtimes),
+    })
     this.#reports = new Reports(cluster, log)
     const levels = () => readLevels(this.#directories.root, this.#layers, options.diskFloor)
     this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room, () =>
-      this.#caches.reclaim(),
+      this.#prefetcher.reclaim().then(() => this.#caches.reclaim()),
     )
     this.#caches = new Caches({
       tasks: this.#directories.root,
@@ -151,6 +162,7 @@ export class NodeReconciler {
     await removeTree(this.#scratch)
     await mkdir(this.#scratch, { recursive: true, mode: 0o700 })
     await this.#caches.load()
+    await this.#prefetcher.start()
     await this.#unsaved.load()
     if (this.#unsaved.records.size) this.#options.space.noteFailedSave?.()
     this.#pathReporter.start()
@@ -160,7 +172,7 @@ export class NodeReconciler {
       this.#reconcileAll()
       this.#sweepDue = true
       void this.#wake()
-      void this.#caches.tidy()
+      void this.#prefetcher.reclaim().then(() => this.#caches.tidy())
       void this.#trees.entries.flush()
       this.#volumes.reconcile()
     }, periodMs)
@@ -177,6 +189,7 @@ export class NodeReconciler {
     await this.#passing
     for (const { runner } of this.#runners.values()) runner.leave()
     await Promise.all([...this.#runners.values()].map(({ done }) => done))
+    await this.#prefetcher.stop()
     await this.#pathReporter.stop()
     await this.#diskGuard.idle()
     await this.#caches.stop()
@@ -403,6 +416,7 @@ export class NodeReconciler {
         unsaved: this.#unsaved,
         reports: this.#reports,
         trees: this.#trees,
+        prefetcher: this.#prefetcher,
         diskGuard: this.#diskGuard,
         caches: this.#caches,
         volumes: this.#volumes,

@@ -11,7 +11,7 @@ import type { Surroundings } from './surroundings.ts'
 export type Bounds = ReadonlyMap<number, Bound>
 export const noBounds: Bounds = new Map()
 
-export interface PlaceContext extends Pick<Surroundings, 'images' | 'upload' | 'kernels'> {
+export interface PlaceContext extends Pick<Surroundings, 'images' | 'upload' | 'inputs' | 'prefetched'> {
   readonly view: CapacityView
   /** Returns the node of each other replica of the same revision, if the workload is a replica. */
   readonly siblings?: (workload: string) => readonly (string | null | undefined)[]
@@ -339,15 +339,21 @@ function failedOn({ tasks }: Gang): ReadonlySet<string> {
 
 const bytesPerPoint = 100 * 1024 ** 2
 
-/** Returns, by node, the bytes of the gang's code, kernels and earlier outputs that are already stored there. */
-function dataOf({ workload, tasks }: Gang, { upload, kernels }: PlaceContext): ReadonlyMap<string, number> {
+/** Returns, by node, the bytes of the gang's code, packages, models, datasets, inputs and earlier outputs that are there. */
+function dataOf(
+  { workload, tasks }: Gang,
+  { upload, inputs, prefetched }: PlaceContext,
+): ReadonlyMap<string, number> {
   const data = new Map<string, number>()
   const code = workload.code === null ? undefined : upload(workload.code)
   for (const stored of [
     code && { ...code, bytes: code.tree?.bytes ?? code.bytes },
-    ...(kernels?.(workload.id) ?? []),
+    ...(inputs?.(workload.id) ?? []),
     ...tasks.map(({ past }) => continuedFrom(past)?.artifacts),
   ])
     for (const node of stored?.holders ?? []) data.set(node, (data.get(node) ?? 0) + (stored?.bytes ?? 0))
+  // A prefetch also counts the files that its node stores anyway.
+  for (const { id } of tasks)
+    for (const { node, bytes } of prefetched?.(id) ?? []) data.set(node, Math.max(data.get(node) ?? 0, bytes))
   return data
 }

@@ -2,6 +2,7 @@ import type { Liveness, StoredReason } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { imagesOn } from '../state/images.ts'
 import { cachedKernelsOf } from '../state/kernels.ts'
+import { storedInputsOf } from '../state/prefetch.ts'
 import type { BlobRow } from '../state/state.ts'
 import { blockedGpus } from './blocked.ts'
 import type { LostAttempt } from '../state/commands/attempt.ts'
@@ -18,8 +19,10 @@ export interface Surroundings {
   readonly images: (node: string) => ReadonlySet<string>
   /** Returns the size of an upload and the nodes that store it. */
   readonly upload: (sha256: string) => Pick<BlobRow, 'bytes' | 'holders' | 'tree'> | undefined
-  /** Returns the size of each kernel that a workload starts with, and the node that built it. */
-  readonly kernels?: (workload: string) => readonly Pick<BlobRow, 'bytes' | 'holders'>[]
+  /** Returns the size of each kernel, model, dataset and input that a workload starts with, and the nodes that store it. */
+  readonly inputs?: (workload: string) => readonly Pick<BlobRow, 'bytes' | 'holders'>[]
+  /** Returns the bytes of a pending task's inputs that nodes have prefetched, by node. */
+  readonly prefetched?: (task: string) => readonly { readonly node: string; readonly bytes: number }[]
   /** The attempts on unreachable nodes whose loss policy allows a replacement by now. */
   readonly replaceable?: readonly LostAttempt[]
 }
@@ -37,10 +40,19 @@ export const calm = (now: number): Surroundings => ({
   upload: () => undefined,
 })
 
+/** Returns the prefetches in the nodes' latest heartbeats, by task ID. */
+export function prefetchesOf({ peers }: Pick<Cluster, 'peers'>) {
+  const all = [...peers.liveness()].flatMap(
+    ([node, { usage }]) => usage?.prefetches?.map((one) => ({ ...one, node })) ?? [],
+  )
+  return Map.groupBy(all, ({ task }) => task)
+}
+
 /** Returns the surroundings as this agent sees them. Followers use the leader's liveness table. */
 export function surroundingsOf(cluster: Cluster, now: () => number): Surroundings {
   const live = cluster.peers.liveness()
   const state = cluster.state()
+  let prefetches: ReturnType<typeof prefetchesOf> | undefined
   return {
     ...calm(now()),
     liveness: (node) => live.get(node)?.liveness ?? 'unknown',
@@ -48,6 +60,7 @@ export function surroundingsOf(cluster: Cluster, now: () => number): Surrounding
     blockedGpus: (node) => blockedGpus(state.nodes.get(node)?.gpus ?? [], live.get(node)?.usage ?? null),
     images: (node) => imagesOn(state, node),
     upload: (sha256) => state.blobs.get(sha256),
-    kernels: (workload) => cachedKernelsOf(state, workload),
+    inputs: (workload) => [...cachedKernelsOf(state, workload), ...storedInputsOf(state, workload)],
+    prefetched: (task) => (prefetches ??= prefetchesOf(cluster)).get(task) ?? [],
   }
 }

@@ -2,6 +2,7 @@ import { actorName, ProblemError } from '../../contract/index.ts'
 import { kindRules } from '../kinds/rules.ts'
 import { type Audited, audited } from './audit/record.ts'
 import type { Command, Entry } from './commands.ts'
+import { setUpcoming } from './prefetch.ts'
 import * as archive from './rules/archive.ts'
 import * as authority from './rules/ca.ts'
 import * as blobs from './rules/blobs.ts'
@@ -141,6 +142,7 @@ const rules: Rules<Command> = {
   'workload.expire': expire,
   'teams.storage': setTeamStorage,
   'node.paths': reportPaths,
+  'node.upcoming': setUpcoming,
   'node.datasets': (tx, { node, datasets }) =>
     tx.put('nodes', node, { ...tx.getOrThrow('nodes', node, 'node'), datasets }),
   'authority.rotate': authority.rotate,

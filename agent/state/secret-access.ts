@@ -13,6 +13,7 @@ import type { KeyRing } from '../pki/crypto/key-ring.ts'
 import { sha256Of } from '../pki/crypto/seal.ts'
 import { supervises } from './computes.ts'
 import { targetsOf } from './output-storage.ts'
+import { isUpcomingOn } from './prefetch.ts'
 import { delegateOf, userActorOf } from './user-ids.ts'
 import { kerberosOf } from './rules/kerberos.ts'
 import { resourceId } from '../../contract/kinds/define.ts'
@@ -119,7 +120,10 @@ export interface TaskSecret {
   readonly id: string
 }
 
-/** Decrypts a secret, only for the node that runs the task. Returns base64. Throws ProblemError `forbidden`. */
+/**
+ * Decrypts a secret, only for the node that runs the task. The node that prefetches its inputs gets only the credentials of
+ * its datasets. Returns base64. Throws ProblemError `forbidden`.
+ */
 export function openForTask(
   state: State,
   node: string,
@@ -130,13 +134,19 @@ export function openForTask(
     new ProblemError('forbidden', `Access to the secret ${request.id} was denied: ${why}.`)
   const task = state.tasks.get(request.task)
   const workload = task && state.workloads.get(task.workload)
-  if (!task || !workload || task.node !== node || task.attempt !== request.attempt || isFinal(task.state))
+  const isUpcoming = !!task && isUpcomingOn(state, node, task)
+  if (
+    !task ||
+    !workload ||
+    (task.node !== node && !isUpcoming) ||
+    task.attempt !== request.attempt ||
+    isFinal(task.state)
+  )
     throw refuse(`no task on the node ${node} needs it`)
   const uses = workload.spec.secrets ?? []
-  const needed = [
-    ...uses.map(({ name }) => resourceId(workload.owner, name)),
-    ...storageSecretsOf(state, workload),
-  ]
+  const needed = isUpcoming
+    ? storageSecretsOf(state, { ...workload, spec: { ...workload.spec, storages: [] } })
+    : [...uses.map(({ name }) => resourceId(workload.owner, name)), ...storageSecretsOf(state, workload)]
   if (!needed.includes(request.id)) throw refuse(`${workload.name} was not submitted with it`)
   const row = resourceOf(state, 'secret', request.id)
   const owner = userActorOf(state, workload.owner)

@@ -86,6 +86,8 @@ export interface Blobs {
    * continues where it was. Throws like `open`, or ProblemError `disk_low`.
    */
   fetch(sha256: string, holders: readonly string[], options?: TransferOptions): Promise<void>
+  /** `abandon` deletes the partial file of an interrupted `fetch`, unless another caller is waiting for it. */
+  readonly downloads?: { abandon(sha256: string): Promise<void> }
   /** Checks a local file against its block sums. If they differ, it starts a repair and throws ProblemError `data_damaged`. */
   verify(sha256: string, signal?: AbortSignal): Promise<void>
   /** Sends a small file to those of the given nodes that respond. */
@@ -97,7 +99,12 @@ export interface Blobs {
   open(
     sha256: string,
     holders: readonly string[],
-    range?: { readonly start: number; readonly end: number; readonly unverified?: boolean },
+    range?: {
+      readonly start: number
+      readonly end: number
+      readonly unverified?: boolean
+      readonly priority?: Priority
+    },
   ): Promise<{ bytes: number; body: Readable }>
 }
 

@@ -28,12 +28,21 @@ type Measure = (site: Site, size: number) => Promise<Sample>
 const writeCheckpoint = (bytes: number) => `head -c ${bytes} /dev/urandom > model && sync model`
 const readCheckpoint = (bytes: number) => `test $(stat -Lc %s /in/model) = ${bytes}`
 
-/** Runs `first` and then `next` on a node, each with all of its CPUs. Returns the gap between them in seconds. */
+/**
+ * Runs `first` and then `next` on a node, each with all of its CPUs. Returns the gap between them in seconds.
+ * If `next` has an input, `first` runs until that has been prefetched.
+ */
 async function handOver(site: Site, node: string, first: string, next = 'true', ...options: string[]) {
   const all = ['--cpu', '2', '--gpu', node === 'gpu-1' ? '1' : '0']
-  const id = await site.submit(node, `sleep 5 && ${first}`, ...all)
+  const hasInput = options.includes('--input')
+  const wait = hasInput ? 'until test -e /tmp/go; do sleep 1; done && ' : ''
+  const id = await site.submit(node, `${wait}sleep 5 && ${first}`, ...all)
   await site.running(id)
   const waiting = await site.submit(node, next, ...all, ...options)
+  if (hasInput) {
+    await site.prefetched(waiting)
+    await site.cli('exec', id, '--', 'sh', '-c', ': > /tmp/go')
+  }
   const [before, after] = [await site.finished(id), await site.finished(waiting)]
   if (after.submitted > before.exit) throw new Error('The second job never waited. Is this machine busy?')
   return { id, before, gap: after.firstLine - before.exit }
@@ -83,9 +92,7 @@ const prefetch: Measure = async (site, bytes) => {
   await site.finished(id)
   const node = await site.emptiestNode()
   const empty = await handOver(site, node, 'true')
-  // The job waits long enough for a transfer at 50 MiB/s.
-  const wait = `sleep ${Math.ceil((20 * bytes) / GiB)}`
-  const { gap } = await handOver(site, node, wait, readCheckpoint(bytes), '--input', `${id}:/in`)
+  const { gap } = await handOver(site, node, 'true', readCheckpoint(bytes), '--input', `${id}:/in`)
   return { 'start with a prefetched input': [gap, empty.gap] }
 }
 

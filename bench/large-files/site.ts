@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { type Experiment, isFinal } from '../../contract/index.ts'
+import { type Experiment, type Explanation, isFinal } from '../../contract/index.ts'
 import { Hosts } from '../../test/interop/training/hosts.ts'
 import { type Rsync, startRsync } from '../rsync.ts'
 import { residentMiB } from '../start/site.ts'
@@ -79,6 +79,16 @@ export class Site {
 
   async running(id: string): Promise<void> {
     await this.#until(id, ({ state }) => state === 'Running' || isFinal(state))
+  }
+
+  /** Waits until a node has fetched the inputs of a pending job. Throws if that fails, or does not begin. */
+  async prefetched(id: string): Promise<void> {
+    for (const began = Date.now(); ; await sleep(1000)) {
+      const { prefetch: [progress] = [] } = await this.hosts.json<Explanation>('experiment', 'why', id)
+      if (progress?.code === 'prefetch_ready') return
+      if (progress ? progress.code !== 'prefetch_fetching' : Date.now() - began > 300_000)
+        throw new Error(`The inputs of ${id} were not prefetched. ${progress?.message ?? ''}`)
+    }
   }
 
   /** Returns the node that stores the fewest bytes. After one large save, it is the one without a copy. */

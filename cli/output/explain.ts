@@ -13,7 +13,9 @@ const mostShown = 12
  */
 export function explanationText(terminal: Terminal, why: Explanation, tasks: number): string {
   if (why.cluster && tasks) return `${plain(remoteLine(why))}\n`
-  const parts = why.placeable ? placementLines(why, 'Can be scheduled now') : pendingLines(terminal, why)
+  const parts = why.placeable
+    ? placementLines(why, 'Can be scheduled now')
+    : pendingLines(terminal, why, tasks)
   const rest = tasks - why.placements.length
   if (why.placements.length && rest > 0)
     parts.push(`  and ${counted(rest, 'more task')} when capacity is available`)
@@ -34,7 +36,11 @@ function placementLines({ placements, nodes, help }: Explanation, head: string):
   return [`${head}:`, ...where, ...help.map((text) => `note: ${plain(text)}`)]
 }
 
-function pendingLines(terminal: Terminal, why: Explanation): string[] {
+function pendingLines(terminal: Terminal, why: Explanation, tasks: number): string[] {
+  const prefetch = (why.prefetch ?? []).map(({ message }) => plain(message))
+  // A job that waits for its packages is not in the queue yet.
+  if (why.position === null && tasks && why.reason && !why.placements.length)
+    return [plain(why.reason.message), ...prefetch]
   if (why.position === null)
     return why.placements.length
       ? placementLines(why, 'Already scheduled')
@@ -51,6 +57,7 @@ function pendingLines(terminal: Terminal, why: Explanation): string[] {
     start
       ? `Estimated start: ${localTime(start.at)}${start.confidence === 'low' ? ' (rough estimate)' : ' at the latest'}`
       : 'Estimated start: unknown',
+    ...prefetch,
     ...why.victims.map((one) => `Preempts: ${workloadLabel(one)}`),
     ...why.help.map((text) => `${terminal.paint('green', 'Suggestion:')} ${plain(text)}`),
     ...(why.nodes.length ? [nodeTable(why).trimEnd()] : []),

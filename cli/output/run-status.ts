@@ -25,6 +25,7 @@ export class RunStatus {
   readonly #client: Client
   readonly #closed = new AbortController()
   #stateLine = ''
+  #prefetchCodes = ''
   #liveRows: readonly string[] = []
   #position = { value: 0, askedAt: -Infinity }
   #step: { code: string; began: number; progress: ProgressLine } | undefined
@@ -94,10 +95,14 @@ export class RunStatus {
     if (Date.now() - this.#position.askedAt < positionEveryMs) return
     this.#position.askedAt = Date.now()
     const request = { params: { experiment: id }, signal: this.#closed.signal }
-    const { position } = await this.#client.call('experiments.explanation', request)
+    const { position, prefetch = [] } = await this.#client.call('experiments.explanation', request)
     if (position !== null && position !== this.#position.value)
       this.#printLine(`${id}: Queue position ${position}`)
     this.#position.value = position ?? 0
+    const codes = prefetch.map(({ code }) => code).join()
+    if (codes !== this.#prefetchCodes)
+      for (const { message } of prefetch) this.#printLine(`${id}: ${plain(message)}`)
+    this.#prefetchCodes = codes
   }
 
   #printLine(line: string): void {

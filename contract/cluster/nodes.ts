@@ -131,6 +131,14 @@ export const Inventory = z
   .meta({ id: 'Inventory' })
 export type Inventory = z.infer<typeof Inventory>
 
+const Prefetch = z.object({
+  task: z.string(),
+  state: z.enum(['fetching', 'ready', 'no_space', 'failed']),
+  bytes: z.int().describe('Bytes of its inputs that are on the node.'),
+  total: z.int().describe('Bytes of the inputs whose size is known so far.'),
+})
+export type Prefetch = z.infer<typeof Prefetch>
+
 /** Live usage, which is not stored in the log. Units are percent (0–100), bytes, °C and W. */
 export const Usage = z
   .object({
@@ -171,6 +179,7 @@ export const Usage = z
       .array(z.object({ task: z.string(), ...Transfer.shape }))
       .optional()
       .describe('Progress of the tasks that are fetching inputs or saving outputs.'),
+    prefetches: z.array(Prefetch).optional().describe('Inputs that the node fetches for pending tasks.'),
     tasks: z
       .array(
         z.object({

@@ -23,7 +23,29 @@ export function transferTextZh({ step, bytes, total, bytes_per_second, seconds_l
   return `${steps[step][1]}：${formatBytes(bytes)}${total ? ` / ${formatBytes(total)}` : ''}${rate}${left}`
 }
 
+type Prefetched = { node: string; bytes: number; total: number }
+
 export const transfers = templates({
+  'prefetch.fetching': [
+    ({ node, bytes, total }: Prefetched) =>
+      `Prefetching inputs to ${node}: ${formatBytes(bytes)}${total > bytes ? ` of ${formatBytes(total)}` : ''}.`,
+    ({ node, bytes, total }) =>
+      `正在将输入预取到 ${node}：${formatBytes(bytes)}${total > bytes ? ` / ${formatBytes(total)}` : ''}。`,
+  ],
+  'prefetch.ready': [
+    ({ node }: Prefetched) => `The inputs are ready on ${node}.`,
+    ({ node }) => `输入已在 ${node} 上就绪。`,
+  ],
+  'prefetch.no_space': [
+    ({ node }: Prefetched) =>
+      `${node} has too little free disk space to prefetch all inputs. The job fetches the rest when it starts.`,
+    ({ node }) => `${node} 的可用磁盘空间不足以预取全部输入。作业将在启动时获取其余部分。`,
+  ],
+  'prefetch.failed': [
+    ({ node }: Prefetched) =>
+      `${node} could not prefetch all inputs; its agent's log has the cause. The job fetches the rest when it starts.`,
+    ({ node }) => `${node} 未能预取全部输入，原因见其代理日志。作业将在启动时获取其余部分。`,
+  ],
   'saving.exited': [
     'The command has exited, and its outputs are being saved. Its GPUs, CPUs and memory are free.',
     '命令已退出，正在保存其输出。它的 GPU、CPU 和内存已释放。',

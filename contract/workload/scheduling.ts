@@ -254,6 +254,12 @@ export const Explanation = z
       .describe(
         'Estimate based on the time limits of running tasks. Null if the workload waits for a quota, a very long queue, or tasks without a time limit.',
       ),
+    prefetch: z
+      .array(Reason)
+      .optional()
+      .describe(
+        'Progress of the nodes that fetch its inputs while it waits. The codes are prefetch_fetching, prefetch_ready, prefetch_no_space and prefetch_failed.',
+      ),
     help: z.array(line(500)).describe('Suggestions for starting sooner.'),
     help_texts: Texts,
   })

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import type { ExperimentInput } from '../../contract/index.ts'
 import type { Lab } from './lab.ts'
+import { PythonScript } from './python.ts'
 import { sharedLab } from './shared-lab.ts'
 
 const job = (name: string, command: string, more: Partial<ExperimentInput> = {}): ExperimentInput => ({
@@ -114,7 +115,11 @@ describe('task outputs', () => {
     expect(await lab.logOf(reader.id)).toEqual(['seven', 'seven'])
     const { cwd, cli } = await terminalOf(lab)
     await cli('experiment', 'download', id, '--to', 'saved')
-    expect(await readFile(path.join(cwd, 'saved/export/LATEST/model'), 'utf8')).toBe('seven\n')
+    const env = { SUBMARINE_API: lab.agents[0]?.url, SUBMARINE_TOKEN: lab.token }
+    const python = `import submarine; submarine.get_experiment("${id}").download_outputs("sdk")`
+    await new PythonScript(python, { cwd, env }).succeeded()
+    for (const to of ['saved', 'sdk'])
+      expect(await readFile(path.join(cwd, to, 'export/LATEST/model'), 'utf8')).toBe('seven\n')
   })
 
   it('saves and restores results in the home and beside the code without a container', async () => {

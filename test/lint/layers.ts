@@ -47,7 +47,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['cluster',     'cluster/',               'base crypto state interface store peers pki'],
     ['recovery',    'recovery/',              'base crypto storages state interface store pki cluster'],
     ['monitoring',  'monitoring/',            'base state interface'],
-    ['plan-loop',   'scheduler/planner.ts scheduler/slices.ts', 'base state interface monitoring scheduler'],
+    ['plan-loop',   'scheduler/planner.ts scheduler/forecaster.ts scheduler/slices.ts', 'base state interface monitoring scheduler'],
     ['scheduler',   'scheduler/',             'state interface'],
     ['yarn',        'submitters/yarn/',       'storages interface node'],
     ['submitters',  'submitters/',            'base state interface scheduler'],
@@ -71,11 +71,12 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['runtimes',    'runtimes/*.ts',          'host attempt process'],
     ['image-build', 'image-build/',           'host attempt docker'],
     ['inputs',      'inputs/',                'host attempt'],
+    ['prefetch',    'prefetch/',              'host attempt docker inputs'],
     ['volumes',     'volumes/',               'host attempt environment inputs'],
     ['outputs',     'outputs/',               'host attempt environment inputs'],
     ['launch',      'launch/',                'host attempt environment docker remote image-build inputs'],
     ['watch',       'watch/',                 'host attempt environment docker process launch'],
-    ['reconcile',   '*.ts',                   'host attempt environment runtimes inputs volumes outputs launch watch'],
+    ['reconcile',   '*.ts',                   'host attempt environment runtimes inputs prefetch volumes outputs launch watch'],
   ],
 }
 

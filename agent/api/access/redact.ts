@@ -123,6 +123,7 @@ export function liveSeenBy<T extends Live>(
   const called = tasksFor(actor, state)
   const tasks = live.usage.tasks?.filter(({ task }) => called(task) === task)
   const transfers = live.usage.transfers?.filter(({ task }) => called(task) === task)
+  const prefetches = live.usage.prefetches?.filter(({ task }) => called(task) === task)
   const gpus = live.usage.gpus.map(({ processes, ...gpu }) => ({
     ...gpu,
     ...(processes
@@ -135,7 +136,13 @@ export function liveSeenBy<T extends Live>(
   }))
   return {
     ...live,
-    usage: { ...live.usage, gpus, ...(tasks ? { tasks } : {}), ...(transfers && { transfers }) },
+    usage: {
+      ...live.usage,
+      gpus,
+      ...(tasks ? { tasks } : {}),
+      ...(transfers && { transfers }),
+      ...(prefetches && { prefetches }),
+    },
   }
 }
 

@@ -1,11 +1,13 @@
 import { type Actor, type Explanation, type ExperimentSpec, isWithin } from '../../../contract/index.ts'
+import { message, reasonView } from '../../../contract/messages/cluster.ts'
+import { isUpcomingOn } from '../../state/prefetch.ts'
 import { parsePathKey, pathKey, pathKeysOf } from '../../state/host-paths.ts'
 import { policyOf } from '../../state/rules/policy.ts'
 import type { State } from '../../state/state.ts'
 import { explainSteps } from '../../scheduler/explain.ts'
 import { withSubmission } from '../../scheduler/feasible.ts'
 import { inSlices } from '../../scheduler/slices.ts'
-import { surroundingsOf } from '../../scheduler/surroundings.ts'
+import { prefetchesOf, surroundingsOf } from '../../scheduler/surroundings.ts'
 import { experimentFor } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { explanationFor } from '../access/redact.ts'
@@ -17,9 +19,24 @@ export function createExplanations(deps: ServiceDeps) {
       await awaitConsistency(deps.cluster, consistency)
       const row = await experimentFor(deps.cluster, actor, 'experiment:read', ref)
       const state = deps.cluster.state()
-      return explanationFor(actor, state, await explain(deps, state, row.id))
+      const explanation = explanationFor(actor, state, await explain(deps, state, row.id))
+      const prefetch = prefetchProgress(deps, state, row.tasks)
+      return prefetch.length ? { ...explanation, prefetch } : explanation
     },
   }
+}
+
+/** Returns one line per node. Tasks on the same node share most inputs, so an unfinished one stands for all. */
+function prefetchProgress({ cluster }: ServiceDeps, state: State, tasks: readonly string[]) {
+  const byTask = prefetchesOf(cluster)
+  const current = tasks
+    .flatMap((id) => state.tasks.get(id) ?? [])
+    .flatMap((task) => byTask.get(task.id)?.filter(({ node }) => isUpcomingOn(state, node, task)) ?? [])
+    .sort((a, b) => Number(b.state === 'ready') - Number(a.state === 'ready'))
+  return [...new Map(current.map((one) => [one.node, one]))].map(([id, { state: step, bytes, total }]) => {
+    const text = message(`prefetch.${step}`, { node: state.nodes.get(id)?.name ?? id, bytes, total })
+    return reasonView({ code: `prefetch_${step}`, text })
+  })
 }
 
 /** Explains how a spec would be scheduled if it were submitted now. */

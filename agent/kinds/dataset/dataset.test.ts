@@ -116,6 +116,21 @@ describe('storages', () => {
     expect(open).toThrow('was denied')
   })
 
+  test("gives the node that prefetches for a task only the credentials of the task's datasets", async () => {
+    await addStorage(admin, 'lake')
+    await addSecret(ana, 'key')
+    await services.resources('dataset').put(ana, 'clicks', { url: 's3://logs/clicks' })
+    const reader = `${(await submit(ana, { datasets: ['clicks'] })).id}-worker-0`
+    const other = `${(await submit(ana, { storages: ['admin/lake'], secrets: ['key'] })).id}-worker-0`
+    const open = (node: string, task: string) => () =>
+      openForTask(world.log.state, node, { task, attempt: 0, id: 'ana/key' }, { open: () => 'opened' })
+    expect(open('node-1', reader)).toThrow('was denied')
+    world.log.propose({ type: 'node.upcoming', node: 'node-1', tasks: [reader, other] }, admin)
+    expect(open('node-1', reader)()).toBe('opened')
+    expect(open('node-2', reader)).toThrow('was denied')
+    expect(open('node-1', other)).toThrow('was denied')
+  })
+
   test('denies storage credentials to a token without the secret:use scope', async () => {
     await addStorage(admin, 'lake')
     await addSecret(ana, 'key')

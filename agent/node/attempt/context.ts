@@ -134,10 +134,19 @@ export interface RunnerContext extends NodeServices {
   readonly unsaved: UnsavedDirectories
   readonly reports: Reports
   readonly trees: TreeCache
+  readonly prefetcher?: Prefetches
   readonly node: string
   /** The directory for temporary files. */
   readonly scratch: string
   readonly timing: RunnerTiming
+}
+
+/** A prefetch that a task waits for continues at foreground priority, and `meter` gets its progress. */
+export interface Prefetches {
+  /** Runs `fill` for a cache entry that a task will mount. The entry then no longer counts as prefetched. */
+  use(cached: string, fill: () => Promise<void>, meter?: TransferMeter): Promise<void>
+  /** Waits until a cache entry is not being prefetched, or `signal` aborts. Never rejects. */
+  join(cached: string, signal: AbortSignal, meter?: TransferMeter): Promise<void>
 }
 
 /** The part of an Attempt that volumes need. */

@@ -7,6 +7,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { sourceOf } from '../../sandbox/sources.ts'
 import { cacheKeyOf } from '../../state/datasets.ts'
 import { resourceOf, resourceTarget } from '../../state/references.ts'
+import type { State } from '../../state/state.ts'
 import { readableStorage } from '../../state/storages.ts'
 import { uploadedTree } from '../../state/uploads.ts'
 import { uidOf, userActorOf } from '../../state/user-ids.ts'
@@ -50,8 +51,8 @@ export async function provideData(
   }
 }
 
-async function provideDataset(step: Step, dataset: DatasetMount): Promise<void> {
-  const [state, { owner }] = [step.context.cluster.state(), step.attempt.workload]
+/** Throws unless the user may read the dataset. */
+export function checkDataset(state: State, owner: string, dataset: DatasetMount): void {
   const [row, actor] = [
     resourceOf(state, 'dataset', dataset.dataset.replace(/@.*/, '')),
     userActorOf(state, owner),
@@ -59,6 +60,10 @@ async function provideDataset(step: Step, dataset: DatasetMount): Promise<void> 
   // Access may have been revoked while the task was pending.
   if (!row || !actor || !permits(actor, 'dataset:read', resourceTarget(row)))
     throw new Error(`The dataset was deleted, or ${owner} can no longer read it.`)
+}
+
+async function provideDataset(step: Step, dataset: DatasetMount): Promise<void> {
+  checkDataset(step.context.cluster.state(), step.attempt.workload.owner, dataset)
   if (dataset.upload) await mountUpload(step, dataset, '', cacheKeyOf(dataset))
   else if (dataset.url) await mountRemote(step, dataset, dataset.url)
 }
@@ -77,32 +82,39 @@ async function mountUpload(
   await mount(attempt, context, { view, path, target, dataset }, source, signal)
 }
 
+async function mountRemote({ attempt, context, source, signal }: Step, dataset: DatasetMount, url: string) {
+  const isCopy = context.runtime.name !== 'docker'
+  const { entry, fill } = await scanDataset(attempt, context, { ...dataset, url }, { isCopy, signal })
+  await mountCached(attempt, context, entry, dataset.target, () => fill(source))
+}
+
 /**
+ * Returns the cache entry and the size in bytes of a dataset on a storage, and a function that downloads it.
  * Every start lists the data, so that a change or a revoked key takes effect. A storage may let a user list files that
  * they cannot read, so a copy is shared only by those with the same credentials.
  */
-async function mountRemote(
-  { attempt, context, source: { onProgress }, signal }: Step,
-  dataset: DatasetMount,
-  url: string,
+export async function scanDataset(
+  attempt: Pick<Attempt, 'task' | 'workload'>,
+  context: Pick<RunnerContext, 'cluster' | 'secretFor' | 'sandbox' | 'trees' | 'space'>,
+  dataset: DatasetMount & { url: string },
+  { isCopy, signal }: { isCopy: boolean; signal: AbortSignal },
 ) {
   const { sandbox, trees, space } = context
   if (!sandbox) throw new Error('A dataset on a storage needs a node with Docker.')
   const reader = secretReader(attempt, context)
   const storage = dataset.storage ? readableStorage(reader.state, reader.user, dataset.storage) : undefined
-  const source = await sourceOf(reader, url, storage)
+  const source = await sourceOf(reader, dataset.url, storage)
   const user = { uid: uidOf(reader.state, reader.user), groups: [] }
   const { digest, bytes } = await sandbox.run(
     { operation: 'scan', input: { source }, user },
     { signal: limited(signal, 0), take: (found) => found },
   )
-  const isCopy = context.runtime.name !== 'docker'
   const entry = trees.datasetPath(
     cacheKeyOf(dataset),
     hash('sha256', JSON.stringify([source, digest])),
     isCopy,
   )
-  const download = async (destination: string) => {
+  const download = async (destination: string, { onProgress }: TreeSource) => {
     await trees.evict(bytes)
     space.check(1, bytes)
     const input = { source, maxBytes: bytes || limits.fetchBytes, maxFiles: limits.datasetFiles }
@@ -122,9 +134,8 @@ async function mountRemote(
     )
   }
   const origin = `dataset:${dataset.dataset.replace(/@.*/, '')}`
-  await mountCached(attempt, context, entry, dataset.target, () =>
-    trees.produce(entry, download, signal, origin),
-  )
+  const fill = (from: TreeSource) => trees.produce(entry, (to) => download(to, from), signal, origin)
+  return { entry, bytes, fill }
 }
 
 /** The task holds its GPUs meanwhile, so a server gets an hour, and a second more for each MB. */

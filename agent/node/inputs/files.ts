@@ -72,6 +72,8 @@ async function fill(
   await fetchCode(attempt.workload, directory.code, source, signal)
   await fetchNotebook(attempt.workload, directory.code, source)
   await restoreBuiltFiles(attempt, context, source, signal)
+  for (const { tree } of ofPeers.concat(outputs ?? []))
+    await context.prefetcher?.join(context.trees.blobsPath(tree), signal, attempt.transfer)
   const moved = (one: Inheritance) =>
     context.runtime.name === 'process' ? withMovedLinks(one, directory.root, source) : one
   // These are part of the baseline, so that they do not become this task's outputs.

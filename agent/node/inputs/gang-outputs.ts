@@ -10,7 +10,10 @@ import { isEventFile } from '../attempt/output-rules.ts'
  * Returns the saved outputs of the other ranks, in the order to restore them: rank 0 comes last and so takes
  * precedence. `fallback` has each rank's previous sync where one is retained, and `olderSync` is one of those.
  */
-export function inheritanceOfPeers({ task, workload }: Attempt, { tasks }: Pick<State, 'tasks'>) {
+export function inheritanceOfPeers(
+  { task, workload }: Pick<Attempt, 'task' | 'workload'>,
+  { tasks }: Pick<State, 'tasks'>,
+) {
   const ids = task.rank === undefined ? [] : workload.tasks.filter((id) => id !== task.id)
   const peers = ids.flatMap((id) => tasks.get(id) ?? []).toSorted((a, b) => (b.rank ?? 0) - (a.rank ?? 0))
   const all = peers.map(inheritanceOf)

@@ -119,7 +119,7 @@ export function mount(
 /** Records the mount of a cache entry, which protects the entry, and then calls `fill`. */
 export async function mountCached(
   attempt: Attempt,
-  { runtime, folders }: RunnerContext,
+  { runtime, folders, prefetcher }: RunnerContext,
   cached: string,
   target: string,
   fill: () => Promise<void>,
@@ -129,7 +129,7 @@ export async function mountCached(
   const { code, output } = folders.of(attempt.task.id, attempt.task.attempt)
   const others = (attempt.record.inputs ?? []).filter((bind) => bind.target !== target)
   await attempt.save({ inputs: [...others, { source: cached, target, readOnly: true }] })
-  await fill()
+  await (prefetcher?.use(cached, fill, attempt.transfer) ?? fill())
   const kind = (await stat(cached)).isDirectory() ? 'directory' : 'file'
   await makeMountPoint(
     { codeFolder: code, outputFolder: output },
@@ -156,7 +156,7 @@ export async function patiently<T>(
     }
 }
 
-async function tasksOf(cluster: RunnerContext['cluster'], id: string): Promise<readonly TaskRow[]> {
+export async function tasksOf(cluster: RunnerContext['cluster'], id: string): Promise<readonly TaskRow[]> {
   const { workloads, tasks } = cluster.state()
   const live = workloads.get(id)?.tasks.flatMap((task) => tasks.get(task) ?? [])
   return live ?? (await cluster.archive?.().find('id', id))?.[0]?.tasks ?? []

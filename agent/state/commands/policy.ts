@@ -8,6 +8,7 @@ export type PolicyCommand =
   /** Updates the status of host paths on a node. Null removes a path. */
   | { type: 'node.paths'; node: string; changes: Readonly<Record<string, PathStatus | null>> }
   /** Replaces the list of datasets in a node's cache. */
+  | { type: 'node.upcoming'; node: string; tasks: readonly string[] }
   | { type: 'node.datasets'; node: string; datasets: readonly string[] }
   /** Limits background transfers, in bytes per second. It needs state level 3. */
   | { type: 'bandwidth.set'; background: number | null }

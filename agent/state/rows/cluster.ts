@@ -97,6 +97,8 @@ export interface NodeRow extends Versioned {
   readonly boot_id?: string | null
   /** The status of the host paths that the policy allows or a workload mounts, by `pathKey`. */
   readonly paths?: Readonly<Record<string, PathStatus>>
+  /** The IDs of the pending tasks that are likely to start here next, in order. The node fetches their inputs. */
+  readonly upcoming?: readonly string[]
   /** The datasets in its cache, by `cacheKeyOf`. */
   readonly datasets?: readonly string[]
 }

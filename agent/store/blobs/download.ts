@@ -70,6 +70,10 @@ export class Download {
     return this.#stop.signal.aborted
   }
 
+  get hasReaders(): boolean {
+    return this.#readers.size > 0
+  }
+
   /** Cancels the download, and keeps the partial file. */
   stop(why: string): void {
     this.#stop.abort(new ProblemError('node_unreachable', why))

@@ -39,6 +39,19 @@ export class Downloads {
     return download
   }
 
+  /** Cancels a download and deletes its partial file, unless it has readers. */
+  async abandon(sha256: string): Promise<void> {
+    const download = this.#running.get(sha256)
+    if (download?.hasReaders) return
+    download?.stop('The download is no longer needed.')
+    await download?.ended
+    if (this.#running.has(sha256) || this.#deleting.has(sha256)) return
+    const file = path.join(this.#local.incoming, sha256)
+    const deleting = rm(file, { force: true }).finally(() => this.#deleting.delete(sha256))
+    this.#deleting.set(sha256, deleting)
+    await deleting
+  }
+
   /** Deletes partial files that were abandoned a day ago, or at once if disk space is low. */
   async sweep(now = Date.now()): Promise<void> {
     const { incoming, space } = this.#local

@@ -204,11 +204,12 @@ export class ReplicatedBlobs implements Blobs {
     }
   }
 
-  #stream(sha256: string, sources: () => string[], first: Source, range: Range): Readable {
+  #stream(sha256: string, sources: () => string[], first: Source, range: Query): Readable {
     const end = Math.min(range.end, first.size - 1)
     const body = streamOf((gone) => {
       const chunks = this.#relay(sha256, sources, first, { ...range, end }, this.#until(gone))
-      return end - range.start > longRead ? this.transfers.bandwidth.paced('foreground', chunks) : chunks
+      const priority = range.priority ?? (end - range.start > longRead ? 'foreground' : undefined)
+      return priority ? this.transfers.bandwidth.paced(priority, chunks, gone) : chunks
     })
     // Release the connection even if the body is never read.
     return body.once('close', () => first.body.destroy())

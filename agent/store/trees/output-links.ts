@@ -64,7 +64,7 @@ export class OutputLinks {
    * Yields an entry as it is listed at `path`. A symlink that leaves the listed directory is replaced by its target. Each
    * target is added once, and further symlinks lead to that copy.
    */
-  async *selfContained(entry: TreeEntry, path: string, depth = 0): AsyncGenerator<TreeEntry> {
+  async *selfContained(entry: TreeEntry, path: string, depth = 0): AsyncGenerator<TreeEntry, void, void> {
     if (entry.type !== 'symlink') return yield { ...entry, path }
     const target = targetInTree(entry)
     const isInside = this.#listedPath(posix.normalize(target)) !== undefined

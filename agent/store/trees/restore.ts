@@ -7,17 +7,18 @@ import { decodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { diskProblem, hasCode, removeTree, SparseWriter, whenAbsent } from '../disk.ts'
 import { secondsOf } from '../blobs/blob-files.ts'
 import { floorOf } from '../space.ts'
-import type { Blobs, Priority, Space } from '../store.ts'
+import type { BlobFiles, Blobs, Space } from '../store.ts'
 import { TreeContent } from './content.ts'
 import { Directory } from './directory.ts'
 import { batched, filesWithoutThread } from './file-threads.ts'
 import { linkableFile, wholeFile } from './large-files.ts'
 
 export interface RestoreOptions {
-  readonly blobs: Pick<Blobs, 'open' | 'files' | 'device'>
+  readonly blobs: Pick<Blobs, 'open' | 'device'> & {
+    readonly files?: Pick<BlobFiles, 'link' | 'copy'> | undefined
+  }
   /** Makes large files hard links to the stored ones, unverified. No task may ever be able to write to them. */
   readonly links?: boolean | undefined
-  readonly priority?: Priority | undefined
   readonly holders: readonly string[]
   readonly space: Pick<Space, 'check'>
   /** Skips the files that an interrupted call has completed. */
@@ -175,13 +176,12 @@ class Restorer {
       links,
       holders,
       signal,
-      priority,
       onProgress,
     } = this.#options
     const file = links && linkableFile(entry)
     if (!file || !files || (await this.#root.handle.stat()).dev !== device) return false
     await this.#remove(at)
-    return files.link(file, at, holders, { signal, priority, onProgress })
+    return files.link(file, at, holders, { signal, onProgress })
   }
 
   async #writeContent(entry: TreeEntry, file: FileHandle): Promise<void> {

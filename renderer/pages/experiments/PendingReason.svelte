@@ -73,6 +73,7 @@
       {#if start}<li>
           {(start.confidence === 'low' ? t.guessed : t.expected)(localTime(start.at, clock.now))}
         </li>{/if}
+      {#each why.prefetch ?? [] as progress, at (at)}<li>{sentence(progress)}</li>{/each}
       {#each paired(why.help, why.help_texts) as text, at (at)}<li class="help">
           {#each sentence(text).split('`') as part, nth (nth)}{#if nth % 2}<code>{part}</code
               >{:else}{part}{/if}{/each}

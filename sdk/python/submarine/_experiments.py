@@ -158,7 +158,9 @@ class Experiment:
             return Experiment(self._client, self._spec, result).download_outputs(directory, path)
         api, root, has_many = self._client.experiments, Path(directory).resolve(), len(current["tasks"]) > 1
         saved = []
-        files = {(file["task"], file["path"]): file for file in api.artifacts(self.id, path=path)}
+        entries = list(api.artifacts(self.id, path=path, list="all"))
+        files = {(file["task"], file["path"]): file for file in entries if file["type"] == "file"}
+        links = [one for one in entries if one["type"] == "symlink"]
         for one in _unsaved_in(current):
             if one["savable"]:
                 listed = api.artifacts(self.id, path=path, task=one["task"], unsaved=one["attempt"])
@@ -167,11 +169,10 @@ class Experiment:
             if "archive_only" in file:
                 command = f"submarine experiment download {self.id} --unsaved --archive FILE"
                 raise SubmarineError("conflict", f"{file['path']} is too sparse or too deeply nested. Run `{command}`.")
-            target = Path(root, file["task"] if has_many else "", file["path"]).resolve()
-            if root not in target.parents:
-                raise SubmarineError("conflict", f"Refusing to write {target}, which is outside {root}.")
+            target = _inside(root, Path(file["task"] if has_many else "", file["path"]))
             source = {"unsaved": file["attempt"]} if file.get("unsaved") else {}
             saved.append(api.artifact(self.id, file["task"], file["path"], save_as=target, **source))
+        _create_symlinks(root, [one for one in links if (one["task"], one["path"]) not in files], has_many)
         return saved
 
     def unsaved(self) -> list[Json]:
@@ -224,6 +225,32 @@ class Experiment:
             offset = 0
         if task["state"] in _FINAL_STATES:
             positions[task["id"]] = last + 1, 0
+
+
+def _inside(root: Path, relative: Path) -> Path:
+    """Returns where to write an output. A symlink with its name is to be replaced, not followed."""
+    target = (root / relative).parent.resolve() / relative.name
+    if root not in target.parents or relative.name == "..":
+        raise SubmarineError("conflict", f"Refusing to write {target}, which is outside {root}.")
+    return target
+
+
+def _create_symlinks(root: Path, links: list[Json], has_many: bool) -> None:
+    """Creates the symlinks that lead to other outputs, and warns of the rest."""
+    skipped = []
+    for one in links:
+        link = _inside(root, Path(one["task"] if has_many else "", one["path"]))
+        target = os.path.normpath(one["target"])
+        try:
+            if root not in Path(os.path.normpath(link.parent / target)).parents:
+                raise OSError("its target is not an output")
+            link.parent.mkdir(parents=True, exist_ok=True)
+            link.unlink(missing_ok=True)
+            link.symlink_to(target)
+        except OSError as error:
+            skipped.append(f"{one['path']} ({error})")
+    if skipped:
+        warn(f"Skipped {len(skipped)} of the symlinks, such as {skipped[0]}.")
 
 
 def _unsaved_in(experiment: Json) -> list[Json]:

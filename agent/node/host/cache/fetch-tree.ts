@@ -1,13 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { failedWith, type ProblemError, type TreeEntry } from '../../../../contract/index.ts'
-import type { Blobs, Priority, Space } from '../../../store/store.ts'
+import type { Space } from '../../../store/store.ts'
 import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
-import { restoreTree } from '../../../store/trees/restore.ts'
+import { type RestoreOptions, restoreTree } from '../../../store/trees/restore.ts'
 import type { TransferMeter } from '../transfer-meter.ts'
 
 export interface TreeSource {
-  readonly blobs: Pick<Blobs, 'open' | 'files' | 'device'>
-  readonly priority?: Priority | undefined
+  readonly blobs: RestoreOptions['blobs']
   readonly space: Pick<Space, 'check'>
   /** How long a download may make no progress, in ms. */
   readonly patienceMs?: number
@@ -24,7 +23,7 @@ export interface TreeSource {
 export async function fetchTree(
   tree: TreeRef & { readonly entries?: () => AsyncIterable<TreeEntry>; readonly links?: boolean },
   directory: string,
-  { blobs, space, patienceMs = 120_000, retryMs = 2000, priority, onProgress, transfer }: TreeSource,
+  { blobs, space, patienceMs = 120_000, retryMs = 2000, onProgress, transfer }: TreeSource,
   signal: AbortSignal,
 ): Promise<void> {
   const { holders, entries = () => readManifest(blobs, tree) } = tree
@@ -45,7 +44,6 @@ export async function fetchTree(
         space,
         signal,
         resumes,
-        priority,
         links: tree.links,
         onProgress: count,
       })

@@ -32,6 +32,8 @@ interface CacheUsers {
 /** Caches parts of trees on this node, in `<data>/trees`, for tasks to mount read-only. */
 export class TreeCache {
   readonly entries: CacheEntries
+  /** Drops the prefetched data, which must go first when the disk is low. */
+  beforeEviction: (() => Promise<void>) | undefined
   readonly #files: BlobFiles | undefined
   readonly #root: string
   /** Hard links and renames work only within the file system of the builds. */
@@ -74,6 +76,11 @@ export class TreeCache {
   /** Like `pathOf`, for the kernel of a build. Builds never share an entry. */
   kernelPath(build: string, { sha256 }: { sha256: string }): string {
     return path.join(this.#kernels, hash('sha256', `${sha256}/${build}`), contentName)
+  }
+
+  /** Like `pathOf`, for links to the blobs of a tree, which no task mounts. */
+  blobsPath({ sha256 }: { sha256: string }): string {
+    return path.join(this.#root, `blobs-${sha256}`, contentName)
   }
 
   /** Returns the keys of the cached datasets. */
@@ -150,6 +157,7 @@ export class TreeCache {
 
   async #evict(bytes: number): Promise<void> {
     this.#wanted.clear()
+    if (this.#isLow(bytes)) await this.beforeEviction?.()
     const entries = await this.#list()
     const [before, now] = [this.#known, new Set(entries.filter((at) => !path.extname(at)))]
     this.#known = now

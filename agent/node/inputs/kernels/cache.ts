@@ -14,7 +14,7 @@ import { listingLinks } from '../../host/cache/cache-entries.ts'
 import { linkTree } from './links.ts'
 import { type TreeSource, fetchTree } from '../../host/cache/fetch-tree.ts'
 
-type Context = Pick<RunnerContext, 'cluster' | 'trees' | 'folders' | 'log'>
+type Context = Pick<RunnerContext, 'cluster' | 'trees' | 'folders' | 'log' | 'prefetcher'>
 
 /**
  * Writes the kernel of a build to `trees.kernelPath`, unless it is there. The files that a cached ancestor has are linked
@@ -104,7 +104,8 @@ export async function linkBase(
   const { output } = context.folders.of(task.id, task.attempt)
   try {
     await attempt.save({ base: { source: directory, bytes: tree.bytes } })
-    await cacheKernel({ build, tree }, context, { ...source, patienceMs: 0 }, signal)
+    const fill = () => cacheKernel({ build, tree }, context, { ...source, patienceMs: 0 }, signal)
+    await (context.prefetcher?.use(directory, fill) ?? fill())
     await linkTree(directory, output, signal)
   } catch (err) {
     signal.throwIfAborted()

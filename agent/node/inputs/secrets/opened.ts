@@ -18,7 +18,10 @@ export async function openedSecret(
 }
 
 /** Returns the access of an attempt to its owner's credentials for storages. */
-export const secretReader = (attempt: Attempt, context: RunnerContext): SecretReader => ({
+export const secretReader = (
+  attempt: Pick<Attempt, 'task' | 'workload'>,
+  context: Pick<RunnerContext, 'cluster' | 'secretFor'>,
+): SecretReader => ({
   state: context.cluster.state(),
   user: attempt.workload.owner,
   open: ({ id }) => openedSecret(attempt, context, id),

@@ -47,6 +47,16 @@ test('uses the local image unless a fresh pull is requested', async () => {
   expect(await images().ensure(train)).toBe('new')
 })
 
+test('may drop a prefetched image only if it was new, and only until a task asks for it', async () => {
+  remote.set('fresh:1', 'fresh')
+  const engine = images()
+  expect((await engine.prefetch(train, {})).isUnused()).toBe(false)
+  const { isUnused } = await engine.prefetch('fresh:1', {})
+  expect(isUnused()).toBe(true)
+  await engine.ensure('fresh:1')
+  expect(isUnused()).toBe(false)
+})
+
 test('a forced image pull fails if the registry is unreachable, unless the image is local-only', async () => {
   remote.clear()
   await expect(images().ensure(train, { anew: true })).rejects.toMatchObject({

@@ -64,6 +64,10 @@ export class EngineImages {
   readonly #options: ImagesOptions
   readonly #running = new Map<string, Running>()
   #isRecovered = false
+  /** The IDs of the images that were requested other than by a prefetch. */
+  readonly #used = new Set<string>()
+  #prefetching: string | undefined
+  #dropping: Promise<unknown> | undefined
 
   constructor(options: ImagesOptions) {
     this.#options = options
@@ -74,6 +78,31 @@ export class EngineImages {
    * name, so that the name runs the same image on every node. Throws StartFailure `image_missing`.
    */
   async ensure(name: string, options: EnsureOptions = {}): Promise<string> {
+    const dropping = this.#dropping
+    await dropping
+    const joins = this.#prefetching === name
+    const id = await this.#ensure(name, options).catch((error: unknown) => {
+      // The failure of a prefetch must not fail a task.
+      if (!joins || options.signal?.aborted) throw error
+      return this.#ensure(name, options)
+    })
+    this.#used.add(id)
+    return dropping === this.#dropping ? id : this.ensure(name, options)
+  }
+
+  /** Like `ensure`, for a task that may never start here. `drop` removes the image, and may be called while `isUnused`. */
+  async prefetch(name: string, options: EnsureOptions) {
+    const docker = await this.#options.engine.client()
+    const before = new Set((await docker.listImages()).map(({ Id }) => Id))
+    this.#prefetching = name
+    const id = await this.#ensure(name, options).finally(() => (this.#prefetching = undefined))
+    return {
+      isUnused: () => !before.has(id) && !this.#used.has(id),
+      drop: async () => void (await (this.#dropping = Promise.allSettled([this.#dropping, this.remove(id)]))),
+    }
+  }
+
+  async #ensure(name: string, options: EnsureOptions): Promise<string> {
     const docker = await this.#options.engine.client()
     if (!this.#isRecovered) await this.#options.cluster?.brought.recover((torn) => removeTorn(docker, torn))
     this.#isRecovered = true

@@ -1,0 +1,63 @@
+import type { Cluster } from '../cluster/cluster.ts'
+import { type Chore, startChore } from '../cluster/leader-chore.ts'
+import type { Log } from '../daemon/log.ts'
+import { type Command, system } from '../state/commands.ts'
+import { hasImage } from '../state/images.ts'
+import { isPending, isUpcomingOn, upcomingImage } from '../state/prefetch.ts'
+import { buildsOf } from '../state/references.ts'
+import { continuedFrom } from '../state/rules/attempts.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
+import type { State, TaskRow } from '../state/state.ts'
+import { period } from '../time/time-scale.ts'
+import { forecastSteps } from './forecast.ts'
+import { inSlices } from './slices.ts'
+import { type Surroundings, surroundingsOf } from './surroundings.ts'
+
+const maxTasksPerNode = 8
+
+/** Tells each node, while this agent is the leader, for which pending tasks it should fetch inputs. */
+export function startForecaster(cluster: Cluster, log: Log): Chore {
+  return startChore(cluster, log, {
+    failure: 'failed to choose the inputs to prefetch',
+    expectsRefusals: true,
+    everyMs: period(2000),
+    // A forecast reads the whole state, so it gets a fiftieth of the time.
+    spacingMs: (_, planningMs: number = 0) => Math.min(30_000, 50 * planningMs),
+    async work() {
+      const began = performance.now()
+      const commands = await inSlices(upcomingSteps(cluster.state(), surroundingsOf(cluster, Date.now)))
+      const planningMs = performance.now() - began
+      await Promise.all(commands.map((command) => cluster.propose(command, system)))
+      return planningMs
+    },
+  })
+}
+
+/** Returns a command for each node whose upcoming tasks have changed. Tasks with nothing to fetch cost no log entries. */
+export function* upcomingSteps(state: State, surroundings: Surroundings): Generator<void, Command[], void> {
+  if (!supportsLevel(state, 3)) return []
+  const forecast = state.tasks.some(isPending) ? yield* forecastSteps(state, surroundings) : undefined
+  return [...state.nodes.values()].flatMap(({ id: node, upcoming = [] }) => {
+    const tasks = (forecast?.get(node) ?? [])
+      .filter((task) => isUpcomingOn(state, node, task) || hasInputs(state, node, task))
+      .slice(0, maxTasksPerNode)
+      .map(({ id }) => id)
+    return tasks.join() === upcoming.join() ? [] : [{ type: 'node.upcoming' as const, node, tasks }]
+  })
+}
+
+function hasInputs(state: State, node: string, task: TaskRow): boolean {
+  const { spec, awaits } = state.workloads.get(task.workload) ?? {}
+  // The planner may be about to start a task that it has not queued.
+  if (!spec || (task.state !== 'Queued' && !awaits)) return false
+  const lists = [
+    spec.inputs,
+    spec.models,
+    spec.datasets,
+    spec.localize_artifacts,
+    awaits ? [] : buildsOf(spec),
+  ]
+  if (lists.some((list) => list?.length) || continuedFrom(task.past)) return true
+  const image = upcomingImage(state, node, task)
+  return image !== undefined && !hasImage(state, node, image.replace(/^.*@/, ''))
+}
