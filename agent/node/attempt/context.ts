@@ -154,6 +154,7 @@ export interface VolumeAttempt {
   readonly task: TaskRow
   readonly workload: WorkloadRow
   readonly record: AttemptRecord
+  readonly transfer?: TransferMeter
   save(change: Partial<AttemptRecord>): Promise<void>
   remember(change: Partial<AttemptRecord>): Promise<void>
 }

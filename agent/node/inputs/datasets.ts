@@ -114,15 +114,22 @@ export async function scanDataset(
     hash('sha256', JSON.stringify([source, digest])),
     isCopy,
   )
-  const download = async (destination: string, { onProgress }: TreeSource) => {
+  const download = async (destination: string, { onProgress, transfer }: TreeSource) => {
     await trees.evict(bytes)
     space.check(1, bytes)
     const input = { source, maxBytes: bytes || limits.fetchBytes, maxFiles: limits.datasetFiles }
+    transfer?.begin('fetching', () => bytes)
+    const onBytes = (done: number) => {
+      transfer?.add(done - transfer.bytes)
+      onProgress?.(done)
+    }
     await sandbox.run(
       { operation: 'download', input, user },
       {
-        ...{ signal: limited(signal, bytes), onBytes: onProgress },
+        signal: limited(signal, bytes),
+        onBytes,
         async take(copied, content) {
+          transfer?.end()
           // Docker would follow a symlink.
           if (copied.digest !== digest || !(await lstat(content)).isDirectory())
             throw new Error('The files changed during the download. Try again when they are complete.')

@@ -265,7 +265,13 @@ export class Volumes implements AttemptVolumes {
     if (!tree) return this.#directories.create(copyName(row), undefined)
     const note = `Copying volume ${name} (${formatBytes(tree.bytes)}, synced at ${tree.as_of}) to this node.`
     await appendNotes(this.#options, attempt.task.id, attempt.task.attempt, [note])
-    const source = { blobs, space, patienceMs: timing.startPatience, retryMs: timing.retry }
+    const source = {
+      blobs,
+      space,
+      patienceMs: timing.startPatience,
+      retryMs: timing.retry,
+      transfer: attempt.transfer,
+    }
     await this.#directories
       .create(copyName(row), (directory) => fetchTree(tree, directory, source, signal))
       .catch((error: Error) => {
