@@ -2,25 +2,26 @@ import { formatBytes } from '../grammar/bytes.ts'
 import { formatDuration } from '../grammar/duration.ts'
 import type { Transfer } from '../workload/transfer.ts'
 import { templates } from './catalog.ts'
-import { durationZh } from './format.ts'
+import { durationZh, lookup } from './format.ts'
 
-const steps = {
-  fetching: ['Fetching inputs', '正在获取输入'],
-  saving: ['Saving outputs', '正在保存输出'],
-  replicating: ['Replicating outputs', '正在复制输出'],
-} as const
+const stepName = lookup({
+  fetching: 'Fetching inputs',
+  saving: 'Saving outputs',
+  replicating: 'Replicating outputs',
+})
+const stepNameZh = lookup({ fetching: '获取输入', saving: '保存输出', replicating: '复制输出' })
 
 /** Returns a line such as `Saving outputs: 1 GiB of 4 GiB, 100 MiB/s, 31s left`. */
 export function transferText({ step, bytes, total, bytes_per_second, seconds_left }: Transfer): string {
   const rate = bytes_per_second ? `, ${formatBytes(bytes_per_second)}/s` : ''
   const left = seconds_left ? `, ${formatDuration(seconds_left)} left` : ''
-  return `${steps[step][0]}: ${formatBytes(bytes)}${total ? ` of ${formatBytes(total)}` : ''}${rate}${left}`
+  return `${stepName(step)}: ${formatBytes(bytes)}${total ? ` of ${formatBytes(total)}` : ''}${rate}${left}`
 }
 
 export function transferTextZh({ step, bytes, total, bytes_per_second, seconds_left }: Transfer): string {
   const rate = bytes_per_second ? `，${formatBytes(bytes_per_second)}/s` : ''
   const left = seconds_left ? `，剩余 ${durationZh(seconds_left)}` : ''
-  return `${steps[step][1]}：${formatBytes(bytes)}${total ? ` / ${formatBytes(total)}` : ''}${rate}${left}`
+  return `正在${stepNameZh(step)}：${formatBytes(bytes)}${total ? ` / ${formatBytes(total)}` : ''}${rate}${left}`
 }
 
 type Prefetched = { node: string; bytes: number; total: number }
