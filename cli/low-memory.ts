@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os'
+import { bulkBufferFlags } from './transfer/bulk-buffers.ts'
 
 /** The size of V8's young generation, in MiB. A small one costs little time and saves tens of MiB on every node. */
 export const youngGenerationMiB = 2
@@ -10,6 +11,7 @@ export const lowMemoryFlags = [
   // Pretenuring treats all objects of an allocation site as long-lived, which triples the number of full
   // collections.
   '--no-allocation-site-pretenuring',
+  ...bulkBufferFlags,
   // On a small host, Node's four compiler and GC threads would compete with the agent's event loop.
   `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
 ]

@@ -5,6 +5,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { orInterrupt } from '../commands/experiments/follow.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
+import { expectTransfer } from './bulk-buffers.ts'
 import { PartFile } from './part-file.ts'
 import { readBody, untilComplete } from './reconnect.ts'
 
@@ -33,6 +34,7 @@ export function downloadFile(
     const first = await request({ signal })
     const version = first.headers.get('etag')
     const total = Number(first.headers.get('content-length') ?? NaN)
+    expectTransfer(total)
     let isResumable = version !== null && total >= 0
     const partPath = await partOf(target, isResumable ? `${version} ${total}` : randomUUID(), total)
     const part = new PartFile(partPath, 0o666)

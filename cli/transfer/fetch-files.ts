@@ -4,6 +4,7 @@ import pMap from 'p-map'
 import type { Client } from '../../contract/api/client.ts'
 import type { Artifact } from '../../contract/api/objects.ts'
 import { largestPackedFile } from '../../contract/trees/entry.ts'
+import { expectTransfer } from './bulk-buffers.ts'
 import { type Destination, NotSaved } from './destination.ts'
 import { type Advance, PartFile } from './part-file.ts'
 import { readBody, untilComplete } from './reconnect.ts'
@@ -27,6 +28,7 @@ export interface FetchContext {
 
 /** Downloads and verifies files. Throws ProblemError `conflict` if a newer sync has replaced one of them. */
 export async function fetchFiles(files: readonly Output[], context: FetchContext): Promise<void> {
+  expectTransfer(files.reduce((sum, { bytes }) => sum + bytes, 0))
   const stop = new AbortController()
   const shared = { ...context, signal: AbortSignal.any([context.signal, stop.signal]) }
   const fetchGroup = async (group: Output[]) => {

@@ -113,8 +113,12 @@ async function openFile(file: LocalEntry): Promise<OpenFile> {
   const handle = await open(file.location, flags).catch(unreadable)
   const before = fstatSync(handle.fd)
   if (offset === undefined) Object.assign(file, metadataOf(before), { bytes: before.size })
+  // New buffers of this size would cause many full garbage collections.
+  const buffers: Buffer<ArrayBuffer>[] = []
   async function read(start: number, end: number) {
-    const part = Buffer.allocUnsafe(end - start)
+    const free = buffers.length > 2 ? buffers.shift() : undefined
+    const part = free?.length === end - start ? free : Buffer.allocUnsafe(end - start)
+    buffers.push(part)
     for (let at = 0; at < part.length;) {
       const position = (offset ?? 0) + start + at
       const { bytesRead } = await handle.read(part, at, part.length - at, position).catch(unreadable)

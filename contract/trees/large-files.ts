@@ -20,7 +20,7 @@ type Report = (stage: UploadStage, bytes: number) => void
 
 /** One version of a file. */
 export interface OpenFile {
-  /** Returns the bytes from `start` up to but excluding `end`. May throw FileChanged. */
+  /** Returns the bytes from `start` up to but excluding `end`, which the third next call may overwrite. May throw FileChanged. */
   read(start: number, end: number): Promise<Uint8Array<ArrayBuffer>>
   close?(): Promise<void>
 }
@@ -218,12 +218,17 @@ class FileUpload<Entry extends TreeEntry> {
         this.#checked = { bytes: start + part.length, crc32: this.#source.crc32(rest, this.#checked.crc32) }
       return part
     }
-    for (let at = from, next = at < bytes ? read(at) : undefined; next;) {
-      const part: Uint8Array<ArrayBuffer> = await next
-      next = (at += part.length) < bytes ? read(at) : undefined
-      next?.catch(() => undefined)
-      yield part
-      this.#report(stage, at)
+    let next = from < bytes ? read(from) : undefined
+    try {
+      for (let at = from; next; ) {
+        const part: Uint8Array<ArrayBuffer> = await next
+        next = (at += part.length) < bytes ? read(at) : undefined
+        next?.catch(() => undefined)
+        yield part
+        this.#report(stage, at)
+      }
+    } finally {
+      await next?.catch(() => undefined)
     }
   }
 
