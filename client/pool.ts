@@ -153,6 +153,23 @@ function writeBody(request: ClientRequest, body: HttpRequest['body'], onProgress
 const headersOf = (message: IncomingMessage) =>
   Object.entries(message.headers).map(([name, value]): [string, string] => [name, String(value)])
 
+const batch = { bytes: 512 * 1024, ms: 100 }
+
+/** TLS delivers 16 KiB at a time, and passing on and writing each piece takes longer than decrypting it. */
+async function* batched(message: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const pieces: Buffer[] = []
+  let bytes = 0
+  let since = performance.now()
+  for await (const piece of message) {
+    pieces.push(piece)
+    if ((bytes += piece.length) < batch.bytes && performance.now() - since < batch.ms) continue
+    yield Buffer.concat(pieces.splice(0))
+    bytes = 0
+    since = performance.now()
+  }
+  if (bytes) yield Buffer.concat(pieces)
+}
+
 /** Converts a response without buffering it. Reading fails if no data arrives for `timeoutMs`. */
 export function toResponse(message: IncomingMessage, timeoutMs?: number): Response {
   const status = message.statusCode ?? 0
@@ -161,7 +178,10 @@ export function toResponse(message: IncomingMessage, timeoutMs?: number): Respon
     message.resume()
     return new Response(null, { status, headers })
   }
-  const chunks: AsyncIterator<Uint8Array, unknown> = message[Symbol.asyncIterator]()
+  const isLarge = Number(message.headers['content-length']) > 16 * batch.bytes
+  const chunks: AsyncIterator<Uint8Array, unknown> = isLarge
+    ? batched(message)
+    : message[Symbol.asyncIterator]()
   const body = new ReadableStream<Uint8Array>({
     // The timer runs only during a read, so a slow reader, such as a pager, causes no timeout.
     async pull(controller) {

@@ -169,9 +169,7 @@ class FileUpload<Entry extends TreeEntry> {
           passesByItself(error) || failedWith(error, 'node_unreachable', 'limit_exceeded', 'too_slow')
         if (!isPassing || failures === mostFailures) throw error
         if (!failures) this.#source.onRetry?.(error)
-        await new Promise((resolve) =>
-          setTimeout(resolve, retryDelay(failures, { first: 250, longest: 5000 })),
-        )
+        await pause(retryDelay(failures, { first: 250, longest: 5000 }), this.#source.signal)
       }
     }
   }
@@ -220,7 +218,7 @@ class FileUpload<Entry extends TreeEntry> {
     }
     let next = from < bytes ? read(from) : undefined
     try {
-      for (let at = from; next; ) {
+      for (let at = from; next;) {
         const part: Uint8Array<ArrayBuffer> = await next
         next = (at += part.length) < bytes ? read(at) : undefined
         next?.catch(() => undefined)
@@ -237,4 +235,17 @@ class FileUpload<Entry extends TreeEntry> {
     for await (const piece of pieces) hash.update(piece)
     return hash.digest('hex')
   }
+}
+
+/** Resolves early if `signal` aborts. */
+function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer)
+      signal?.removeEventListener('abort', end)
+      resolve()
+    }
+    const timer = setTimeout(end, ms)
+    signal?.addEventListener('abort', end)
+  })
 }

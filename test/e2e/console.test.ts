@@ -184,11 +184,15 @@ describe('the console', needs.chromium, () => {
     await mkdir(join(project, 'lib'), { recursive: true })
     await writeFile(join(project, 'lib/größe %0A.txt'), 'from the browser\n')
     await writeFile(join(project, 'empty'), '')
+    await writeFile(join(project, 'large'), Buffer.alloc(9 * 1024 ** 2, 'weights'))
     const sent: number[] = []
     for (const name of ['first', 'second']) {
       const { page } = await at('/experiments/new')
       let blobs = 0
-      page.on('request', (request) => void (blobs += Number(request.url().includes('/blobs?'))))
+      page.on(
+        'request',
+        (request) => void (blobs += Number(/\/blobs\?|\/uploads\/\w+\?/.test(request.url()))),
+      )
       const form = new NewExperimentPage(page)
       await form.fill({ Name: name, Command: 'cat empty lib/*%0A.txt', CPU: '0.5', Memory: '64Mi' })
       await page.locator('input[webkitdirectory]').setInputFiles(project)
@@ -198,7 +202,8 @@ describe('the console', needs.chromium, () => {
       expect(await lab.logOf(id)).toContainEqual(expect.stringContaining('from the browser'))
       sent.push(blobs)
     }
-    expect(sent).toEqual([1, 0])
+    // The small files are one pack, and the large file has two parts.
+    expect(sent).toEqual([3, 0])
   })
 
   it("shows the git commit and the uncommitted changes of an experiment's code", needs.fullRun, async () => {
