@@ -39,8 +39,16 @@ export interface BlobFiles {
    * Returns false if it must be copied, as when another link has another mtime or executable bit. Throws like `fetch`.
    */
   link(file: LinkedFile, to: Buffer, holders: readonly string[], options: TransferOptions): Promise<boolean>
-  /** Copies a file into an empty, readable one, and verifies the copy. Returns false if this node has no intact replica. */
-  copy(file: LinkedFile, to: FileHandle, options: TransferOptions): Promise<boolean>
+  /**
+   * Copies a file into an empty, readable one, and verifies the copy. Returns false if this node has no intact replica.
+   * With `holders`, it fetches a missing one if the disk has space for both.
+   */
+  copy(
+    file: LinkedFile,
+    to: FileHandle,
+    options: TransferOptions,
+    holders?: readonly string[],
+  ): Promise<boolean>
   /** Moves a hard link to a synced file into the store, and keeps its mtime. The link never replaces a stored file. */
   adoptLink(file: string, sha256: string, signal: AbortSignal): Promise<void>
   /** Reads a file that `link` or `copy` has created. Damage to the stored file starts its repair. */

@@ -33,7 +33,11 @@ export class ItemFetch {
     return {
       device,
       open: (...args) => this.#open(blobs, ...args),
-      files: files && { copy: files.copy.bind(files), link: (...args) => this.#link(files, ...args) },
+      // Without holders, a copy reads a missing file through `open`.
+      files: files && {
+        copy: (file, to, options) => files.copy(file, to, options),
+        link: (...args) => this.#link(files, ...args),
+      },
     }
   }
 

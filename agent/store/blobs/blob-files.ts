@@ -64,7 +64,24 @@ export class LocalBlobFiles implements BlobFiles {
     }
   }
 
-  async copy({ sha256, bytes }: LinkedFile, to: FileHandle, { signal, onProgress }: TransferOptions) {
+  async copy(file: LinkedFile, to: FileHandle, options: TransferOptions, holders?: readonly string[]) {
+    const [{ sha256, bytes }, local] = [file, this.#local]
+    if (!holders || (await local.size(sha256)) !== undefined) return this.#copy(file, to, options)
+    try {
+      local.space.check(2, 2 * bytes)
+    } catch {
+      // The caller streams the file instead, which is slower but needs half the space.
+      return false
+    }
+    await this.#replicas.fetch(sha256, holders, options)
+    const fetched = local.touchedAt(sha256)
+    const isCopied = await this.#copy(file, to, { ...options, onProgress: () => options.onProgress?.(0) })
+    if (fetched && fetched === local.touchedAt(sha256) && !holders.includes(this.#self))
+      local.lastUse.mark(local.pathOf(sha256), { touched: fetched, isOnlyCached: true })
+    return isCopied
+  }
+
+  async #copy({ sha256, bytes }: LinkedFile, to: FileHandle, { signal, onProgress }: TransferOptions) {
     if ((await this.#local.size(sha256)) !== bytes) return false
     return unlessDamaged(
       this.#local.withFile(sha256, async (from) => {

@@ -192,7 +192,7 @@ class Restorer {
       this.#options.onProgress?.(bytes)
     }
     const whole = wholeFile(entry)
-    if (whole && (await blobs.files?.copy(whole, file, { signal, onProgress }))) return
+    if (whole && (await blobs.files?.copy(whole, file, { signal, onProgress }, this.#options.holders))) return
     if (whole) await file.truncate()
     const writer = new SparseWriter(file)
     for await (const chunk of this.#content.read(entry)) {

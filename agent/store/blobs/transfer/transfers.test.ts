@@ -177,3 +177,15 @@ test('a tree follows its large file to the node that has space for it', async ()
   expect(await replicateTree(tree, options)).toEqual(['a', 'd'])
   expect(await blobsOf('d').size(tree.sha256)).toBe(tree.bytes)
 })
+
+test('a writable copy of a remote file uses a transfer, and leaves only a cached replica', async () => {
+  const [{ files }, copy] = [blobsOf('b'), path.join(rig.agent('b').data, 'copy')]
+  await using to = await open(copy, 'wx+')
+  expect(await files.copy({ sha256, bytes: content.length, mode: 0o644, mtime_us: 0 }, to, {}, ['a'])).toBe(
+    true,
+  )
+  expect((await readFile(copy)).equals(content)).toBe(true)
+  expect(headers('x-transfer-port')).toEqual([expect.any(String)])
+  await files.release()
+  expect(await blobsOf('b').size(sha256)).toBeUndefined()
+})
