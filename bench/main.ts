@@ -30,7 +30,7 @@ const usage = `Usage: npm run bench -- NAME [options]
       Compare uploads and downloads of 10,000 files with rsync over SSH (requires root on Debian)
   files --large [--quick] [--json FILE]
       Upload, save and download a 5 GB file and 100,000 files, and track the agents' memory (needs 50 GB of disk)
-  large-files --vs rsync [--quick] [--json FILE] [--only TEXT]
+  large-files --vs rsync [--quick] [--json FILE] [--only TEXT] [--rounds N]
       Measure how a checkpoint delays jobs on three hosts, and compare its transfers with rsync --fsync over SSH
       (requires root on Debian, and 40 GB of disk). --only takes "4 GiB", "1 GiB" or "small files".
       --quick takes one sample with 1 GiB and with 20,000 files
@@ -77,6 +77,7 @@ async function main(): Promise<number> {
     large: { type: 'boolean', default: false },
     pending: { type: 'string', default: String(usualSchedule.pending) },
     minutes: { type: 'string', default: '60' },
+    rounds: { type: 'string', default: '3' },
     rate: { type: 'string' },
     megabytes: { type: 'string', default: '300' },
     nodes: { type: 'string' },
@@ -103,7 +104,12 @@ async function main(): Promise<number> {
   if (positionals[0] === 'large-files') {
     if (values.vs !== undefined && values.vs !== 'rsync')
       misused(`--vs must be rsync, not ${values.vs}.`, usage)
-    await report(await compareLargeFiles(values), values.json, 'peer', largeFilesGoals)
+    await report(
+      await compareLargeFiles({ ...values, rounds: Number(values.rounds) || 3 }),
+      values.json,
+      'peer',
+      largeFilesGoals,
+    )
     return 0
   }
   if (positionals[0] === 'serving') {

@@ -293,7 +293,7 @@ describe('API routes', () => {
       expect(await codeOf(response)).toBe(id === 'images.build' ? 'conflict' : 'not_found')
       return
     }
-    if (id === 'mirror.import') {
+    if (id === 'mirror.import' || id === 'bandwidth.set') {
       // These nodes have the state level of version 0.2. See test/unit/mirror.test.ts.
       expect(await codeOf(response)).toBe('conflict')
       return

@@ -136,9 +136,11 @@ const plans = {
 /** Rows without a size are for 4 GiB. The peer of a start is the same start without the file, and otherwise rsync. */
 export async function compareLargeFiles({
   quick,
+  rounds,
   only = '',
 }: {
   quick: boolean
+  rounds: number
   only?: string | undefined
 }): Promise<Row[]> {
   const chosen = plans[quick ? 'quick' : 'full'].filter(({ name }) => name.includes(only))
@@ -147,7 +149,7 @@ export async function compareLargeFiles({
   const entry = path.resolve((await exec(process.execPath, [packager])).stdout.trim())
   const samples: { name: string; ours: number; peer: number }[] = []
   let growth = 0
-  for (let round = 0; round < (quick ? 1 : 3); round++)
+  for (let round = 0; round < (quick ? 1 : rounds); round++)
     for (const { size, suffix, measures } of chosen)
       for (const measure of measures) {
         await using site = await Site.start(entry)

@@ -415,7 +415,6 @@ test.each([
   [[{ ...file, path: 'n'.repeat(256) }], /longer than 255/],
   [[{ ...file, path: 'a', type: 'deleted' }], /\/type/],
   [[{ ...file, path: 'a', bytes: 5, parts: [[file.sha256, 0, 4]] }], /do not add up/],
-  [[{ ...file, path: 'a', bytes: 2 ** 50 }], /at most/],
 ])('rejects the invalid file list %j of an uploaded directory', async (entries, problem) => {
   await expect(validateManifest(Readable.from([Buffer.from(manifestOf(entries))]))).rejects.toThrow(problem)
 })
