@@ -10,8 +10,8 @@ const pureCode = [
   'agent/kinds/*.ts',
   'agent/kinds/*/{state,commands,rules}.ts',
 ]
-/** Tests, and the loop that drives the pure planner. */
-const notPure = ['**/*.test.ts', '**/testing/**', 'agent/scheduler/{planner,slices}.ts']
+/** Tests, and the loops that drive the pure planner. */
+const notPure = ['**/*.test.ts', '**/testing/**', 'agent/scheduler/{forecaster,planner,slices}.ts']
 
 const message = 'Pure code has no clock, randomness, timers or I/O. Pass the value in as an argument.'
 const impureGlobals = [

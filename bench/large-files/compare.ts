@@ -53,8 +53,10 @@ async function startTime(site: Site, node: string, script = 'true', ...options: 
   return firstLine - submitted
 }
 
-/** Returns the time of an rsync to a new directory. It runs on the host `client`, or else outside the cluster. */
+/** Stops the agents, and returns the time of an rsync to a new directory. It runs on the host `client`, or else outside. */
 async function rsyncTime(site: Site, source: string, server: string, client?: string): Promise<number> {
+  // The agents would verify their new files meanwhile, and slow rsync down.
+  for (const name of site.hosts.names) await site.hosts.killAgent(name)
   const rsync = await site.startRsync(server)
   const options = { fsync: true, ...(client && { client: site.hosts.machine(client).host }) }
   const time = await seconds(() => rsync.copy(`host:${source}/`, site.at('copy'), options))

@@ -109,7 +109,7 @@ export class Site {
     const before = await residentMiB(pid)
     const sample = async () => {
       const now = await residentMiB(pid).catch(() => before)
-      this.growth = Math.max(this.growth, now - before)
+      this.growth = Math.max(this.growth, now - before || 0)
     }
     this.#opened.use(setInterval(() => void sample(), 250))
   }
