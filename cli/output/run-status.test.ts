@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Experiment } from '../../contract/api/objects.ts'
 import type { Client } from '../../contract/api/client.ts'
 import type { Terminal } from '../terminal.ts'
@@ -42,4 +42,22 @@ it('the CLI delays job status updates while it waits for the user to answer a pr
     expect(output).toBe('')
   })
   expect(output).toBe('exp-1: Starting\nexp-1: Pulling (1 GiB of 4 GiB).\n')
+})
+
+it('the CLI redraws the progress of a prefetch, and erases it at the end', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const writes: string[] = []
+  const err = (text: string) => void writes.push(text)
+  const terminal = { err, out: err, interactive: true, paint: (_style, text) => text } as Terminal
+  let done = 0
+  const call = async () => ({ position: null, prefetch: [{ code: 'fetching', message: `${++done} GiB` }] })
+  const status = new RunStatus(terminal, { call } as unknown as Client)
+  for (let poll = 0; poll < 2; poll++) {
+    status.show({ id: 'exp-1', state: 'Queued', tasks: [] } as unknown as Experiment)
+    await vi.advanceTimersByTimeAsync(5000)
+  }
+  expect(writes).toEqual(['exp-1: Queued\n', 'exp-1: 1 GiB\n', '\rexp-1: 2 GiB'])
+  status.close()
+  expect(writes.at(-1)).toBe('\r')
 })

@@ -25,7 +25,7 @@ export class RunStatus {
   readonly #client: Client
   readonly #closed = new AbortController()
   #stateLine = ''
-  #prefetchCodes = ''
+  #prefetch: { codes: string; text: string; progress: ProgressLine } | undefined
   #liveRows: readonly string[] = []
   #position = { value: 0, askedAt: -Infinity }
   #step: { code: string; began: number; progress: ProgressLine } | undefined
@@ -58,7 +58,7 @@ export class RunStatus {
 
   /** Holds back all output while a question is asked. */
   async pause<T>(ask: () => Promise<T>): Promise<T> {
-    this.#step?.progress.clear()
+    this.#clearProgress()
     this.#direct.live?.([])
     this.#held = { size: 0, writes: [] }
     try {
@@ -71,7 +71,7 @@ export class RunStatus {
   close(): void {
     this.#closed.abort()
     this.#direct.live?.([])
-    this.#step?.progress.clear()
+    this.#clearProgress()
   }
 
   #showStep(experiment: Experiment): void {
@@ -99,10 +99,26 @@ export class RunStatus {
     if (position !== null && position !== this.#position.value)
       this.#printLine(`${id}: Queue position ${position}`)
     this.#position.value = position ?? 0
-    const codes = prefetch.map(({ code }) => code).join()
-    if (codes !== this.#prefetchCodes)
-      for (const { message } of prefetch) this.#printLine(`${id}: ${plain(message)}`)
-    this.#prefetchCodes = codes
+    this.#showPrefetch(id, prefetch)
+  }
+
+  #showPrefetch(id: string, nodes: readonly { code: string; message: string }[]): void {
+    const codes = nodes.map(({ code }) => code).join()
+    const text = plain(nodes.map(({ message }) => message).join(' '))
+    const shown = this.#prefetch
+    if (!shown || codes !== shown.codes) {
+      shown?.progress.clear()
+      for (const { message } of nodes) this.#printLine(`${id}: ${plain(message)}`)
+      this.#prefetch = { codes, text, progress: new ProgressLine(this.#direct, id) }
+    } else if (text !== shown.text && !this.#held) {
+      shown.text = text
+      shown.progress.status(text)
+    }
+  }
+
+  #clearProgress(): void {
+    this.#step?.progress.clear()
+    this.#prefetch?.progress.clear()
   }
 
   #printLine(line: string): void {
@@ -111,7 +127,7 @@ export class RunStatus {
 
   #writer(write: (text: string) => void) {
     return (text: string): void => {
-      this.#step?.progress.clear()
+      this.#clearProgress()
       if (!this.#held) return write(text)
       this.#held.writes.push(() => write(text))
       if ((this.#held.size += text.length) > mostHeld) this.#release()
