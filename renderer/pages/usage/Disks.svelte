@@ -47,7 +47,7 @@
   {/if}
 </div>
 <Retention />
-<Bandwidth />
+<div class="bandwidth"><Bandwidth /></div>
 
 <style>
   .cards {
@@ -58,5 +58,8 @@
   }
   .full {
     color: var(--bad);
+  }
+  .bandwidth {
+    margin-top: var(--gap);
   }
 </style>
