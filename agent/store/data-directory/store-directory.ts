@@ -105,7 +105,7 @@ async function checkEmpty(real: string): Promise<void> {
   const other = names.find((name) => name !== 'lost+found' && !name.startsWith(markerFile))
   if (other === undefined) return
   throw names.includes(markerFile)
-    ? unsuitable(real, "it holds another node's files", 'If that node was removed, delete the directory.')
+    ? unsuitable(real, "it holds another node's files", 'If that node was removed, move them away.')
     : unsuitable(real, `it is not empty (it contains ${other})`, `Use ${path.join(real, 'submarine')}.`)
 }
 

@@ -66,7 +66,7 @@ export const datasetCommand: KindCommand<'dataset'> = {
       .addOption(location('--follow-links', 'With --upload, upload the targets of all symlinks', 'upload'))
       .addOption(location('--host-path <path>', 'Use this path on the nodes', 'hostPath'))
       .addOption(location('--url <url>', 'Use this s3://, hdfs://, abfs://, nfs:// or https:// URL', 'url'))
-      .addOption(location('--from <experiment[/path]>', "Copy an experiment's outputs", 'from'))
+      .addOption(location('--from <experiment[/path]>', "Use an experiment's outputs", 'from'))
       .option('--storage <name>', 'The storage that the URL is on, if several match')
       .option('--tag <text>', 'Set a tag (repeatable)', repeated)
       .option('--team <name>', 'Let the members of a team use the new dataset')
