@@ -85,6 +85,7 @@ async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): P
     const { sha256, bytes } = await added.put(manifest)
     const tree = await validateManifest(blobs.read(sha256))
     await cluster.barrier()
+    checkQuota(deps, actor, { sha256, bytes })
     checkTreeSize(0, tree.bytes, maxTreeBytes(deps, actor))
     for (const [blob, leastBytes] of tree.blobs) {
       if (!hasUploaded(cluster.state(), actor, blob) || cluster.state().blobs.get(blob)?.tree?.from_outputs)
@@ -111,7 +112,7 @@ async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): P
 }
 
 /** Refuses an upload before its bytes are stored. `apply` checks the quota again, for uploads that run at the same time. */
-function checkQuota({ cluster }: ServiceDeps, actor: Actor, { sha256 = '', bytes }: Upload): void {
+export function checkQuota({ cluster }: ServiceDeps, actor: Actor, { sha256 = '', bytes }: Upload): void {
   const state = cluster.state()
   const isRepeat = hasUploaded(state, actor, sha256) && (bytes ?? 0) <= (state.blobs.get(sha256)?.bytes ?? 0)
   if (actor.kind === 'user' && !isRepeat) checkStorage(state, actor.name, bytes)

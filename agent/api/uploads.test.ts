@@ -119,3 +119,14 @@ test('retains the parts of an upload on a full disk, and deletes them after a da
   await (await restart()).list(ana)
   expect(await readdir(world.partialUploadDirectory)).toEqual([])
 })
+
+test('does not store an upload that no longer fits the quota, and finishes it once it does', async () => {
+  const setQuota = (storage: number) =>
+    world.log.propose({ type: 'quota.put', subject: 'user:ana', change: { limits: { storage } } }, admin)
+  await begin()
+  setQuota(1000)
+  await expect(finish()).rejects.toMatchObject({ code: 'storage_quota_exceeded' })
+  expect(await blobs().size(sha256)).toBeUndefined()
+  setQuota(2 * bytes)
+  expect(await finish()).toMatchObject({ state: 'stored', sha256 })
+})

@@ -179,6 +179,8 @@ export class ResumableUploads {
   ) {
     const { cluster, blobs } = this.#deps
     const { bytes, fingerprint } = request
+    // Other data may have used up the quota. A refused blob would stay on two nodes for a day, uncharged.
+    if (actor.kind === 'user' && !upload.isSealed) checkStorage(cluster.state(), actor.name, bytes)
     const sha256 = await upload.seal(blobs, request)
     if (!sha256) throw await this.#mismatch(upload)
     let replicated = (progress.replicated = 0)

@@ -209,6 +209,19 @@ describe('datasets', () => {
     await expect(services.datasets.put(ben, 'stolen', { upload })).rejects.toThrow('not found')
   })
 
+  test('a manifest that the quota refuses stays on no node', async () => {
+    for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
+    const { id } = await submit(ana, {})
+    world.run(id)
+    world.finish(`${id}-worker-0`, { artifacts: world.keep({ a: 'a'.repeat(5000) }) })
+    world.log.propose({ type: 'quota.put', subject: 'user:*', change: { limits: { storage: 10 } } }, admin)
+    const [count, replicate] = [world.blobs.count, vi.spyOn(world.blobs, 'replicate')]
+    await expect(services.datasets.put(ana, 'clean', { from: { experiment: id } })).rejects.toThrow('quota')
+    const line = JSON.stringify({ path: 'a', type: 'directory', mode: 0o755, mtime_us: 0, bytes: 0 })
+    await expect(services.blobs.createTree(ben, Readable.from([`${line}\n`]))).rejects.toThrow('quota')
+    expect([world.blobs.count, replicate.mock.calls]).toEqual([count, []])
+  })
+
   test('shows the source and consumers of a dataset, but hides private experiments', async () => {
     await services.datasets.put(ana, 'raw', { url: 'https://data.lab.example/raw.csv' })
     await services.datasets.share(ana, 'raw', everyone)

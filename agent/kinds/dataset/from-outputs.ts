@@ -3,13 +3,14 @@ import pMap from 'p-map'
 import { type Actor, actorName, limits, type Tree } from '../../../contract/index.ts'
 import { partsOf } from '../../../contract/trees/entry.ts'
 import { checkTreeSize } from '../../../contract/trees/upload.ts'
-import { checkDailyUploads, copied, limited, maxTreeBytes } from '../../api/blobs.ts'
+import { checkDailyUploads, checkQuota, copied, limited, maxTreeBytes } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { storeTree } from '../../api/data/store-tree.ts'
 import type { findOutput } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster/recall.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { Provisional } from '../../store/blobs/provisional.ts'
 import { sizeOf, subtree } from '../model/register.ts'
 
 type Output = Awaited<ReturnType<typeof findOutput>>
@@ -25,14 +26,22 @@ export async function treeFromOutputs(deps: ServiceDeps, actor: Actor, output: O
     storeTree(deps, actor, await Array.fromAsync(subtree(view, path)), (file) => view.content.read(file))
   if (isOnStorage(view.tree) || !supportsLevel(cluster.state(), 3)) return copy()
   checkDailyUploads(deps, actor)
-  const { manifest, files, bytes, sizes } = await writeManifest(deps, output)
+  const added = new Provisional(blobs)
+  const { manifest, files, bytes, sizes } = await writeManifest(added, output)
   // An empty manifest is the same as an uploaded one.
   if (!manifest.bytes) return copy()
-  checkTreeSize(0, bytes, maxTreeBytes(deps, actor))
   const { sha256 } = manifest
   const { holders } = view.tree
   // A pack counts in full, also if the dataset uses only a part of it.
   const stored = await pMap(sizes, ([blob, size]) => size ?? sizeOf(deps, blob, view), { concurrency: 8 })
+  const charged = stored.reduce((sum, size) => sum + size, manifest.bytes)
+  try {
+    checkTreeSize(0, bytes, maxTreeBytes(deps, actor))
+    checkQuota(deps, actor, { sha256, bytes: charged })
+  } catch (error) {
+    added.undo()
+    throw error
+  }
   await copied(deps, sha256, manifest.bytes)
   await blobs.copyTo?.(sha256, holders)
   await recall(cluster, row.id)
@@ -40,7 +49,7 @@ export async function treeFromOutputs(deps: ServiceDeps, actor: Actor, output: O
     {
       type: 'blob.create',
       sha256,
-      bytes: stored.reduce((sum, size) => sum + size, manifest.bytes),
+      bytes: charged,
       holders,
       by: actorName(actor),
       tree: { bytes, blobs: [], from_outputs: true },
@@ -52,7 +61,7 @@ export async function treeFromOutputs(deps: ServiceDeps, actor: Actor, output: O
 }
 
 /** `sizes` has the size of each blob in bytes, or undefined for a pack. */
-async function writeManifest({ blobs }: ServiceDeps, { view, path }: Output) {
+async function writeManifest(blobs: Provisional, { view, path }: Output) {
   const found = { files: 0, bytes: 0, sizes: new Map<string, number | undefined>() }
   async function* lines() {
     // The space distinguishes this manifest from that of an upload of the same files.

@@ -152,10 +152,13 @@ async function treeItem(search: Search, view: TreeView, inside: string, dataset?
     : trees.pathOf(view, inside, isCopy)
   const fetch: Item['fetch'] = (source, signal) => trees.fill(view, inside, source, signal, key)
   const item = { key, bytes: 0, diskBytes: 0, fetch }
+  const seen = new Set<string>()
   for await (const { entry } of view.list(inside, { selfContained: true })) {
     search.signal.throwIfAborted()
     const linked = isCopy ? undefined : wholeFile(entry)
-    const isStored = linked && (await blobs.size(linked.sha256)) !== undefined
+    // A second file with the same content usually has another mtime, and is then a copy.
+    const isStored = linked && !seen.has(linked.sha256) && (await blobs.size(linked.sha256)) !== undefined
+    if (linked) seen.add(linked.sha256)
     item.bytes += entry.bytes
     item.diskBytes += isStored ? 0 : blockBytes * Math.ceil((entry.bytes || 1) / blockBytes)
   }

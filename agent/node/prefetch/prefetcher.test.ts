@@ -25,12 +25,12 @@ const task = 'next-worker-0'
 const patiently = { timeout: 30_000, interval: 10 }
 
 /** node-1 stores the outputs of the job `first`. The pending job `next` reads them, and is expected on node-2. */
-async function setUp(owner = 'admin') {
+async function setUp(owner = 'admin', names = ['model']) {
   const rig = await Rig.start('node-1', 'node-2')
   onTestFinished(() => rig.stop())
   const from = path.join(rig.agent('node-1').data, 'files')
   await mkdir(path.join(from, 'output'), { recursive: true })
-  await writeFile(path.join(from, 'output/model'), model)
+  for (const name of names) await writeFile(path.join(from, 'output', name), model)
   await writeFile(path.join(from, 'output/config'), 'small')
   const saved = await saveTree(from, {
     ...rig.agent('node-1'),
@@ -131,6 +131,14 @@ test.for([
     expect(existsSync(cached)).toBe(state === 'ready')
   },
 )
+
+test('counts the copies of a stored file that an input repeats', async () => {
+  const { start, reaches, agent, disk } = await setUp('admin', ['model', 'second'])
+  await agent.blobs.put(Readable.from([model]))
+  disk.free = 3 * MiB
+  await start()
+  await reaches('no_space')
+})
 
 test('drops a prefetched input and its blobs when other data takes the space, also after a restart', async () => {
   const { start, reaches, cached, disk, replica, storedBlobs } = await setUp()

@@ -111,6 +111,10 @@ export class PartialUpload {
     this.#syncing.catch(() => undefined)
   }
 
+  get isSealed(): boolean {
+    return !!this.#sealed
+  }
+
   /** Moves the complete file into the store and returns its digest, or undefined if it is not the expected content. */
   seal(blobs: Blobs, expected: Partial<Checksums>): Promise<string | undefined> {
     const isExpected = (found: Checksums) =>

@@ -60,3 +60,9 @@ test('adds each target outside an input once, also if the symlinks form a loop',
     'export/log': 'of output',
   })
 })
+
+test('refuses an input whose symlinks to nested directories would multiply its files', async () => {
+  const links: Record<string, string> = { [`code${'/d'.repeat(9)}/file`]: 'content' }
+  for (let n = 0; n < 9; n++) links[`output/export/${n}`] = `-> /code${'/d'.repeat(9 - n)}`
+  await expect(listed(links, 'export', { selfContained: true })).rejects.toThrow('Too many symlinks')
+})

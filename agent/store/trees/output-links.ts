@@ -13,6 +13,11 @@ const homeDirectory = /^\/(root|home\/[^/]+|own\/home)(?=\/|$)/
 const maxCostlyTargets = 10_000
 /** Linux follows this many symlinks in one path. */
 const maxDepth = 40
+/** A target is added again with each later target that contains it. Nested ones could multiply an input by thousands. */
+const maxRepeats = 4
+
+const tooManyLinks = () =>
+  new Error('Too many symlinks lead out of this directory. Use all outputs as the input.')
 
 /** Returns the target of a symlink as a path from the root of its task's tree. It may still contain symlinks and "..". */
 export function targetInTree({ path, target = '' }: TreeEntry): string {
@@ -40,6 +45,7 @@ export class OutputLinks {
   readonly #rootOf: RootOf
   /** The listed paths of the listed directory and of the targets that were added to it, by their paths in the tree. */
   readonly #listed = new Map<string, string>()
+  readonly #repeats = new Map<string, number>()
   #costlyTargets = 0
 
   constructor(reader: TreeReader, rootOf: RootOf, directory?: { inTree: string; listed: string }) {
@@ -75,11 +81,18 @@ export class OutputLinks {
     const known = this.#listedPath(found.path)
     if (known !== undefined) return yield linkTo(entry, path, known)
     if (this.#listed.size < maxCostlyTargets && depth < maxDepth) this.#listed.set(found.path, path)
-    else if (found.type === 'directory')
-      throw new Error('Too many symlinks lead out of this directory. Use all outputs as the input.')
+    else if (found.type === 'directory') throw tooManyLinks()
     yield { ...found, path }
-    for await (const { entry: inner } of this.#reader.below(found.path))
+    for await (const { entry: inner } of this.#reader.below(found.path)) {
+      if (this.#listed.has(inner.path)) this.#countRepeat(inner.path)
       yield* this.selfContained(inner, path + inner.path.slice(found.path.length), depth + 1)
+    }
+  }
+
+  #countRepeat(inTree: string): void {
+    const repeats = (this.#repeats.get(inTree) ?? 0) + 1
+    if (repeats > maxRepeats) throw tooManyLinks()
+    this.#repeats.set(inTree, repeats)
   }
 
   async #resolve(target: string): Promise<TreeEntry | undefined> {

@@ -11,6 +11,9 @@ import type { Found } from './walk.ts'
 const stagedName = /^([0-9a-f]{64})?(?:\.(\d+)\.(\d+))?$/
 const isRoot = () => process.getuid?.() === 0
 
+/** Blocks that fallocate(2) has reserved past a file's end would stay in the store, where no quota counts them. */
+const hasSpareBlocks = ({ blocks, size }: Found['stats']) => blocks * 512n > 3n * size
+
 /** Thrown when a file changes while it is read. */
 export class Changed extends Error {}
 
@@ -24,7 +27,7 @@ export async function stageFile(
   staging: string,
   digest: () => Promise<BlockSums>,
 ): Promise<string | undefined> {
-  if (mayHaveWriter(file) || hasAttributes(file)) return undefined
+  if (mayHaveWriter(file) || hasAttributes(file) || hasSpareBlocks(stats)) return undefined
   const mode = Number(stats.mode) & 0o777
   const suffix = `.${stats.ino}.${mode}`
   const draft = path.join(staging, suffix)
@@ -38,7 +41,7 @@ export async function stageFile(
   if (isRoot()) await file.chown(0, 0)
   await file.chmod(mode & 0o755)
   const sealed = await file.stat({ bigint: true })
-  if (mayHaveWriter(file) || hasAttributes(file)) throw new Changed()
+  if (mayHaveWriter(file) || hasAttributes(file) || hasSpareBlocks(sealed)) throw new Changed()
   if (sealed.size !== stats.size || sealed.mtimeNs !== stats.mtimeNs) throw new Changed()
   const work = [digest(), file.sync()] as const
   // The thread must stop reading before the descriptor is closed and reused.

@@ -206,13 +206,16 @@ async function areLinksIntact(
 ): Promise<boolean> {
   if (!existsSync(linksOf(entry))) return true
   let isIntact = true
+  // Links cost no disk, so a small upload could otherwise cause hours of reading.
+  const seen = new Set<bigint>()
   // It goes on after a damaged file, so that all of them are repaired before the next task.
   for await (const { path: inside, sha256 = '' } of parseManifest(createReadStream(linksOf(entry)))) {
     signal.throwIfAborted()
     await using parent = await Directory.below({ base: entry, path: parentOf(inside) }).catch(absent)
-    const stats = parent && (await stat(parent.at(nameOf(inside))).catch(absent))
+    const stats = parent && (await stat(parent.at(nameOf(inside)), { bigint: true }).catch(absent))
     if (!stats) return false
-    if (stats.ctimeMs < since && !files.isDamaged(sha256)) continue
+    if (seen.has(stats.ino) || (Number(stats.ctimeMs) < since && !files.isDamaged(sha256))) continue
+    seen.add(stats.ino)
     await using file = await open(parent.at(nameOf(inside)), 'r')
     if (!(await files.isIntact(file, sha256, signal))) isIntact = false
   }

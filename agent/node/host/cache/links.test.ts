@@ -4,7 +4,7 @@ import * as fs from 'node:fs'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { pino } from 'pino'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { archiveDouble } from '../../../api/testing/cluster-double.ts'
 import { emptyState } from '../../../state/transaction.ts'
 import { Rig } from '../../../store/testing/rig.ts'
@@ -71,6 +71,17 @@ test.for(['a', 'b'])(
     expect(await verify()).toBe('intact')
   },
 )
+
+test('does not store the space that a task has reserved past the end of a file', async () => {
+  await output('fallocate --keep-size --length 32M model')
+  expect(fs.statSync(blobOn('a')).blocks * 512).toBeLessThan(2 * weights.length)
+})
+
+test('verifies a file once, however many links an input has to it', async () => {
+  const { verify } = await input('a', await output('cp -p model second; cp -p model third'))
+  const isIntact = vi.spyOn(rig.agent('a').blobs.files, 'isIntact')
+  expect([await verify(), isIntact.mock.calls.length]).toEqual(['intact', 1])
+})
 
 test('retains the age of a blob of version 0.3 when it is linked', async () => {
   const { blobs } = rig.agent('b')
