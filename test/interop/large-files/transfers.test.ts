@@ -126,6 +126,15 @@ describe('a large checkpoint on three hosts', { ...needs.engine, timeout: 2 * se
     hosts.restartAgent(node)
   }
 
+  it('leaves every store and cache soon after its experiment is deleted', needs.fullRun, async () => {
+    const id = await submit('gpu-1', writeModel(1))
+    await checksumOf(id)
+    for (const node of hosts.names) await checksumOf(await submit(node, readModel, '--input', `${id}:/in`))
+    expect(await copies()).toBeGreaterThanOrEqual(3)
+    await hosts.cli(['experiment', 'delete', jobs.shift()!, '--yes'])
+    await expect.poll(() => largeFiles(0.9), { timeout: 180_000, interval: 1000 }).toEqual([])
+  })
+
   it('continues after a kill of the receiver, and takes one copy on each node that uses it', async () => {
     const { id, checksum } = await saveWithCut(restart)
     const readers: string[] = []
