@@ -139,12 +139,17 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
 
     it("leaves outputs beyond the quota on the node, and holds back the owner's pending jobs", async () => {
       let next = ''
+      const params = { node: agent(at).name }
       const id = await train(at, async () => {
         next = (await site.submit('ana', 'true', agent(at), { resources: 'cpu=2, memory=64Mi' })).id
+        // A slow save frees its CPUs before its files count towards the quota.
+        await site.lab.client().call('nodes.cordon', { params, body: {} })
         // The first model fits into twice this quota, and on one file system it is linked into the store.
         await setQuota('ana', at ? '500Ki' : '3Mi')
       })
-      await expectUnsaved(id, /over the storage quota/)
+      await expectUnsaved(id, /over the storage quota/).finally(() =>
+        site.lab.client().call('nodes.uncordon', { params }),
+      )
       await site.lab.until(next, ({ reason }) => reason?.code === 'storage_quota_exceeded')
       await agent(at).kill()
       await agent(at).start()
@@ -156,7 +161,7 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
     })
 
     it('leaves outputs on the node when the store fails', async () => {
-      const drafts = path.join(agent(at).data, 'node/scratch')
+      const drafts = path.join(agent(at).data, 'scratch')
       onTestFinished(async () => void (await mkdir(drafts, { recursive: true })))
       const id = await train(at, () => rm(drafts, { recursive: true }))
       await expectUnsaved(id, /no such file/)

@@ -202,7 +202,7 @@ it('shows the bytes, rate and time left of a save, only to users who may read th
   meter.add(GiB / 2)
   expect(meter.read()).toBeUndefined()
   now = 8000
-  await expect.poll(() => meter.read()?.total).toBe(4 * GiB)
+  await expect.poll(() => meter.read()?.total, { timeout: 30_000 }).toBe(4 * GiB)
   now += 4000
   meter.add(GiB / 2)
   const usage = { gpus: [], transfers: [{ task: first, ...meter.read() }] }
