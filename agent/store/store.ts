@@ -76,6 +76,10 @@ export interface Blobs {
   /** Returns the size in bytes, or undefined if the file is not stored here. */
   size(sha256: string): Promise<number | undefined>
   read(sha256: string, range?: { readonly start: number; readonly end: number }): Readable
+  /** Returns the time of a file's last write or use, in wall-clock ms. */
+  touchedAt?(sha256: string): number | undefined
+  /** Turns a file that was fetched only for the cache into a replica, which an eviction does not delete. */
+  retain?(sha256: string): void
   /** Deletes the file unless it was written or used after the given time. */
   sweep(sha256: string, untouchedSince: number): boolean
   /**

@@ -6,7 +6,7 @@ import { storageOf } from '../../state/rules/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
 import { Provisional } from '../../store/blobs/provisional.ts'
-import { replicateTree } from '../../store/trees/replicate.ts'
+import { type ReplicateOptions, replicateTree } from '../../store/trees/replicate.ts'
 import { rollBack } from '../../store/trees/roll-back.ts'
 import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
 import { adoptStaged, hasStagedFiles, resetStaging } from '../../store/trees/staging.ts'
@@ -50,14 +50,19 @@ export async function syncOutputs(
   // Pulled files are new on this host, but have settled where they were written.
   if (pulling) await delay(20, undefined, { signal: options.signal })
   const settled = { ...options, stableMs: 1, fillMs: 0, history: undefined }
-  const saved = await save(attempt, context, pulling ? settled : options)
+  const added = new Provisional(context.blobs)
+  const saved = await save(attempt, context, pulling ? settled : options, added)
   return replicated(
     { ...saved, notes: [...(notes ?? []), ...saved.notes] },
     attempt,
-    context,
+    { ...context, blobs: added },
     options.signal,
     'sync',
-  )
+  ).catch((error: unknown) => {
+    // The exit cancels a sync, and the final save may need the space of its copies.
+    added.undo()
+    throw error
+  })
 }
 
 /**
@@ -149,6 +154,7 @@ async function save(
     > & {
       mayWait?: () => boolean
     },
+  added = new Provisional(blobs),
 ): Promise<SavedOutputs> {
   const { task, workload } = attempt
   const directory = folders.of(task.id, task.attempt)
@@ -157,7 +163,6 @@ async function save(
   const { roots, rules, baseline } = outputSource(workload, attempt.record, directory)
   // Without space for the manifest, reading the files would only waste time.
   space.check()
-  const added = new Provisional(blobs)
   try {
     const { notes, unsaved, ...saved } = await saveTree(roots, {
       ...options,
@@ -184,7 +189,7 @@ async function save(
 async function replicated(
   saved: SavedOutputs,
   { task, transfer }: Attempt,
-  { blobs, cluster, timing }: RunnerContext,
+  { blobs, cluster, timing }: Pick<RunnerContext, 'cluster' | 'timing'> & Pick<ReplicateOptions, 'blobs'>,
   signal: AbortSignal,
   priority?: 'sync',
 ) {

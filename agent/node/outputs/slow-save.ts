@@ -3,6 +3,7 @@ import { stat } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { addsToBacklog } from '../../state/rules/saving.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { spareFloors } from '../../store/space.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { absent } from '../host/files.ts'
@@ -36,7 +37,8 @@ async function release(
 
 function isShortOfSpace(space: RunnerContext['space']): boolean {
   try {
-    space.check()
+    // Below this, a save that must copy a file fails, and marks the disk as low.
+    space.check(spareFloors)
     return false
   } catch {
     return true

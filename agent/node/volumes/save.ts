@@ -5,6 +5,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { State, StoredTree } from '../../state/state.ts'
 import { chargedBytes, volumeKey, type VolumeRow } from '../../state/volumes.ts'
+import { Provisional } from '../../store/blobs/provisional.ts'
 import type { Blobs, Space } from '../../store/store.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
@@ -37,7 +38,20 @@ export function allowedBytes(state: State, row: VolumeRow): number {
 
 /** Saves a copy of a volume as a tree, on two nodes if possible. `warning` names the files that it lacks. */
 export async function saveVolume(
-  { blobs, space, scratch, timing }: SaveContext,
+  context: SaveContext,
+  request: SaveRequest,
+): Promise<{ tree: StoredTree; warning: Message | null }> {
+  const added = new Provisional(context.blobs)
+  return saveInto(added, context, request).catch((error: unknown) => {
+    // The final sync cancels the one in progress, and may need the space of its copies.
+    added.undo()
+    throw error
+  })
+}
+
+async function saveInto(
+  blobs: Provisional,
+  { space, scratch, timing }: SaveContext,
   { row, directory, previous, live, budget, signal }: SaveRequest,
 ): Promise<{ tree: StoredTree; warning: Message | null }> {
   // A socket that a shell left behind must not keep the volume on its node.

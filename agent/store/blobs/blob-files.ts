@@ -34,12 +34,20 @@ export class LocalBlobFiles implements BlobFiles {
     const { sha256 } = file
     const { signal = new AbortController().signal } = options
     const isHere = (await this.#local.size(sha256)) !== undefined
-    if (!isHere) await this.#replicas.fetch(sha256, holders, options)
+    if (!isHere) await this.#fetchForCache(sha256, holders, options)
     else if (this.isDamaged(sha256)) await unlessAborted(this.#replicas.replace(sha256, holders), signal)
     signal.throwIfAborted()
-    const isLinked = this.#link(file, to, !isHere && !holders.includes(this.#self))
+    const isLinked = this.#link(file, to, !isHere && this.#local.unclaimed.delete(sha256))
     if (isLinked && isHere) options.onProgress?.(file.bytes)
     return isLinked
+  }
+
+  /** A repair or another node may share the download, and count the file as a replica. */
+  #fetchForCache(sha256: string, holders: readonly string[], options: TransferOptions): Promise<void> {
+    const isNew = this.#local.touchedAt(sha256) === undefined
+    const fetching = this.#replicas.fetch(sha256, holders, options)
+    if (isNew && !holders.includes(this.#self)) this.#local.unclaimed.add(sha256)
+    return fetching
   }
 
   /** It is synchronous, so it cannot race with another link, a repair or a collection. */
@@ -73,10 +81,10 @@ export class LocalBlobFiles implements BlobFiles {
       // The caller streams the file instead, which is slower but needs half the space.
       return false
     }
-    await this.#replicas.fetch(sha256, holders, options)
+    await this.#fetchForCache(sha256, holders, options)
     const fetched = local.touchedAt(sha256)
     const isCopied = await this.#copy(file, to, { ...options, onProgress: () => options.onProgress?.(0) })
-    if (fetched && fetched === local.touchedAt(sha256) && !holders.includes(this.#self))
+    if (local.unclaimed.delete(sha256) && fetched && fetched === local.touchedAt(sha256))
       local.lastUse.mark(local.pathOf(sha256), { touched: fetched, isOnlyCached: true })
     return isCopied
   }

@@ -41,7 +41,9 @@ export function blobHandler(blobs: Store & Pick<Blobs, 'fetch'>): PeerHandler {
         return sendBlob(blobs, sha256, request, response)
       case 'POST':
         return report(response, (options) =>
-          blobs.fetch(sha256, [from], { ...options, priority: priorityOf(request) }),
+          blobs
+            .fetch(sha256, [from], { ...options, priority: priorityOf(request) })
+            .then(() => local.retain(sha256)),
         )
       case 'PUT': {
         // A 2xx response guarantees that the file is verified and on disk.

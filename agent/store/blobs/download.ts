@@ -37,6 +37,8 @@ export interface DownloadOptions extends Wanted {
   readonly local: LocalBlobs
   readonly transfers: Transfers
   readonly space: Pick<Space, 'check'>
+  /** Frees space for this many bytes if that is needed and possible. */
+  readonly makeRoom: (bytes: number) => Promise<void>
   /** Work on the same partial file that must end first. */
   readonly after: Promise<unknown> | undefined
 }
@@ -135,7 +137,10 @@ export class Download {
     const reader = { priority }
     this.#readers.add(reader)
     clearTimeout(this.#linger)
-    const stop = () => this.stop('The download was cancelled because it has no readers.')
+    const stop = () => {
+      // The readers of a complete file leave before it is verified.
+      if (this.#size < this.bytes) this.stop('The download was cancelled because it has no readers.')
+    }
     return {
       [Symbol.dispose]: () => {
         this.#readers.delete(reader)
@@ -172,7 +177,9 @@ export class Download {
     await using digest = new FileDigest()
     const { size } = await handle.stat()
     if (size) this.#advance(sums ? await intactBytes(handle, sums, signal) : size > bytes ? 0 : size)
-    space.check(1, Math.max(0, diskBytes - size))
+    const needed = Math.max(0, diskBytes - size)
+    await this.#options.makeRoom(needed)
+    space.check(1, needed)
     const catchUp = () =>
       Promise.all([handle.datasync(), sums ?? digest.extend(handle, this.#size, { signal })])
     let [flushed, behind] = [this.#size, Promise.resolve<unknown>(undefined)]
@@ -188,6 +195,8 @@ export class Download {
     if (sums && this.#hasUnchecked) await verifyFile(handle, sums, signal)
     const found = sums ?? (await digest.finish())
     if (found.sha256 === sha256) return found
+    // A new reader must start another download.
+    this.#stop.abort()
     await rm(file)
     throw new ProblemError(
       'internal',
@@ -199,7 +208,7 @@ export class Download {
   async *#fill(handle: FileHandle): AsyncGenerator<number> {
     const [{ timing }, { signal }] = [this.#options, this.#stop]
     const failed = new Set<string>()
-    for (let progress = performance.now(); this.#size < this.bytes;) {
+    for (let failingSince: number | undefined; this.#size < this.bytes;) {
       let problem: unknown
       const before = this.#size
       try {
@@ -210,8 +219,10 @@ export class Download {
         problem = error
       }
       signal.throwIfAborted()
-      if (this.#size > before) progress = performance.now()
-      else if (performance.now() - progress < timing.patienceMs) await pause(timing.retryMs, signal)
+      // A source that stalls must not use up the time for the others.
+      if (this.#size > before) failingSince = undefined
+      else if (performance.now() - (failingSince ??= performance.now()) < timing.patienceMs)
+        await pause(timing.retryMs, signal)
       else if (problem instanceof ProblemError) throw problem
       else throw new ProblemError('node_unreachable', 'The transfer was interrupted.', { cause: problem })
     }

@@ -1,11 +1,14 @@
 import { readdir, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { whenAbsent } from '../disk.ts'
 import { Download, type Wanted } from './download.ts'
 import type { LocalBlobs } from './local-blobs.ts'
 import type { Transfers } from './transfer/transfers.ts'
 
-const dayMs = 24 * 3600_000
+const abandonedMs = 3600_000
+/** A reading of the free space is renewed within this time. */
+const remeasureMs = 300
 const stopping = 'This agent is stopping.'
 
 /** This node's downloads in progress, and the partial files from which interrupted ones continue. */
@@ -32,7 +35,8 @@ export class Downloads {
     const known = this.#running.get(sha256)
     if (known && !known.isStopped) return known
     const [file, after] = [path.join(local.incoming, sha256), known?.ended ?? this.#deleting.get(sha256)]
-    const download = new Download({ ...wanted, file, after, local, transfers, space: local.space })
+    const makeRoom = (bytes: number) => this.#makeRoom(bytes)
+    const download = new Download({ ...wanted, file, after, local, transfers, makeRoom, space: local.space })
     this.#running.set(sha256, download)
     void download.ended.then(() => this.#running.get(sha256) === download && this.#running.delete(sha256))
     if (this.#isClosed) download.stop(stopping)
@@ -45,24 +49,55 @@ export class Downloads {
     if (download?.hasReaders) return
     download?.stop('The download is no longer needed.')
     await download?.ended
-    if (this.#running.has(sha256) || this.#deleting.has(sha256)) return
-    const file = path.join(this.#local.incoming, sha256)
-    const deleting = rm(file, { force: true }).finally(() => this.#deleting.delete(sha256))
-    this.#deleting.set(sha256, deleting)
-    await deleting
+    await this.#delete(sha256)
   }
 
-  /** Deletes partial files that were abandoned a day ago, or at once if disk space is low. */
+  /** Deletes partial files that were abandoned an hour ago, or at once if disk space is low. */
   async sweep(now = Date.now()): Promise<void> {
-    const { incoming, space } = this.#local
-    for (const name of await readdir(incoming)) {
-      const [file, sha256] = [path.join(incoming, name), path.basename(name, '.sums')]
-      const found = await stat(file).catch(whenAbsent)
-      if (!found || this.#running.has(sha256) || !(space.low() || now - found.mtimeMs > dayMs)) continue
-      const deleting = rm(file, { force: true }).finally(() => this.#deleting.delete(sha256))
-      this.#deleting.set(sha256, deleting)
-      await deleting
+    for (const { name, mtimeMs } of await this.#idleFiles())
+      if (this.#local.space.low() || now - mtimeMs > abandonedMs) await this.#delete(name)
+  }
+
+  /** The partial file of a cancelled sync must not keep out the checkpoint that replaces it. */
+  async #makeRoom(bytes: number): Promise<void> {
+    if (this.#fits(bytes)) return
+    const names: string[] = []
+    let rest = bytes
+    for (const { name, diskBytes } of await this.#idleFiles()) {
+      names.push(name)
+      if (!this.#fits((rest -= diskBytes))) continue
+      await Promise.all(names.map((one) => this.#delete(one)))
+      return delay(remeasureMs)
     }
+  }
+
+  #fits(bytes: number): boolean {
+    try {
+      this.#local.space.check(1, bytes)
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  /** Returns the files of interrupted downloads, oldest first. */
+  async #idleFiles() {
+    const files: { name: string; mtimeMs: number; diskBytes: number }[] = []
+    for (const name of await readdir(this.#local.incoming)) {
+      const found = await stat(path.join(this.#local.incoming, name)).catch(whenAbsent)
+      if (found && !this.#running.has(path.basename(name, '.sums')))
+        files.push({ name, mtimeMs: found.mtimeMs, diskBytes: found.blocks * 512 })
+    }
+    return files.sort((a, b) => a.mtimeMs - b.mtimeMs)
+  }
+
+  async #delete(name: string): Promise<void> {
+    const [file, sha256] = [path.join(this.#local.incoming, name), path.basename(name, '.sums')]
+    if (this.#running.has(sha256)) return
+    const deleting =
+      this.#deleting.get(sha256) ?? rm(file, { force: true }).finally(() => this.#deleting.delete(sha256))
+    this.#deleting.set(sha256, deleting)
+    await deleting
   }
 
   /** Cancels all downloads. They resume at the next start. */

@@ -146,18 +146,18 @@ describe('a file that several nodes need', () => {
     expect(from).not.toContain('a')
   })
 
-  it('deletes an inactive partial download after a day, or when the disk is full', async () => {
+  it('deletes an inactive partial download after an hour, or when the disk is full', async () => {
     const b = rig.agent('b').blobs.downloads
     const exists = (node: string) =>
       access(fileOf(node)).then(
         () => true,
         () => false,
       )
-    const tomorrow = Date.now() + 25 * 3600_000
+    const later = Date.now() + 2 * 3600_000
     await writeFile(fileOf('b'), content.subarray(0, MiB))
     await b.sweep()
     expect(await exists('b')).toBe(true)
-    await b.sweep(tomorrow)
+    await b.sweep(later)
     expect(await exists('b')).toBe(false)
     await writeFile(fileOf('b'), content.subarray(0, MiB))
     rig.agent('b').space.full = true
@@ -170,7 +170,7 @@ describe('a file that several nodes need', () => {
     const { body } = await (incoming.get('c') as Incoming).read(sha256, content.length, [], undefined, slow)
     const got = buffer(body)
     await until(() => exists('c'))
-    await rig.agent('c').blobs.downloads.sweep(tomorrow)
+    await rig.agent('c').blobs.downloads.sweep(later)
     release()
     expect((await got).equals(content)).toBe(true)
   })

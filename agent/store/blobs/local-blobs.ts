@@ -60,6 +60,8 @@ export class LocalBlobs {
   readonly trash: Trash
   /** The files that were found to be corrupt, and have not been replaced yet. */
   readonly damaged = new Set<string>()
+  /** The files that are being fetched for the cache, and that nothing else has used meanwhile. */
+  readonly unclaimed = new Set<string>()
   #device: number | undefined
   /** Called when a stored file is found to be corrupt. */
   onDamaged: (sha256: string) => void = () => undefined
@@ -218,6 +220,7 @@ export class LocalBlobs {
   /** Returns a file's size and marks it as recently used, which protects it from collection. */
   touch(sha256: string): number | undefined {
     const file = this.#path(sha256)
+    this.unclaimed.delete(sha256)
     try {
       this.lastUse.touch(file)
       return statSync(file).size
@@ -225,6 +228,11 @@ export class LocalBlobs {
       if (hasCode(error, 'ENOENT')) return undefined
       throw error
     }
+  }
+
+  /** Like `touch`, but only for a file that was fetched for the cache. */
+  retain(sha256: string): void {
+    if (this.unclaimed.has(sha256) || this.lastUse.of(this.#path(sha256))?.isOnlyCached) this.touch(sha256)
   }
 
   /** Returns the time of a file's last write or use, in wall-clock ms, without changing it. */

@@ -16,6 +16,7 @@ test('rolling back a write to the blob store deletes only new files that no othe
     },
     read: () => Readable.from([]),
     open: async () => ({ bytes: 0, body: Readable.from([]) }),
+    replicate: async () => [],
     size: async () => undefined,
     sweep: (sha256: string, since: number) =>
       (stored.get(sha256) ?? Infinity) <= since && stored.delete(sha256),

@@ -1,7 +1,10 @@
 import type { Readable } from 'node:stream'
 import type { Blobs, Stored } from '../store.ts'
 
-type Source = Pick<Blobs, 'put' | 'read' | 'open' | 'size' | 'sweep' | 'device' | 'putFile'>
+type Source = Pick<
+  Blobs,
+  'put' | 'read' | 'open' | 'size' | 'sweep' | 'device' | 'putFile' | 'replicate' | 'retain' | 'touchedAt'
+>
 
 /** Tracks the files of an operation that may fail, so that they can be deleted at once instead of after a day. */
 export class Provisional implements Pick<Blobs, 'put' | 'read'> {
@@ -38,6 +41,20 @@ export class Provisional implements Pick<Blobs, 'put' | 'read'> {
 
   size(sha256: string): Promise<number | undefined> {
     return this.#blobs.size(sha256)
+  }
+
+  retain(sha256: string): void {
+    this.#blobs.retain?.(sha256)
+  }
+
+  /** A replication touches its file as it begins, which must not count as a use by another operation. */
+  replicate(...args: Parameters<Blobs['replicate']>): Promise<string[]> {
+    const [sha256] = args
+    const touchedAt = () => this.#blobs.touchedAt?.(sha256) ?? 0
+    const isUnshared = this.#added.get(sha256) === touchedAt()
+    const replicating = this.#blobs.replicate(...args)
+    if (isUnshared) this.#added.set(sha256, touchedAt())
+    return replicating
   }
 
   /** Deletes the added files, except those that have been used since. */

@@ -88,9 +88,10 @@ export class ReplicatedBlobs implements Blobs {
   }
 
   /** Stores a file again, from the intact blocks of all replicas. On failure, a corrupt local file stays: part of it may be useful. */
-  replace(sha256: string, holders: readonly string[]): Promise<void> {
+  async replace(sha256: string, holders: readonly string[]): Promise<void> {
     const sources = () => [...this.#sources(holders), this.#group.self]
-    return this.#repairs.run(sha256, () => this.#copy(sha256, sources, { priority: 'repair' }))
+    await this.#repairs.run(sha256, () => this.#copy(sha256, sources, { priority: 'repair' }))
+    this.retain(sha256)
   }
 
   put(source: Readable, promised?: { readonly sha256?: string }) {
@@ -111,6 +112,14 @@ export class ReplicatedBlobs implements Blobs {
 
   read(sha256: string, range?: Range) {
     return this.local.read(sha256, range)
+  }
+
+  touchedAt(sha256: string) {
+    return this.local.touchedAt(sha256)
+  }
+
+  retain(sha256: string) {
+    this.local.retain(sha256)
   }
 
   sweep(sha256: string, untouchedSince: number) {

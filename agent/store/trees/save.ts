@@ -25,7 +25,7 @@ import {
 import { TreeWriter } from './writer.ts'
 
 export interface SaveOptions extends CaptureOptions, WalkOptions, LiveOptions {
-  readonly blobs: Pick<Blobs, 'put' | 'open' | 'size' | 'device' | 'putFile'>
+  readonly blobs: Pick<Blobs, 'put' | 'open' | 'size' | 'device' | 'putFile' | 'retain'>
   /** A directory for temporary files. */
   readonly scratch: string
   /** The maximum total size of the files, in bytes. */
@@ -352,6 +352,7 @@ class Pass {
   }
 
   #local(blob: string, fetch?: () => Promise<void>): Promise<boolean> {
+    if (!this.#isLocal.has(blob)) this.#options.blobs.retain?.(blob)
     const known = this.#isLocal.get(blob) ?? this.#options.blobs.size(blob).then((size) => size !== undefined)
     const now = fetch ? known.then((has) => has || fetch().then(() => true)) : known
     this.#isLocal.set(blob, now)

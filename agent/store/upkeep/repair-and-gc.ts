@@ -68,9 +68,11 @@ export class RepairAndGc {
   }
 
   async #collecting(): Promise<void> {
-    const { collectEveryMs = 15 * 60_000 } = this.#options
+    const { blobs, collectEveryMs = 15 * 60_000 } = this.#options
     let [took, ended] = [0, performance.now()]
     while (await pause(Math.min(collectEveryMs, 5000), this.#stopped.signal)) {
+      if (blobs.local.space.low())
+        await this.#quietly('failed to delete partial files', () => blobs.downloads.sweep())
       const began = performance.now()
       // However much is stored, collections take a hundredth of the time, or a tenth while outputs are replaced.
       const isDue = began - ended >= Math.max(collectEveryMs, 100 * took)

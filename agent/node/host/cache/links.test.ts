@@ -8,6 +8,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { archiveDouble } from '../../../api/testing/cluster-double.ts'
 import { emptyState } from '../../../state/transaction.ts'
 import { Rig } from '../../../store/testing/rig.ts'
+import { readManifest } from '../../../store/trees/manifest.ts'
+import { restoreTree } from '../../../store/trees/restore.ts'
 import { saveTree } from '../../../store/trees/save.ts'
 import { adoptStaged, resetStaging } from '../../../store/trees/staging.ts'
 import { TreeView } from '../../../store/trees/view.ts'
@@ -159,6 +161,16 @@ test.for(['cached', 'a replica'])('frees an evicted file only if it is not a rep
   for (const { space } of rig.agents.values()) space.full = true
   for (const { cache } of inputs) await cache.evict()
   expect(['a', 'b'].map(blobOn).map(fs.existsSync)).toEqual([true, role !== 'cached'])
+})
+
+test('retains a restored file that a retry has saved again without a second node', async () => {
+  const [tree, { blobs, space, data }] = [await output(), rig.agent('b')]
+  const cwd = fs.mkdtempSync(`${data}/retry`)
+  await restoreTree(readManifest(blobs, tree), cwd, { blobs, space, holders: ['a'], signal })
+  const previous = { ...tree, as_of: new Date(Date.now() + 1000).toISOString() }
+  await saveTree(cwd, { blobs, space, previous, scratch: data, budget: Infinity, stableMs: 0, signal })
+  await blobs.files.release()
+  expect(fs.existsSync(blobOn('b'))).toBe(true)
 })
 
 test('removes the outputs of a deleted task from the cache, with their fetched files', async () => {

@@ -1,6 +1,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { open, readdir, readFile, stat } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { open, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { BoundSocket } from 'node:net'
 import path from 'node:path'
@@ -8,6 +9,7 @@ import { Readable } from 'node:stream'
 import { connect, type ConnectionOptions } from 'node:tls'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ProblemError } from '../../../../contract/index.ts'
+import { Provisional } from '../provisional.ts'
 import { Rig, until } from '../../testing/rig.ts'
 import { replicateTree } from '../../trees/replicate.ts'
 
@@ -188,4 +190,40 @@ test('a writable copy of a remote file uses a transfer, and leaves only a cached
   expect(headers('x-transfer-port')).toEqual([expect.any(String)])
   await files.release()
   expect(await blobsOf('b').size(sha256)).toBeUndefined()
+})
+
+test('a file that arrives both as an input and as a replica outlasts the cache', async () => {
+  const { reached, release, onProgress } = holdHalfway()
+  const [{ files }, joined] = [blobsOf('b'), Promise.withResolvers<number>()]
+  const link = path.join(rig.agent('b').data, 'link')
+  const replicating = blobsOf('a').replicate(sha256, undefined, undefined, { onProgress })
+  await reached
+  const file = { sha256, bytes: content.length, mode: 0o644, mtime_us: 0 }
+  const linking = files.link(file, Buffer.from(link), ['a'], { onProgress: joined.resolve })
+  await joined.promise
+  release()
+  expect(await Promise.all([replicating, linking])).toEqual([['a', 'b'], true])
+  await rm(link)
+  await files.release()
+  expect(await blobsOf('b').size(sha256)).toBe(content.length)
+})
+
+test('an idle partial file gives way to a download that needs its space', async () => {
+  const idle = path.join(blobsOf('b').local.incoming, '0'.repeat(64))
+  await writeFile(idle, content)
+  rig.agent('b').space.check = (_share = 1, bytes = 0) => {
+    if (bytes > MiB && existsSync(idle)) throw new ProblemError('disk_low')
+  }
+  await blobsOf('b').fetch(sha256, ['a'])
+  expect(await isIntactOn('b')).toBe(true)
+})
+
+test.each([false, true])('a cancelled sync deletes its copy unless that is shared (%s)', async (isShared) => {
+  const added = new Provisional(blobsOf('b'))
+  const { touched } = await added.put(Readable.from([content]))
+  await until(() => Date.now() > touched)
+  if (isShared) blobsOf('b').local.touch(sha256)
+  await added.replicate(sha256, AbortSignal.abort())
+  added.undo()
+  expect(existsSync(fileOn('b'))).toBe(isShared)
 })
