@@ -130,3 +130,12 @@ test('does not store an upload that no longer fits the quota, and finishes it on
   setQuota(2 * bytes)
   expect(await finish()).toMatchObject({ state: 'stored', sha256 })
 })
+
+test('a huge upload that sends nothing does not block other users', async () => {
+  const free = 50 * 1024 ** 3
+  world.space.check = (_share?: number, needed = 0) => {
+    if (needed > free) throw new ProblemError('disk_low')
+  }
+  await uploads.advance(ana, 'a', { bytes: free })
+  expect(await uploads.advance(ben, 'a', { bytes: free / 2 })).toEqual({ state: 'receiving', done: 0 })
+})

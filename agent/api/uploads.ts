@@ -16,6 +16,7 @@ import type { ServiceDeps } from './context.ts'
 /** How long an upload is unused before it stops reserving space, is closed, and is deleted. */
 const unusedMs = { idle: 30_000, pause: 10 * 60_000, expiry: 24 * 3600_000 }
 const pollMs = 1000
+const firstClaimBytes = 64 * 1024 ** 2
 
 /** The work after the last byte. It continues without the client. */
 interface Completion {
@@ -116,7 +117,10 @@ export class ResumableUploads {
     const own = this.#ownedBy(actor).filter((one) => one !== upload)
     const idle = own.filter((one) => this.#isUnused(one, unusedMs.idle)).sort((a, b) => a.usedAt - b.usedAt)
     const active = [upload, ...others.filter((one) => !this.#isUnused(one, unusedMs.idle))]
-    const awaited = active.reduce((sum, { bytes, received }) => sum + bytes - received, 0)
+    // Announcing a huge file must not block other users, so its claim against them grows with what has arrived.
+    const claimOf = (one: PartialUpload) =>
+      one === upload || own.includes(one) ? Infinity : firstClaimBytes + 10 * one.received
+    const awaited = active.reduce((sum, one) => sum + Math.min(one.bytes - one.received, claimOf(one)), 0)
     checkDailyUploads(this.#deps, actor, upload.bytes)
     const evicted: PartialUpload[] = []
     for (;;)

@@ -24,6 +24,8 @@ export class TransferMeter {
   bytes = 0
   readonly #now: () => number
   #step: Step | undefined
+  /** It is repeated during the first second of the next step, so that the display does not vanish. */
+  #shown: Transfer | undefined
 
   constructor(now = () => performance.now()) {
     this.#now = now
@@ -32,7 +34,7 @@ export class TransferMeter {
   readonly add = (bytes: number): void => void (this.bytes += bytes)
 
   begin(name: Transfer['step'], estimate: Estimate): void {
-    this.end()
+    this.#step?.over.abort()
     const began = this.#now()
     this.bytes = 0
     this.#step = { name, began, over: new AbortController(), estimate, total: null, samples: [] }
@@ -40,14 +42,15 @@ export class TransferMeter {
 
   end(): void {
     this.#step?.over.abort()
-    this.#step = undefined
+    this.#step = this.#shown = undefined
   }
 
   /** Returns the progress, if there is any to show. Each call takes a sample for the rate. */
   read(): Transfer | undefined {
     const step = this.#step
     const at = this.#now()
-    if (!step || at - step.began < minMs) return undefined
+    if (!step || at - step.began < minMs) return this.#shown
+    this.#shown = undefined
     findTotal(step).catch(() => undefined)
     const { bytes } = this
     // The first second has no sample, because it counts the data that was there already.
@@ -58,7 +61,7 @@ export class TransferMeter {
     // Manifests add a little to the files. Beyond that, the estimate was wrong.
     const total = step.total !== null && bytes <= 1.1 * step.total ? Math.max(bytes, step.total) : null
     const seconds_left = total !== null && rate > 0 ? Math.ceil((total - bytes) / rate) : null
-    return { step: step.name, bytes, total, bytes_per_second: rate, seconds_left }
+    return (this.#shown = { step: step.name, bytes, total, bytes_per_second: rate, seconds_left })
   }
 }
 
