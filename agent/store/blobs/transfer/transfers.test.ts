@@ -208,7 +208,7 @@ test('a file that arrives both as an input and as a replica outlasts the cache',
   expect(await blobsOf('b').size(sha256)).toBe(content.length)
 })
 
-test('an idle partial file gives way to a download that needs its space', async () => {
+test('deletes an idle partial file when a download needs its space', async () => {
   const idle = path.join(blobsOf('b').local.incoming, '0'.repeat(64))
   await writeFile(idle, content)
   rig.agent('b').space.check = (_share = 1, bytes = 0) => {
