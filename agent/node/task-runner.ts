@@ -316,7 +316,7 @@ export class TaskRunner {
       // A start that timed out may have succeeded after all. The sweep asks the runtime first.
       const mayBeRunning = !found && this.#attempt.record.exit?.failure?.code === 'start_failed'
       if (!mayBeRunning) await cleanUp(ended, this.#context, this.#left.signal)
-      leases?.release(task)
+      await leases?.release(task)
     } catch (error) {
       this.#log.warn({ err: error }, 'failed to clean up a finished attempt')
     }

@@ -176,13 +176,13 @@ export interface AttemptVolumes {
 
 export interface Leases {
   /** Throws if the task's lease has expired. The start can be retried after a renewal. */
-  begin(task: TaskRow): void
+  begin(task: TaskRow): Promise<void>
   /** Returns when the lease of an attempt expires, in ms since boot, or Infinity if it has none. */
   deadlineOf(task: TaskRow): number
   /** Returns when the lease watchdog paused the attempt, in ms since boot, or undefined if it has not. */
   pauseMarkOf(task: TaskRow): number | undefined
   /** Gives the watchdog the latest renewal, and removes its mark from an attempt that continues or has ended. */
-  release(task: TaskRow): void
+  release(task: TaskRow): Promise<void>
 }
 
 /** The intervals and timeouts of a task runner, in ms. */

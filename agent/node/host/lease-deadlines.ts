@@ -1,4 +1,5 @@
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
+import { mkdir, rename, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import type { RuntimeName } from '../../../contract/index.ts'
@@ -43,18 +44,16 @@ export function readDeadlines(dataDir: string): Deadlines | undefined {
   }
 }
 
-/** Writes the deadlines atomically. They are not flushed, because a crash of the host ends the attempts too. */
-export function writeDeadlines(dataDir: string, deadlines: Omit<Deadlines, 'v' | 'boot'>): void {
-  mkdirSync(leaseFolder(dataDir), { recursive: true, mode: 0o700 })
+/**
+ * Writes the deadlines atomically. They are not flushed, because a crash of the host ends the attempts too. Replacing a
+ * file still waits for a busy disk, so it must not block the thread that runs Raft. Calls must not overlap.
+ */
+export async function writeDeadlines(dataDir: string, deadlines: Omit<Deadlines, 'v' | 'boot'>): Promise<void> {
+  await mkdir(leaseFolder(dataDir), { recursive: true, mode: 0o700 })
   const draft = `${fileIn(dataDir)}.draft`
-  writeFileSync(
-    draft,
-    JSON.stringify({ v: 1, pauses: true, boot: bootId(), ...deadlines } satisfies Deadlines),
-    {
-      mode: 0o600,
-    },
-  )
-  renameSync(draft, fileIn(dataDir))
+  const content: Deadlines = { v: 1, pauses: true, boot: bootId(), ...deadlines }
+  await writeFile(draft, JSON.stringify(content), { mode: 0o600 })
+  await rename(draft, fileIn(dataDir))
 }
 
 /** Returns whether a lease has expired at `now`, if the last acknowledged heartbeat was at `heard`. */

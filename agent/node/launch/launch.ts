@@ -158,7 +158,7 @@ async function start(
         // A step succeeds only once, because a container may already have its files mounted.
         remaining.delete(step)
       }
-      leases?.begin(attempt.task)
+      await leases?.begin(attempt.task)
       attempt.found = await unlessStuck(runtime.start(launch, either), either)
       return attempt.found
     } catch (error) {

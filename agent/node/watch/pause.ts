@@ -83,8 +83,8 @@ export class LeasePause {
     }
     const confirmation = { task: task.id, attempt: task.attempt, seconds: Math.ceil(pausedMs / 1000) }
     await cluster.propose({ type: 'task.resume', ...confirmation }, { kind: 'node', node })
+    await this.#leases.release(task)
     if (signal.aborted || sinceBoot() >= deadline) return false
-    this.#leases.release(task)
     await runtime.resume?.(this.#found).catch(async (error: unknown) => {
       // The attempt may be running now, and the next try may come after the lease.
       await this.#until(signal, async () => (await runtime.pause?.(this.#found), true))

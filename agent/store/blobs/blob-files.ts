@@ -136,7 +136,7 @@ export class LocalBlobFiles implements BlobFiles {
       const use = local.lastUse.of(local.pathOf(sha256))
       if (use?.isOnlyCached && !use.isLinked) local.sweep(sha256, use.touched)
     }
-    await local.trash.emptied()
+    await local.unlinker.idle()
   }
 }
 

@@ -1,4 +1,4 @@
-import { rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
+import { rmSync, statSync, truncateSync, utimesSync, writeFileSync } from 'node:fs'
 import { opendir } from 'node:fs/promises'
 import path from 'node:path'
 
@@ -46,7 +46,9 @@ export class LastUse {
 
   /** Records a use in the marker, which frees the blob's own mtime. */
   mark(blob: string, { touched, isOnlyCached }: Use): void {
-    writeFileSync(this.#path(blob), isOnlyCached ? 'cached' : '', { mode: 0o600 })
+    writeFileSync(this.#path(blob), '', { mode: 0o600 })
+    // A sparse file has no block, so changing or deleting it does not wait for the disk.
+    if (isOnlyCached) truncateSync(this.#path(blob), 1)
     utimesSync(this.#path(blob), new Date(touched), new Date(touched))
   }
 

@@ -11,7 +11,7 @@ import { streamOf } from '../peer-io.ts'
 import type { Space, Stored } from '../store.ts'
 import { digestFile, type DigestOptions, FileDigest, verifyFile } from './file-digest.ts'
 import { LastUse, type Use } from './last-use.ts'
-import { Trash } from './trash.ts'
+import { Unlinker } from './unlinker.ts'
 
 /** How much is written before it is forced to disk: bounds dirty memory, and how long the last fsync takes. */
 const syncEvery = 64 * 1024 ** 2
@@ -57,7 +57,7 @@ export class LocalBlobs {
   readonly #shards = new Map<string, Promise<void>>()
   readonly #loading = new Map<string, Promise<BlockSums>>()
   readonly lastUse: LastUse
-  readonly trash: Trash
+  readonly unlinker: Unlinker
   /** The files that were found to be corrupt, and have not been replaced yet. */
   readonly damaged = new Set<string>()
   /** The files that are being fetched for the cache, and that nothing else has used meanwhile. */
@@ -71,7 +71,7 @@ export class LocalBlobs {
     this.#tmp = path.join(this.#directory, 'tmp')
     this.#space = space
     this.lastUse = new LastUse(path.join(this.#directory, 'sums'))
-    this.trash = new Trash(this.#tmp)
+    this.unlinker = new Unlinker(this.#tmp)
   }
 
   /** Opens the store in the data directory, and deletes partial files left by a crash. */
@@ -195,8 +195,8 @@ export class LocalBlobs {
         () => false,
       ))
     const isNew = !existsSync(file)
-    if (stays && !isNew) this.trash.dispose(tmp, () => unlinkSync(tmp))
-    else this.trash.dispose(file, () => renameSync(tmp, file))
+    if (stays && !isNew) this.unlinker.dispose(tmp, () => unlinkSync(tmp))
+    else this.unlinker.dispose(file, () => renameSync(tmp, file))
     this.damaged.delete(sha256)
     const touched = this.lastUse.touch(file)
     await syncFolder(path.dirname(file))
@@ -341,14 +341,13 @@ export class LocalBlobs {
 
   /**
    * Deletes a file unless it was touched after the given time. It is synchronous, so it cannot race with `put` or
-   * `touch`. The space of a large file becomes free shortly afterwards.
+   * `touch`. Its space becomes free shortly afterwards.
    */
   sweep(sha256: string, untouchedSince: number): boolean {
     const file = this.#path(sha256)
     const found = this.lastUse.of(file)
     if (!found || found.touched > untouchedSince) return false
-    rmSync(this.#sumsPath(sha256), { force: true })
-    this.trash.dispose(file, () => unlinkSync(file))
+    for (const name of [this.#sumsPath(sha256), file]) this.unlinker.dispose(name, () => rmSync(name, { force: true }))
     this.lastUse.forget(file)
     this.damaged.delete(sha256)
     return true
@@ -367,7 +366,7 @@ export class LocalBlobs {
   /** Resolves when all writes have finished. */
   async close(): Promise<void> {
     await Promise.all(this.#puts)
-    await this.trash.emptied()
+    await this.unlinker.idle()
   }
 
   pathOf(sha256: string): string {

@@ -18,6 +18,10 @@ import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
 import { streamName } from '../streams/local-streams.ts'
 import { SupersededOutputs } from './superseded-outputs.ts'
 import { blobsOfTree } from '../trees/manifest.ts'
+import { setImmediate } from 'node:timers/promises'
+
+/** A sweep lets Raft run after this many ms. Deleting a large dataset takes seconds. */
+const sliceMs = 50
 
 export interface RepairAndGcOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'>
@@ -129,7 +133,7 @@ export class RepairAndGc {
     const missing = new MissingBlobs(unnamed.keys())
     const released = new Map<string, number>()
     this.#superseded.beginCollection()
-    await this.#readManifests(unnamed, released, missing)
+    const readNewManifests = await this.#readManifests(unnamed, released, missing)
     for (const [sha256, touched] of this.#released) {
       if (unnamed.has(sha256) && !released.has(sha256)) released.set(sha256, touched)
     }
@@ -142,7 +146,16 @@ export class RepairAndGc {
     const now = this.#now()
     // After the clock jumps forward, files of uploads and attempts in progress would look abandoned.
     const isTrue = this.#jumps.sinceLast() >= grace.unknown
+    let sliceBegan = performance.now()
     for (const blob of unnamed.values()) {
+      if (performance.now() - sliceBegan > sliceMs) {
+        await setImmediate()
+        // New rows may refer to the remaining blobs.
+        await readNewManifests()
+        for (const sha256 of namedBlobs(cluster.state(), this.#self).kept) unnamed.delete(sha256)
+        sliceBegan = performance.now()
+        if (!unnamed.has(blob.sha256)) continue
+      }
       const isExpired =
         mayBeSwept(blob, released, now) && (isTrue || released.get(blob.sha256) === blob.touched)
       if (blob.isLinked || !(isExpired || blob.isOnlyCached || this.#superseded.maySweep(blob))) continue
@@ -156,15 +169,15 @@ export class RepairAndGc {
 
   /**
    * Removes the blobs that manifests reference from `unnamed`. An unreadable manifest fails the round only if this agent
-   * is one of its replicas, because other nodes may be offline for months. Rows that are added meanwhile are read too,
-   * and after the last one nothing is awaited until the sweep is done. For archived experiments, only the manifests
-   * that this agent is a replica of are read.
+   * is one of its replicas, because other nodes may be offline for months. Rows that are added meanwhile are read too.
+   * For archived experiments, only the manifests that this agent is a replica of are read.
+   * @returns A function that reads the rows added since. A sweep must call it whenever it has awaited anything.
    */
   async #readManifests(
     unnamed: Map<string, HeldBlob>,
     released: Map<string, number>,
     missing: MissingBlobs,
-  ): Promise<void> {
+  ): Promise<() => Promise<void>> {
     const { cluster } = this.#options
     const read = new Set<string>()
     const name = (sha256: string) => {
@@ -212,6 +225,10 @@ export class RepairAndGc {
       [...manifestsOf(liveItems(cluster.state(), 'tree'))].filter(
         (tree) => !read.has(tree[0]) && isNeeded(tree),
       )
-    for (let todo = next(); todo.length > 0; todo = next()) await readAll(todo)
+    const readNew = async () => {
+      for (let todo = next(); todo.length > 0; todo = next()) await readAll(todo)
+    }
+    await readNew()
+    return readNew
   }
 }

@@ -9,6 +9,7 @@ import { pauseMarkOf, removePauseMark } from './pause-marks.ts'
 import { ensureWatchdog } from './watchdog-process.ts'
 import { every } from '../../../time/every.ts'
 import { leaseLength } from '../../../time/time-scale.ts'
+import { Lane } from '../../../store/disk.ts'
 
 export interface LeaseGuardOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state'>
@@ -32,6 +33,9 @@ export class LeaseGuard implements Leases {
   #heard: number
   #stopTimer: (() => void) | undefined
   #written = false
+  readonly #writes = new Lane()
+  /** A write that has not begun yet, which later callers can share. */
+  #queued: Promise<void> | undefined
 
   constructor(options: LeaseGuardOptions) {
     this.#options = { clock: sinceBoot, ensureKeeper: ensureWatchdog, ...options }
@@ -40,13 +44,14 @@ export class LeaseGuard implements Leases {
   }
 
   start(): void {
-    this.#stopTimer ??= every(checkIntervalMs, () => this.#save())
+    this.#stopTimer ??= every(checkIntervalMs, () => void this.#save())
   }
 
   /** Stops checking. The watchdog keeps running. */
-  stop(): void {
+  async stop(): Promise<void> {
     this.#stopTimer?.()
     this.#stopTimer = undefined
+    await this.#writes.run(() => Promise.resolve())
   }
 
   /** Renews the leases as of `at`, when a confirmed leader accepted a heartbeat or a majority of voters had no leader. */
@@ -60,9 +65,9 @@ export class LeaseGuard implements Leases {
   }
 
   /** Records an attempt for the watchdog before it starts. Throws if its lease has already expired. */
-  begin(task: TaskRow): void {
+  async begin(task: TaskRow): Promise<void> {
     if (!this.#leaseOf(task)) return
-    this.#write(this.#leases())
+    await this.#save()
     // A reconnected node can receive work before its next heartbeat is accepted. The caller retries.
     if (this.#options.clock() >= this.deadlineOf(task))
       throw new Error('the lease has expired: this node has had no contact with a leader')
@@ -78,20 +83,23 @@ export class LeaseGuard implements Leases {
     return pauseMarkOf(this.#options.dataDir, id, attempt)
   }
 
-  release({ id, attempt }: TaskRow): void {
-    this.#save()
+  async release({ id, attempt }: TaskRow): Promise<void> {
+    await this.#save()
     removePauseMark(this.#options.dataDir, id, attempt)
   }
 
-  #save(): void {
-    const leases = this.#leases()
-    if (leases.length || this.#written) this.#write(leases)
+  #save(): Promise<void> {
+    return (this.#queued ??= this.#writes.run(async () => {
+      this.#queued = undefined
+      const leases = this.#leases()
+      if (leases.length || this.#written) await this.#write(leases)
+    }))
   }
 
-  #write(leases: readonly Lease[]): void {
+  async #write(leases: readonly Lease[]): Promise<void> {
     const { dataDir, dockerSocket, log } = this.#options
     try {
-      writeDeadlines(dataDir, { heard: this.#heard, dockerSocket, leases })
+      await writeDeadlines(dataDir, { heard: this.#heard, dockerSocket, leases })
       this.#written = leases.length > 0
       if (leases.length) this.#options.ensureKeeper(dataDir)
     } catch (error) {
