@@ -38,6 +38,7 @@ describe('containers on a real engine', needs.engine, () => {
   let engine: Engine
   let directory: string
   let number = 0
+  const runtimes: DockerRuntime[] = []
 
   beforeAll(async () => {
     root = await mkdtemp('/tmp/runtime-')
@@ -53,14 +54,18 @@ describe('containers on a real engine', needs.engine, () => {
     for (const name of ['code', 'output']) await mkdir(path.join(directory, name), { recursive: true })
   })
   afterEach(async () => {
-    // A runtime may still be creating or removing a network holder in the background.
+    // A runtime may still be creating a network holder in the background.
+    for (const runtime of runtimes.splice(0)) await runtime.close()
     for (const { Id } of await engine.docker.listContainers({ all: true }))
       await engine.docker.getContainer(Id).remove({ force: true }).catch(gone)
   })
 
   /** Creates a runtime as a starting agent does. Runtimes share no state. */
-  const newRuntime = (of = owner) =>
-    new DockerRuntime({ engine: new DockerEngine(engine.socket), owner: of, defaultImage: baseImageTag })
+  function newRuntime(of = owner) {
+    const runtime = new DockerRuntime({ engine: new DockerEngine(engine.socket), owner: of, defaultImage: baseImageTag })
+    runtimes.push(runtime)
+    return runtime
+  }
 
   const launch = (script: string, change: Partial<Launch> = {}): Launch => ({
     task: `exp-1-worker-${number}`,
@@ -476,7 +481,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     const dataDir = path.join(directory, 'agent')
     const lease = { task: leased.task, attempt: 1, runtime: 'docker', seconds: 60 } as const
     const heard = sinceBoot() - 59_000
-    writeDeadlines(dataDir, { heard, dockerSocket: engine.socket, leases: [lease] })
+    await writeDeadlines(dataDir, { heard, dockerSocket: engine.socket, leases: [lease] })
     ensureWatchdog(dataDir)
     await expect.poll(() => pauseMarkOf(dataDir, leased.task, 1), { timeout: 30_000 }).toBeDefined()
     // The watchdog waits for the lease to expire, plus a few seconds in which a live agent would act.

@@ -661,7 +661,8 @@ describe('the console', needs.chromium, () => {
     await page.getByRole('link', { name: 'View node events' }).click()
     const events = page.getByRole('main').getByRole('listitem')
     await events.filter({ hasText: 'new fans' }).first().waitFor()
-    expect(await events.filter({ hasText: 'host-1' }).count()).toBe(0)
+    // An event can name two nodes, as that of a new leader does.
+    expect(await events.filter({ hasText: 'host-1', hasNotText: 'host-3' }).allInnerTexts()).toEqual([])
     await events.filter({ hasText: 'admin cordoned' }).first().waitFor()
     await page.getByRole('searchbox').fill('host-3 node.draining')
     await expect.poll(() => events.filter({ hasText: 'admin cordoned' }).count(), soon).toBe(0)
