@@ -21,6 +21,7 @@ import { awaitWritableDisk } from './compose/disk-recovery.ts'
 import { awaitStore, StoreMissing } from './compose/store-directory.ts'
 import { isDiskFull } from './store/space.ts'
 import { checkPort, portTaken } from './net/port-check.ts'
+import { lockProgramInMemory } from './store/system-calls.ts'
 
 export type { AgentOptions } from './daemon/options.ts'
 export { moveStore } from './store/data-directory/move-store.ts'
@@ -64,6 +65,7 @@ export async function startAgent(given: AgentOptions): Promise<{ stop(): Promise
   let current = await start()
   announce(current.agent, given)
   startHangWatchdog(process.env, log)
+  lockProgramInMemory()
   const renew = async (): Promise<void> => {
     for (;;) {
       const why = await current.restartWanted

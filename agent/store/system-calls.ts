@@ -1,4 +1,5 @@
 // Linux system calls that Node lacks. Without Koffi's binding, the callers copy files in JavaScript.
+import { readFileSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
@@ -9,6 +10,8 @@ import { shippedFiles } from '../daemon/shipped-files.ts'
 /** From fcntl.h. They are the same on x64 and arm64. */
 const command = { setSignal: 10, setLease: 1024 }
 const lease = { read: 0, none: 2 }
+/** From mman.h. Only pages that are used get locked, so the process does not grow. */
+const lockOnFault = 1
 
 type Call = (...args: unknown[]) => number
 
@@ -21,6 +24,7 @@ function load() {
       errno: () => koffi.errno(),
       fcntl: libc.func('int fcntl(int, int, ...)') as Call,
       listAttributes: libc.func('long flistxattr(int, void *, size_t)') as Call,
+      lock: libc.func('int mlock2(uintptr_t, size_t, unsigned int)') as Call,
       copy: promisify(copy.async) as (...args: unknown[]) => Promise<number>,
     }
   } catch (error) {
@@ -76,4 +80,16 @@ export async function copyRange(
 ): Promise<number> {
   const calls = libc()
   return calls ? Math.max(0, await calls.copy(from.fd, [at], to.fd, [at], bytes, 0)) : 0
+}
+
+/**
+ * Keeps the used parts of Node and its libraries in memory (mlock(2)). A large checkpoint can push them out of the page
+ * cache, and Raft's thread would then wait for the busy disk. Without root, the kernel refuses the larger ones.
+ */
+export function lockProgramInMemory(): void {
+  const calls = process.platform === 'linux' && libc()
+  if (!calls) return
+  const mappings = readFileSync('/proc/self/maps', 'utf8').matchAll(/^(\w+)-(\w+) r..p .* \//gm)
+  for (const [, from, to] of mappings)
+    calls.lock(BigInt(`0x${from}`), BigInt(`0x${to}`) - BigInt(`0x${from}`), lockOnFault)
 }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { access, constants } from 'node:fs/promises'
+import { access, constants, open } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 
@@ -30,17 +30,25 @@ export async function ask(
 /** Returns the details of an error that `ask` threw. */
 export const failureOf = (error: unknown): Partial<Failed> => (error as { cause?: Failed }).cause ?? {}
 
-export async function isThere(program: string): Promise<boolean> {
-  const directories = program.includes('/') ? [''] : (process.env['PATH'] ?? '').split(':')
-  const found = await Promise.all(
-    directories.map((directory) =>
-      access(path.join(directory, program), constants.X_OK).then(
-        () => true,
-        () => false,
-      ),
-    ),
+/**
+ * Returns whether a program is installed, and reads its header into the page cache. Node blocks until the kernel has read
+ * the header of a program that it starts, which can take seconds on a busy disk.
+ */
+export async function isThere(program: string, searchPath = process.env['PATH'] ?? ''): Promise<boolean> {
+  const directories = program.includes('/') ? [''] : searchPath.split(':')
+  const found = await Promise.allSettled(
+    directories.map(async (directory) => {
+      const file = path.join(directory, program)
+      await access(file, constants.X_OK)
+      await readHeader(file).catch(() => undefined)
+    }),
   )
-  return found.includes(true)
+  return found.some(({ status }) => status === 'fulfilled')
+}
+
+async function readHeader(file: string): Promise<void> {
+  await using handle = await open(file)
+  await handle.read(Buffer.alloc(4096))
 }
 
 interface Failed extends Error {

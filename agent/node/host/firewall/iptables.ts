@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { isThere } from '../tool.ts'
 
 /** INPUT covers servers on this host. Docker moves its own rules to the top of FORWARD, but never above DOCKER-USER. */
 const hooks = ['INPUT', 'FORWARD', 'DOCKER-USER']
@@ -70,8 +71,9 @@ function removeOrphans(present: readonly string[]): string[] {
     ])
 }
 
-function run(program: string, args: readonly string[], input = ''): Promise<string> {
+async function run(program: string, args: readonly string[], input = ''): Promise<string> {
   const env = { PATH: `${process.env['PATH']}:/usr/sbin:/sbin`, LC_ALL: 'C' }
+  if (!(await isThere(program, env.PATH))) throw new Error(`${program} is not installed`)
   const options = { env, timeout: 10_000, maxBuffer: 2 ** 26 }
   return new Promise((resolve, reject) => {
     const child = execFile(program, ['--wait', ...args], options, (error, stdout, stderr) =>
