@@ -212,7 +212,7 @@ export class Download {
       let problem: unknown
       const before = this.#size
       try {
-        yield* this.#receive(handle, failed)
+        problem = yield* this.#receive(handle, failed)
       } catch (error) {
         // Another try would not help.
         if (hasCode(error, 'ENOSPC', 'EDQUOT', 'EIO', 'EROFS', 'not_found', 'data_damaged')) throw error
@@ -228,8 +228,11 @@ export class Download {
     }
   }
 
-  /** Receives from one source, until that fails or a reader changes the priority, which the sender must learn. */
-  async *#receive(handle: FileHandle, failed: Set<string>): AsyncGenerator<number> {
+  /**
+   * Receives from one source, until that fails or a reader changes the priority, which the sender must learn. Returns the
+   * error if the source's copy is damaged.
+   */
+  async *#receive(handle: FileHandle, failed: Set<string>): AsyncGenerator<number, unknown> {
     const [{ source, transfers, sums, bytes: end }, { signal }] = [this.#options, this.#stop]
     const [start, priority] = [this.#size, this.#priority() ?? 'foreground']
     await handle.truncate(start)
@@ -241,15 +244,17 @@ export class Download {
       for await (const at of transfers.receive(content, file, priority, signal)) {
         failed.clear()
         yield this.#advance(at)
-        if ((this.#priority() ?? priority) !== priority) return
+        if ((this.#priority() ?? priority) !== priority) break
       }
     } catch (error) {
       // Another replica may have this block intact.
-      if (!failedWith(error, 'data_damaged', 'not_found')) throw error
+      if (failedWith(error, 'data_damaged')) return error
+      if (!failedWith(error, 'not_found')) throw error
     } finally {
       // This node is tried last next time, even if it sent some data.
       failed.add(content.node)
     }
+    return undefined
   }
 
   #advance(size: number): number {
