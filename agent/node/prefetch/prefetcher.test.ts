@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers'
 import { pino } from 'pino'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Prefetch } from '../../../contract/index.ts'
-import { cluster } from '../../cluster/testing/replica.ts'
+import { cluster, type Replica } from '../../cluster/testing/replica.ts'
 import { Rig } from '../../store/testing/rig.ts'
 import { saveTree } from '../../store/trees/save.ts'
 import { TreeView } from '../../store/trees/view.ts'
@@ -76,9 +76,10 @@ async function setUp(owner = 'admin', names = ['model']) {
     disk,
     cached,
     artifacts,
+    prefetches,
     start,
-    reaches: (state: string | undefined) =>
-      expect.poll(() => prefetches.get(task)?.state, patiently).toBe(state),
+    reaches: (state: string | undefined, id = task) =>
+      expect.poll(() => prefetches.get(id)?.state, patiently).toBe(state),
     mount: (prefetcher: Prefetcher) => prefetcher.use(cached, () => trees.fill(view, '', agent, signal)),
     hasModel: async () => model.equals(await readFile(path.join(cached, 'model'))),
     storedBlobs: async () => (await Array.fromAsync(agent.blobs.local.list())).length,
@@ -98,6 +99,57 @@ async function stalled() {
   await expect.poll(() => fetch.mock.calls.length, patiently).toBe(1)
   return { ...site, fetch, prefetcher }
 }
+
+/** Replaces the inputs of a job with packages, which are the outputs of `build`. */
+function usePackages(replica: Replica, id: string, build: string, awaits: string | null = null) {
+  const row = replica.state.workloads.get(id)!
+  const worker = { ...row.spec.roles['worker']!, kernels: [{ name: 'torch', build }] }
+  const spec = { ...row.spec, inputs: [], roles: { worker } }
+  replica.state = { ...replica.state, workloads: replica.state.workloads.set(id, { ...row, spec, awaits }) }
+}
+
+test('prefetches packages once they are built, and drops them while they are unused', async () => {
+  const { start, reaches, replica, artifacts, trees, disk, storedBlobs } = await setUp()
+  replica.submit('build', { owner: 'admin' })
+  replica.run('build', 'node-1')
+  usePackages(replica, 'next', 'build', 'build')
+  const prefetcher = await start()
+  await reaches('ready')
+  replica.report('build-worker-0', 'Succeeded', { finished_at: replica.at, artifacts })
+  usePackages(replica, 'next', 'build')
+  prefetcher.reconcile()
+  await reaches('ready')
+  const kernel = trees.kernelPath('build', artifacts)
+  expect(model.equals(await readFile(path.join(kernel, 'model')))).toBe(true)
+  expect(await readFile(path.join(kernel, 'config'), 'utf8')).toBe('small')
+  await prefetcher.stop()
+  disk.free = 0
+  await prefetcher.reclaim()
+  expect([existsSync(kernel), await storedBlobs()]).toEqual([false, 0])
+})
+
+test.for([
+  [8.2, 'ready'],
+  [7.9, 'no_space'],
+] as const)(
+  "beside a stalled prefetch and with %d MiB free, another user's ends as %s",
+  async ([free, state]) => {
+    const { prefetcher, replica, reaches, prefetches, fetch, disk } = await stalled()
+    disk.free = free * MiB
+    replica.submit('own', { owner: 'admin' })
+    replica.submit('other', { owner: 'eve' })
+    usePackages(replica, 'other', 'first')
+    replica.do({ type: 'node.upcoming', node: 'node-2', tasks: [task, 'own-worker-0', 'other-worker-0'] })
+    prefetcher.reconcile()
+    expect([...prefetches.keys()]).toEqual([task])
+    const now = performance.now.bind(performance)
+    using _ = vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000)
+    prefetcher.reconcile()
+    await reaches(state, 'other-worker-0')
+    expect([...prefetches.keys()]).toEqual([task, 'other-worker-0'])
+    expect(fetch.mock.calls[0]?.[2]?.signal?.aborted).toBe(false)
+  },
+)
 
 test('prefetches an input, and no longer drops it once a task has mounted it', async () => {
   const { start, reaches, mount, hasModel, disk } = await setUp()

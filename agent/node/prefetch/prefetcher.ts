@@ -17,6 +17,10 @@ import { type Disk, PrefetchSpace } from './space.ts'
 /** When a task's inputs are examined again, in ms. Those that are ready would otherwise expire during a long wait. */
 const repeatMs = { fetching: 0, ready: 3_600_000, no_space: period(120_000), failed: period(300_000) }
 
+/** A user's server can be slow. After this many ms, the prefetch of another user may begin too. */
+const headStartMs = 60_000
+const maxActiveRuns = 4
+
 /** A user's server can claim any size, and the leader refuses a heartbeat with an invalid number. */
 const reportable = (bytes: number) => (Number.isSafeInteger(bytes) ? bytes : 0)
 
@@ -29,6 +33,8 @@ export interface PrefetcherOptions extends ItemContext {
 /** The prefetch of one task. */
 interface Run {
   readonly task: TaskRow
+  readonly owner: string | undefined
+  readonly beganAt: number
   /** The build that the task waited for at the start of the run. */
   readonly awaits: unknown
   readonly status: Prefetch
@@ -39,6 +45,12 @@ interface Run {
   endedAt: number
 }
 
+interface Download {
+  readonly run: Run
+  readonly item: Item
+  readonly fetch: ItemFetch
+}
+
 interface Waiter {
   readonly key: string
   readonly mounts: boolean
@@ -46,21 +58,25 @@ interface Waiter {
   joined?: ItemFetch
 }
 
-/** Fetches the inputs of this node's upcoming tasks, one at a time. See docs/decisions/0086-prefetch.md. */
+/** Fetches the inputs of this node's upcoming tasks, one at a time per user. See docs/decisions/0086-prefetch.md. */
 export class Prefetcher implements Prefetches {
   readonly #options: PrefetcherOptions
   readonly #space: PrefetchSpace
   readonly #runs = new Map<string, Run>()
   readonly #waiters = new Set<Waiter>()
-  #active: { run: Run; done: Promise<void> } | undefined
-  #current: { fetch: ItemFetch; done: Promise<unknown>; fits: () => boolean } | undefined
+  /** The runs and their downloads in progress, oldest first. Each promise resolves at the end. */
+  readonly #active = new Map<Run, Promise<void>>()
+  readonly #downloads = new Map<Download, Promise<void>>()
   #shrinking: Promise<void> | undefined
   #stopTimer: (() => void) | undefined
 
   constructor(options: PrefetcherOptions) {
     this.#options = options
     this.#space = new PrefetchSpace(options.diskOf, options.blobs.files)
-    options.trees.beforeEviction = () => this.#cancelForSpace().then(() => this.#space.dropAll())
+    options.trees.beforeEviction = async () => {
+      await Promise.all(this.#downloads.keys().map((download) => this.#cancelForSpace(download)))
+      await this.#space.dropAll()
+    }
   }
 
   async start(): Promise<void> {
@@ -76,8 +92,8 @@ export class Prefetcher implements Prefetches {
   async stop(): Promise<void> {
     this.#stopTimer?.()
     this.#stopTimer = undefined
-    this.#active?.run.stop.abort()
-    await Promise.all([this.#active?.done, this.#shrinking])
+    for (const run of this.#active.keys()) run.stop.abort()
+    await Promise.all([...this.#active.values(), this.#shrinking])
   }
 
   async use(key: string, fill: () => Promise<void>, meter?: TransferMeter): Promise<void> {
@@ -88,13 +104,17 @@ export class Prefetcher implements Prefetches {
 
   async join(key: string, signal: AbortSignal, meter?: TransferMeter): Promise<void> {
     using _ = this.#wait({ key, meter, mounts: false })
-    if (this.#current?.fetch.key === key) await unlessAborted(this.#current.done, signal)
+    for (const [{ item }, done] of this.#downloads) if (item.key === key) await unlessAborted(done, signal)
   }
 
   /** Cancels and drops prefetches that exceed their share of the free space. Never rejects. */
   reclaim(): Promise<void> {
     const shrink = async () => {
-      if (this.#current && !this.#current.fits()) await this.#cancelForSpace()
+      for (const download of [...this.#downloads.keys()].reverse()) {
+        const demand = this.#demand(download)
+        if (download.fetch.bytes && !this.#space.fits(demand, demand.written))
+          await this.#cancelForSpace(download)
+      }
       await this.#space.shrink(this.#wanted)
     }
     return (this.#shrinking ??= shrink()
@@ -110,16 +130,19 @@ export class Prefetcher implements Prefetches {
       const task = tasks.get(id)
       if (this.#isUpcoming(id) && task?.attempt === run.task.attempt) continue
       if (task?.node === node && task.state === 'Starting') continue
-      if (run === this.#active?.run && this.#isAwaited) continue
+      if (this.#downloads.keys().some((one) => one.run === run && this.#isAwaited(one))) continue
       run.stop.abort()
       this.#runs.delete(id)
       prefetches?.delete(id)
     }
-    if (this.#active || !this.#stopTimer) return
+    const active = [...this.#active.keys()]
+    if (!this.#stopTimer || active.length >= maxActiveRuns) return
+    if (active.some(({ beganAt }) => performance.now() - beganAt < headStartMs)) return
     for (const task of nodes.get(node)?.upcoming?.flatMap((id) => tasks.get(id) ?? []) ?? []) {
-      const awaits = workloads.get(task.workload)?.awaits
+      const { owner, awaits } = workloads.get(task.workload) ?? {}
+      if (active.some((run) => run.owner === owner)) continue
       if (this.#isUpcoming(task.id) && this.#isDue(this.#runs.get(task.id), awaits))
-        return this.#begin(task, awaits)
+        return this.#begin(task, owner, awaits)
     }
   }
 
@@ -141,13 +164,13 @@ export class Prefetcher implements Prefetches {
     return new Set(this.#runs.values().flatMap(({ keys }) => keys))
   }
 
-  get #isAwaited(): boolean {
-    return this.#waiters.values().some(({ key }) => key === this.#current?.fetch.key)
+  #isAwaited({ item }: Download): boolean {
+    return this.#waiters.values().some(({ key }) => key === item.key)
   }
 
   #wait(waiter: Waiter): Disposable {
     this.#waiters.add(waiter)
-    if (this.#current) this.#meet(this.#current.fetch)
+    for (const { fetch } of this.#downloads.keys()) this.#meet(fetch)
     const leave = () => {
       this.#waiters.delete(waiter)
       if (waiter.joined) waiter.meter?.end()
@@ -170,16 +193,18 @@ export class Prefetcher implements Prefetches {
     }
   }
 
-  async #cancelForSpace(): Promise<void> {
-    if (!this.#current || this.#isAwaited) return
-    this.#active?.run.stop.abort(new ProblemError('disk_low'))
+  async #cancelForSpace(download: Download): Promise<void> {
+    const done = this.#downloads.get(download)
+    if (!done || this.#isAwaited(download)) return
+    download.run.stop.abort(new ProblemError('disk_low'))
     // The download may itself be waiting for the eviction that has called this.
-    await unlessAborted(this.#current.done, AbortSignal.timeout(2000))
+    await unlessAborted(done, AbortSignal.timeout(2000))
   }
 
-  #begin(task: TaskRow, awaits: unknown): void {
+  #begin(task: TaskRow, owner: string | undefined, awaits: unknown): void {
     const status: Prefetch = { task: task.id, state: 'fetching', bytes: 0, total: 0 }
-    const run: Run = { task, awaits, status, stop: new AbortController(), keys: [], added: [], endedAt: 0 }
+    const [stop, beganAt] = [new AbortController(), performance.now()]
+    const run: Run = { task, owner, awaits, status, stop, keys: [], added: [], beganAt, endedAt: 0 }
     this.#runs.set(task.id, run)
     this.#options.prefetches?.set(task.id, status)
     const done = this.#fetchAll(run)
@@ -188,9 +213,9 @@ export class Prefetcher implements Prefetches {
         status.state = state
         run.added = run.keys.filter((key) => this.#space.has(key))
         run.endedAt = performance.now()
-        this.#active = undefined
+        this.#active.delete(run)
       })
-    this.#active = { run, done }
+    this.#active.set(run, done)
   }
 
   async #fetchAll(run: Run): Promise<Prefetch['state']> {
@@ -213,22 +238,22 @@ export class Prefetcher implements Prefetches {
       const fetch = new ItemFetch(item.key)
       fetch.total = item.bytes
       this.#meet(fetch)
-      const fits = () => {
-        const allocation = this.#allocation(item, fetch)
-        return !fetch.bytes || this.#space.fits(allocation, (allocation.bytes * fetch.bytes) / fetch.total)
-      }
-      this.#current = { fetch, fits, done: this.#fetch(run, item, fetch).catch(fail) }
-      await this.#current.done
-      this.#current = undefined
+      const download = { run, item, fetch }
+      const done = this.#fetch(download).catch(fail)
+      this.#downloads.set(download, done)
+      await done
+      this.#downloads.delete(download)
     }
     return state
   }
 
-  async #fetch({ status, stop }: Run, item: Item, fetch: ItemFetch): Promise<void> {
+  async #fetch(download: Download): Promise<void> {
+    const [{ item, fetch }, { status, stop }] = [download, download.run]
     const { trees, blobs, space } = this.#options
     const before = { ...status }
     const isNew = item.imageDirectory ? !this.#space.has(item.key) : !(await trees.entries.has(item.key))
-    if (isNew && !(await this.#space.admit(this.#allocation(item, fetch), this.#wanted)))
+    const demand = this.#demand(download)
+    if (isNew && !(await this.#space.admit(demand, this.#wanted, demand.written)))
       throw new ProblemError('disk_low')
     const onProgress = (bytes: number) => {
       fetch.bytes = bytes
@@ -242,19 +267,33 @@ export class Prefetcher implements Prefetches {
       const source = { blobs: fetch.prioritized(blobs), space, patienceMs: 0, onProgress }
       const image = await item.fetch(source, stop.signal)
       onProgress(fetch.total)
-      if (isNew && !fetch.isMounted)
-        this.#space.add(item.key, this.#allocation(item, fetch), image ?? undefined)
+      if (isNew && !fetch.isMounted) this.#space.add(item.key, this.#allocation(download), image ?? undefined)
     } catch (error) {
       status.bytes = before.bytes
       // A task or the next agent continues with the partial data. Otherwise nothing would account for it.
-      if (this.#isAwaited || !this.#stopTimer) throw error
+      if (this.#isAwaited(download) || !this.#stopTimer) throw error
       if (fetch.lastBlob) await blobs.downloads?.abandon(fetch.lastBlob)
       await blobs.files?.release()
       throw error
     }
   }
 
-  #allocation({ bytes, diskBytes, expansion = 0, imageDirectory }: Item, { total }: ItemFetch) {
+  /** Returns the bytes that a download and the older ones on its disk need together, and how many are written. */
+  #demand(download: Download) {
+    const { diskOf } = this.#options
+    const all = [...new Set(this.#downloads.keys()).add(download)]
+    const older = all.slice(0, all.indexOf(download)).filter(({ item }) => item.key !== download.item.key)
+    const sum = { directory: this.#allocation(download).directory, bytes: 0, written: 0 }
+    for (const one of [...older, download]) {
+      const { directory, bytes } = this.#allocation(one)
+      if (directory !== sum.directory && diskOf(directory).device !== diskOf(sum.directory).device) continue
+      sum.bytes += bytes
+      if (one.fetch.bytes) sum.written += (bytes * one.fetch.bytes) / one.fetch.total
+    }
+    return sum
+  }
+
+  #allocation({ item: { bytes, diskBytes, expansion = 0, imageDirectory }, fetch: { total } }: Download) {
     return {
       directory: imageDirectory ?? this.#options.folders.root,
       bytes: diskBytes + expansion * (total - bytes),

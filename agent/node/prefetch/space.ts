@@ -90,11 +90,11 @@ export class PrefetchSpace {
   }
 
   /** Returns whether new data fits, if necessary after dropping prefetched data that is no longer `wanted`. */
-  async admit(allocation: Allocation, wanted: ReadonlySet<string>): Promise<boolean> {
+  async admit(allocation: Allocation, wanted: ReadonlySet<string>, written: number): Promise<boolean> {
     const stale = [...this.#unused.keys()].filter((key) => !wanted.has(key))
-    if (!this.fits(allocation, 0, stale)) return false
-    for (const key of stale) if (!this.fits(allocation)) await this.#drop(key)
-    return this.fits(allocation)
+    if (!this.fits(allocation, written, stale)) return false
+    for (const key of stale) if (!this.fits(allocation, written)) await this.#drop(key)
+    return this.fits(allocation, written)
   }
 
   /** Drops data while it exceeds its share: first that which is no longer `wanted`, and then the newest. */

@@ -66,7 +66,7 @@ export class EngineImages {
   #isRecovered = false
   /** The IDs of the images that were requested other than by a prefetch. */
   readonly #used = new Set<string>()
-  #prefetching: string | undefined
+  readonly #prefetching: string[] = []
   #dropping: Promise<unknown> | undefined
 
   constructor(options: ImagesOptions) {
@@ -80,7 +80,7 @@ export class EngineImages {
   async ensure(name: string, options: EnsureOptions = {}): Promise<string> {
     const dropping = this.#dropping
     await dropping
-    const joins = this.#prefetching === name
+    const joins = this.#prefetching.includes(name)
     const id = await this.#ensure(name, options).catch((error: unknown) => {
       // The failure of a prefetch must not fail a task.
       if (!joins || options.signal?.aborted) throw error
@@ -94,8 +94,10 @@ export class EngineImages {
   async prefetch(name: string, options: EnsureOptions) {
     const docker = await this.#options.engine.client()
     const before = new Set((await docker.listImages()).map(({ Id }) => Id))
-    this.#prefetching = name
-    const id = await this.#ensure(name, options).finally(() => (this.#prefetching = undefined))
+    this.#prefetching.push(name)
+    const id = await this.#ensure(name, options).finally(() =>
+      this.#prefetching.splice(this.#prefetching.indexOf(name), 1),
+    )
     return {
       isUnused: () => !before.has(id) && !this.#used.has(id),
       drop: async () => void (await (this.#dropping = Promise.allSettled([this.#dropping, this.remove(id)]))),
