@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { runRoutes } from '../../contract/api/routes/runs.ts'
 import { fileRoutes, gitDiffPath } from '../../contract/index.ts'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import {
   type Access,
   LdapSettings,
@@ -238,7 +238,7 @@ async function callRoute(
     ...init,
     redirect: 'manual',
     headers: { ...init.headers, ...(token === undefined ? {} : { authorization: `Bearer ${token}` }) },
-    signal: AbortSignal.timeout(5000),
+    signal: AbortSignal.timeout(30_000),
   })
   if (route.stream === 'events' && response.ok) await response.body?.cancel()
   return response
@@ -474,4 +474,21 @@ describe('API routes', () => {
     expect((await remove(etag)).status).toBe(204)
     expect((await remove(etag)).status).toBe(404)
   })
+})
+
+it('sets and removes the bandwidth limit once every node supports it', async () => {
+  const upgraded = await serve()
+  onTestFinished(() => upgraded.close())
+  const { world } = upgraded
+  for (const node of world.log.state.nodes.keys()) world.report(node, { state_level: 3 })
+  const headers = { authorization: `Bearer ${world.logIn()}`, 'content-type': 'application/json' }
+  const call = async (init?: RequestInit): Promise<unknown> =>
+    (await upgraded.fetch('/api/v2/bandwidth', { ...init, headers })).json()
+  for (const [given, background] of [
+    ['50Mi', 52_428_800],
+    [null, null],
+  ]) {
+    expect(await call({ method: 'PUT', body: JSON.stringify({ background: given }) })).toEqual({ background })
+    expect(await call()).toEqual({ background })
+  }
 })

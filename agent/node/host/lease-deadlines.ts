@@ -48,7 +48,10 @@ export function readDeadlines(dataDir: string): Deadlines | undefined {
  * Writes the deadlines atomically. They are not flushed, because a crash of the host ends the attempts too. Replacing a
  * file still waits for a busy disk, so it must not block the thread that runs Raft. Calls must not overlap.
  */
-export async function writeDeadlines(dataDir: string, deadlines: Omit<Deadlines, 'v' | 'boot'>): Promise<void> {
+export async function writeDeadlines(
+  dataDir: string,
+  deadlines: Omit<Deadlines, 'v' | 'boot'>,
+): Promise<void> {
   await mkdir(leaseFolder(dataDir), { recursive: true, mode: 0o700 })
   const draft = `${fileIn(dataDir)}.draft`
   const content: Deadlines = { v: 1, pauses: true, boot: bootId(), ...deadlines }

@@ -347,7 +347,8 @@ export class LocalBlobs {
     const file = this.#path(sha256)
     const found = this.lastUse.of(file)
     if (!found || found.touched > untouchedSince) return false
-    for (const name of [this.#sumsPath(sha256), file]) this.unlinker.dispose(name, () => rmSync(name, { force: true }))
+    for (const name of [this.#sumsPath(sha256), file])
+      this.unlinker.dispose(name, () => rmSync(name, { force: true }))
     this.lastUse.forget(file)
     this.damaged.delete(sha256)
     return true

@@ -170,7 +170,7 @@ describe('images', () => {
     const [repairAndGc, cacheGc] = [repairAndGcOf('a'), repairAndGcOf('b')]
     await cacheGc.collect()
     expect(await blobCount('b')).toBe(4)
-    now += grace.released + 1000
+    now = Date.now() + grace.released + 1000
     await repairAndGc.collect()
     await cacheGc.collect()
     expect([await blobCount('a'), await blobCount('b')]).toEqual([4, 0])
@@ -198,6 +198,37 @@ describe('garbage collection and repair', () => {
     await repairAndGc.collect()
     expect(await exist('a', [artifacts.sha256, ...files, upload])).toEqual([false, false, false, true])
   })
+
+  test.for(['outputs', 'upload'])(
+    'a row that is added between two slices of a sweep protects its %s',
+    async (kind) => {
+      rig = await Rig.start('a')
+      cluster.nodes('a')
+      for (const content of ['w', 'x', 'y', 'z']) await put('a', content)
+      const { local } = rig.agent('a').blobs
+      const all = (await Array.fromAsync(local.list())).map(({ sha256 }) => sha256)
+      const needed = all.slice(1, 3)
+      const manifest = needed.map((sha256, n) => JSON.stringify({ path: `f${n}`, bytes: 1, sha256 }) + '\n')
+      const artifacts = { files: 2, bytes: 2, sha256: await put('a', manifest.join('')), holders: ['a'] }
+      // This retains the manifest, but not its files.
+      cluster.upload(artifacts.sha256, 'a')
+      const addRows = () => {
+        if (kind === 'outputs') cluster.task({ artifacts })
+        else for (const sha256 of needed) cluster.upload(sha256, 'a')
+      }
+      using clock = vi.spyOn(performance, 'now').mockReturnValue(0)
+      const sweep = local.sweep.bind(local)
+      vi.spyOn(local, 'sweep').mockImplementationOnce((...args) => {
+        clock.mockReturnValue(1000)
+        setImmediate(addRows)
+        return sweep(...args)
+      })
+      const repairAndGc = repairAndGcOf('a')
+      now += 2 * grace.unknown
+      await repairAndGc.collect()
+      expect(await exist('a', all)).toEqual([false, true, true, false])
+    },
+  )
 
   test("restores blobs that are missing from a replica node's disk", async () => {
     rig = await Rig.start('a', 'b', 'c')
