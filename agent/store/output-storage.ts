@@ -10,9 +10,10 @@ import { credentialsFor } from '../state/storages.ts'
 import { openRemote } from '../external-storage/open.ts'
 import type { Remote } from '../external-storage/remote.ts'
 import type { Range } from './blobs/local-blobs.ts'
-import { BlockSums, Digester, type RawReader } from './blobs/block-sums.ts'
+import { BlockSums, Damaged, type RawReader } from './blobs/block-sums.ts'
 import { streamOf } from './peer-io.ts'
 import { Share } from './shares/share.ts'
+import { StreamDigest } from './blobs/stream-digest.ts'
 
 type Target = Omit<OutputTarget, 'state'>
 type Unseal = (sealed: string, context: string, token?: string) => Promise<string>
@@ -85,14 +86,16 @@ export class OutputStorage {
 
   async put(holder: string, sha256: string, body: Readable): Promise<void> {
     const { remote, key } = await this.#locate(holder, sha256)
-    const digester = new Digester()
+    using digest = new StreamDigest()
     // An error before the reading begins is reported by it.
     body.on('error', () => undefined)
     await remote.write(
       key,
-      streamOf(() => digester.passing(body)),
+      streamOf(() => digest.passing(body)),
     )
-    await saveSums(remote, key, digester.finish(sha256))
+    const sums = await digest.finish()
+    if (sums.sha256 !== sha256) throw new Damaged(`File ${sha256}`)
+    await saveSums(remote, key, sums)
   }
 
   async #locate(holder: string, sha256: string) {

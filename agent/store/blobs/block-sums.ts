@@ -116,14 +116,6 @@ async function* inBlocks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> 
 
 /** Computes the digest and the block sums of a file in one pass, on this thread. Large files use FileDigest. */
 export class Digester extends BlockHash {
-  /** Yields the chunks unchanged, and includes them in the result. */
-  async *passing(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    for await (const chunk of chunks) {
-      this.update(chunk)
-      yield chunk
-    }
-  }
-
   /** Throws Damaged if the digest is not the `expected` one. */
   finish(expected?: string): BlockSums {
     const { sha256, bytes, sums } = this.result()

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { BlockSums, Digester } from './block-sums.ts'
 import type { FileHasher } from './digest-worker.ts'
 import { threads } from './file-digest.ts'
 import type { Remote } from './thread-pool.ts'
@@ -19,12 +19,28 @@ export class StreamDigest {
     if ((this.#bytes += chunk.length) >= batchBytes) await this.#flush()
   }
 
+  /** Yields the chunks unchanged, and includes them in the result. */
+  async *passing(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      await this.update(chunk)
+      yield chunk
+    }
+  }
+
   async digest(): Promise<string> {
-    if (!this.#hasher)
-      return this.#batch.reduce((hash, one) => hash.update(one), createHash('sha256')).digest('hex')
+    return (await this.finish()).sha256
+  }
+
+  async finish(): Promise<BlockSums> {
+    if (!this.#hasher) {
+      const digester = new Digester()
+      digester.update(Buffer.concat(this.#batch))
+      return digester.finish()
+    }
     await this.#flush()
     await this.#hashing
-    return (await this.#hasher.call('result', undefined)).sha256
+    const { sha256, bytes, sums } = await this.#hasher.call('result', undefined)
+    return BlockSums.of(sha256, bytes, sums)
   }
 
   [Symbol.dispose](): void {
