@@ -1,8 +1,8 @@
 // A task can pass descriptors to another one through a Unix socket. See docs/decisions/0087-linked-files.md.
-import { type ContainerAsks, policyFaults } from '../../../contract/cluster/policy.ts'
+import { isWithin } from '../../../contract/cluster/policy.ts'
 import { policyOf } from '../../state/rules/policy.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
-import { teamsOf, uidOf } from '../../state/user-ids.ts'
+import { uidOf } from '../../state/user-ids.ts'
 import type { RunnerContext } from './context.ts'
 import type { AttemptRecord, Exposure } from './records.ts'
 
@@ -11,9 +11,21 @@ type Ended = Pick<AttemptRecord, 'task' | 'attempt'> & Partial<AttemptRecord>
 
 export const reachesHost = ({ spec }: WorkloadRow): boolean => !!spec.mounts?.length || !!spec.network
 
-/** Whether the container policy allows this to a user. */
-export const isAllowed = (state: State, name: string, asks: ContainerAsks): boolean =>
-  !policyFaults(asks, policyOf(state), { name, teams: teamsOf(state, name) }).length
+/** A build has no cache and no volumes. */
+const isIsolated = (row: WorkloadRow | undefined) => !!row?.build && !reachesHost(row)
+
+/** Whether any user may start a task that can write to the agent's files. Other tasks can relay a descriptor to it. */
+const allowsRootTasks = (state: State): boolean =>
+  policyOf(state).root.length > 0 || state.users.some((_, name) => uidOf(state, name) === process.getuid?.())
+
+/** Whether a build could pass a descriptor on to a root task. A listener needs a directory that a task can write to. */
+export function mayReachRoot(state: State, { spec }: WorkloadRow): boolean {
+  const isWritable = ({ path }: { path: string }) =>
+    policyOf(state).mounts.some(
+      (rule) => !rule.read_only && (isWithin(path, rule.path) || isWithin(rule.path, path)),
+    )
+  return (!!spec.network || !!spec.mounts?.some(isWritable)) && allowsRootTasks(state)
+}
 
 /** Returns who may hold descriptors of an ended attempt's files. A task that starts later can get one only from those. */
 export async function exposureOf(
@@ -21,8 +33,7 @@ export async function exposureOf(
   ended: Ended,
   { cluster, records }: Context,
 ): Promise<Exposure> {
-  // A build has no cache and no volumes.
-  if ((workload.build && !reachesHost(workload)) || ended.runtime === 'remote') return 'none'
+  if (isIsolated(workload) || ended.runtime === 'remote') return 'none'
   const state = cluster.state()
   const running = (await records.all()).filter(
     ({ task, attempt, phase, runtime }) =>
@@ -30,20 +41,12 @@ export async function exposureOf(
       ['starting', 'running'].includes(phase) &&
       (task !== ended.task || attempt !== ended.attempt),
   )
-  const reachesOthers = (one: Ended, row = state.workloads.get(one.workload ?? '')) =>
-    !row || reachesHost(row) || !!row.spec.volumes?.length || !!one.volumes?.length
-  const own = running.filter(({ owner }) => owner === workload.owner)
-  const isShared = reachesOthers(ended, workload) || own.some((one) => reachesOthers(one))
-  const holders = [...own, ...running.filter((one) => isShared && reachesOthers(one))]
+  // Their own mounts prove nothing, because a task that has ended since may have relayed a descriptor.
+  const holders = running.map((one) => state.workloads.get(one.workload)).filter((row) => !isIsolated(row))
   if (!holders.length) return reachesHost(workload) ? 'users' : 'none'
-  const mayOwnFiles = (row: WorkloadRow | undefined) =>
-    !row ||
-    row.spec.user === 'root' ||
-    isAllowed(state, row.owner, { user: 'root' }) ||
-    uidOf(state, row.owner) === process.getuid?.()
-  return [workload, ...holders.map((one) => state.workloads.get(one.workload))].some(mayOwnFiles)
-    ? 'root'
-    : 'users'
+  // A root task keeps running when its owner loses the permission.
+  const hasRoot = [workload, ...holders].some((row) => !row || row.spec.user === 'root')
+  return hasRoot || allowsRootTasks(state) ? 'root' : 'users'
 }
 
 /** Returns a test for the paths in an ended attempt's tree that no task can reopen for writing once the agent owns them. */

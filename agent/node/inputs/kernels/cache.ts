@@ -9,7 +9,7 @@ import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
 import { removeTree } from '../../host/files.ts'
 import type { Attempt } from '../../attempt/attempt.ts'
 import type { RunnerContext } from '../../attempt/context.ts'
-import { isAllowed, reachesHost } from '../../attempt/exposure.ts'
+import { mayReachRoot } from '../../attempt/exposure.ts'
 import { listingLinks } from '../../host/cache/cache-entries.ts'
 import { linkTree } from './links.ts'
 import { type TreeSource, fetchTree } from '../../host/cache/fetch-tree.ts'
@@ -92,9 +92,7 @@ export async function linkBase(
   const tree = build && kernelTreeOf(state, build)
   // The cached files belong to the agent, and a build that could write to them would change other kernels.
   if (!tree || workload.spec.user === 'root' || uidOf(state, workload.owner) === process.getuid?.()) return
-  // The build could also pass a descriptor to a root task of its owner that listens in a host directory.
-  const mounts = workload.spec.mounts?.map((mount) => ({ ...mount, read_only: false }))
-  if (reachesHost(workload) && isAllowed(state, workload.owner, { user: 'root', mounts })) return
+  if (mayReachRoot(state, workload)) return
   const directory = context.trees.kernelPath(build, tree)
   if (
     tree.holders.every((node) => state.nodes.get(node)?.unreachable_since) &&
