@@ -62,11 +62,14 @@ class Syncer {
   /** Syncs, and names in the task's log the files that several syncs in a row could not take. */
   async syncOnSchedule(): Promise<SavedOutputs | undefined> {
     await this.running
+    const mayLease = this.#history.mayLease()
     const saved = await this.sync(true)
     const [changing, now] = [saved?.changing ?? [], performance.now()]
     const since = (path: string) => this.#changingSince.get(path) ?? now
     const busy = changing.filter((path) => now - since(path) >= Math.min(followUpMs, 5 * this.#intervalMs))
     this.#changingSince = new Map(changing.map((path) => [path, since(path)]))
+    // A later sync can still take the files that this one has skipped to spare the task.
+    if (!mayLease) return saved
     await this.note(
       busy.map((path) => `${taskPath(path)} changes constantly, so it may be saved only when the task ends`),
     )

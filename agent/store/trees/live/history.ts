@@ -11,6 +11,8 @@ export interface Growth {
 }
 
 const maxPaths = 1024
+/** The kernel lets a writer wait this long for a lease (fs.lease-break-time). */
+const longestDelayMs = 45_000
 
 /** Holds the values of the paths that were set last. */
 class RecentPaths<T> extends Map<string, T> {
@@ -28,9 +30,21 @@ export class SyncHistory {
   readonly misses = new RecentPaths<number>()
   /** Whether the last sync left out files that were changing. */
   isBehind = false
+  #noLeaseUntil = 0
   #awaited = new Set<string>()
   readonly #missed = new RecentPaths<true>()
   readonly #saved = new RecentPaths<true>()
+
+  /** Whether a sync that starts now may delay the task with read leases. */
+  mayLease(): boolean {
+    return performance.now() >= this.#noLeaseUntil
+  }
+
+  /** Records a lease that has just ended. The pause after it limits leases to a tenth of the task's time. */
+  noteLease(heldMs: number): void {
+    this.#noLeaseUntil =
+      Math.max(this.#noLeaseUntil, performance.now()) + 9 * Math.min(heldMs, longestDelayMs)
+  }
 
   /** Records whether this sync could take a new path. */
   note(path: string, isSaved: boolean): void {

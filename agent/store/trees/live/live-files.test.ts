@@ -213,8 +213,24 @@ describe('checkpoints that are replaced quickly', slow, () => {
     using _ = vi
       .spyOn(blobs, 'putFile')
       .mockImplementation((...args) => job.run('sleep 0.5') && putFile(...args))
+    const noteLease = vi.spyOn(job.history, 'noteLease').mockReturnValue()
     let files: string[] = []
     await expect.poll(async () => (files = summary(await job.sync(watching))), patiently).not.toEqual([])
     expect(files).toEqual([expect.stringMatching(/^last.pt \d 2$/)])
+    expect(Math.max(...noteLease.mock.calls.flat())).toBeGreaterThanOrEqual(500)
+  })
+
+  test('takes no lease for nine times as long as the last one could delay the task', async () => {
+    const job = new Job().run('echo first > last.pt')
+    await job.syncLater()
+    job.history.noteLease(hourMs)
+    // A shorter file that is still open is a miss, and the second miss would lead to a lease.
+    await using file = await fs.promises.open(path.join(job.cwd, 'last.pt'), 'w')
+    await file.write('half')
+    const sync = () => job.sync({ ...watching, stableMs: 1 })
+    expect([await sync(), job.history.misses.size]).toEqual([{ 'last.pt': 'first\n' }, 0])
+    const now = performance.now.bind(performance)
+    using _ = vi.spyOn(performance, 'now').mockImplementation(() => now() + 9 * 45_000)
+    expect([await sync(), job.history.misses.size]).toEqual([{ 'last.pt': 'first\n' }, 1])
   })
 })

@@ -41,7 +41,8 @@ export class LiveFiles {
 
   constructor(options: Options) {
     this.#options = options
-    this.#leaseMs = Math.max(2000, 6 * options.stableMs)
+    // This is decided once, so that the first file of a sync does not always exclude the others.
+    this.#leaseMs = options.history?.mayLease() ? Math.max(2000, 6 * options.stableMs) : 0
   }
 
   isRecent({ stats }: Found): boolean {
@@ -137,7 +138,7 @@ export class LiveFiles {
     if (!misses || (misses > 2 && misses % 4)) throw new Changed()
     const deadline = performance.now() + this.#leaseMs
     try {
-      const step = await saveRewritten(open, { ...this.#options, deadline, admit })
+      const step = await saveRewritten(open, { ...this.#options, history, deadline, admit })
       history.misses.set(path, 1)
       return step
     } finally {

@@ -5,9 +5,11 @@ import { type CaptureOptions, captureOpen, Changed } from '../capture.ts'
 import { type Step, stepOf } from '../step-queue.ts'
 import { entryOf, type Found } from '../walk.ts'
 import { type OpenFile, tailOf } from './growing.ts'
+import type { SyncHistory } from './history.ts'
 
 export interface RewriteOptions extends CaptureOptions {
   readonly stableMs: number
+  readonly history: SyncHistory
   /** No copy starts after this time, in ms of `performance.now()`. */
   readonly deadline: number
   /** Whether the file may be stored at its present size. */
@@ -39,17 +41,24 @@ export async function isModified({ file, stats }: OpenFile): Promise<boolean> {
  * delays such an open(2), for at most 45 seconds (fs.lease-break-time). Throws like `capture`.
  */
 export async function saveRewritten(open: OpenFile, options: RewriteOptions): Promise<Step> {
+  let leasedAt: number | undefined
+  const release = () => {
+    releaseLease(open.file)
+    if (leasedAt !== undefined) options.history.noteLease(performance.now() - leasedAt)
+    leasedAt = undefined
+  }
   for (const pauseMs of pausesMs)
     try {
       await waitForLease(open, pauseMs, options)
+      leasedAt = performance.now()
       const version = await refreshed(open)
       if (!version.entry.bytes || !options.admit(version)) continue
-      const afterCopy = () => confirmComplete(version, options)
+      const afterCopy = () => confirmComplete(version, release, options)
       return stepOf(version.entry, await captureOpen(open.file, version, { ...options, afterCopy }))
     } catch (error) {
       if (!(error instanceof Changed)) throw error
     } finally {
-      releaseLease(open.file)
+      release()
     }
   throw new Changed()
 }
@@ -64,11 +73,15 @@ async function waitForLease({ file }: OpenFile, pauseMs: number, { deadline, sig
 }
 
 /** A closed file is incomplete if its program goes on to append to it. */
-async function confirmComplete(version: OpenFile, { stableMs, signal }: RewriteOptions): Promise<void> {
+async function confirmComplete(
+  version: OpenFile,
+  release: () => void,
+  { stableMs, signal }: RewriteOptions,
+): Promise<void> {
   const { file, entry, stats } = version
   const tail = await tailOf(file, entry.bytes)
   let seenAt = performance.now()
-  releaseLease(file)
+  release()
   for (const until = seenAt + stableMs; seenAt < until; await delay(pollMs, undefined, { signal })) {
     const askedAt = performance.now()
     const { size, mtimeNs } = await file.stat({ bigint: true })
