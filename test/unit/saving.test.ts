@@ -14,6 +14,7 @@ import {
 } from '../../agent/cluster/testing/replica.ts'
 import { drainController } from '../../agent/controllers/drains.ts'
 import { lossesDue } from '../../agent/controllers/node-watch/losses.ts'
+import { freeSlots } from '../../agent/kinds/flow/sweep.ts'
 import { TransferMeter } from '../../agent/node/host/transfer-meter.ts'
 import { ClusterIndex, finish } from '../../agent/scheduler/cluster-index.ts'
 import { planSteps } from '../../agent/scheduler/plan.ts'
@@ -122,6 +123,30 @@ it("starts an array's next task while the last one is saving", () => {
   exit()
   expect(pass(lab).placed).toEqual(['first'])
 })
+
+it.each([
+  ['grid', 'Succeeded', 1],
+  ['random', 'Succeeded', 1],
+  ['random', 'Failed', 0],
+  ['tpe', 'Succeeded', 0],
+] as const)(
+  'a %s sweep whose only trial has %s and is saving can start %i more',
+  (algorithm, state, free) => {
+    const slots = (...ids: string[]) =>
+      freeSlots(
+        lab.state,
+        { algorithm, trials: 5, parallel: 1 } as never,
+        ids.map((name) => ({ ...lab.state.workloads.get(name), child: { name } }) as never),
+      )
+    train({ retries })
+    expect(slots('first')).toBe(0)
+    exit(state)
+    expect(slots('first')).toBe(free)
+    lab.do(submission('next', { gpu: 1 }))
+    lose()
+    expect(slots('first', 'next')).toBe(0)
+  },
+)
 
 it('does not let a distributed job succeed if a rank is lost during its save', () => {
   train({ type: 'distributed-pytorch', owner: 'admin', gpu: 0, replicas: 2 })

@@ -140,7 +140,7 @@ export class FlowService {
     const trials = trialsOf(flow)
     // The sampler numbers the trials by their position, so it must not see gaps.
     const wanted =
-      freeSlots(sweep, trials) > 0 &&
+      freeSlots(state, sweep, trials) > 0 &&
       row.flow.suggestion?.number !== trials.length &&
       !trialsToRepeat(flow).length
     if (suggestion && !isInSpace(sweep, suggestion.parameters))

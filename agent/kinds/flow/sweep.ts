@@ -5,7 +5,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { ChildChange } from './commands.ts'
 import { type ChildRow, hasResult, replacedChildrenOf } from '../../state/flows.ts'
 import { gpusOf } from '../../state/rules/billing.ts'
-import type { ChildOf, Ending } from '../../state/state.ts'
+import type { ChildOf, Ending, State } from '../../state/state.ts'
 import { tasksOf } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { samplerDocument, trialDocument } from './documents.ts'
@@ -29,15 +29,27 @@ export function trialsToRepeat({ state, row, children }: Flow): ChildOf[] {
     .map(([name, parameters]) => ({ name, parameters }))
 }
 
+/** Whether a trial is saving its outputs, and will not run again. A failed or preempted task may be retried. */
+function isOnlySaving(state: State, trial: ChildRow): boolean {
+  const left = isFinal(trial.state) ? [] : tasksOf(state, trial).filter((task) => !isFinal(task.state))
+  return (
+    left.length > 0 &&
+    left.every(({ saving, evict }) => saving && (trial.stop_requested || (saving.succeeded && !evict)))
+  )
+}
+
 /** Returns how many more trials may start now. */
-export function freeSlots(sweep: Sweep, trials: readonly ChildRow[]): number {
+export function freeSlots(state: State, sweep: Sweep, trials: readonly ChildRow[]): number {
   const ended = trials.filter(({ child }) => child.checked)
   if (
     ended.length >= patience &&
     !ended.some((row) => hasResult(sweep, row) || (row.child.pruned && row.child.value !== undefined))
   )
     return 0
-  return Math.min(sweep.trials, ended.length + sweep.parallel) - trials.length
+  // Optuna chooses from the earlier results, which are known only after the save.
+  const saving = usesOptuna(sweep) ? 0 : trials.filter((trial) => isOnlySaving(state, trial)).length
+  // A trial that is lost during its save can run again, beside its successor.
+  return Math.max(0, Math.min(sweep.trials, ended.length + saving + sweep.parallel) - trials.length)
 }
 
 export const sweepDriver = (deps: ServiceDeps): Driver => ({
@@ -93,7 +105,7 @@ function decide(flow: Flow, now: number): Decision {
       reason,
     )
   }
-  const slots = freeSlots(sweep, trials)
+  const slots = freeSlots(flow.state, sweep, trials)
   if (!slots && trials.every(({ child }) => child.checked))
     return finish(endOf(sweep, trials), { code: 'completed', text: message('sweep.complete') })
   const stop = active
