@@ -77,6 +77,9 @@ test('the host check reports a port that another process uses', () => {
   const ours =
     'holder=7 /usr/lib/submarine/bin/node /usr/lib/submarine/lib/submarine.js agent start --data /var/lib/submarine'
   expect(evaluate(port, ours).state).toBe('ok')
+  const portHolder =
+    'holder=1057 sh -c read -r _; exec "$@" submarine-port-holder node /lib/port-holder.js hold'
+  expect(evaluate(port, portHolder).state).toBe('ok')
 })
 
 test('the host check reports whether Docker is missing, stopped or running', () => {

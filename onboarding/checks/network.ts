@@ -17,7 +17,9 @@ export const port: Probe = {
     const [pid = '', ...words] = factsOf(output)('holder').split(' ')
     const line = words.join(' ')
     if (!pid) return { state: 'ok', what: message('port.free') }
-    if (/ agent (start|init|join) /.test(`${line} `)) return { state: 'ok', what: message('port.agent') }
+    // The agent shares its sockets with its port holder, and either may be found first.
+    if (/ agent (start|init|join) |\/port-holder\.js hold /.test(`${line} `))
+      return { state: 'ok', what: message('port.agent') }
     return {
       state: 'failed',
       what: message('port.inUse', { program: line.slice(0, maxCommandLength), pid }),
