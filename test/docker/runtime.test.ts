@@ -62,7 +62,11 @@ describe('containers on a real engine', needs.engine, () => {
 
   /** Creates a runtime as a starting agent does. Runtimes share no state. */
   function newRuntime(of = owner) {
-    const runtime = new DockerRuntime({ engine: new DockerEngine(engine.socket), owner: of, defaultImage: baseImageTag })
+    const runtime = new DockerRuntime({
+      engine: new DockerEngine(engine.socket),
+      owner: of,
+      defaultImage: baseImageTag,
+    })
     runtimes.push(runtime)
     return runtime
   }
