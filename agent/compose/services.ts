@@ -31,6 +31,7 @@ import { OutputLocationService } from '../kinds/storage/outputs.ts'
 import { StorageLogins } from '../kinds/storage/service.ts'
 import { TemplateService } from '../kinds/template/service.ts'
 import { VolumeService } from '../kinds/volume/service.ts'
+import { createDeletion } from './deletion.ts'
 
 export type Services = ReturnType<typeof createServices>
 
@@ -54,10 +55,12 @@ export function createServices(given: ServiceDeps) {
   const sessions = new SessionService(deps, audit)
   const mirror = new MirrorService(deps)
   const hubImports = new HubImports(deps, core, mirror)
+  const resources = <K extends KindName>(kind: K) =>
+    (byKind[kind] ?? new ResourceService(deps, kind)) as ResourceService<K>
   return {
     ...core,
-    resources: <K extends KindName>(kind: K) =>
-      (byKind[kind] ?? new ResourceService(deps, kind)) as ResourceService<K>,
+    ...createDeletion(deps, core, resources),
+    resources,
     computes: specialized.compute,
     datasets: specialized.dataset,
     endpoints: specialized.endpoint,

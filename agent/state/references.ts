@@ -3,7 +3,7 @@ import { resourceId } from '../../contract/kinds/define.ts'
 import type { KindName, SpecOf } from '../../contract/kinds/index.ts'
 import { splitModelRef } from '../../contract/kinds/model.ts'
 import { volumeUses } from '../../contract/kinds/volume.ts'
-import type { Ref, ResourceRow, State, WorkloadRow } from './state.ts'
+import type { Ref, ResourceRow, State, TrashRow, WorkloadRow } from './state.ts'
 import { TableIndex } from './table-index.ts'
 import { datasetsOf, dataUploadsOf } from './datasets.ts'
 
@@ -56,9 +56,18 @@ function projectNumbers({ status }: ResourceRow): number[] {
   return [number, ...aliases]
 }
 
-/** Whether a live workload or a resource refers to something. Archived workloads are not included. */
-export const isReferenced = (state: Pick<State, 'workloads' | 'resources'>, ref: Ref): boolean =>
-  workloadRefs.has(state.workloads, ref) || resourceRefs.has(state.resources, ref)
+/** Indexes the trash by what its entries refer to, by `kind:KIND`, and by `owner:USER`. */
+export const trashRefs = new TableIndex<TrashRow>((row) => [
+  `kind:${row.kind}`,
+  `owner:${row.owner}`,
+  ...row.refs,
+])
+
+/** Whether a live workload, a resource or the trash refers to something. Archived workloads are not included. */
+export const isReferenced = (state: Pick<State, 'workloads' | 'resources' | 'trash'>, ref: Ref): boolean =>
+  workloadRefs.has(state.workloads, ref) ||
+  resourceRefs.has(state.resources, ref) ||
+  trashRefs.has(state.trash, ref)
 
 /** Returns the children of a workload, their children, and so on. Archived workloads are not included. */
 export function descendantsOf(state: Pick<State, 'workloads'>, id: string): WorkloadRow[] {

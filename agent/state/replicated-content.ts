@@ -20,6 +20,7 @@ import type {
   StoredTree,
   TableName,
   TaskRow,
+  TrashRow,
   WorkloadRow,
 } from './state.ts'
 import type { Transaction } from './transaction.ts'
@@ -146,6 +147,23 @@ export const replicatedContent: { readonly [S in Source]: S extends KindName ? R
     recover: (tx, here, lostNodes) =>
       replaceVolumeNodes(tx, (was) => here.holders([was])[0] ?? null, lostNodes, here.holdersOf),
   },
+  trash: {
+    forms: ['tree'],
+    *items(state) {
+      for (const row of state.trash.values()) yield* itemsOfTrash(row)
+    },
+    changeHolders(tx, change) {
+      const row = tx.get('trash', change.id)
+      if (row) tx.put('trash', row.id, { ...row, trees: row.trees.map((tree) => changed(tree, change)) })
+    },
+    recover(tx, here) {
+      for (const row of tx.rows('trash'))
+        tx.put('trash', row.id, {
+          ...row,
+          trees: row.trees.map((tree) => ({ ...tree, holders: here.holdersOf(tree) })),
+        })
+    },
+  },
   upload: {
     forms: ['blob', 'tree'],
     items: uploads,
@@ -226,6 +244,16 @@ export function treesOfResource(row: ResourceRow): StoredTree[] {
   return byKind[row.kind]?.treesOf(row) ?? []
 }
 
+/** Returns the trees that an entry of the trash retains. */
+export const itemsOfTrash = (row: TrashRow): StoredItem[] =>
+  row.trees.map((tree) => ({
+    category: 'trash',
+    source: 'trash',
+    form: 'tree',
+    ...ownedBy(row),
+    ...contentOf(tree),
+  }))
+
 /** Yields the logs, usage streams and outputs of all attempts of a task. */
 export function* itemsOfTask(task: TaskRow, workload?: WorkloadRow): Generator<StoredItem> {
   const { owner = null, spec, build } = workload ?? {}
@@ -251,6 +279,8 @@ function* uploads(state: State): Generator<StoredItem> {
     for (const part of [sha256, ...(state.blobs.get(sha256)?.tree?.blobs ?? [])])
       claims.set(part, { category, owner: row?.owner ?? null, team: row?.team ?? null })
   }
+  for (const row of state.trash.values())
+    for (const ref of row.refs) if (ref.startsWith('blob:')) claim(ref.slice('blob:'.length), 'trash', row)
   for (const row of state.releases.values())
     for (const { sha256 } of manifestOf(row).files) claim(sha256, 'releases')
   for (const { upload, owner } of state.mirrorImports.values()) claim(upload, 'models', { owner, team: null })
@@ -272,7 +302,7 @@ function* uploads(state: State): Generator<StoredItem> {
   }
 }
 
-const ownedBy = ({ id, owner, team }: ResourceRow) => ({ id, owner, team })
+const ownedBy = ({ id, owner, team }: ResourceRow | TrashRow) => ({ id, owner, team })
 
 const contentOf = ({ sha256, stored, bytes, holders }: StoredOutput) => ({
   sha256,

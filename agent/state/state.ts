@@ -26,6 +26,7 @@ import type { ImageRow, EngineImagesRow, ImageJobRow, ImagePolicyRow, RegistryRo
 import type { ServingRuntimeRow } from './rows/serving-runtimes.ts'
 import type { MirrorImportRow, MirrorMissRow } from './rows/mirror.ts'
 import type { ResourceRow } from './rows/resources.ts'
+import type { TrashRow } from './rows/trash.ts'
 import type { PublicAccessRow } from './rows/public-access.ts'
 import type { NotificationSettingsRow } from './rows/notifications.ts'
 
@@ -40,6 +41,7 @@ export type * from './rows/volumes.ts'
 export type * from './rows/endpoints.ts'
 export type * from './rows/flows.ts'
 export type * from './rows/tracking.ts'
+export type * from './rows/trash.ts'
 
 /**
  * The replicated state: live tables of immutable rows. `apply` makes a new State and shares everything unchanged,
@@ -89,6 +91,7 @@ export interface Rows {
   upgrade: UpgradeRow
   tracking: TrackingRow
   trackingBatches: TrackingBatchRow
+  trash: TrashRow
 }
 export type TableName = keyof Rows
 

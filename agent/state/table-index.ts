@@ -21,6 +21,10 @@ export class TableIndex<Row> {
     return ids.flatMap((id) => table.get(id) ?? [])
   }
 
+  count(table: Table<Row>, key: string): number {
+    return this.#entriesOf(table).get(key, none).size
+  }
+
   has(table: Table<Row>, key: string): boolean {
     return this.#entriesOf(table).has(key)
   }

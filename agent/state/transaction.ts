@@ -8,7 +8,7 @@ import {
 } from '../../contract/index.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { message } from '../../contract/messages/cluster.ts'
-import { resourceRefs, workloadRefs } from './references.ts'
+import { resourceRefs, trashRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
 import { updateTotals } from './rules/limits.ts'
 import { updateOutputTotals, updateUploadTotals } from './storage-totals.ts'
@@ -56,6 +56,7 @@ export const tableNames = [
   'eventDays',
   'tracking',
   'trackingBatches',
+  'trash',
 ] as const satisfies readonly TableName[]
 
 export const emptyState: State = Object.fromEntries(
@@ -192,6 +193,7 @@ export class Transaction {
     }
     if (table === 'blobs') updateUploadTotals(before.blobs, this.#state.blobs, key)
     if (table === 'resources') resourceRefs.update(before.resources, this.#state.resources, key)
+    if (table === 'trash') trashRefs.update(before.trash, this.#state.trash, key)
     if (table === 'workloads') {
       updateNominations(before.workloads, this.#state.workloads, key)
       updateTotals(before.workloads, this.#state.workloads, key)

@@ -57,6 +57,7 @@ import { computeRoutes } from './routes/computes.ts'
 import { notificationRoutes } from './routes/notifications.ts'
 import { doctorRoutes } from './routes/doctor.ts'
 import { Replication } from '../cluster/data.ts'
+import { deletionRoutes } from './routes/deletion.ts'
 
 export const routes = {
   'version.get': { method: 'GET', path: '/version', summary: 'Get the agent version and the CA fingerprint', access: 'public', status: 200, reply: Version, problems: [] },
@@ -171,6 +172,7 @@ export const routes = {
   ...notificationRoutes,
   ...dataRoutes,
   ...endpointRoutes,
+  ...deletionRoutes,
   ...upgradeRoutes,
 } as const satisfies Record<string, Route> // prettier-ignore
 

@@ -16,6 +16,7 @@ export const DataCategory = z.enum([
   'images',
   'kernels',
   'releases',
+  'trash',
 ])
 export type DataCategory = z.infer<typeof DataCategory>
 

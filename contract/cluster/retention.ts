@@ -29,7 +29,20 @@ const RuleInput = z.strictObject({
 })
 
 /** A change of the rules. Omitted fields are unchanged, and null removes a limit. */
-export const RetentionInput = z.partialRecord(RetentionKind, RuleInput).meta({ id: 'RetentionInput' })
+export const RetentionInput = z
+  .strictObject({
+    logs: RuleInput,
+    outputs: RuleInput,
+    metrics: RuleInput,
+    run_artifacts: RuleInput,
+    trash: z.strictObject({
+      max_age: seconds(1, 366 * 86_400).describe(
+        'How long work that is deleted from now on can be restored, such as 7d.',
+      ),
+    }),
+  })
+  .partial()
+  .meta({ id: 'RetentionInput' })
 export type RetentionChange = z.output<typeof RetentionInput>
 
 const Rule = z.object({
@@ -37,7 +50,13 @@ const Rule = z.object({
   max_size: z.number().nullable().describe('Bytes.'),
 })
 export const Retention = z
-  .object({ logs: Rule, outputs: Rule, metrics: Rule, run_artifacts: Rule })
+  .object({
+    logs: Rule,
+    outputs: Rule,
+    metrics: Rule,
+    run_artifacts: Rule,
+    trash: z.object({ max_age: z.number().describe('Seconds.') }),
+  })
   .meta({ id: 'Retention' })
 export type Retention = z.infer<typeof Retention>
 

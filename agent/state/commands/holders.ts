@@ -2,7 +2,7 @@ import type { Archived } from '../state.ts'
 
 /** Replaces the holders of a stored item, unless they no longer equal `from`. */
 export interface HolderChange {
-  readonly source: 'task' | 'upload' | 'image' | 'model' | 'volume'
+  readonly source: 'task' | 'upload' | 'image' | 'model' | 'volume' | 'trash'
   readonly id: string
   readonly sha256: string
   /** Set for a stream. */

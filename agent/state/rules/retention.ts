@@ -10,6 +10,7 @@ import { workloadRefs } from '../references.ts'
 import { type State, theCluster, type WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { hasUnsaved } from '../unsaved.ts'
+import { trashSeconds } from './trash.ts'
 
 const fields = { logs: 'log', outputs: 'artifacts', metrics: 'metrics' } as const
 
@@ -25,15 +26,20 @@ export function retentionOf(state: State, change: RetentionChange = {}): Retenti
     outputs: rule('outputs'),
     metrics: rule('metrics'),
     run_artifacts: rule('run_artifacts'),
+    trash: change.trash ?? { max_age: trashSeconds(state) },
   }
 }
 
 export function setRetention(tx: Transaction, { change }: CommandOf<'retention.set'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
-  const { run_artifacts, ...rules } = retentionOf(tx.state, change)
+  const { run_artifacts, trash, ...rules } = retentionOf(tx.state, change)
   // Version 0.2 must get the same row from the changes that it knows.
   const hasRunRule = change.run_artifacts ?? cluster.retention?.run_artifacts
-  tx.put('cluster', theCluster, { ...cluster, retention: { ...rules, ...(hasRunRule && { run_artifacts }) } })
+  tx.put('cluster', theCluster, {
+    ...cluster,
+    ...(change.trash && { trash_seconds: trash.max_age }),
+    retention: { ...rules, ...(hasRunRule && { run_artifacts }) },
+  })
   tx.record('cluster.retention_set', { kind: 'cluster', id: cluster.id }, { who: tx.who })
 }
 

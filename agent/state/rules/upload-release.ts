@@ -9,11 +9,11 @@ import { isFinal } from '../../../contract/index.ts'
 const endOfTime = '9999-12-31T00:00:00.000Z'
 
 /**
- * Returns, by upload, the owners of the workloads, resources and mirror imports that use it, directly or as part of a tree.
+ * Returns, by upload, the owners of the workloads, resources, mirror imports and trash entries that use it, directly or as part of a tree.
  * `archivedCode` adds the code of workloads that are not in `state`.
  */
 export function usersOfUploads(
-  { blobs, workloads, resources, mirrorImports }: State,
+  { blobs, workloads, resources, mirrorImports, trash }: State,
   archivedCode: readonly (readonly [sha256: string, owner: string])[] = [],
 ): Map<string, Set<string>> {
   const users = new Map<string, Set<string>>()
@@ -37,6 +37,8 @@ export function usersOfUploads(
   for (const row of resources.values())
     for (const ref of [row, ...row.past].flatMap(({ refs }) => refs))
       if (ref.startsWith('blob:')) add(ref.slice('blob:'.length), row.owner)
+  for (const { refs, owner } of trash.values())
+    for (const ref of refs) if (ref.startsWith('blob:')) add(ref.slice('blob:'.length), owner)
   return users
 }
 

@@ -1,0 +1,135 @@
+import { hash } from 'node:crypto'
+import { setImmediate } from 'node:timers/promises'
+import {
+  type DeletionKind,
+  type DeletionPlan,
+  type DeletionRequest,
+  maxListed,
+  type PlannedObject,
+} from '../../../contract/data/deletion.ts'
+import { type Actor, invalidField, permits, ProblemError } from '../../../contract/index.ts'
+import { trashSeconds } from '../../state/rules/trash.ts'
+import { userOf } from '../access/actors.ts'
+import type { ServiceDeps } from '../context.ts'
+import { freedSpace } from './freed-space.ts'
+import { checkDependants, type DeletionPlanner, type PlannedDeletion } from './plan.ts'
+
+export type DeletionPlanners = Readonly<Record<DeletionKind, DeletionPlanner>>
+
+/** Plans the deletion of objects of any kind, and applies exactly that plan. */
+export class DeletionService {
+  readonly #deps: ServiceDeps
+  readonly #planners: DeletionPlanners
+
+  constructor(deps: ServiceDeps, planners: DeletionPlanners) {
+    this.#deps = deps
+    this.#planners = planners
+  }
+
+  /**
+   * Every target is checked before the first is deleted. Throws ProblemError `precondition_failed` if the plan differs
+   * from `digest`, and `conflict` if a dependant blocks it. A dry run lists the dependants instead.
+   */
+  async create(actor: Actor, request: DeletionRequest): Promise<DeletionPlan> {
+    const plans = await this.#plan(actor, request)
+    const digest = digestOf(plans)
+    if (request.digest !== undefined && request.digest !== digest)
+      throw new ProblemError(
+        'precondition_failed',
+        'Nothing was deleted, because the plan has changed since it was shown.',
+        {
+          hint: 'Try again to see the new plan.',
+        },
+      )
+    const dependants = plans.flatMap((plan) => plan.dependants)
+    if (!request.dry_run) checkDependants(dependants, request)
+    return {
+      digest,
+      objects: shortened(plans.flatMap((plan) => plan.objects)),
+      dependants: dependants.toSorted((a, b) => Number(b.blocks) - Number(a.blocks)).slice(0, maxListed),
+      freed: await this.#freed(actor, plans),
+      restorable_until: this.#restorableUntil(plans),
+      trash: request.dry_run ? [] : await applyAll(plans),
+    }
+  }
+
+  async #plan(actor: Actor, { targets, force, permanent }: DeletionRequest): Promise<PlannedDeletion[]> {
+    userOf(actor)
+    await this.#deps.cluster.barrier()
+    const plans = new Map<string, PlannedDeletion>()
+    for (const [at, target] of targets.entries()) {
+      // Ignoring these would delete the whole object instead of some of its files.
+      if (target.kind !== 'outputs' && (target.paths ?? target.task ?? target.keep_best) !== undefined)
+        throw invalidField(`/targets/${at}/kind`, 'expected outputs, because paths, task or keep_best is set')
+      const plan = await this.#planners[target.kind](actor, target, { force, permanent })
+      // A name and an ID can mean the same object.
+      plans.set(digestOf([plan]), plan)
+      await setImmediate()
+    }
+    return [...plans.values()]
+  }
+
+  async #freed(actor: Actor, plans: readonly PlannedDeletion[]): Promise<DeletionPlan['freed']> {
+    const released = []
+    for (const plan of plans) released.push(await plan.released())
+    const { quota, disk } = await freedSpace(this.#deps, released)
+    return {
+      quota: [...quota].filter(([, bytes]) => bytes > 0).map(([user, bytes]) => ({ user, bytes })),
+      // Disk space would tell a member whether another user has the same files.
+      disk: permits(actor, 'cluster:admin') ? disk : null,
+    }
+  }
+
+  #restorableUntil(plans: readonly PlannedDeletion[]): string | null {
+    const { cluster, now = Date.now } = this.#deps
+    const seconds = plans
+      .filter(({ objects }) => objects.some(({ action }) => action === 'trash'))
+      .map(({ restorableFor }) => restorableFor ?? trashSeconds(cluster.state()))
+    return seconds.length ? new Date(now() + Math.min(...seconds) * 1000).toISOString() : null
+  }
+}
+
+/** Sizes are left out, because active work changes them all the time. */
+function digestOf(plans: readonly PlannedDeletion[]): string {
+  const parts = plans.map(({ fingerprint, objects, dependants }) => [
+    fingerprint,
+    objects.map((object) => JSON.stringify({ ...object, bytes: 0 })).sort(),
+    dependants.map((dependant) => JSON.stringify(dependant)).sort(),
+  ])
+  return hash('sha256', JSON.stringify(parts))
+}
+
+function shortened(objects: readonly PlannedObject[]): PlannedObject[] {
+  const groups = new Map<string, PlannedObject>()
+  for (const object of objects.slice(maxListed)) {
+    const key = [object.kind, object.owner, object.action].join()
+    const { count = 0, bytes = 0 } = groups.get(key) ?? {}
+    groups.set(key, {
+      ...object,
+      id: null,
+      name: null,
+      count: count + object.count,
+      bytes: bytes + object.bytes,
+    })
+  }
+  return [...objects.slice(0, maxListed), ...groups.values()]
+}
+
+async function applyAll(plans: readonly PlannedDeletion[]): Promise<string[]> {
+  const entries: string[] = []
+  for (const [done, plan] of plans.entries()) {
+    try {
+      entries.push(...(await plan.apply()))
+    } catch (error) {
+      if (!done || !(error instanceof ProblemError)) throw error
+      throw new ProblemError(
+        'conflict',
+        `Only the first ${done} of ${plans.length} targets were deleted. ${error.message}`,
+        {
+          hint: 'Try again with the rest. `submarine trash list` shows what can be restored.',
+        },
+      )
+    }
+  }
+  return entries
+}

@@ -1,0 +1,138 @@
+import {
+  type DeletionKind,
+  type Restored,
+  type RestoreRequest,
+  TrashEntry,
+} from '../../../contract/data/deletion.ts'
+import { type Actor, permits, ProblemError } from '../../../contract/index.ts'
+import { listed } from '../../../contract/messages/format.ts'
+import { system } from '../../state/commands.ts'
+import { trashAccess } from '../../state/rules/trash.ts'
+import { userOf } from '../access/actors.ts'
+import type { ServiceDeps } from '../context.ts'
+import { type Page, pageOf, type PageQuery } from '../paging.ts'
+import type { PlannedDeletion, TrashHandler } from './plan.ts'
+
+export interface TrashSources {
+  readonly handlers: Readonly<Partial<Record<DeletionKind, TrashHandler>>>
+  /** Returns the deleted runs that the actor can restore. They are in the run database, and not in the `trash` table. */
+  readonly deletedRuns: (actor: Actor) => Promise<readonly TrashEntry[]>
+}
+
+/** Lists, restores and purges deleted work. Only its owner, its team's admins and cluster admins can see it. */
+export class TrashService {
+  readonly #deps: ServiceDeps
+  readonly #sources: TrashSources
+
+  constructor(deps: ServiceDeps, sources: TrashSources) {
+    this.#deps = deps
+    this.#sources = sources
+  }
+
+  async list(
+    actor: Actor,
+    { owner, kind, ...page }: PageQuery & { owner?: string | undefined; kind?: DeletionKind | undefined },
+  ): Promise<Page<TrashEntry>> {
+    const entries = (await this.#entries(actor)).filter(
+      (entry) => entry.owner === (owner ?? entry.owner) && entry.kind === (kind ?? entry.kind),
+    )
+    const { applied } = this.#deps.cluster.status()
+    return pageOf(
+      entries,
+      page,
+      'descending',
+      (entry) => `${entry.deleted_at} ${entry.id}`,
+      (entry) => TrashEntry.parse(entry),
+      applied,
+    )
+  }
+
+  /** Throws ProblemError `not_found`, `conflict` for a name of several entries, or `already_exists` if the name is taken. */
+  async restore(actor: Actor, ref: string, request: RestoreRequest): Promise<Restored> {
+    const entry = await this.#find(actor, ref)
+    return this.#handlerOf(entry.kind).restore(actor, entry, request)
+  }
+
+  /** Plans to purge one entry, those of `user:NAME`, or with `user:*` all that the actor can see. */
+  async planPurge(actor: Actor, ref: string): Promise<PlannedDeletion> {
+    const entries = ref.startsWith('user:')
+      ? (await this.#entries(actor)).filter(({ owner }) => ref === 'user:*' || ref === `user:${owner}`)
+      : [await this.#find(actor, ref)]
+    const groups = [...Map.groupBy(entries, ({ kind }) => this.#handlerOf(kind))]
+    return {
+      objects: entries.map(({ kind, id, name, owner, bytes }) => ({
+        kind,
+        id,
+        name,
+        owner,
+        count: 1,
+        bytes,
+        action: 'delete',
+      })),
+      dependants: [],
+      fingerprint: '',
+      async released() {
+        const all = await Promise.all(groups.map(async ([handler, some]) => handler.released(some)))
+        return {
+          items: all.flatMap(({ items }) => items),
+          uploads: all.flatMap(({ uploads = [] }) => uploads),
+        }
+      },
+      async apply() {
+        for (const [handler, some] of groups) await handler.purge(actor, some)
+        return []
+      },
+    }
+  }
+
+  /** Purges the entries that expired before `now` (ms). One that fails does not hold up the others. */
+  async expire(now: number): Promise<void> {
+    const errors: unknown[] = []
+    for (const row of this.#deps.cluster.state().trash.values())
+      if (Date.parse(row.expires_at) <= now)
+        await this.#handlerOf(row.kind)
+          .purge(system, [row])
+          .catch((error: unknown) => errors.push(error))
+    if (errors.length) throw errors[0]
+  }
+
+  async #entries(actor: Actor): Promise<TrashEntry[]> {
+    const { cluster } = this.#deps
+    userOf(actor)
+    await cluster.barrier()
+    const rows = [...cluster.state().trash.values()].filter((row) => permits(actor, ...trashAccess(row)))
+    return [...rows, ...(await this.#sources.deletedRuns(actor))]
+  }
+
+  /** A bare name never means another user's entry. */
+  async #find(actor: Actor, ref: string): Promise<TrashEntry> {
+    const row = this.#deps.cluster.state().trash.get(ref)
+    if (row && permits(actor, ...trashAccess(row))) return row
+    const entries = await this.#entries(actor)
+    const byId = entries.find(
+      ({ id, kind, detail }) => id === ref || (kind === 'experiment' && detail === ref),
+    )
+    const named = entries.filter(({ owner, name }) =>
+      [ref, `${userOf(actor)}/${ref}`].includes(`${owner}/${name}`),
+    )
+    const found = byId ?? named[0]
+    if (!found)
+      throw new ProblemError('not_found', `${ref} is not in the trash.`, {
+        hint: 'Run `submarine trash list` to see what you can restore.',
+      })
+    if (!byId && named.length > 1)
+      throw new ProblemError('conflict', `The trash has ${named.length} entries named ${ref}.`, {
+        hint: `Use an ID: ${listed(
+          named.map(({ id, kind, deleted_at }) => `${id} (${kind}, deleted ${deleted_at})`),
+          5,
+        )}.`,
+      })
+    return found
+  }
+
+  #handlerOf(kind: DeletionKind): TrashHandler<TrashEntry> {
+    const handler = this.#sources.handlers[kind]
+    if (!handler) throw new Error(`The trash has no handler for the kind ${kind}.`)
+    return handler
+  }
+}
