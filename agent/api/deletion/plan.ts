@@ -22,6 +22,8 @@ export interface DeletionOptions {
 /** The stored data that an object gives up once it has also left the trash. */
 export interface ReleasedData {
   readonly items: readonly StoredItem[]
+  /** Trees that are replaced by a tree with only the blobs in `keptBlobs`. */
+  readonly partial?: readonly { readonly item: StoredItem; readonly keptBlobs: ReadonlySet<string> }[]
   /** For each reference to an upload that ends: the upload, and the owner of the object that referred to it. */
   readonly uploads?: readonly { readonly sha256: string; readonly owner: string }[]
 }
