@@ -127,7 +127,7 @@ const usageOf = (state: State, user: string): StorageUsage => ({
 async function largestOf(cluster: Cluster, user: string): Promise<StorageReport['largest']> {
   const largest: StorageReport['largest'] = []
   for await (const { workload, tasks } of allWorkloads(cluster)) {
-    if (workload.owner !== user || workload.kind === 'replica') continue
+    if (workload.owner !== user || workload.kind === 'replica' || workload.trashed) continue
     const { id, name, state, created_at, spec } = workload
     const upload = cluster.state().blobs.get(spec.code?.upload ?? '')
     const code = upload?.tree?.bytes ?? upload?.bytes ?? 0

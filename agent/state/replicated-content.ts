@@ -256,16 +256,16 @@ export const itemsOfTrash = (row: TrashRow): StoredItem[] =>
 
 /** Yields the logs, usage streams and outputs of all attempts of a task. */
 export function* itemsOfTask(task: TaskRow, workload?: WorkloadRow): Generator<StoredItem> {
-  const { owner = null, spec, build } = workload ?? {}
+  const { owner = null, spec, build, trashed } = workload ?? {}
   const team = spec?.team ?? null
   const common = { source: 'task', id: task.id, owner, team, ...(workload && { workload }) } as const
   for (const { attempt, artifacts, ...streams } of [task, ...(task.past ?? [])]) {
     for (const kind of ['log', 'metrics'] as const) {
       const [stream, key] = [streams[kind], { task: task.id, attempt, kind }]
-      const category = kind === 'log' ? 'logs' : 'usage'
+      const category = trashed ? 'trash' : kind === 'log' ? 'logs' : 'usage'
       if (stream) yield { category, form: 'stream', key, ...common, ...contentOf(stream) }
     }
-    const category = build ? 'kernels' : 'outputs'
+    const category = trashed ? 'trash' : build ? 'kernels' : 'outputs'
     for (const tree of [artifacts, artifacts?.previous])
       if (tree)
         yield { category, form: 'tree', isFallback: tree !== artifacts, ...common, ...contentOf(tree) }

@@ -39,7 +39,7 @@ export function checkUnsavedTasks({ tasks, workloads }: State, user: string): vo
       'limit_exceeded',
       `${count} of your tasks have unsaved files, and the limit is ${limits.unsavedTasksPerUser}.`,
       {
-        hint: 'Save or delete them first. See `submarine experiment list --unsaved`.',
+        hint: 'Save or delete them first. See `submarine experiment list --unsaved` and `submarine trash list`.',
       },
     )
 }

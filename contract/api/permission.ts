@@ -47,6 +47,8 @@ export interface AccessTarget {
   readonly workload?: string
   /** If the object has a team, its owner has no special access after leaving that team. */
   readonly belongsToTeam?: boolean
+  /** No actor has access to an object in the trash. */
+  readonly isTrashed?: boolean
 }
 
 /**
@@ -148,6 +150,7 @@ const beforeChange: ReadonlySet<Action> = new Set(['self:read'])
  * check.
  */
 export function permits(actor: Actor, action: Action, target?: AccessTarget): boolean {
+  if (target?.isTrashed) return false
   switch (actor.kind) {
     case 'user':
       return inScope(actor, action) && satisfies(actor, requirementOf(action), target)

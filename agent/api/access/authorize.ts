@@ -16,7 +16,7 @@ import { recall, recallChildren } from '../../cluster/recall.ts'
 import type { ResourceRow, WorkloadRow, State, TaskRow } from '../../state/state.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { isKindName } from '../../../contract/kinds/index.ts'
-import { resourceOf, resourceRefs, resourceTarget } from '../../state/references.ts'
+import { resourceOf, resourceRefs, resourceTarget, trashRefs } from '../../state/references.ts'
 import { sharingOf } from '../../state/visibility.ts'
 import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
@@ -78,6 +78,7 @@ export const workloadTarget = (row: WorkloadRow): AccessTarget => ({
   team: row.spec.team ?? null,
   sharing: sharingOf(row),
   workload: row.id,
+  isTrashed: !!row.trashed,
 })
 
 export const mayRead = (actor: Actor, row: WorkloadRow): boolean =>
@@ -137,7 +138,7 @@ export function targetOf(state: State, { kind, id }: ObjectRef, actor: Actor): A
     return resource && resourceTarget(resource)
   }
   const row = state.workloads.get(id)
-  return row && workloadTarget(row)
+  return row && !row.trashed ? workloadTarget(row) : undefined
 }
 
 /**
@@ -186,7 +187,7 @@ export async function findExperiment(
   const { rows, state } = isFound ? first : await lookUp(cluster, actor, ref)
   const meant = ofOneName(actor, action, rows)
   const [row] = meant
-  if (!row) throw new ProblemError('not_found', `Experiment ${ref} not found.`)
+  if (!row) throw experimentNotFound(state, actor, ref)
   if (!action.endsWith(':read') && isOthersName(actor, ref, row)) throw notOwnExperiment(row)
   if (meant.length > 1) {
     const ids = meant.slice(0, 5).map(({ id }) => id)
@@ -202,6 +203,15 @@ export async function findExperiment(
   if (row.build && ['experiment:exec', 'experiment:share'].includes(action))
     throw new ProblemError('conflict', `${row.id} is a build, which cannot be entered or shared.`)
   return { row, state }
+}
+
+function experimentNotFound({ trash }: State, actor: Actor, ref: string): ProblemError {
+  const [entry] = (actor.kind === 'user' ? trashRefs.find(trash, `owner:${actor.name}`) : [])
+    .filter(({ kind, name, detail }) => kind === 'experiment' && (name === ref || detail === ref))
+    .sort((a, b) => b.deleted_at.localeCompare(a.deleted_at))
+  return new ProblemError('not_found', `Experiment ${ref} not found.`, {
+    ...(entry && { hint: `It is in the trash. To restore it, run \`submarine trash restore ${entry.id}\`.` }),
+  })
 }
 
 /** Whether a name, and not an ID, has led to another user's experiment. That is good enough only for looking at it. */

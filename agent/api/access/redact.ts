@@ -40,7 +40,7 @@ function targetOfEvent(
     case 'task': {
       const row = state.workloads.get(kind === 'task' ? (state.tasks.get(id)?.workload ?? '') : id)
       // The sharing of a deleted workload is unknown, so only admins see its events.
-      return row ? workloadTarget(row) : {}
+      return row && !row.trashed ? workloadTarget(row) : {}
     }
     case 'user':
       return { owner: id }

@@ -35,9 +35,9 @@ export function aboutCertificate(cluster: Cluster): Message[] {
 }
 
 /** The files of a replaced attempt get no warning, because its job went on without them. */
-function aboutUnsaved({ tasks, nodes }: State): Message[] {
+function aboutUnsaved({ tasks, nodes, workloads }: State): Message[] {
   const all = [...tasks.values()]
-    .filter((task) => task.unsaved && isFinal(task.state))
+    .filter((task) => task.unsaved && isFinal(task.state) && !workloads.get(task.workload)?.trashed)
     .flatMap((task) =>
       unsavedOf(task).flatMap((one) => (one.attempt === task.attempt ? { ...one, id: task.workload } : [])),
     )

@@ -221,7 +221,8 @@ export async function withRegistryImages(
 
 export function viewOf(state: State, id: string): Experiment {
   const row = state.workloads.get(id)
-  if (!row) throw new ProblemError('not_found', `Experiment ${id} was created, but has since been deleted.`)
+  if (!row || row.trashed)
+    throw new ProblemError('not_found', `Experiment ${id} was created, but has since been deleted.`)
   return experimentView(state, row)
 }
 

@@ -55,7 +55,8 @@ function packagesOfExperiment(state: State, { owner, source, model }: Request): 
   const origin = readableVersion(state, owner, `${model.id}@${model.version}`)?.source
   const experiment =
     origin && 'experiment' in origin ? state.workloads.get(origin.experiment ?? '') : undefined
-  const [role] = experiment?.owner === owner ? Object.values(experiment.spec.roles) : []
+  const [role] =
+    experiment?.owner === owner && !experiment.trashed ? Object.values(experiment.spec.roles) : []
   if (!role?.image) return undefined
   const kernels = (role.kernels ?? []).filter(({ inactive }) => !inactive)
   if (kernels.some(({ build }) => build !== undefined && !isBuilt(state, build))) return undefined

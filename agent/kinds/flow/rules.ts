@@ -67,6 +67,7 @@ function isKept({ spec: { sweep }, reason }: WorkloadRow, one: ChildRow): boolea
 /** Reopens a pipeline or a sweep. Only a workload without tasks can leave a final state, so no late report can interfere. */
 function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.retry'>): void {
   const row = tx.getOrThrow('workloads', id, 'experiment')
+  if (row.trashed) throw new ProblemError('not_found', `Experiment ${id} not found.`)
   if (!isFlow(row) || (row.state !== 'Failed' && row.state !== 'Stopped'))
     throw new ProblemError('conflict', `Cannot retry ${row.name}: its state is ${row.state}.`, {
       hint: 'Only a failed or stopped pipeline or sweep can be retried. To start again from the beginning, use `submarine experiment rerun`.',

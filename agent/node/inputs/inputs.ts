@@ -158,6 +158,8 @@ export async function patiently<T>(
 
 export async function tasksOf(cluster: RunnerContext['cluster'], id: string): Promise<readonly TaskRow[]> {
   const { workloads, tasks } = cluster.state()
-  const live = workloads.get(id)?.tasks.flatMap((task) => tasks.get(task) ?? [])
-  return live ?? (await cluster.archive?.().find('id', id))?.[0]?.tasks ?? []
+  const live = workloads.get(id)
+  if (live) return live.trashed ? [] : live.tasks.flatMap((task) => tasks.get(task) ?? [])
+  const [archived] = (await cluster.archive?.().find('id', id)) ?? []
+  return archived && !archived.workload.trashed ? archived.tasks : []
 }

@@ -63,7 +63,7 @@ async function predecessorOf({ id, owner, name }: WorkloadRow, { cluster }: Runn
   const candidates = [...live, ...archived].flatMap(({ workload, tasks: [task] }) => {
     const tree = task?.artifacts
     if (workload.owner !== owner || workload.id === id || workload.kind !== 'experiment') return []
-    if (!tree || tree.bytes < minBytes || !workload.finished_at) return []
+    if (!tree || tree.bytes < minBytes || !workload.finished_at || workload.trashed) return []
     const isReachable = tree.holders.some((node) => nodes.has(node) && !nodes.get(node)?.unreachable_since)
     return isReachable
       ? { id: workload.id, tree, name: workload.name, at: Date.parse(workload.finished_at) }

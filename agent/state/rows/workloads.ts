@@ -37,6 +37,11 @@ export interface WorkloadRow extends Versioned {
   readonly reason: StoredReason | null
   /** Exempts it and its descendants from the retention rules. */
   readonly pinned?: boolean
+  /**
+   * The ID of the trash entry that hides it. A pipeline or sweep shares one with its descendants. The row stays in memory
+   * or in the archive, and retains its data. See docs/decisions/0092-experiments-in-the-trash.md.
+   */
+  readonly trashed?: string
   readonly stop_requested: boolean
   /** Its tasks are killed without a grace period. */
   readonly kill_requested?: boolean

@@ -13,7 +13,7 @@ const records = 'h!'
 export const archiveOrder = ({ created_at, id }: Pick<WorkloadRow, 'created_at' | 'id'>): string =>
   `${created_at} ${id}`
 
-/** The indexes of archived experiments. */
+/** The indexes of archived experiments. `name` and `dataset` leave out those in the trash. */
 export type Finder = 'id' | 'name' | 'code' | 'dataset' | 'parent'
 const found = (by: Finder, value: string) => `i!${by}!${safe(value)}!`
 
@@ -27,15 +27,17 @@ export class ArchiveTable {
 
   /** Yields the database rows for a change. An undefined value deletes the row. */
   *rowsOf({ record, kept }: ArchiveChange): Generator<[key: string, value: Buffer | undefined]> {
-    const { id, name, spec, parent, flow } = record.workload
+    const { id, name, spec, parent, flow, trashed } = record.workload
     const order = archiveOrder(record.workload)
     yield [records + order, kept ? encode(record) : undefined]
     const upload = spec.code?.upload
-    const finders = [found('id', id), found('name', name), ...(upload ? [found('code', upload)] : [])]
-    finders.push(...datasetsOf(spec).map((dataset) => found('dataset', dataset)))
+    const finders = [found('id', id), ...(upload ? [found('code', upload)] : [])]
     finders.push(...(flow?.uploads ?? []).map((sha256) => found('code', sha256)))
     if (parent) finders.push(found('parent', parent))
     for (const finder of finders) yield [finder + order, kept ? keyOnly : undefined]
+    // These searches return only the newest matches, so the trash must not crowd out the others.
+    for (const finder of [found('name', name), ...datasetsOf(spec).map((one) => found('dataset', one))])
+      yield [finder + order, kept && !trashed ? keyOnly : undefined]
   }
 
   /** Returns up to `limit` matches, newest first. */

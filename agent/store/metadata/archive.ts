@@ -32,11 +32,11 @@ type Changes = ImmutableMap<string, ArchiveChange>
 
 const matches: Record<Finder, (record: Archived, value: string) => boolean> = {
   id: ({ workload }, value) => workload.id === value,
-  name: ({ workload }, value) => workload.name === value,
+  name: ({ workload }, value) => !workload.trashed && workload.name === value,
   code: ({ workload }, value) =>
     workload.spec.code?.upload === value || !!workload.flow?.uploads.includes(value),
   parent: ({ workload }, value) => workload.parent === value,
-  dataset: ({ workload }, value) => datasetsOf(workload.spec).includes(value),
+  dataset: ({ workload }, value) => !workload.trashed && datasetsOf(workload.spec).includes(value),
 }
 
 /** The archive in LevelDB, combined with changes that have not been written yet. */
