@@ -25,7 +25,14 @@ import {
 import type { Cluster } from '../cluster/cluster.ts'
 import { activeOn, computeOf } from '../state/computes.ts'
 import type { KindTable } from '../state/kind-table.ts'
-import { resourceOf, resourceRefs, resourceTarget, workloadRefs, resourceKey } from '../state/references.ts'
+import {
+  resourceOf,
+  resourceRefs,
+  resourceTarget,
+  trashRefs,
+  workloadRefs,
+  resourceKey,
+} from '../state/references.ts'
 import { idempotencyKeyOf } from '../state/rules/idempotency.ts'
 import { resourceContext } from '../state/sealed.ts'
 import type { Ref, ResourceRow, ResourceVersion, State } from '../state/state.ts'
@@ -35,6 +42,9 @@ import { namesFor } from './access/redact.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 import { mayReadReplicaLogs, withoutLogQuotes } from './access/log-quotes.ts'
+import { applyPlan, type DeletionOptions, type PlannedDeletion, type TrashHandler } from './deletion/plan.ts'
+import { planResourceDeletion, resourceTrash } from './deletion/resources.ts'
+import { trashAccess } from '../state/rules/trash.ts'
 
 export interface WriteOptions {
   /** The `resource_version` from an If-Match header. */
@@ -55,12 +65,14 @@ export interface PutRequest<K extends KindName> {
  * see is reported as `not_found`, exactly like one that does not exist.
  */
 export class ResourceService<K extends KindName> {
+  readonly trash: TrashHandler
   readonly #cluster: Cluster
   readonly #seal: ServiceDeps['seal']
   readonly #kind: K
   readonly #table: KindTable<KindName>
 
   constructor({ cluster, seal, features }: Pick<ServiceDeps, 'cluster' | 'seal' | 'features'>, kind: K) {
+    this.trash = resourceTrash(cluster)
     this.#cluster = cluster
     this.#seal = seal
     this.#kind = kind
@@ -140,9 +152,13 @@ export class ResourceService<K extends KindName> {
     return this.written(actor, id)
   }
 
-  async delete(actor: Actor, ref: string, options: WriteOptions = {}): Promise<void> {
-    const { kind, id } = await this.authorized(actor, ref, 'delete')
-    await this.#cluster.propose({ type: 'resource.delete', kind, id, if_version: options.ifVersion }, actor)
+  async delete(actor: Actor, ref: string, options: DeletionOptions = {}): Promise<void> {
+    await applyPlan(await this.planDeletion(actor, ref, options), options)
+  }
+
+  async planDeletion(actor: Actor, ref: string, options: DeletionOptions): Promise<PlannedDeletion> {
+    const row = await this.authorized(actor, ref, 'delete')
+    return planResourceDeletion(this.#cluster, actor, row, this.#table, options)
   }
 
   /** Returns the spec to store. A kind that must resolve or authorize more overrides this. */
@@ -215,6 +231,18 @@ export async function authorizePut<K extends KindName>(
 export function findResource<K extends KindName>(actor: Actor, state: State, kind: K, ref: string) {
   const row = resourceOf(state, kind, idOf(actor, state, kind, ref))
   if (row && mayKnowResource(actor, row)) return row
+  const deleted = trashRefs
+    .find(state.trash, `kind:${kind}`)
+    .findLast(
+      (entry) =>
+        `${entry.owner}/${entry.name}` === idOf(actor, state, kind, ref) &&
+        permits(actor, ...trashAccess(entry)),
+    )
+  const detail = `${kind.replace(/^./, (first) => first.toUpperCase())} ${ref} not found.`
+  if (deleted)
+    throw new ProblemError('not_found', detail, {
+      hint: `It is in the trash. Restore it with \`submarine trash restore ${deleted.id}\`.`,
+    })
   // A bare name never resolves to another user's resource, because any user could claim that name.
   const others = resourceRefs
     .find(state.resources, `kind:${kind}`)
@@ -227,15 +255,11 @@ export function findResource<K extends KindName>(actor: Actor, state: State, kin
     .filter(({ owner, team }) => state.users.get(owner)?.role === 'admin' || teams.includes(team ?? ''))
     .slice(0, 3)
     .map(({ id }) => id)
-  throw new ProblemError(
-    'not_found',
-    `${kind.replace(/^./, (first) => first.toUpperCase())} ${ref} not found.`,
-    {
-      hint: ids.length
-        ? `For another user's ${kind}, include its owner: ${ids.join(', ')}.`
-        : `Run \`submarine ${commandOfKind(kind)} list\` to see the ${kinds[kind].plural} that you can access.`,
-    },
-  )
+  throw new ProblemError('not_found', detail, {
+    hint: ids.length
+      ? `For another user's ${kind}, include its owner: ${ids.join(', ')}.`
+      : `Run \`submarine ${commandOfKind(kind)} list\` to see the ${kinds[kind].plural} that you can access.`,
+  })
 }
 
 /** Like `findResource`, but for a versioned kind `ref` can end in `@VERSION`. Returns the row as of that version. */

@@ -99,6 +99,10 @@ export function createStorage(deps: ServiceDeps) {
             hint: 'Upgrade all nodes first.',
           },
         )
+      if (change.trash && !supportsLevel(cluster.state(), 3))
+        throw new ProblemError('conflict', 'There is no trash while a node runs an older version.', {
+          hint: 'Upgrade all nodes first.',
+        })
       await cluster.propose({ type: 'retention.set', change }, actor)
       return retentionOf(cluster.state())
     },

@@ -4,16 +4,26 @@ import { type DeletionPlanners, DeletionService } from '../api/deletion/deletion
 import { TrashService } from '../api/deletion/trash.ts'
 import type { CoreServices } from '../api/index.ts'
 import type { ResourceServices } from '../api/resources.ts'
+import { splitModelRef } from '../../contract/kinds/model.ts'
+import { modelVersionTrash } from '../kinds/model/deletion.ts'
+import type { ModelService } from '../kinds/model/service.ts'
 
 /** Connects every kind to the deletion path and to the trash. */
-export function createDeletion(deps: ServiceDeps, core: CoreServices, resources: ResourceServices) {
+export function createDeletion(
+  deps: ServiceDeps,
+  core: CoreServices,
+  resources: ResourceServices,
+  models: ModelService,
+) {
   const trash = new TrashService(deps, {
     handlers: {
+      model_version: modelVersionTrash(deps.cluster),
       ...Object.fromEntries(kindNames.map((kind) => [kind, resources(kind).trash])),
     },
     deletedRuns: async () => [],
   })
   const planners: Partial<DeletionPlanners> = {
+    model_version: (actor, { ref }, options) => models.planDeletion(actor, splitModelRef(ref), options),
     trash: (actor, { ref }) => trash.planPurge(actor, ref),
   }
   for (const kind of kindNames)

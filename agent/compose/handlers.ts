@@ -1,5 +1,6 @@
 import type { Handlers } from '../api/handlers.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
+import { deletionHandlers } from '../http/deletion-handlers.ts'
 import { doctorHandlers } from '../http/doctor-handlers.ts'
 import { gatewayHandlers } from '../http/gateway-handlers.ts'
 import { coreHandlers } from '../http/handlers.ts'
@@ -21,6 +22,7 @@ import type { Services } from './services.ts'
 /** Returns a handler for every route. The compiler reports a route that has none. */
 export const createHandlers = (services: Services, gateway: GatewayListener): Handlers => ({
   ...coreHandlers(services),
+  ...deletionHandlers(services.deletions, services.trash),
   ...doctorHandlers(services),
   ...gatewayHandlers(services, gateway),
   ...resourceHandlers(services.resources),

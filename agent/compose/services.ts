@@ -59,7 +59,7 @@ export function createServices(given: ServiceDeps) {
     (byKind[kind] ?? new ResourceService(deps, kind)) as ResourceService<K>
   return {
     ...core,
-    ...createDeletion(deps, core, resources),
+    ...createDeletion(deps, core, resources, models),
     resources,
     computes: specialized.compute,
     datasets: specialized.dataset,

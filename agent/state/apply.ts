@@ -152,6 +152,8 @@ const rules: Rules<Command> = {
   'clusterKey.rotate': clusterKey.rotate,
   'resource.put': resources.put,
   'resource.delete': resources.remove,
+  'resource.restore': resources.restore,
+  'trash.purge': resources.purge,
   'resource.share': resources.share,
   'tracking.append': tracking.append,
   'tracking.trim': tracking.trim,
@@ -214,11 +216,16 @@ export function apply(state: State, index: number, entry: Entry): Audited {
 }
 
 /** Returns the state as it would be after a command at `now` (ms). Throws the ProblemError that would reject it. */
-export function tried(state: State, command: Command, now: number): State {
+export function tried(
+  state: State,
+  command: Command,
+  now: number,
+  actor: Entry['actor'] = { kind: 'system' },
+): State {
   const applied = apply(state, 1, {
     v: 1,
     at: new Date(now).toISOString(),
-    actor: { kind: 'system' },
+    actor,
     command,
   })
   if ('problem' in applied.outcome) throw applied.outcome.problem

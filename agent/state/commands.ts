@@ -27,7 +27,7 @@ import type { BackupCommand } from './commands/backups.ts'
 import type { TrackingCommand } from './commands/tracking.ts'
 import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
-import type { Idempotency, ResourceCommand } from './commands/resources.ts'
+import type { Idempotency, ResourceCommand, TrashCommand } from './commands/resources.ts'
 import type { UpgradeCommand } from './commands/upgrade.ts'
 import type { Archived, BlobRow, ChildOf, EventRow, FlowOf, StoredOutput, TableName } from './state.ts'
 import type { OutputStorageCommand } from './commands/output-storage.ts'
@@ -118,6 +118,7 @@ export type Command =
   | KerberosCommand
   | IdentityCommand
   | ResourceCommand
+  | TrashCommand
   | KindCommand
   | { type: 'publicAccess.update'; change: Partial<PublicAccessFields> }
   | BackupCommand
@@ -227,6 +228,7 @@ export interface Results {
   'user.sync': { name: string }
   'build.ensure': { id: string }
   'model.register': { version: number }
+  'model.restore_version': { id: string }
   'tracking.append': { index: number }
   /** The problem code of each rejected report, or null if it was accepted. */
   'task.reports': readonly (ProblemCode | null)[]

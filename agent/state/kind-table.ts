@@ -1,11 +1,17 @@
 import type { MetadataInput, ResourceMetadata } from '../../contract/kinds/define.ts'
 import type { InputOf, KindName, ResourceOf, SpecOf } from '../../contract/kinds/index.ts'
-import type { Ref, ResourceRow, ResourceVersion, State } from './state.ts'
+import type { Ref, ResourceRow, ResourceVersion, State, TrashRow } from './state.ts'
 import type { Transaction } from './transaction.ts'
 import type { CommandOf } from './commands.ts'
 
 /** The agent's part of a kind of resource. Every function must be pure. */
 export interface KindTable<K extends KindName> {
+  /** Work moves to the trash. Settings are deleted at once, and so are credentials, even while they are in use. */
+  readonly deletion: 'trash' | 'permanent' | 'credential'
+  /** Returns a resource as it comes back from the trash. `row` has its new ID. Throws ProblemError to refuse. */
+  restored?(tx: Transaction, row: ResourceRow, entry: TrashRow<ResourceRow>): ResourceRow
+  /** Is called when a resource is gone for good, at once or from the trash. */
+  afterPurge?(tx: Transaction, row: ResourceRow): void
   /** Returns the blobs and resources that a spec depends on. They must exist, and are then protected from deletion. */
   refs(spec: SpecOf<K>): readonly Ref[]
   /**

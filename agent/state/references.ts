@@ -26,22 +26,28 @@ export const workloadRefs = new TableIndex<WorkloadRow>(
     if (spec.code?.upload) refs.push(`blob:${spec.code.upload}`)
     if (session) refs.push(isFinal(state) ? 'session:ended' : 'session:active')
     if (isFinal(state)) return refs
-    if (spec.cluster) refs.push('remote:active', `compute:${spec.cluster}`)
-    for (const { experiment } of spec.inputs ?? []) refs.push(`outputs:${experiment}`)
     for (const id of session?.tensorboard ?? []) refs.push(`outputs:${id}`)
-    if (spec.notebook_content) refs.push(`blob:${spec.notebook_content}`)
-    for (const { name } of spec.secrets ?? []) refs.push(`secret:${resourceId(owner, name)}`)
-    for (const { name } of volumeUses(spec)) refs.push(`volume:${owner}/${name}`)
-    for (const { model } of spec.models ?? []) refs.push(`model:${splitModelRef(model).model}`)
-    for (const id of datasetsOf(spec)) refs.push(`dataset:${id}`)
-    for (const sha256 of dataUploadsOf(spec)) refs.push(`blob:${sha256}`)
-    for (const { storage } of spec.storages ?? []) refs.push(`storage:${storage}`)
-    for (const id of buildsOf(spec)) refs.push(`build:${id}`)
-    for (const { environment } of Object.values(spec.roles))
-      if (environment) refs.push(`environment:${environment.replace(/@\d+$/, '')}`)
-    return refs
+    return [...refs, ...refsOfSpec(spec, owner)]
   },
 )
+
+/** Returns what a spec needs while it is pending or running. */
+export function refsOfSpec(spec: WorkloadRow['spec'], owner: string): string[] {
+  const refs: string[] = []
+  if (spec.cluster) refs.push('remote:active', `compute:${spec.cluster}`)
+  for (const { experiment } of spec.inputs ?? []) refs.push(`outputs:${experiment}`)
+  if (spec.notebook_content) refs.push(`blob:${spec.notebook_content}`)
+  for (const { name } of spec.secrets ?? []) refs.push(`secret:${resourceId(owner, name)}`)
+  for (const { name } of volumeUses(spec)) refs.push(`volume:${owner}/${name}`)
+  for (const { model } of spec.models ?? []) refs.push(`model:${splitModelRef(model).model}`)
+  for (const id of datasetsOf(spec)) refs.push(`dataset:${id}`)
+  for (const sha256 of dataUploadsOf(spec)) refs.push(`blob:${sha256}`)
+  for (const { storage } of spec.storages ?? []) refs.push(`storage:${storage}`)
+  for (const id of buildsOf(spec)) refs.push(`build:${id}`)
+  for (const { environment } of Object.values(spec.roles))
+    if (environment) refs.push(`environment:${environment.replace(/@\d+$/, '')}`)
+  return refs
+}
 
 /** Indexes resources by what their retained versions refer to, by `kind:KIND`, and by `owner:USER`. */
 export const resourceRefs = new TableIndex<ResourceRow>((row) => [

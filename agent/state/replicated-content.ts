@@ -24,7 +24,7 @@ import type {
   WorkloadRow,
 } from './state.ts'
 import type { Transaction } from './transaction.ts'
-import { allVolumes, treesOfVolume, volumeOf } from './volumes.ts'
+import { liveVolumes, treesOfVolume, volumeOf } from './volumes.ts'
 
 /** Data that is replicated as a whole. Several items can share blobs, or have the same digest. */
 export type StoredItem = {
@@ -126,7 +126,7 @@ export const replicatedContent: { readonly [S in Source]: S extends KindName ? R
     forms: ['tree'],
     treesOf: treesOfVolume,
     *items(state) {
-      for (const row of allVolumes(state))
+      for (const row of liveVolumes(state))
         for (const tree of treesOfVolume(row)) {
           const item = { ...ownedBy(row), ...contentOf(tree), isFallback: tree === row.status.fallback }
           yield { category: 'volumes', source: 'volume', form: 'tree', ...item }
@@ -157,7 +157,8 @@ export const replicatedContent: { readonly [S in Source]: S extends KindName ? R
       if (row) tx.put('trash', row.id, { ...row, trees: row.trees.map((tree) => changed(tree, change)) })
     },
     recover(tx, here) {
-      for (const row of tx.rows('trash'))
+      // The entry `volume` also recovers deleted volumes.
+      for (const row of tx.rows('trash').filter(({ kind }) => kind !== 'volume'))
         tx.put('trash', row.id, {
           ...row,
           trees: row.trees.map((tree) => ({ ...tree, holders: here.holdersOf(tree) })),

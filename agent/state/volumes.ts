@@ -1,12 +1,13 @@
 import { hash } from 'node:crypto'
 import type { Constraint } from '../../contract/index.ts'
 import { type VolumeUse, volumeUses } from '../../contract/kinds/volume.ts'
-import { resourceOf, resourceRefs } from './references.ts'
+import { resourceOf, resourceRefs, trashRefs } from './references.ts'
 import {
   type ResourceRow,
   type State,
   type StoredTree,
   theCluster,
+  type TrashRow,
   type VolumeStatus,
   type WorkloadRow,
 } from './state.ts'
@@ -14,17 +15,52 @@ import {
 export type VolumeRow = ResourceRow<{ size: number }> & { readonly status: VolumeStatus }
 type Resources = Pick<State, 'resources'>
 
-export const volumeOf = (state: Resources, id: string) =>
-  resourceOf(state, 'volume', id) as VolumeRow | undefined
+type Volumes = Pick<State, 'resources' | 'trash'>
 
-export const allVolumes = (state: Resources) =>
+/** Looks up a volume by `OWNER/NAME`, or a deleted one by the ID of its trash entry. */
+export function volumeOf(state: Volumes, id: string): VolumeRow | undefined {
+  const entry = state.trash.get(id)
+  return entry?.kind === 'volume'
+    ? volumeIn(entry)
+    : (resourceOf(state, 'volume', id) as VolumeRow | undefined)
+}
+
+export const liveVolumes = (state: Resources) =>
   resourceRefs.find(state.resources, 'kind:volume') as VolumeRow[]
+
+/** Includes the volumes in the trash, because their nodes must keep their files and finish their last sync. */
+export const allVolumes = (state: Volumes): VolumeRow[] => [
+  ...liveVolumes(state),
+  ...trashRefs.find(state.trash, 'kind:volume').map(volumeIn),
+]
+
+const deletedVolumes = new WeakMap<TrashRow, VolumeRow>()
+
+/** Returns the volume of a trash entry. It has the ID of the entry, so no workload can mount it. */
+export function volumeIn(entry: TrashRow): VolumeRow {
+  const known = deletedVolumes.get(entry)
+  if (known) return known
+  const row = entry.content as VolumeRow
+  const current = (tree: StoredTree | null) =>
+    tree && { ...tree, holders: (entry.trees.find(({ sha256 }) => sha256 === tree.sha256) ?? tree).holders }
+  const status = {
+    ...row.status,
+    key: volumeKey(row),
+    in_use: false,
+    tree: current(row.status.tree),
+    fallback: current(row.status.fallback),
+    conflicts: row.status.conflicts.map((one) => ({ ...one, tree: current(one.tree) })),
+  }
+  const volume = { ...row, id: entry.id, status }
+  deletedVolumes.set(entry, volume)
+  return volume
+}
 
 export const volumeName = ({ id, owner }: VolumeRow): string => id.slice(owner.length + 1)
 
 /** Returns a file name for a volume. A later volume of the same name gets another one. */
-export const volumeKey = ({ id, created_at }: ResourceRow): string =>
-  `${id.replace('/', '.')}.${hash('sha256', `${id} ${created_at}`).slice(0, 10)}`
+export const volumeKey = ({ id, created_at, status }: VolumeRow): string =>
+  status.key ?? `${id.replace('/', '.')}.${hash('sha256', `${id} ${created_at}`).slice(0, 10)}`
 
 /** Returns the directory of a volume on shared storage, or null if the volume is on a node. */
 export const sharedPathOf = (row: VolumeRow): string | null =>
@@ -44,7 +80,7 @@ export function ownerOfTrash(state: State, directory: string): string | undefine
 }
 
 /** Returns the directory for new shared volumes, and the earlier ones that still hold volumes. */
-export function storageRoots(state: Pick<State, 'cluster' | 'resources'>): string[] {
+export function storageRoots(state: Volumes & Pick<State, 'cluster'>): string[] {
   const roots = [
     state.cluster.get(theCluster)?.volume_path,
     ...allVolumes(state).map(({ status }) => status.shared_root),
@@ -58,7 +94,7 @@ export function volumesOf(
   { owner, spec }: Pick<WorkloadRow, 'owner' | 'spec'>,
 ): (VolumeUse & { row: VolumeRow })[] {
   return volumeUses(spec).flatMap((use) => {
-    const row = volumeOf(state, `${owner}/${use.name}`)
+    const row = resourceOf(state, 'volume', `${owner}/${use.name}`) as VolumeRow | undefined
     return row ? [{ ...use, row }] : []
   })
 }
@@ -98,13 +134,15 @@ export const treesOfVolume = ({ status }: VolumeRow): StoredTree[] =>
 /** Returns the bytes that a volume's files count against its owner's quota. A tree stores holes and hard links in full. */
 export const chargedBytes = ({ bytes, tree }: VolumeStatus): number => Math.max(bytes, tree?.bytes ?? 0)
 
+/** Like `chargedBytes`, with the conflict copies. */
+export const quotaBytesOfVolume = ({ status }: VolumeRow): number =>
+  status.conflicts.reduce((bytes, { tree }) => bytes + (tree?.bytes ?? 0), chargedBytes(status))
+
 /** Returns the bytes of a user's volumes, including conflict copies. */
 export function volumeBytesOf({ resources }: Resources, owner: string): number {
   let sum = 0
   for (const row of resourceRefs.find(resources, `owner:${owner}`)) {
-    if (row.kind !== 'volume') continue
-    const { status } = row as VolumeRow
-    sum += status.conflicts.reduce((bytes, { tree }) => bytes + (tree?.bytes ?? 0), chargedBytes(status))
+    if (row.kind === 'volume') sum += quotaBytesOfVolume(row as VolumeRow)
   }
   return sum
 }

@@ -168,6 +168,9 @@ export const eventCodes = {
   'task.adopted': { subject: 'task', meaning: 'Another node took over the supervision of a task on a compute cluster.' },
   'task.unsaved': { subject: 'task', meaning: 'Unsaved files of an attempt were found on its node, saved or deleted.' },
   'task.lost': { subject: 'task', meaning: 'The attempt was lost with its node.' },
+
+  'trash.restored': { subject: 'trash', meaning: 'Deleted work was restored.' },
+  'trash.purged': { subject: 'trash', meaning: 'Deleted work left the trash for good, because it expired or the trash was emptied.' },
 } as const satisfies Record<string, EventType> // prettier-ignore
 
 /** The events that every kind of resource has, such as `secret.created`. */

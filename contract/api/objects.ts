@@ -265,6 +265,7 @@ export const Task = z
           'device_lost',
           'reserved',
           'peer_failed',
+          'dependency_deleted',
           'completed',
         ]),
         reason: Reason,
@@ -419,6 +420,7 @@ export const Event = z
       kind: z.enum([
         ...workloadKinds,
         'task',
+        'trash',
         'node',
         'cluster',
         'user',

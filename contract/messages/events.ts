@@ -119,6 +119,18 @@ export const events = templates({
     ({ who, kind, id }: Resource) => `${who} deleted ${noun(kind)} ${id}`,
     ({ who, kind, id }) => `${who} 删除了${wordZh(kind)} ${id}`,
   ],
+  'trash.restored': [
+    ({ who, kind, id }: Resource) => `${who} restored ${noun(kind)} ${id} from the trash`,
+    ({ who, kind, id }) => `${who} 从回收站恢复了${wordZh(kind)} ${id}`,
+  ],
+  'trash.purged': [
+    ({ who, kind, id }: Resource) => `${who} permanently deleted ${noun(kind)} ${id} from the trash`,
+    ({ who, kind, id }) => `${who} 从回收站永久删除了${wordZh(kind)} ${id}`,
+  ],
+  'end.dependency_deleted': [
+    ({ who, kind, id }: Resource) => `It needs the ${noun(kind)} ${id}, which ${who} has deleted.`,
+    ({ who, kind, id }) => `所需的${wordZh(kind)} ${id} 已被 ${who} 删除。`,
+  ],
   'resource.added': [
     ({ who, kind, id }: Resource) => `${who} added ${noun(kind)} ${id}`,
     ({ who, kind, id }) => `${who} 添加了${wordZh(kind)} ${id}`,

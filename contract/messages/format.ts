@@ -33,7 +33,8 @@ export const durationZh = (seconds: number): string => formatDuration(seconds).r
 export const wordZh = lookup({
   secret: '机密', environment: '环境', volume: '存储卷', user: '用户', team: '团队', queue: '队列', node: '节点', image: '镜像',
   registry: '镜像仓库', reservation: '预留', identity_provider: '身份提供方', cluster: '集群', runtime: '运行时',
-  model: '模型', endpoint: '端点', compute: '计算集群',
+  model: '模型', endpoint: '端点', compute: '计算集群', dataset: '数据集', project: '项目', storage: '存储', experiment: '实验',
+  outputs: '输出文件', model_version: '模型版本',
   admin: '管理员', member: '成员', viewer: '只读用户', low: '低', normal: '普通', high: '高',
   role: '角色', uid: 'UID', groups: '组', display_name: '显示名称', email: '邮箱', description: '描述', tags: '标签',
 }) // prettier-ignore

@@ -46,6 +46,7 @@ function targetOfEvent(
       return { owner: id }
     case 'team':
       return ofTeam(id)
+    case 'trash':
     case 'token':
       return by.startsWith('user:') ? { owner: by.slice('user:'.length) } : {}
     case 'quota':

@@ -9,10 +9,9 @@ import {
 } from '../../../contract/data/deletion.ts'
 import { type Actor, invalidField, permits, ProblemError } from '../../../contract/index.ts'
 import { trashSeconds } from '../../state/rules/trash.ts'
-import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { freedSpace } from './freed-space.ts'
-import { checkDependants, type DeletionPlanner, type PlannedDeletion } from './plan.ts'
+import { checkDependants, checkIsUser, type DeletionPlanner, type PlannedDeletion } from './plan.ts'
 
 export type DeletionPlanners = Readonly<Record<DeletionKind, DeletionPlanner>>
 
@@ -54,7 +53,7 @@ export class DeletionService {
   }
 
   async #plan(actor: Actor, { targets, force, permanent }: DeletionRequest): Promise<PlannedDeletion[]> {
-    userOf(actor)
+    checkIsUser(actor)
     await this.#deps.cluster.barrier()
     const plans = new Map<string, PlannedDeletion>()
     for (const [at, target] of targets.entries()) {

@@ -11,6 +11,7 @@ import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { listed } from '../../../contract/messages/format.ts'
 import type { StoredItem } from '../../state/replicated-content.ts'
 import type { TrashRow } from '../../state/state.ts'
+import { authorize } from '../access/authorize.ts'
 
 export interface DeletionOptions {
   readonly force?: boolean
@@ -84,4 +85,9 @@ function reasonOf({ reason, kind, name, owner }: Dependant): string {
   return { uses: `it is in use by ${what}`, pinned: `${what} is pinned`, active: `${what} is still active` }[
     reason
   ]
+}
+
+/** Throws ProblemError `forbidden` for tasks, and for users who must first change their password. */
+export function checkIsUser(actor: Actor): void {
+  if (actor.kind !== 'user' || actor.must_change) authorize(actor, 'experiment:delete')
 }

@@ -11,7 +11,7 @@ import { trashAccess } from '../../state/rules/trash.ts'
 import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
-import type { PlannedDeletion, TrashHandler } from './plan.ts'
+import { checkIsUser, type PlannedDeletion, type TrashHandler } from './plan.ts'
 
 export interface TrashSources {
   readonly handlers: Readonly<Partial<Record<DeletionKind, TrashHandler>>>
@@ -98,7 +98,7 @@ export class TrashService {
 
   async #entries(actor: Actor): Promise<TrashEntry[]> {
     const { cluster } = this.#deps
-    userOf(actor)
+    checkIsUser(actor)
     await cluster.barrier()
     const rows = [...cluster.state().trash.values()].filter((row) => permits(actor, ...trashAccess(row)))
     return [...rows, ...(await this.#sources.deletedRuns(actor))]

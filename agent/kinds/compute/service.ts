@@ -4,13 +4,14 @@ import { bearerTokenOf, userOf } from '../../api/access/actors.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { PolledJobs } from '../../api/polled-jobs.ts'
-import { type PutRequest, ResourceService, type WriteOptions, findResource } from '../../api/resources.ts'
+import { type PutRequest, ResourceService, findResource } from '../../api/resources.ts'
 import { within } from '../../node/host/deadline.ts'
 import { orphansAmong } from '../../node/runtimes/remote/jobs.ts'
 import { computeName, type ComputeRow, isLocal } from '../../state/computes.ts'
 import type { Finding } from '../../submitters/interface.ts'
 import { credentialsOf } from '../../submitters/processes.ts'
 import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
+import type { DeletionOptions, PlannedDeletion } from '../../api/deletion/plan.ts'
 
 export class ComputeService extends ResourceService<'compute'> {
   readonly #deps: ServiceDeps
@@ -44,13 +45,18 @@ export class ComputeService extends ResourceService<'compute'> {
   }
 
   /** Also deletes what is left of ended jobs. An engine that no longer responds does not prevent the deletion. */
-  override async delete(actor: Actor, ref: string, options?: WriteOptions): Promise<void> {
+  override async planDeletion(actor: Actor, ref: string, options: DeletionOptions): Promise<PlannedDeletion> {
     const row = (await this.authorized(actor, ref, 'delete')) as ComputeRow
     const { cluster, open, submitters } = this.#deps
-    const credentials = await credentialsOf(row, open, bearerTokenOf(actor)).catch(() => ({}))
-    await super.delete(actor, row.id, options)
-    const sweep = submitters.sweep(row.spec, credentials, (jobs) => orphansAmong(jobs, cluster))
-    await within(15_000, sweep, row.id).catch(() => undefined)
+    const plan = await super.planDeletion(actor, row.id, options)
+    async function apply() {
+      const credentials = await credentialsOf(row, open, bearerTokenOf(actor)).catch(() => ({}))
+      await plan.apply()
+      const sweep = submitters.sweep(row.spec, credentials, (jobs) => orphansAmong(jobs, cluster))
+      await within(15_000, sweep, row.id).catch(() => undefined)
+      return []
+    }
+    return { ...plan, apply }
   }
 
   async getDefault(actor: Actor): Promise<ComputeDefault> {

@@ -9,6 +9,7 @@ import { allEndpoints, mainRevision } from '../../state/endpoints.ts'
 const locationKeys = ['context', 'namespace', 'url', 'webhdfs', 'user', 'principal']
 
 export const computeTable: KindTable<'compute'> = {
+  deletion: 'permanent',
   refs: () => [],
   afterPut({ state }, row) {
     const name = computeName(row)

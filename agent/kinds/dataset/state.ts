@@ -2,6 +2,7 @@ import { cacheKeyOf, hasCached } from '../../state/datasets.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 
 export const datasetTable: KindTable<'dataset'> = {
+  deletion: 'trash',
   // The storage is not a reference, or any user could keep its owner from deleting it.
   refs: ({ upload }) => (upload ? [`blob:${upload}`] : []),
   status: {

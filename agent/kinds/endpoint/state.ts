@@ -20,6 +20,7 @@ import type { EndpointStatus, Revision, State } from '../../state/state.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 
 export const endpointTable: KindTable<'endpoint'> = {
+  deletion: 'permanent',
   refs: ({ code }) => (code ? [`blob:${code.upload}`] : []),
   afterPut: (tx, row, release) => deploy(tx, row as EndpointRow, release as Release),
   work: {

@@ -10,6 +10,7 @@ export const programs = [
 ] as const
 
 export const environmentTable: KindTable<'environment'> = {
+  deletion: 'permanent',
   // Images are not references: a node pulls or fetches them by name when a task starts.
   refs: ({ packages }) => (packages ? [`blob:${packages}`] : []),
 

@@ -16,7 +16,17 @@ export type ModelCommand =
       idempotency?: Idempotency | undefined
     }
   | { type: 'model.edit_version'; id: string; version: number; patch: ModelVersionPatch }
-  | { type: 'model.delete_version'; id: string; version: number; with_aliases?: boolean }
+  /** `force` and `trash` need level 3. */
+  | {
+      type: 'model.delete_version'
+      id: string
+      version: number
+      with_aliases?: boolean
+      force?: boolean
+      trash?: boolean
+    }
+  /** If the version's model is gone, it is created again as `id`. */
+  | { type: 'model.restore_version'; id: string; entry: string }
   /** `to` is the new ID, with the same owner. */
   | { type: 'model.rename'; id: string; to: string; title?: string | undefined }
   /** A version of null removes the alias. */

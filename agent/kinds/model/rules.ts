@@ -10,21 +10,27 @@ import {
   type ModelRow,
   modelsOwnedBy,
   type ModelStatus,
+  selectVersion,
   type StoredVersion,
 } from '../../state/models.ts'
-import { resourceKey, resourceTarget } from '../../state/references.ts'
+import { resourceKey, resourceTarget, trashRefs } from '../../state/references.ts'
 import type { State } from '../../state/state.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import { replayOf } from '../../state/rules/idempotency.ts'
-import { put, remove } from '../../state/rules/resources.ts'
+import { put, putBack, remove } from '../../state/rules/resources.ts'
 import { recheckAccess } from '../../state/rules/sharing.ts'
 import { checkAddedStorage, checkTeamStorage } from '../../state/rules/storage.ts'
+import { trashEntryOf } from '../../state/resource-content.ts'
+import { settleDependants } from '../../state/rules/dependants.ts'
+import { putInTrash, takeFromTrash, withCurrentHolders } from '../../state/rules/trash.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 export const modelRules: Rules<ModelCommand> = {
   'model.register': register,
   'model.edit_version': editVersion,
   'model.delete_version': deleteVersion,
+  'model.restore_version': restoreVersion,
   'model.alias': alias,
   'model.rename': rename,
 }
@@ -77,10 +83,7 @@ function addVersion(
   { content, fields, outputs }: CommandOf<'model.register'>,
 ): void {
   const { versions, last_version } = row.status
-  if (versions.length >= limits.modelVersions)
-    throw new ProblemError('limit_exceeded', `A model can have at most ${limits.modelVersions} versions.`, {
-      hint: `Delete some with \`submarine model delete ${row.id}@VERSION\`.`,
-    })
+  checkVersionCount(row)
   const task = outputs && tx.get('tasks', outputs.task)
   const saved = task && withFiles(task).artifacts
   if (outputs && saved?.sha256 !== outputs.sha256 && saved?.previous?.sha256 !== outputs.sha256)
@@ -95,6 +98,13 @@ function addVersion(
   checkAddedStorage(before, tx.state, row.owner)
   checkTeamStorage(before, row.team)
   tx.record('model.version_added', subjectOf(row), about(tx, row, version))
+}
+
+function checkVersionCount(row: ModelRow): void {
+  if (row.status.versions.length >= limits.modelVersions)
+    throw new ProblemError('limit_exceeded', `A model can have at most ${limits.modelVersions} versions.`, {
+      hint: `Delete some with \`submarine model delete ${row.id}@VERSION\`.`,
+    })
 }
 
 function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'model.edit_version'>): void {
@@ -114,8 +124,8 @@ function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'model.e
 
 function deleteVersion(
   tx: Transaction,
-  { id, version, with_aliases }: CommandOf<'model.delete_version'>,
-): void {
+  { id, version, with_aliases, force, trash }: CommandOf<'model.delete_version'>,
+): { trash: string[] } {
   const row = writable(tx, id, 'model:delete')
   const deleted = existing(row, version)
   const [name] = aliasesOf(row, version).sort()
@@ -123,10 +133,66 @@ function deleteVersion(
     throw new ProblemError('conflict', `Version ${version} of model ${id} has the alias ${name}.`, {
       hint: `Move the alias, or remove it with \`submarine model alias ${id} ${name} --remove\`.`,
     })
-  checkUnused(tx, row, version)
+  if (supportsLevel(tx.state, 3)) settleDependants(tx, row, force, version)
+  else checkUnused(tx, row, version)
   const aliases = Object.fromEntries(Object.entries(row.status.aliases).filter(([, to]) => to !== version))
   save(tx, row, { aliases, versions: row.status.versions.filter((one) => one !== deleted) })
   tx.record('model.version_deleted', subjectOf(row), about(tx, row, version))
+  if (!trash) return { trash: [] }
+  const entry = trashEntryOf(tx.state, onlyVersion(row, deleted))
+  return { trash: [putInTrash(tx, { ...entry, kind: 'model_version', name: `${entry.name}@${version}` })] }
+}
+
+/** Returns a model with one of its versions. The shares are left out, because they may be revoked before a restore. */
+function onlyVersion(row: ModelRow, one: StoredVersion): ModelRow {
+  const aliases = Object.fromEntries(aliasesOf(row, one.version).map((name) => [name, one.version]))
+  const status = { ...row.status, aliases, versions: [one] }
+  return {
+    ...row,
+    spec: { ...row.spec, card: '', tags: {} },
+    sharing: { visibility: 'private', shares: [] },
+    status,
+  }
+}
+
+/** The version gets back the aliases that no other version has taken. Returns the ID of its model. */
+function restoreVersion(
+  tx: Transaction,
+  { id, entry: entryId }: CommandOf<'model.restore_version'>,
+): { id: string } {
+  const entry = takeFromTrash<ModelRow>(tx, entryId, 'restored')
+  const { created_at, status } = entry.content
+  const isSame = (row: ModelRow) => row.id === entry.content.id && row.created_at === created_at
+  const deleted = trashRefs
+    .find(tx.state.trash, 'kind:model')
+    .find(({ content }) => isSame(content as ModelRow))
+  if (deleted)
+    throw new ProblemError(
+      'conflict',
+      `Cannot restore ${entry.name}, because its model is in the trash too.`,
+      {
+        hint: `First run \`submarine trash restore ${deleted.id}\`.`,
+      },
+    )
+  // A model that was renamed is recognized by the time of its creation.
+  const model = [modelOf(tx.state, id), ...modelsOwnedBy(tx.state, entry.owner)].find(
+    (row) =>
+      row?.created_at === created_at &&
+      !status.versions.some(({ version }) => selectVersion(row, String(version))),
+  )
+  if (!model) {
+    putBack(tx, entry, id)
+    return { id }
+  }
+  const row = writable(tx, model.id)
+  checkVersionCount(row)
+  const restored = status.versions.map((one) => ({ ...one, tree: withCurrentHolders(entry, one.tree) }))
+  save(tx, row, {
+    versions: [...row.status.versions, ...restored].sort((a, b) => a.version - b.version),
+    aliases: { ...status.aliases, ...row.status.aliases },
+    last_version: Math.max(status.last_version, row.status.last_version),
+  })
+  return { id: row.id }
 }
 
 function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.alias'>): void {

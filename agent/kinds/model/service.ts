@@ -43,6 +43,8 @@ import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
 import { addVersion, contentOf } from './register.ts'
 import { existing } from './state.ts'
+import { applyPlan, type PlannedDeletion } from '../../api/deletion/plan.ts'
+import { planVersionDeletion, type VersionDeletionOptions } from './deletion.ts'
 
 /** `model` is `NAME` or `OWNER/NAME`, and `version` is a number, an alias or `latest`. */
 type VersionRef = ReturnType<typeof splitModelRef>
@@ -144,10 +146,17 @@ export class ModelService {
     return this.#written(actor, row.id, version)
   }
 
-  async delete(actor: Actor, ref: VersionRef): Promise<void> {
+  async delete(actor: Actor, ref: VersionRef, options: VersionDeletionOptions = {}): Promise<void> {
+    await applyPlan(await this.planDeletion(actor, ref, options), options)
+  }
+
+  async planDeletion(
+    actor: Actor,
+    ref: VersionRef,
+    options: VersionDeletionOptions,
+  ): Promise<PlannedDeletion> {
     const row = await findModel(this.#deps.cluster, actor, ref.model, 'delete')
-    const { version } = existing(row, ref.version)
-    await this.#deps.cluster.propose({ type: 'model.delete_version', id: row.id, version }, actor)
+    return planVersionDeletion(this.#deps.cluster, actor, row, existing(row, ref.version), options)
   }
 
   async setAlias(actor: Actor, model: string, alias: string, version: number): Promise<ModelVersion> {

@@ -12,11 +12,22 @@ import { resourceKey, workloadRefs } from '../../state/references.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import type { Transaction } from '../../state/transaction.ts'
 import type { KindTable } from '../../state/kind-table.ts'
+import { withCurrentHolders } from '../../state/rules/trash.ts'
 
 export const modelTable: KindTable<'model'> = {
+  deletion: 'trash',
   refs: () => [],
   fromInput: (input, before) => ({ spec: { ...before, ...input } }),
-  checkDelete: (tx, row) => checkUnused(tx, row),
+  checkDelete(tx, row, { force }) {
+    if (!force) checkUnused(tx, row)
+  },
+  restored(_, row, entry) {
+    const { spec, status } = row as ModelRow
+    const { title: __, ...untitled } = spec
+    const versions = status.versions.map((one) => ({ ...one, tree: withCurrentHolders(entry, one.tree) }))
+    // MLflow's clients find a model by its title, which must not mean two models.
+    return { ...row, spec: row.id === entry.content.id ? spec : untitled, status: { ...status, versions } }
+  },
   status: {
     initial: (): ModelStatus => ({ versions: [], aliases: {}, last_version: 0 }),
     view(_, row) {

@@ -7,6 +7,7 @@ import { volumesOf } from '../../state/volumes.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 
 export const notebookTable: KindTable<'notebook'> = {
+  deletion: 'trash',
   refs: ({ content }) => (content ? [`blob:${content}`] : []),
 
   /** Autosave would soon push out yesterday's work, so the older half is thinned where its versions are closest in time. */
@@ -19,6 +20,15 @@ export const notebookTable: KindTable<'notebook'> = {
       older.reduce((best, at) => (gap(at) < gap(best) ? at : best)),
       1,
     )
+  },
+
+  /** A session may have saved another notebook at the same path since. */
+  restored({ state }, row) {
+    const { workspace, path } = (row as NotebookRow).status
+    const isTaken = (resourceRefs.find(state.resources, `owner:${row.owner}`) as NotebookRow[]).some(
+      ({ kind, status }) => kind === 'notebook' && status.workspace === workspace && status.path === path,
+    )
+    return isTaken ? { ...row, status: { workspace: null, path: null } } : row
   },
 
   status: {

@@ -7,6 +7,7 @@ import type { KindTable } from '../../state/kind-table.ts'
 import { type State, theCluster } from '../../state/state.ts'
 
 export const notificationTable: KindTable<'notification'> = {
+  deletion: 'credential',
   refs: () => [],
   // The limit is lower than that of other kinds, because each event writes all of a user's notifications.
   afterPut(tx, { owner }) {

@@ -4,6 +4,7 @@ import type { KindTable } from '../../state/kind-table.ts'
 import { mayHaveNewRuns } from '../../state/rules/tracking.ts'
 
 export const projectTable: KindTable<'project'> = {
+  deletion: 'trash',
   refs: () => [],
   fromInput: (input, before) => ({ spec: { ...before, ...input } }),
   // Another user could otherwise redirect the owner's runs from a private project to the shared one.

@@ -31,6 +31,7 @@ function pause(tx: Transaction, row: ResourceRow): void {
 }
 
 export const scheduleTable: KindTable<'schedule'> = {
+  deletion: 'permanent',
   refs: ({ experiment }) => uploadsIn(experiment).map((sha256) => `blob:${sha256}` as const),
   afterPut: update,
   work: { isActive: (row) => statusOf(row).next_run !== null, stop: pause },

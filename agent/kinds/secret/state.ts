@@ -3,6 +3,7 @@ import type { KindTable } from '../../state/kind-table.ts'
 
 /** The value is sealed in base64. Fields that an update omits stay as they were. */
 export const secretTable: KindTable<'secret'> = {
+  deletion: 'credential',
   refs: () => [],
   fromInput(input, before) {
     const value = bytesOf(input)

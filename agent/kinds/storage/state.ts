@@ -12,6 +12,7 @@ const appliesTo = {
 }
 
 export const storageTable: KindTable<'storage'> = {
+  deletion: 'permanent',
   refs: () => [],
   fromInput(input) {
     const spec = { ...input, url: input.url.replace(/^postgresql:/, 'postgres:').replace(/(?<=\w)\/$/, '') }

@@ -7,6 +7,7 @@ import { builtinOwner } from '../../../contract/kinds/template.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 
 export const templateTable: KindTable<'template'> = {
+  deletion: 'permanent',
   refs: ({ experiment }) => uploadsIn(experiment).map((sha256) => `blob:${sha256}` as const),
   // Every version is in the memory of every agent.
   retain: (past) => past.slice(0, 4),

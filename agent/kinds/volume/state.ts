@@ -5,26 +5,29 @@ import { reasonView } from '../../../contract/messages/cluster.ts'
 import { resourceKey, workloadRefs } from '../../state/references.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { type State, theCluster, type VolumeStatus } from '../../state/state.ts'
-import { isDirty, needsNode, sharedPathOf, type VolumeRow } from '../../state/volumes.ts'
+import { isDirty, needsNode, sharedPathOf, volumeIn, type VolumeRow } from '../../state/volumes.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 import { replicaCount } from '../../state/replication.ts'
 
 export const volumeTable: KindTable<'volume'> = {
+  deletion: 'trash',
   refs: () => [],
   fromInput: ({ size }, before) => ({ spec: { size: size ?? before?.size ?? defaultVolumeBytes } }),
 
-  checkDelete(tx, row) {
+  restored: (_, row, entry) => ({ ...row, status: volumeIn(entry).status }),
+
+  checkDelete(tx, row, { force }) {
     const users = workloadRefs.find(tx.state.workloads, resourceKey(row))
-    if (users.length)
+    if (users.length && !force)
       throw new ProblemError('conflict', `Volume ${row.id} is in use by ${users[0]?.id}.`, {
         hint: 'Stop the experiments that mount it first.',
       })
   },
 
   /** Nodes clean their own disks. On shared storage they delete only what is listed, because other data may be there. */
-  checkChange(tx, row, after) {
+  afterPurge(tx, row) {
     const directory = sharedPathOf(row as VolumeRow)
-    if (after || directory === null || (row as VolumeRow).status.generation === 0) return
+    if (directory === null || (row as VolumeRow).status.generation === 0) return
     const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
     tx.put('cluster', theCluster, {
       ...cluster,

@@ -33,4 +33,14 @@ export type ResourceCommand =
       type: 'resource.delete'
       /** For a project: the log index up to which the owners of its runs were checked. Needs level 3. */
       runs_checked?: number
+      /** The resource's `updated_at` when the deletion was planned. Like the next fields, it needs level 3. */
+      planned_at?: string
+      force?: boolean
+      trash?: boolean
+      trash_seconds?: number
     })
+  /** `id` is the resource's ID from now on. */
+  | (Target & { type: 'resource.restore'; entry: string })
+
+/** Removes entries of any kind from the trash. Those that have left it already are skipped. */
+export type TrashCommand = { type: 'trash.purge'; ids: readonly string[] }

@@ -35,6 +35,8 @@ export interface ClusterRow extends Versioned {
   /** The most bytes per second that a node moves for syncs and repairs. */
   readonly background_rate?: number | null
   readonly retention?: Partial<Retention>
+  /** How long deleted work can be restored. */
+  readonly trash_seconds?: number
   /** As last measured by the leader. Empty unless a team has a storage quota. */
   readonly team_storage?: readonly (readonly [team: string, bytes: number])[]
   /** The directory, shared by all nodes, in which new volumes are stored. */

@@ -5,6 +5,8 @@ import type { StoredTree } from './workloads.ts'
 export interface VolumeStatus {
   /** The directory that all nodes share, if the volume is below it. Such a volume has no node and no tree. */
   readonly shared_root: string | null
+  /** The file name of a volume that no longer has its first ID. */
+  readonly key?: string
   readonly node: string | null
   /** Increases whenever the volume gets another node. Reports about an earlier generation are refused. */
   readonly generation: number

@@ -227,7 +227,15 @@ export interface UnsavedFiles extends FileTotals {
 
 export interface Eviction {
   readonly cause:
-    'preempted' | 'drained' | 'retry' | 'idle' | 'device_lost' | 'reserved' | 'peer_failed' | 'completed'
+    | 'preempted'
+    | 'drained'
+    | 'retry'
+    | 'idle'
+    | 'device_lost'
+    | 'reserved'
+    | 'peer_failed'
+    | 'completed'
+    | 'dependency_deleted'
   readonly reason: StoredReason
   /** From SIGTERM to SIGKILL. */
   readonly grace_seconds: number

@@ -19,6 +19,7 @@ const notRetried = new Set([
   'disk_exceeded',
   'volume_full',
   'outputs_lost',
+  'dependency_deleted',
 ])
 
 /** The node stopped the task so that it can run again. This does not use a retry. */

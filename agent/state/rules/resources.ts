@@ -1,12 +1,12 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { resourcesPerUser, versionsRetained } from '../../../contract/kinds/define.ts'
-import { commandOfKind, kinds } from '../../../contract/kinds/index.ts'
+import { commandOfKind, isKindName, type KindName, kinds } from '../../../contract/kinds/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { tableOf } from '../../kinds/index.ts'
 import type { CommandOf } from '../commands.ts'
 import type { ResourceCommand } from '../commands/resources.ts'
 import { resourceKey, resourceRefs, resourceTarget } from '../references.ts'
-import type { Ref, ResourceRow, ResourceVersion, State } from '../state.ts'
+import type { Ref, ResourceRow, ResourceVersion, State, TrashRow } from '../state.ts'
 import { trailOf } from '../token-trail.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
@@ -14,6 +14,10 @@ import { replayOf } from './idempotency.ts'
 import { checkSharing, recheckAccess } from './sharing.ts'
 import { checkTeamStorage } from './storage.ts'
 import { checkVersion } from './versions.ts'
+import { trashEntryOf } from '../resource-content.ts'
+import { settleDependants } from './dependants.ts'
+import { putInTrash, takeFromTrash } from './trash.ts'
+import { supportsLevel } from './upgrade.ts'
 
 /** Creates a resource or adds a version. A PUT that changes nothing adds no version. */
 export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
@@ -71,6 +75,13 @@ function created(tx: Transaction, { kind, id, team }: CommandOf<'resource.put'>)
   const [owner = ''] = id.split('/')
   tx.getOrThrow('users', owner, 'user')
   if (team !== null) tx.getOrThrow('teams', team, 'team')
+  checkCount(tx, kind, owner)
+  const sharing: ResourceRow['sharing'] = { visibility: team === null ? 'private' : 'team', shares: [] }
+  const status = tableOf(kind).status?.initial(tx.state, tx.index)
+  return { kind, id, owner, team, sharing, created_at: tx.at, ...(status && { status }) }
+}
+
+function checkCount(tx: Transaction, kind: KindName, owner: string): void {
   if (ownedBy(tx, owner).filter((row) => row.kind === kind).length >= resourcesPerUser)
     throw new ProblemError(
       'limit_exceeded',
@@ -79,9 +90,6 @@ function created(tx: Transaction, { kind, id, team }: CommandOf<'resource.put'>)
         hint: `Delete some with \`submarine ${commandOfKind(kind)} delete NAME\`.`,
       },
     )
-  const sharing: ResourceRow['sharing'] = { visibility: team === null ? 'private' : 'team', shares: [] }
-  const status = tableOf(kind).status?.initial(tx.state, tx.index)
-  return { kind, id, owner, team, sharing, created_at: tx.at, ...(status && { status }) }
 }
 
 function versionOf({
@@ -110,30 +118,55 @@ export function share(tx: Transaction, command: CommandOf<'resource.share'>): vo
   record(tx, row, 'shared')
 }
 
-/** Throws ProblemError `conflict` while another resource refers to this one, or if its kind refuses. */
-export function remove(tx: Transaction, command: CommandOf<'resource.delete'>): void {
+/** Returns the IDs of the new trash entries. Throws ProblemError `conflict` if the resource is in use, or its kind refuses. */
+export function remove(tx: Transaction, command: CommandOf<'resource.delete'>): { trash: string[] } {
   const row = current(tx, command)
-  tableOf(row.kind).checkDelete?.(tx, row, command)
-  const users = resourceRefs.find(tx.state.resources, resourceKey(row))
-  // The names of other users' resources may be private.
-  const names = users.map(({ kind, id, owner }) =>
-    owner === row.owner ? `${kind} ${id}` : `${kind} of ${owner}`,
-  )
-  if (users.length)
+  const table = tableOf(row.kind)
+  if (command.planned_at !== undefined && command.planned_at !== row.updated_at)
     throw new ProblemError(
-      'conflict',
-      `The ${row.kind} ${row.id} is in use by: ${names.slice(0, 5).join(', ')}.`,
+      'precondition_failed',
+      `The ${row.kind} ${row.id} has just changed, so it was not deleted.`,
+      { hint: 'Try again.' },
+    )
+  table.checkDelete?.(tx, row, command)
+  if (supportsLevel(tx.state, 3) && !isCredential(row)) settleDependants(tx, row, command.force)
+  const isKept = !!command.trash && table.deletion === 'trash'
+  drop(tx, row, isKept)
+  return { trash: isKept ? [putInTrash(tx, trashEntryOf(tx.state, row), command.trash_seconds)] : [] }
+}
+
+export function restore(tx: Transaction, { entry, id }: CommandOf<'resource.restore'>): void {
+  putBack(tx, takeFromTrash<ResourceRow>(tx, entry, 'restored'), id)
+}
+
+/** Recreates the resource of a trash entry as `id`. Throws ProblemError `already_exists` or `limit_exceeded`. */
+export function putBack(tx: Transaction, entry: TrashRow<ResourceRow>, id: string): void {
+  const { content, owner, team } = entry
+  const row = { ...(team === null ? withoutTeam(content) : content), id, owner, team }
+  if (tx.get('resources', resourceKey(row)))
+    throw new ProblemError(
+      'already_exists',
+      `Cannot restore the ${row.kind} ${id}, because that name is taken.`,
       {
-        hint: 'Delete those first.',
+        hint: `Choose another name with \`submarine trash restore ${entry.id} --name NAME\`.`,
       },
     )
-  drop(tx, row)
+  checkCount(tx, row.kind, owner)
+  tx.put('resources', resourceKey(row), tableOf(row.kind).restored?.(tx, row, entry) ?? row)
+}
+
+export function purge(tx: Transaction, { ids }: CommandOf<'trash.purge'>): void {
+  for (const id of ids) {
+    if (!tx.get('trash', id)) continue
+    const { kind, content } = takeFromTrash<ResourceRow>(tx, id, 'purged')
+    if (isKindName(kind)) tableOf(kind).afterPurge?.(tx, content)
+  }
 }
 
 /** Compute clusters belong to the whole cluster, like a team's resources to the team. */
 const isPersonal = ({ team, kind }: ResourceRow) => team === null && kind !== 'compute'
 
-const isCredential = ({ kind }: ResourceRow) => kind === 'secret' || kind === 'notification'
+const isCredential = ({ kind }: ResourceRow) => tableOf(kind).deletion === 'credential'
 
 /** Returns whether a user has personal resources other than credentials. */
 export const hasPersonalWork = ({ resources }: State, owner: string): boolean =>
@@ -157,15 +190,20 @@ export function removeOwnedBy(tx: Transaction, owner: string): void {
 
 /** Before a team is deleted, gives its resources back to the members who created them. The others are left to admins. */
 export function releaseFromTeam(tx: Transaction, team: string, members: readonly string[]): void {
-  for (const row of members.flatMap((member) => ownedBy(tx, member))) {
-    if (row.team !== team) continue
-    const visibility = row.sharing.visibility === 'team' ? 'private' : row.sharing.visibility
-    tx.put('resources', resourceKey(row), { ...row, team: null, sharing: { ...row.sharing, visibility } })
-  }
+  for (const row of members.flatMap((member) => ownedBy(tx, member)))
+    if (row.team === team) tx.put('resources', resourceKey(row), withoutTeam(row))
+  for (const row of tx.rows('trash'))
+    if (row.team === team && members.includes(row.owner)) tx.put('trash', row.id, { ...row, team: null })
 }
 
-function drop(tx: Transaction, row: ResourceRow): void {
+function withoutTeam(row: ResourceRow): ResourceRow {
+  const visibility = row.sharing.visibility === 'team' ? 'private' : row.sharing.visibility
+  return { ...row, team: null, sharing: { ...row.sharing, visibility } }
+}
+
+function drop(tx: Transaction, row: ResourceRow, isKept = false): void {
   tableOf(row.kind).checkChange?.(tx, row, undefined)
+  if (!isKept) tableOf(row.kind).afterPurge?.(tx, row)
   tx.delete('resources', resourceKey(row))
   record(tx, row, 'deleted')
 }

@@ -17,11 +17,16 @@ import {
 } from '../volumes.ts'
 import { occupantsOf } from './allocations.ts'
 import { put } from './resources.ts'
+import { contentOfResource } from '../resource-content.ts'
 
 export function setStatus(tx: Transaction, row: VolumeRow, change: Partial<VolumeStatus>): void {
   const entries = Object.entries(change) as [keyof VolumeStatus, unknown][]
-  if (entries.some(([field, value]) => row.status[field] !== value))
-    tx.put('resources', resourceKey(row), { ...row, status: { ...row.status, ...change } })
+  if (entries.every(([field, value]) => row.status[field] === value)) return
+  const status = { ...row.status, ...change }
+  const entry = tx.get('trash', row.id)
+  if (!entry) return tx.put('resources', resourceKey(row), { ...row, status })
+  const content = { ...(entry.content as VolumeRow), status }
+  tx.put('trash', entry.id, { ...entry, ...contentOfResource(tx.state, content), content })
 }
 
 export const subjectOf = ({ id }: VolumeRow) => ({ kind: 'volume', id }) as const

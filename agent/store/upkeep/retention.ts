@@ -30,8 +30,12 @@ const runQueries = [
 /** Keeps a pass short, so that its plan stays current. */
 const itemsPerPass = 1000
 
-/** Starts the leader's work on retention and team quotas. */
-export function startRetention(sources: DataSources, log: Logger): Chore[] {
+/** Starts the leader's work on retention, the trash and team quotas. */
+export function startRetention(
+  sources: DataSources,
+  trash: { expire(now: number): Promise<void> },
+  log: Logger,
+): Chore[] {
   const jumps = new ClockJumps(Date.now, () => performance.now())
   // However much is stored, the scans take a fiftieth of the time.
   const spacingMs = (tookMs: number) => Math.min(3600_000, 50 * tookMs)
@@ -42,6 +46,9 @@ export function startRetention(sources: DataSources, log: Logger): Chore[] {
     repeat('failed to apply the retention rules; retrying', async () => {
       // A clock that was set ahead makes everything look old.
       if (jumps.sinceLast() >= dayMs) await applyRetention(sources, Date.now())
+    }),
+    repeat('failed to purge expired entries of the trash; retrying', async () => {
+      if (jumps.sinceLast() >= dayMs) await trash.expire(Date.now())
     }),
   ]
 }
@@ -71,7 +78,8 @@ async function expire({ cluster, tracking }: DataSources, { source, id, kind, li
 
 /** Returns the data that these rules would delete at `now` (ms), the oldest first. */
 export async function planRetention(sources: DataSources, rules: Retention, now: number): Promise<Planned[]> {
-  if (!Object.values(rules).some(({ max_age, max_size }) => max_age ?? max_size)) return []
+  if (!retentionKinds.map((kind) => rules[kind]).some(({ max_age, max_size }) => max_age ?? max_size))
+    return []
   await sources.cluster.barrier()
   const totals = { logs: 0, outputs: 0, metrics: 0, run_artifacts: 0 }
   return (await unprotected(sources))

@@ -1,0 +1,49 @@
+import type { Dependant } from '../../../contract/data/deletion.ts'
+import { type AccessTarget, type Actor, levelOf, permits } from '../../../contract/index.ts'
+import { type Dependants, dependantsOfRef } from '../../state/dependants.ts'
+import { endpointOf } from '../../state/endpoints.ts'
+import { resourceTarget } from '../../state/references.ts'
+import type { ResourceRow, State, WorkloadRow } from '../../state/state.ts'
+import { mayRead } from '../access/authorize.ts'
+
+interface Target {
+  readonly name: string
+  readonly access: AccessTarget
+}
+
+/** Whether the actor is the object's owner, an admin of its team, or a cluster admin. A share is never enough. */
+export const mayForce = (actor: Actor, access: AccessTarget): boolean =>
+  actor.kind === 'system' ||
+  (actor.kind === 'user' &&
+    levelOf(actor, { ...access, sharing: { visibility: 'private', shares: [] } }) === 'admin')
+
+/** Returns the dependants of a key of `workloadRefs` or `resourceRefs`, as the actor may see them. */
+export const dependantsOf = (actor: Actor, state: State, ref: string, target: Target): Dependant[] =>
+  dependantViews(actor, state, dependantsOfRef(state, ref), target)
+
+/** Hides the names that the actor may not see, and shows replicas as their endpoint. */
+export function dependantViews(
+  actor: Actor,
+  state: State,
+  { workloads, resources }: Dependants,
+  target: Target,
+  blocks: (row: WorkloadRow | ResourceRow) => boolean = () => true,
+): Dependant[] {
+  const rows = new Set([
+    ...resources,
+    ...workloads.map((row) => (row.replica && endpointOf(state, row.replica.endpoint)) ?? row),
+  ])
+  const common = { target: target.name, reason: 'uses', can_force: mayForce(actor, target.access) } as const
+  return [...rows].map((row) => ({
+    ...common,
+    kind: row.kind,
+    name: nameFor(actor, row),
+    owner: row.owner,
+    blocks: blocks(row),
+  }))
+}
+
+function nameFor(actor: Actor, row: WorkloadRow | ResourceRow): string | null {
+  if ('tasks' in row) return mayRead(actor, row) ? `${row.name} (${row.id})` : null
+  return permits(actor, `${row.kind}:read`, resourceTarget(row)) ? row.id : null
+}

@@ -1,0 +1,122 @@
+import type { RestoreRequest } from '../../../contract/data/deletion.ts'
+import { type Actor, invalidField, permits, ProblemError } from '../../../contract/index.ts'
+import { refPattern } from '../../../contract/kinds/define.ts'
+import type { KindName } from '../../../contract/kinds/index.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { tried } from '../../state/apply.ts'
+import type { Command } from '../../state/commands.ts'
+import { dependantsOfResource, wouldBreak } from '../../state/dependants.ts'
+import type { KindTable } from '../../state/kind-table.ts'
+import { resourceTarget } from '../../state/references.ts'
+import { itemsOfTrash, replicatedContent } from '../../state/replicated-content.ts'
+import { contentOfResource, uploadsAmong } from '../../state/resource-content.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { ResourceRow, State, TrashRow } from '../../state/state.ts'
+import { userOf } from '../access/actors.ts'
+import { dependantViews, mayForce } from './dependants.ts'
+import type { DeletionOptions, PlannedDeletion, TrashHandler } from './plan.ts'
+
+/** Plans the deletion of a resource that the actor may delete. Throws ProblemError if not even `force` would help. */
+export function planResourceDeletion(
+  cluster: Cluster,
+  actor: Actor,
+  row: ResourceRow,
+  { deletion }: KindTable<KindName>,
+  options: DeletionOptions,
+): PlannedDeletion {
+  const state = cluster.state()
+  const { kind, id, owner } = row
+  const mode = modeOf(state, actor, row, deletion === 'trash', options)
+  const command = {
+    ...({ type: 'resource.delete', kind, id, if_version: options.ifVersion } as const),
+    ...(mode && { ...mode, planned_at: row.updated_at }),
+  }
+  tried(state, { ...command, force: !!mode }, Date.now(), actor)
+  const { bytes, refs } = contentOfResource(state, row)
+  const target = { name: `${kind} ${id}`, access: resourceTarget(row) }
+  return {
+    objects: [{ kind, id, name: id, owner, count: 1, bytes, action: mode?.trash ? 'trash' : 'delete' }],
+    dependants: dependantViews(
+      actor,
+      state,
+      dependantsOfResource(state, row),
+      target,
+      (one) => deletion !== 'credential' && wouldBreak(row, one),
+    ),
+    fingerprint: [row.created_at, row.updated_at, row.version].join(),
+    released: () => ({ items: itemsOfResource(state, row), uploads: uploadsOf({ refs, owner }) }),
+    apply: () => proposeDeletion(cluster, actor, command),
+  }
+}
+
+/**
+ * Returns the fields of a deletion command, or undefined while an older node would ignore them. Throws ProblemError
+ * `forbidden` if the actor bypasses a trash that they could not empty.
+ */
+export function modeOf(
+  state: State,
+  actor: Actor,
+  row: ResourceRow,
+  isRestorable: boolean,
+  { force, permanent }: DeletionOptions,
+) {
+  if (!supportsLevel(state, 3)) return undefined
+  const isInCharge = mayForce(actor, resourceTarget(row))
+  if (permanent && isRestorable && !isInCharge)
+    throw new ProblemError(
+      'forbidden',
+      `Permission denied: only its owner or an admin can permanently delete the ${row.kind} ${row.id}.`,
+      {
+        hint: 'Leave out `--permanent` to move it to the trash.',
+      },
+    )
+  return { force: !!force && isInCharge, trash: isRestorable && !permanent }
+}
+
+/** Returns the IDs of the new trash entries. A leader of an older version returns none. */
+export async function proposeDeletion(cluster: Cluster, actor: Actor, command: Command): Promise<string[]> {
+  const result = (await cluster.propose(command, actor)) as { trash?: string[] } | null
+  return result?.trash ?? []
+}
+
+export const itemsOfResource = (state: State, { kind, id }: ResourceRow) =>
+  kind === 'model' || kind === 'volume'
+    ? [...replicatedContent[kind].items(state)].filter((item) => item.id === id)
+    : []
+
+const uploadsOf = ({ refs, owner }: Pick<TrashRow, 'refs' | 'owner'>) =>
+  uploadsAmong(refs).map((sha256) => ({ sha256, owner }))
+
+/** Each purged entry has an event, and one command can have at most 1,000. */
+const entriesPerCommand = 200
+
+/** Returns the handler for trash entries whose content is a resource. */
+export const resourceTrash = (cluster: Cluster): TrashHandler => ({
+  async restore(actor, entry, request) {
+    const { kind } = entry.content as ResourceRow
+    const id = restoredId(actor, entry, request)
+    await cluster.propose({ type: 'resource.restore', kind, id, entry: entry.id }, actor)
+    return { kind, id, name: id }
+  },
+  released: (entries) => ({ items: entries.flatMap(itemsOfTrash), uploads: entries.flatMap(uploadsOf) }),
+  async purge(actor, entries) {
+    const ids = entries.map(({ id }) => id)
+    for (let at = 0; at < ids.length; at += entriesPerCommand)
+      await cluster.propose({ type: 'trash.purge', ids: ids.slice(at, at + entriesPerCommand) }, actor)
+  },
+})
+
+/** Returns the ID under which a resource is restored. Throws ProblemError `invalid_request` or `forbidden`. */
+export function restoredId(actor: Actor, { content, owner }: TrashRow, { name }: RestoreRequest): string {
+  if (name === undefined) return (content as ResourceRow).id
+  const id = `${owner}/${name}`
+  if (!refPattern.test(id))
+    throw invalidField('/name', 'expected at most 63 letters, digits, ".", "_" or "-"')
+  // A team admin could otherwise take a name that the owner's scripts use for private work.
+  if (userOf(actor) !== owner && !permits(actor, 'user:admin'))
+    throw new ProblemError(
+      'forbidden',
+      `Permission denied: only ${owner} or a cluster admin can choose another name.`,
+    )
+  return id
+}

@@ -1,0 +1,88 @@
+import type { Dependant } from '../../../contract/data/deletion.ts'
+import type { Actor } from '../../../contract/index.ts'
+import { dependantViews, mayForce } from '../../api/deletion/dependants.ts'
+import type { DeletionOptions, PlannedDeletion, TrashHandler } from '../../api/deletion/plan.ts'
+import {
+  itemsOfResource,
+  modeOf,
+  proposeDeletion,
+  resourceTrash,
+  restoredId,
+} from '../../api/deletion/resources.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { dependantsOfResource } from '../../state/dependants.ts'
+import { aliasesOf, type ModelRow, type StoredVersion } from '../../state/models.ts'
+import { resourceTarget } from '../../state/references.ts'
+
+/** An alias blocks the deletion of its version, unless `withAliases` is set, as MLflow's clients expect. */
+export type VersionDeletionOptions = DeletionOptions & { readonly withAliases?: boolean }
+
+/** Plans the deletion of a version of a model that the actor may delete. */
+export function planVersionDeletion(
+  cluster: Cluster,
+  actor: Actor,
+  row: ModelRow,
+  { version, tree, created_at }: StoredVersion,
+  options: VersionDeletionOptions,
+): PlannedDeletion {
+  const state = cluster.state()
+  const [id, owner] = [`${row.id}@${version}`, row.owner]
+  const mode = modeOf(state, actor, row, true, options)
+  const target = { name: `model ${id}`, access: resourceTarget(row) }
+  const can_force = mayForce(actor, target.access)
+  const aliases = aliasesOf(row, version).map((name): Dependant => ({
+    target: target.name,
+    reason: 'uses',
+    kind: 'alias',
+    name,
+    owner,
+    blocks: !options.withAliases,
+    can_force,
+  }))
+  const with_aliases = !!options.withAliases || (!!options.force && can_force)
+  return {
+    objects: [
+      {
+        kind: 'model_version',
+        id,
+        name: id,
+        owner,
+        count: 1,
+        bytes: tree.stored,
+        action: mode?.trash ? 'trash' : 'delete',
+      },
+    ],
+    dependants: [
+      ...aliases,
+      ...dependantViews(actor, state, dependantsOfResource(state, row, version), target),
+    ],
+    fingerprint: created_at,
+    released: () => ({
+      items: itemsOfResource(state, row)
+        .filter(({ sha256 }) => sha256 === tree.sha256)
+        .slice(0, 1),
+    }),
+    apply: () =>
+      proposeDeletion(cluster, actor, {
+        type: 'model.delete_version',
+        id: row.id,
+        version,
+        with_aliases,
+        ...mode,
+      }),
+  }
+}
+
+export const modelVersionTrash = (cluster: Cluster): TrashHandler => ({
+  ...resourceTrash(cluster),
+  async restore(actor, entry, request) {
+    const command = {
+      type: 'model.restore_version',
+      id: restoredId(actor, entry, request),
+      entry: entry.id,
+    } as const
+    const model = await cluster.propose(command, actor)
+    const id = model.id + entry.name.slice(entry.name.indexOf('@'))
+    return { kind: 'model_version', id, name: id }
+  },
+})
