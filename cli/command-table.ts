@@ -67,6 +67,7 @@ export const commandTable: Record<string, Record<string, () => Promise<AddComman
     storage: async () => kind('storage', (await import('./commands/data/storage.ts')).storageCommand),
     'storage mount': async () => (await import('./commands/data/mount.ts')).mountVerbs,
     secret: async () => kind('secret', (await import('./commands/data/secret.ts')).secretCommand),
+    trash: async () => (await import('./commands/data/trash.ts')).trashVerbs,
   },
   Software: {
     environment: async () =>

@@ -14,7 +14,7 @@ export interface KindCommand<K extends KindName> {
   readonly omitted?: readonly string[]
   /** Whether names are unique in the cluster, and so are shown without their owner. */
   readonly uniqueNames?: boolean
-  /** Says what else `delete` removes, in its help and its prompt. */
+  /** Says what else `delete` removes, in its help. */
   readonly deleteNote?: string
   /** Returns lines to print below the table of a single resource. */
   details?(resource: ResourceOf<K>): string

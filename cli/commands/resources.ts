@@ -9,7 +9,7 @@ import { localTime } from '../output/time.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { collect } from './pages.ts'
 import { sharingChange, type ShareOptions, shareOptions, sharingText } from './share.ts'
-import { deleteVerb } from './standard.ts'
+import { deleteWithPlan, type DeletionOptions, deletionOptions } from './deletion.ts'
 
 type Resource = ResourceOf<KindName>
 
@@ -69,13 +69,31 @@ export function resourceVerbs(
       show(await api(connection).share(ref, change(sharing)), options)
     })
   })
-  if (lacks('delete'))
-    deleteVerb(group, tool, {
-      names: "NAME, or OWNER/NAME if it is another user's",
-      note: `${command.deleteNote ?? ''} This cannot be undone.`.trim(),
-      find: (client, ref) => resourceClient(client, kinds[kind]).get(ref),
-      remove: (client, ref) => resourceClient(client, kinds[kind]).delete(ref),
-    })
+  if (lacks('delete')) deleteVerb(group, tool, kind, command)
+}
+
+function deleteVerb(
+  group: Command,
+  tool: Tool,
+  kind: KindName,
+  { deleteNote = '' }: KindCommand<KindName>,
+): void {
+  deletionOptions(verb(group, 'delete', `Delete ${kinds[kind].plural}\n\n${deleteNote}`.trim()))
+    .argument('<names...>', "NAME, or OWNER/NAME if it is another user's")
+    .action((names: string[], options: DeletionOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const { get: find, delete: remove } = resourceClient(client, kinds[kind])
+        const targets = names.map((ref) => ({ kind, ref }))
+        // Version 0.3 deletes the runs of other users with a project, and does not say so.
+        await deleteWithPlan(
+          tool.terminal,
+          client,
+          targets,
+          options,
+          kind === 'project' ? {} : { legacy: { find, remove } },
+        )
+      }),
+    )
 }
 
 function columnsOf({ columns, omitted = [], uniqueNames }: KindCommand<KindName>): Column<Resource>[] {

@@ -21,7 +21,7 @@ export function retentionVerbs(storage: Command, tool: Tool): void {
   const { terminal } = tool
   const group = storage
     .command('retention')
-    .description('Manage when logs, outputs, metrics and run artifacts expire')
+    .description('Manage when logs, outputs, metrics, run artifacts and the trash expire')
   readVerb(group, 'get', 'Show the retention rules').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const rules = await client.call('retention.get', { query: consistencyOf(options) })
@@ -29,18 +29,28 @@ export function retentionVerbs(storage: Command, tool: Tool): void {
     }),
   )
   verb(group, 'set', 'Change a retention rule\n\nExpired data is deleted permanently. Try --dry-run first.')
-    .addArgument(new Argument('<data>', 'Data that the rule applies to').choices(retentionKinds))
-    .option('--max-age <duration>', 'Maximum time since the job ended, such as 90d, or "none"')
+    .addArgument(
+      new Argument('<data>', 'Data that the rule applies to').choices([...retentionKinds, 'trash']),
+    )
+    .option(
+      '--max-age <duration>',
+      'Maximum time since the job ended (for trash: since the deletion), such as 90d, or "none"',
+    )
     .option('--max-size <size>', 'Maximum total in the cluster, such as 2Ti, or "none"')
     .option('--dry-run', 'List the data that would be deleted, and change nothing')
     .option(...yesOption)
-    .action((kind: RetentionKind, options: SetOptions) =>
+    .action((kind: RetentionKind | 'trash', options: SetOptions) =>
       connected(tool, options, async ({ client }) => {
         const [max_age, max_size] = [options.maxAge, options.maxSize].map((one) =>
           one === 'none' ? null : one,
         )
         if (max_age === undefined && max_size === undefined)
           throw new UsageError('Nothing to change.', 'Use --max-age or --max-size.')
+        if (kind === 'trash' && (!max_age || max_size !== undefined))
+          throw new UsageError(
+            'The trash needs a maximum age, and has no maximum size.',
+            'Use only --max-age, such as 7d.',
+          )
         const body = { [kind]: { max_age, max_size } }
         const preview = await client.call('retention.preview', { body })
         if (options.dryRun) return print(terminal, options.output, preview, () => previewText(preview))
@@ -69,15 +79,19 @@ export function pinVerbs(experiment: Command, tool: Tool): void {
 const limitText = (limit: number | null, format: (limit: number) => string) =>
   limit === null ? 'unlimited' : format(limit)
 
-const rulesTable = (rules: Retention) =>
-  table<RetentionKind>(
+function rulesTable(rules: Retention): string {
+  const rows: { data: string; max_age: number | null; max_size?: number | null }[] = Object.entries(
+    rules,
+  ).map(([data, rule]) => ({ data, ...rule }))
+  return table(
     [
-      { title: 'DATA', cell: String },
-      { title: 'MAX AGE', cell: (kind) => limitText(rules[kind].max_age, formatDuration) },
-      { title: 'MAX SIZE', cell: (kind) => limitText(rules[kind].max_size, formatBytes) },
+      { title: 'DATA', cell: ({ data }) => data },
+      { title: 'MAX AGE', cell: ({ max_age }) => limitText(max_age, formatDuration) },
+      { title: 'MAX SIZE', cell: ({ max_size = null }) => limitText(max_size, formatBytes) },
     ],
-    retentionKinds,
+    rows,
   )
+}
 
 const amountOf = ({ count, bytes }: RetentionPreview) => `${counted(count, 'item')} (${formatBytes(bytes)})`
 

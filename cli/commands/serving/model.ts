@@ -20,7 +20,7 @@ import { collect } from '../pages.ts'
 import type { KindCommand } from '../kind-command.ts'
 import { registerModel } from './register-model.ts'
 import { downloadTo, fileColumns, trimmed } from '../data/tree-files.ts'
-import { deleteVerb } from '../standard.ts'
+import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 
 const nameArgument = ['<name>', 'Name of the model (NAME or OWNER/NAME)'] as const
 const versionArgument = ['<name>', 'NAME, NAME@VERSION or NAME@ALIAS'] as const
@@ -55,16 +55,29 @@ export const modelCommand: KindCommand<'model'> = {
     aliasVerb(group, tool)
     editVerb(group, tool, show)
     fileVerbs(group, tool)
-    deleteVerb(group, tool, {
-      names: 'NAME or NAME@VERSION',
-      note: 'A name without @VERSION deletes all versions. This cannot be undone.',
-      find: (client, ref) => client.call('models.get', { params: { model: splitModelRef(ref).model } }),
-      remove: (client, ref) =>
-        client.call(ref.includes('@') ? 'models.delete_version' : 'models.delete', {
-          params: splitModelRef(ref),
-        }),
-    })
+    deleteVerb(group, tool)
   },
+}
+
+function deleteVerb(group: Command, tool: Tool): void {
+  deletionOptions(verb(group, 'delete', 'Delete models\n\nA name without @VERSION deletes all versions.'))
+    .argument('<names...>', 'NAME or NAME@VERSION')
+    .action((names: string[], options: DeletionOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const targets = names.map(
+          (ref) => ({ kind: ref.includes('@') ? 'model_version' : 'model', ref }) as const,
+        )
+        await deleteWithPlan(tool.terminal, client, targets, options, {
+          legacy: {
+            find: (ref) => client.call('models.get', { params: splitModelRef(ref) }),
+            remove: (ref) =>
+              client.call(ref.includes('@') ? 'models.delete_version' : 'models.delete', {
+                params: splitModelRef(ref),
+              }),
+          },
+        })
+      }),
+    )
 }
 
 function sourceText(source: ModelSource): string {

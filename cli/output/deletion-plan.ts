@@ -1,0 +1,59 @@
+import type { DeletionPlan, Dependant, PlannedObject } from '../../contract/data/deletion.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { counted } from '../../contract/grammar/counted.ts'
+import { type Column, plain, table } from './table.ts'
+import { localTime } from './time.ts'
+
+/** Returns a kind as words, such as `model version`. */
+export const kindText = (kind: string): string => plain(kind).replaceAll('_', ' ')
+
+const actions = { trash: 'move to trash', delete: 'delete permanently', stop: 'stop', keep: 'keep' }
+
+function nameOf({ kind, id, name, count }: PlannedObject): string {
+  if (name === null) return `(${counted(count, kind === 'outputs' ? 'file' : 'item')})`
+  if (kind === 'outputs' && count > 1) return `${name} (${count} files)`
+  // The names of experiments and runs are not unique.
+  return ['experiment', 'run'].includes(kind) && id && id !== name ? `${name} (${id})` : name
+}
+
+const objectColumns: Column<PlannedObject>[] = [
+  { title: 'KIND', cell: ({ kind }) => kindText(kind) },
+  { title: 'NAME', cell: (object) => plain(nameOf(object)) },
+  { title: 'OWNER', cell: ({ owner }) => plain(owner ?? '-') },
+  { title: 'SIZE', cell: ({ bytes }) => (bytes ? formatBytes(bytes) : '-') },
+  { title: 'ACTION', cell: ({ action }) => actions[action] },
+]
+
+function dependantLine(dependant: Dependant, force: boolean): string {
+  const { target, reason, kind, name, owner, blocks, can_force } = dependant
+  const what = name === null ? `a private ${kindText(kind)}` : `${kindText(kind)} ${name}`
+  const relation = { uses: `uses ${target}`, pinned: 'is pinned', active: 'is still active' }[reason]
+  const forced = reason === 'uses' ? 'will fail' : 'ignored with --force'
+  const effect = !can_force ? 'blocks the deletion' : force ? forced : 'needs --force'
+  return `  ${plain(`${what}${owner ? ` of ${owner}` : ''} ${relation}`)}${blocks ? ` (${effect})` : ''}\n`
+}
+
+function freedLines({ freed, objects, restorable_until }: DeletionPlan): string {
+  const hasData = objects.some(({ action, bytes }) => bytes > 0 && action !== 'keep')
+  if (!hasData && !freed.quota.length && !freed.disk) return ''
+  const when = restorable_until ? ' when the trash is emptied' : ''
+  const quota = freed.quota.map(({ user, bytes }) => `${formatBytes(bytes)} (${plain(user)})`).join(', ')
+  const disk = freed.disk === null ? '' : `Disk space freed${when}: ${formatBytes(freed.disk)} (all nodes)\n`
+  return `Quota freed${when}: ${quota || 'none'}\n${disk}`
+}
+
+function undoLine({ objects, restorable_until }: DeletionPlan): string {
+  if (!restorable_until) return 'This cannot be undone.\n'
+  const rest = objects.some(({ action }) => action === 'delete') ? ', except for the permanent deletions' : ''
+  return `Can be restored until ${localTime(restorable_until)}${rest}.\n`
+}
+
+/** Formats a plan: its objects, their dependants, the space that becomes free, and whether it can be undone. */
+export function planText(plan: DeletionPlan, force: boolean): string {
+  const dependants = plan.dependants.map((one) => dependantLine(one, force)).join('')
+  return [
+    table(objectColumns, plan.objects),
+    ...(dependants ? [`Affected work:\n${dependants}`] : []),
+    freedLines(plan) + undoLine(plan),
+  ].join('\n')
+}
