@@ -19,6 +19,7 @@ import { admin } from '../api/testing/world.ts'
 import { exampleBodies, exampleParams, putExamples } from '../kinds/testing/examples.ts'
 import { fetch2, serve, type Served } from './testing/served.ts'
 import { dataRoutes } from '../../contract/api/routes/data.ts'
+import { deletionRoutes } from '../../contract/api/routes/deletion.ts'
 
 let served: Served
 let userToken: string
@@ -144,6 +145,8 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'volumeStorage.set': { shared_path: null },
   'endpoints.edit': { max_replicas: 2 },
   'endpoints.rollback': { revision: 1 },
+  'deletions.create': { targets: [{ kind: 'experiment', ref: 'exp-done' }], dry_run: true },
+  'trash.restore': {},
   'bandwidth.set': { background: '50Mi' },
   'retention.set': { logs: { max_age: '90d' } },
   'retention.preview': { outputs: { max_size: '2Ti' } },
@@ -257,8 +260,8 @@ describe('API routes', () => {
       expect(await codeOf(response)).toBe('bad_credentials')
       return
     }
-    if (id === 'login.device' || id === 'login.poll' || id === 'backups.start') {
-      // An LDAP provider has no device flow, and the backup names no real storage.
+    if (id === 'login.device' || id === 'login.poll' || id === 'backups.start' || id === 'trash.restore') {
+      // An LDAP provider has no device flow, the backup names no real storage, and the trash is empty.
       expect(await codeOf(response)).toBe('not_found')
       return
     }
@@ -346,7 +349,7 @@ describe('API routes', () => {
   it.each(all.filter(([, route]) => !isOpen(route.access)))(
     "limits a task's API token to its permissions and its own experiment on the route %s",
     async (id, route) => {
-      if (['login.delete', 'me.get', 'me.set_password'].includes(id)) {
+      if (['login.delete', 'me.get', 'me.set_password'].includes(id) || id in deletionRoutes) {
         expect(await codeOf(await callRoute(id, route, taskToken, 'exp-own'))).toBe('forbidden')
         return
       }

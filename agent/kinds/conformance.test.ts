@@ -301,17 +301,111 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(unused()).toEqual([sha256])
   })
 
-  test('refuses to delete a resource while another resource refers to it', async () => {
-    await put()
-    referringTo(`${kind}:ana/x`)
-    expect((await send('ben', 'PUT', '/y', first)).status).toBe(refused)
-    await put('y')
-    expect(await send('ana', 'DELETE', '/x')).toMatchObject({
-      status: 409,
-      body: { detail: expect.stringContaining('ana/y') },
+  describe('deletion', () => {
+    const isRestorable = ['project', 'model', 'dataset', 'notebook', 'volume'].includes(kind)
+    const isCredential = kind === 'secret' || kind === 'notification'
+    const remove = (more = {}, user: User = 'ana') =>
+      clientOf(user).call('deletions.create', { body: { targets: [{ kind, ref: 'ana/x' }], ...more } })
+    const trashOf = async (user: User) => (await clientOf(user).call('trash.list', {})).items
+    const restore = (entry = 'x', body = {}, user: User = 'ana') =>
+      clientOf(user).call('trash.restore', { params: { entry }, body })
+    const purge = (user: User, ref: string) =>
+      clientOf(user).call('deletions.create', { body: { targets: [{ kind: 'trash', ref }] } })
+    beforeEach(async () => {
+      served.world.report('node-1', { state_level: 3 })
+      await put()
     })
-    await send('ana', 'DELETE', '/y')
-    expect((await send('ana', 'DELETE', '/x')).status).toBe(204)
+
+    test('deletes exactly the objects of the plan, and nothing if the plan has changed', async () => {
+      await put('y')
+      const stale = await remove({ dry_run: true })
+      await put('x', second)
+      const before = rows()
+      await expect(remove({ digest: stale.digest })).rejects.toMatchObject({ code: 'precondition_failed' })
+      const plan = await remove({ dry_run: true })
+      expect(rows()).toBe(before)
+      const { trash } = await remove({ digest: plan.digest })
+      const gone = [...before.filter((row, key) => rows().get(key) !== row).values()]
+      const action = isRestorable ? 'trash' : 'delete'
+      expect(plan.objects).toMatchObject(
+        gone.map((row) => ({ kind: row.kind, id: row.id, owner: row.owner, action })),
+      )
+      expect([gone.length, trash.length]).toEqual([1, Number(isRestorable)])
+      expect([...served.world.log.state.trash.keys()]).toEqual(trash)
+      expect(plan.freed.disk === null).toBe(!isAdminOnly)
+    })
+
+    test("needs the owner's override for a resource in use, unless it is a credential", async () => {
+      referringTo(`${kind}:ana/x`)
+      expect((await send('ben', 'PUT', '/y', first)).status).toBe(refused)
+      await put('y')
+      await send('ana', 'PUT', '/x/sharing', sharedWithBen('admin'))
+      expect((await remove({ dry_run: true })).dependants).toMatchObject([
+        { name: 'ana/y', blocks: !isCredential },
+      ])
+      if (!isCredential) await expect(remove()).rejects.toThrow(`in use by ${kind} ana/y`)
+      if (!isCredential && !isAdminOnly)
+        await expect(remove({ force: true }, 'ben')).rejects.toThrow(`a private ${kind} of ana`)
+      await remove({ force: !isCredential })
+      expect([...rows().keys()]).toEqual([`${kind}:ana/y`])
+    })
+
+    if (!isRestorable) return
+
+    test('restores the same content, versions and shares', async () => {
+      await put('x', second)
+      const { resource_version: _, ...before } = (
+        await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'))
+      ).body
+      const { past, sealed } = rows().first() ?? {}
+      expect(sealed, 'a secret in the trash').toBeUndefined()
+      await send('ana', 'DELETE', '/x')
+      expect((await send('ben', 'GET', '/ana%2Fx')).status).toBe(404)
+      await restore()
+      expect((await send('ben', 'GET', '/ana%2Fx')).body).toMatchObject(before)
+      expect([rows().first()?.past, await trashOf('ana')]).toEqual([past, []])
+    })
+
+    test('hides the trash from other users, whatever was shared with them', async () => {
+      await send('ana', 'PUT', '/x/sharing', { ...sharedWithBen('admin'), visibility: 'everyone' })
+      await expect(remove({ permanent: true }, 'ben')).rejects.toMatchObject({ code: 'forbidden' })
+      const [entry = ''] = (await remove()).trash
+      expect([await trashOf('ben'), (await purge('ben', 'user:*')).objects]).toEqual([[], []])
+      for (const ref of [entry, 'ana/x']) {
+        await expect(restore(ref, {}, 'ben')).rejects.toMatchObject({ code: 'not_found' })
+        await expect(purge('ben', ref)).rejects.toMatchObject({ code: 'not_found' })
+      }
+      expect(JSON.stringify(await send('ben', 'GET', '/ana%2Fx'))).not.toContain('trash')
+      expect(JSON.stringify(await send('ana', 'GET', '/x'))).toContain(`trash restore ${entry}`)
+      await purge('ana', entry)
+      expect(JSON.stringify(await clientOf('ben').call('events.list', {}))).not.toContain('ana/x')
+    })
+
+    test('frees the name at once, and refuses a restore onto it', async () => {
+      await remove()
+      expect((await put('x', second)).body.version).toBe(1)
+      const before = rows()
+      await expect(restore()).rejects.toMatchObject({ code: 'already_exists' })
+      expect(rows()).toBe(before)
+      expect(await restore('x', { name: 'old' })).toMatchObject({ id: 'ana/old' })
+      expect((await send('ana', 'GET', '/old')).status).toBe(200)
+    })
+
+    test('retains its uploads in the trash until the entry expires', async () => {
+      const { log } = served.world
+      const sha256 = 'a'.repeat(64)
+      log.propose({ type: 'blob.create', sha256, bytes: 1, holders: ['node-1'], by: 'user:ana' }, admin)
+      log.propose({ type: 'retention.set', change: { trash: { max_age: 40 * 86_400 } } }, admin)
+      referringTo(`blob:${sha256}`)
+      await put('x', second)
+      await remove()
+      const end = Date.parse((await trashOf('ana'))[0]?.deleted_at ?? '') + 40 * 86_400_000
+      const isRetained = () => log.state.blobs.has(sha256) && !unusedUploads(log.state, '2100').length
+      await served.services.trash.expire(end - 1)
+      expect([log.state.trash.size, isRetained()]).toEqual([1, true])
+      await served.services.trash.expire(end)
+      expect([log.state.trash.size, isRetained()]).toEqual([0, false])
+    })
   })
 
   if (!isAdminOnly)

@@ -7,10 +7,10 @@ export function contentOfResource(
   { blobs }: Pick<State, 'blobs'>,
   row: ResourceRow,
 ): Pick<TrashRow, 'bytes' | 'trees' | 'refs'> {
-  if (row.kind === 'volume')
-    return { refs: [], trees: treesOfVolume(row as VolumeRow), bytes: quotaBytesOfVolume(row as VolumeRow) }
-  const trees = row.kind === 'model' ? treesOfModel(row as ModelRow) : []
   const refs = [...new Set([row, ...row.past].flatMap((version) => version.refs))]
+  if (row.kind === 'volume')
+    return { refs, trees: treesOfVolume(row as VolumeRow), bytes: quotaBytesOfVolume(row as VolumeRow) }
+  const trees = row.kind === 'model' ? treesOfModel(row as ModelRow) : []
   const sizes = new Map(trees.map(({ sha256, stored }) => [sha256, stored]))
   for (const upload of uploadsAmong(refs))
     for (const part of [upload, ...(blobs.get(upload)?.tree?.blobs ?? [])])

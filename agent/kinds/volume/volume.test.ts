@@ -12,7 +12,7 @@ import type { VolumeCommand } from './commands.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { ownerOfTrash, volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
-import { volumePatienceMs } from '../../state/rules/volume-use.ts'
+import { volumeNeeding, volumePatienceMs } from '../../state/rules/volume-use.ts'
 import { volumeController } from './controller.ts'
 
 const id = 'ana/data'
@@ -419,4 +419,60 @@ test('the doctor checks an earlier storage for as long as it holds volumes', () 
   expect(hostPathsOf(replica.state)).toEqual(['/new', '/old'])
   replica.do({ type: 'resource.delete', kind: 'volume', id })
   expect(hostPathsOf(replica.state)).toEqual(['/new'])
+})
+
+describe('a volume in the trash', () => {
+  beforeEach(() => {
+    replica = cluster([0, 0, 0], { cpu: 4, state_level: 3 })
+    replica.do({ type: 'user.create', name: 'ana', role: 'member', password_hash: 'x' })
+  })
+  function remove(force = false): string {
+    replica.do({ type: 'resource.delete', kind: 'volume', id, trash: true, force })
+    return replica.state.trash.first()?.id ?? ''
+  }
+
+  test('fails its users if forced, and still gets the last sync of their files', () => {
+    create()
+    start('first', { ...writes, ...on(1), retries: { limit: 3, backoff_seconds: 1, max_backoff_seconds: 1 } })
+    replica.submit('second', writes)
+    const [report, key] = [syncOf(treeOf('last')), volumeKey(row())]
+    expect(() => remove()).toThrow('in use')
+    const entry = remove(true)
+    replica.report('first-worker-0', 'Stopped')
+    for (const name of ['first', 'second'])
+      expect([replica.state.workloads.get(name)?.state, reasonOf(name)]).toEqual([
+        'Failed',
+        expect.stringContaining('needs the volume ana/data'),
+      ])
+    expect(volumeNeeding(replica.state, 'node-1')?.id).toBe(entry)
+    asNode('node-1', { ...report, id: entry } as VolumeCommand)
+    const repair = {
+      source: 'trash',
+      id: entry,
+      sha256: 'last',
+      from: ['node-1', 'node-2'],
+      to: ['node-1', 'node-3'],
+    } as const
+    replica.do({ type: 'holders.update', changes: [repair] })
+    replica.do({ type: 'resource.restore', kind: 'volume', id: 'ana/old', entry })
+    const restored = volumeOf(replica.state, 'ana/old') as VolumeRow
+    expect(restored.status).toMatchObject({
+      in_use: false,
+      synced_writers: 1,
+      tree: treeOf('last', [...repair.to]),
+    })
+    expect(volumeKey(restored)).toBe(key)
+  })
+
+  test('keeps its directory on shared storage until it is purged', () => {
+    replica.do({ type: 'volumes.storage', shared_path: '/nfs' })
+    create()
+    replica.do({ type: 'resource.restore', kind: 'volume', id, entry: remove() })
+    start('first')
+    replica.end('first', 1000)
+    const [directory, entry] = [`/nfs/${volumeKey(row())}`, remove()]
+    expect(replica.state.cluster.first()?.volume_trash).toBeUndefined()
+    replica.do({ type: 'trash.purge', ids: [entry] })
+    expect(replica.state.cluster.first()?.volume_trash).toEqual([directory])
+  })
 })

@@ -1,7 +1,12 @@
 // Finds and deletes the logs, outputs, metrics and run artifacts that exceed the retention rules.
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
-import { type Expiry, type Retention, workloadDataKinds } from '../../../contract/cluster/retention.ts'
+import {
+  type Expiry,
+  type Retention,
+  retentionKinds,
+  workloadDataKinds,
+} from '../../../contract/cluster/retention.ts'
 import { type Chore, startChore } from '../../cluster/leader-chore.ts'
 import { recall } from '../../cluster/recall.ts'
 import { system } from '../../state/commands.ts'

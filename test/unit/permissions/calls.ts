@@ -150,6 +150,8 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'endpoints.invoke': () => ({ body: { path: '/' } }),
   'shells.open': () => ({ body: {} }),
   'shells.input': () => ({ body: { sequence: 1, data: 'bHM=' } }),
+  'deletions.create': (object) => ({ body: { targets: [{ kind: 'experiment', ref: idOf(object) }] } }),
+  'trash.restore': () => ({ params: { entry: 'trash-1' }, body: {} }),
   'bandwidth.set': () => ({ body: { background: '50Mi' } }),
   'retention.set': () => ({ body: { logs: { max_age: '90d' } } }),
   'retention.preview': () => ({ body: { logs: { max_age: '90d' } } }),
