@@ -94,6 +94,10 @@ function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: reado
     throw new ProblemError('conflict', `${name} holds the only copy of a model version.`, {
       hint: onlyCopyHint,
     })
+  if (tx.state.trash.some(({ trees }) => trees.some(isAlone)))
+    throw new ProblemError('conflict', `${name} holds the only copy of files in the trash.`, {
+      hint: onlyCopyHint,
+    })
   const affectedTasks = [...tx.state.tasks.values()].filter((task) =>
     [task.log, task.metrics, task.artifacts].some(isAlone),
   )

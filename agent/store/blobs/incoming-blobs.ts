@@ -54,7 +54,10 @@ export class Incoming {
     origin?: Origin,
   ): Promise<{ bytes: number; body: Readable }> {
     const { blobs } = this.#options
-    if (blobs.local.touch(sha256) !== undefined) return blobs.open(sha256, holders, range)
+    // Using a replica must not delay its collection after the image is deleted.
+    const isReplica = holders.includes(this.#options.self)
+    if ((isReplica ? blobs.touchedAt(sha256) : blobs.local.touch(sha256)) !== undefined)
+      return blobs.open(sha256, holders, range)
     const download = blobs.downloads.find(sha256) ?? this.#begin(sha256, bytes, holders, origin)
     const end = Math.min(range.end, download.bytes - 1)
     return { bytes, body: streamOf((signal) => download.read({ start: range.start, end }, signal)) }

@@ -156,6 +156,11 @@ export class LocalBlobs {
     return path.join(this.#directory, 'incoming')
   }
 
+  /** The file of `PublishedBlobs`. */
+  get publishedList(): string {
+    return path.join(this.#directory, 'published')
+  }
+
   get space(): Space {
     return this.#space
   }

@@ -14,6 +14,8 @@ export interface ReplicateOptions extends TransferOptions {
 /** A slow network still transfers this much. */
 const slowestBytesPerMs = 2048
 const longestStallMs = 15 * 60_000
+/** This is well below the time for which garbage collection spares a blob after its last use. */
+const recheckAfterMs = 10_000
 
 /** Replicates a tree of this node, and returns the nodes that have all of it: only this one if no other was available. */
 export async function replicateTree(
@@ -32,6 +34,7 @@ export async function replicateTree(
     }
     return replicateBlob(blob, { ...options, preferred, onProgress })
   }
+  let recheckAt = performance.now() + recheckAfterMs
   // If a node has no space for a large file, the rest of the tree follows that file to another node.
   for (let [round, preferred] = [1, options.preferred]; ; round++) {
     const holders = await replicate(sha256, preferred)
@@ -43,8 +46,14 @@ export async function replicateTree(
       break
     }
     options.signal.throwIfAborted()
+    if (!others && holders.length > 1 && performance.now() > recheckAt) {
+      // Another tree with the same blobs may have been published and deleted meanwhile.
+      recheckAt = Infinity
+      preferred = holders
+      continue
+    }
     if (!others) return holders
-    if (others.length < 2 || round === 3) return others.slice(0, 1)
+    if (others.length < 2 || round >= 3) return others.slice(0, 1)
     preferred = others
   }
 }

@@ -117,7 +117,7 @@ export class OutputMover {
     )
   }
 
-  /** The leader deletes the directory of a task that neither exists nor is the source of a model. */
+  /** The leader deletes the directory of a task that neither exists nor is the source of a model or of files in the trash. */
   async #collect(): Promise<void> {
     const { cluster } = this.#options
     if (!cluster.status().isLeader) return
@@ -145,10 +145,14 @@ export class OutputMover {
     const { cluster } = this.#options
     const before = cluster.state()
     if (before.tasks.has(task) || (await archivedTask(cluster.archive(), task))) return true
-    const { tasks, resources, archive } = cluster.state()
+    const { tasks, resources, archive, trash } = cluster.state()
     // The lookup misses a workload that enters or leaves the archive at that moment.
     if (tasks.has(task) || archive !== before.archive) return true
     const holder = storageHolder(target, task)
-    return resources.some((row) => treesOfResource(row).some(({ holders }) => holders.includes(holder)))
+    const isThere = ({ holders }: StoredOutput) => holders.includes(holder)
+    return (
+      resources.some((row) => treesOfResource(row).some(isThere)) ||
+      trash.some(({ trees }) => trees.some(isThere))
+    )
   }
 }

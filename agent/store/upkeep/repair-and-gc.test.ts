@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { utimes } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
@@ -24,6 +25,7 @@ import { RepairAndGc } from './repair-and-gc.ts'
 import { grace } from './repair-plan.ts'
 import type { StreamKey } from '../store.ts'
 import { Rig, until } from '../testing/rig.ts'
+import { replicateTree } from '../trees/replicate.ts'
 
 const log: StreamKey = { task: 't', attempt: 1, kind: 'log' }
 
@@ -502,4 +504,59 @@ test('garbage collection deletes unused run artifacts, but not one that was just
     undefined,
     5,
   ])
+})
+
+describe('emptying the trash', () => {
+  function setTrash(...trees: StoredOutput[]) {
+    const rows = trees.length ? [['trash-1', { trees, refs: [] } as never] as const] : []
+    cluster.state = { ...cluster.state, trash: ImmutableMap(rows) }
+    cluster.drop('t')
+    announce()
+  }
+  function announce() {
+    const changed = new Map([
+      ['tasks', new Set(['t'])],
+      ['trash', new Set(['trash-1'])],
+    ] as const)
+    for (const listener of cluster.listeners) listener({ index: 1, events: [], changed })
+  }
+
+  // A registry lost reused layers in this way: https://github.com/goharbor/harbor/issues/23116
+  test('frees new files after a restart, except one that a save in progress has reused', async () => {
+    rig = await Rig.start('a')
+    const { blobs } = rig.agent('a')
+    const { output, files } = await collected('a', 'x', 'reused')
+    const sizes = () => Promise.all(files.map((sha256) => blobs.size(sha256)))
+    const first = repairAndGcOf('a')
+    cluster.task({ artifacts: output })
+    announce()
+    await until(() => existsSync(blobs.local.publishedList))
+    await until(() => Date.now() > (blobs.touchedAt(files[1] ?? '') ?? 0))
+    await put('a', 'reused')
+    setTrash(output)
+    now = Date.now() + grace.deleted
+    await first.collect()
+    expect(await sizes()).toEqual([1, 6])
+    await first.stop()
+    setTrash()
+    await repairAndGcOf('a').collect()
+    expect(await sizes()).toEqual([undefined, 6])
+  })
+
+  test('a long replication sends a blob again that was collected meanwhile', async () => {
+    rig = await Rig.start('a', 'b')
+    const { output } = await collected('a', 'x')
+    const replica = rig.agent('b').blobs
+    using clock = vi.spyOn(performance, 'now').mockReturnValue(0)
+    const { blobs } = rig.agent('a')
+    vi.spyOn(blobs, 'replicate').mockImplementationOnce(async (...args) => {
+      const holders = await blobs.replicate(...args)
+      clock.mockReturnValue(grace.deleted)
+      expect(replica.sweep(output.sha256, Infinity)).toBe(true)
+      return holders
+    })
+    const { signal } = new AbortController()
+    await replicateTree(output, { blobs, key: 't', patienceMs: 60_000, signal })
+    expect(await replica.size(output.sha256)).toBeDefined()
+  })
 })

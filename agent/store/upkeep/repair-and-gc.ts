@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import { failedWith } from '../../../contract/index.ts'
-import { itemsOfTask, liveItems, replicatedContent } from '../../state/replicated-content.ts'
+import { itemsOfTask, liveItems } from '../../state/replicated-content.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { archivedTask } from '../metadata/archive.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -12,13 +12,14 @@ import { grace, isUselessStream, manifestsOf, mayBeSwept, namedBlobs } from './r
 import { getStreamsBack, MissingBlobs } from './missing-replicas.ts'
 import { resourceOf } from '../../state/references.ts'
 import { inventory } from './inventory.ts'
-import { pause } from '../peer-io.ts'
+import { pause, unlessAborted } from '../peer-io.ts'
 import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
 import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
 import { streamName } from '../streams/local-streams.ts'
-import { SupersededOutputs } from './superseded-outputs.ts'
+import { ContentChanges } from './content-changes.ts'
 import { blobsOfTree } from '../trees/manifest.ts'
 import { setImmediate } from 'node:timers/promises'
+import { period } from '../../time/time-scale.ts'
 
 /** A sweep lets Raft run after this many ms. Deleting a large dataset takes seconds. */
 const sliceMs = 50
@@ -49,15 +50,17 @@ export class RepairAndGc {
   readonly #stopped = new AbortController()
   /** The touch time of each file when it was last seen referenced. */
   #released = new Map<string, number>()
-  readonly #superseded: SupersededOutputs
+  readonly #changes: ContentChanges
   #running: Promise<unknown> | undefined
 
   constructor(options: RepairAndGcOptions) {
     this.#options = options
     this.#self = options.cluster.self.node
     this.#now = options.now ?? Date.now
-    this.#superseded = new SupersededOutputs(options.cluster, options.blobs, this.#now)
-    const unsubscribe = options.cluster.onApplied((applied) => void this.#superseded.notice(applied))
+    this.#changes = new ContentChanges(options.cluster, options.blobs, this.#now)
+    const unsubscribe = options.cluster.onApplied(
+      (applied) => void this.#quietly('failed to record new files', () => this.#changes.notice(applied)),
+    )
     this.#stopped.signal.addEventListener('abort', unsubscribe)
     this.#jumps = new ClockJumps(this.#now, options.steady ?? (() => performance.now()))
   }
@@ -69,18 +72,27 @@ export class RepairAndGc {
   async stop(): Promise<void> {
     this.#stopped.abort()
     await this.#running
+    await this.#changes.published.idle()
   }
 
   async #collecting(): Promise<void> {
-    const { blobs, collectEveryMs = 15 * 60_000 } = this.#options
+    const { blobs, cluster, collectEveryMs = 15 * 60_000 } = this.#options
     let [took, ended] = [0, performance.now()]
-    while (await pause(Math.min(collectEveryMs, 5000), this.#stopped.signal)) {
+    while (await pause(Math.min(collectEveryMs, period(5000)), this.#stopped.signal)) {
       if (blobs.local.space.low())
         await this.#quietly('failed to delete partial files', () => blobs.downloads.sweep())
       const began = performance.now()
-      // However much is stored, collections take a hundredth of the time, or a tenth while outputs are replaced.
+      // However much is stored, collections take a hundredth of the time, or a tenth while data is replaced or deleted.
       const isDue = began - ended >= Math.max(collectEveryMs, 100 * took)
-      if (!isDue && (began - ended < 10 * took || !this.#superseded.takeDue())) continue
+      if (!isDue && (began - ended < 10 * took || !this.#changes.takeDue())) continue
+      const isCurrent = cluster.barrier().then(
+        () => true,
+        () => false,
+      )
+      if (!(await unlessAborted(isCurrent, this.#stopped.signal))) {
+        this.#changes.schedule()
+        continue
+      }
       await this.#quietly('garbage collection failed', () => this.collect())
       ended = performance.now()
       took = ended - began
@@ -101,6 +113,8 @@ export class RepairAndGc {
   async collect(): Promise<void> {
     const { cluster, streams, blobs } = this.#options
     await blobs.downloads.sweep()
+    // The task of a stream that is written after this time may be missing from the state.
+    const began = this.#now()
     // A replica that lags or is being rebuilt lacks rows, and would delete data that is in use.
     await cluster.barrier()
     await this.#quietly('failed to remove deleted data from the cache', () => this.#dropDeleted())
@@ -109,8 +123,7 @@ export class RepairAndGc {
       streamsHere.add(streamName(held))
       const live = cluster.state().tasks.has(held.task)
       const archived = live ? undefined : await archivedTask(cluster.archive(), held.task)
-      if (isUselessStream(cluster.state(), this.#self, held, this.#now(), archived))
-        await streams.remove(held)
+      if (isUselessStream(cluster.state(), this.#self, held, began, archived)) await streams.remove(held)
     }
     const getBack = () => getStreamsBack(cluster, streams, streamsHere, this.#stopped.signal)
     await this.#collectBlobs().finally(() => this.#quietly('logs or metrics were lost on this node', getBack))
@@ -132,7 +145,8 @@ export class RepairAndGc {
     for await (const blob of blobs.local.list()) unnamed.set(blob.sha256, blob)
     const missing = new MissingBlobs(unnamed.keys())
     const released = new Map<string, number>()
-    this.#superseded.beginCollection()
+    const { published } = this.#changes
+    await published.beginCollection(this.#now())
     const readNewManifests = await this.#readManifests(unnamed, released, missing)
     for (const [sha256, touched] of this.#released) {
       if (unnamed.has(sha256) && !released.has(sha256)) released.set(sha256, touched)
@@ -158,8 +172,8 @@ export class RepairAndGc {
       }
       const isExpired =
         mayBeSwept(blob, released, now) && (isTrue || released.get(blob.sha256) === blob.touched)
-      if (blob.isLinked || !(isExpired || blob.isOnlyCached || this.#superseded.maySweep(blob))) continue
-      this.#superseded.forget(blob.sha256)
+      if (blob.isLinked || !(isExpired || blob.isOnlyCached || published.maySweep(blob, now))) continue
+      published.forget(blob.sha256)
       if (blobs.local.sweep(blob.sha256, blob.touched))
         log.debug({ sha256: blob.sha256 }, 'deleted an unused file')
     }
@@ -170,7 +184,7 @@ export class RepairAndGc {
   /**
    * Removes the blobs that manifests reference from `unnamed`. An unreadable manifest fails the round only if this agent
    * is one of its replicas, because other nodes may be offline for months. Rows that are added meanwhile are read too.
-   * For archived experiments, only the manifests that this agent is a replica of are read.
+   * For archived experiments, only the manifests that this agent has or should have are read.
    * @returns A function that reads the rows added since. A sweep must call it whenever it has awaited anything.
    */
   async #readManifests(
@@ -214,11 +228,16 @@ export class RepairAndGc {
       if (isNeeded([sha256, holders])) name(sha256)
       if (holders.includes(this.#self)) missing.check(sha256, holders)
     }
-    // List the live manifests first, so that none is missed if its task is archived meanwhile.
-    const before = manifestsOf(replicatedContent.task.items(cluster.state()))
+    // List the live manifests first, so that none is missed if it is restored or archived meanwhile.
+    const before = manifestsOf(liveItems(cluster.state(), 'tree'))
     for await (const { tasks } of cluster.archive().newestFirst()) {
       const archived = manifestsOf(tasks.flatMap((task) => [...itemsOfTask(task)]))
-      await readAll([...archived].filter(([, holders]) => holders.includes(this.#self)))
+      // After a recovery, this node can have files that are recorded under its former ID.
+      await readAll(
+        [...archived].filter(
+          (tree) => tree[1].includes(this.#self) || (unnamed.has(tree[0]) && isNeeded(tree)),
+        ),
+      )
     }
     await readAll([...before].filter(isNeeded))
     const next = () =>

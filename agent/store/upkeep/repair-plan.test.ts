@@ -25,7 +25,7 @@ describe('garbage collection of streams', () => {
     [
       'retains a recently written log of a deleted task',
       {},
-      { task: 'deleted', touched: now - grace.released + 1 },
+      { task: 'deleted', touched: now - grace.deleted + 1 },
       false,
     ],
     ['retains the log of a running task', { state: 'Running' }, {}, false],

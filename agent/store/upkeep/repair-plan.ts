@@ -11,7 +11,9 @@ const hour = 60 * 60_000
 
 /** How long unreferenced data is retained, in ms. */
 export const grace = {
-  /** For streams, and for files that were referenced earlier. */
+  /** For the streams of deleted tasks, and for files that have not been used since they were published. */
+  deleted: 30_000,
+  /** For other streams, and for files that were referenced earlier. */
   released: hour,
   /** For files that were never seen referenced. Their attempt or upload may still be in progress. */
   unknown: 24 * hour,
@@ -71,8 +73,8 @@ export function isUselessStream(
 ): boolean {
   const row: TaskRow | undefined = state.tasks.get(held.task) ?? archived
   if (row?.expired?.[held.kind === 'log' ? 'logs' : 'metrics']) return true
+  if (!row) return now - held.touched >= grace.deleted
   if (now - held.touched < grace.released) return false
-  if (!row) return true
   const stored = endedOf(row).find(({ attempt }) => attempt === held.attempt)?.[held.kind]
   if (!stored) return isForgotten(row, held.attempt)
   return isOnStorage(stored) || isSurplusOn(state, self, stored)
