@@ -244,6 +244,18 @@ describe('the archive', () => {
     expect(ids(await Array.fromAsync(earlierIterator))).toEqual(['d', 'c', 'b', 'a'])
   })
 
+  it('finds a trashed workload in the archive by its ID, but not by its name', async () => {
+    const one = await machine()
+    run(one, createCluster, submit('a'), stop('a'), archive('a'))
+    await one.flush(one.applied, [], false)
+    await recall(one, 'a')
+    run(one, { type: 'workload.delete', id: 'a', plan: { trash: true, force: false } }, archive('a'))
+    const query = async () => [ids(await one.archive.find('id', 'a')), await one.archive.find('name', 'a')]
+    expect(await query()).toEqual([['a'], []])
+    await one.flush(one.applied, [], false)
+    expect(await query()).toEqual([['a'], []])
+  })
+
   it("the state database stores no empty values, because they leak memory in LevelDB's binding", async () => {
     const one = await machine()
     run(one, createCluster, submit('e1'), stop('e1'), archive('e1'))

@@ -4,6 +4,7 @@ import { type DeletionPlanners, DeletionService } from '../api/deletion/deletion
 import { TrashService } from '../api/deletion/trash.ts'
 import type { CoreServices } from '../api/index.ts'
 import type { ResourceServices } from '../api/resources.ts'
+import { experimentTrash, planExperimentDeletion } from '../api/workloads/deletion.ts'
 import { splitModelRef } from '../../contract/kinds/model.ts'
 import { modelVersionTrash } from '../kinds/model/deletion.ts'
 import type { ModelService } from '../kinds/model/service.ts'
@@ -17,6 +18,7 @@ export function createDeletion(
 ) {
   const trash = new TrashService(deps, {
     handlers: {
+      experiment: experimentTrash(deps),
       model_version: modelVersionTrash(deps.cluster),
       ...Object.fromEntries(kindNames.map((kind) => [kind, resources(kind).trash])),
     },
@@ -24,6 +26,8 @@ export function createDeletion(
   })
   const planners: Partial<DeletionPlanners> = {
     model_version: (actor, { ref }, options) => models.planDeletion(actor, splitModelRef(ref), options),
+    experiment: (actor, { ref }, options) => planExperimentDeletion(deps, actor, ref, options),
+    image: (actor, { ref }, options) => core.images.planDeletion(actor, ref, options),
     trash: (actor, { ref }) => trash.planPurge(actor, ref),
   }
   for (const kind of kindNames)

@@ -84,3 +84,16 @@ it("makes a job's Git checkout available at $CODE_PATH/current", () => {
   const command = [roles['worker']?.entrypoint ?? [], 'sh', '-c', 'cat $CODE_PATH/current/file'].flat()
   expect(String(execFileSync('env', command, { cwd: `${root}/repo` }))).toBe('content')
 })
+
+it('moves a deleted experiment to the trash, and does not stop one that is pinned', async () => {
+  const { world, services } = served
+  for (const node of world.log.state.nodes.keys()) world.report(node, { state_level: 3 })
+  world.submit('exp-pinned', { owner: 'ana' })
+  const pin = (pinned: boolean) => services.experiments.edit({ kind: 'system' }, 'exp-pinned', { pinned })
+  await pin(true)
+  expect((await send('ana', 'DELETE /v1/experiment/exp-pinned')).message).toContain('is pinned')
+  expect((await pin(false)).state).toBe('Accepted')
+  await send('ana', 'DELETE /v1/experiment/exp-pinned')
+  expect((await send('ana', 'GET /v1/experiment/exp-pinned')).code).toBe(404)
+  expect(world.log.state.trash.first()?.detail).toBe('exp-pinned')
+})

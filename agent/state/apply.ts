@@ -13,6 +13,7 @@ import { nextDay } from './rules/event-days.ts'
 import * as eviction from './rules/eviction.ts'
 import { expire, setRetention, setTeamStorage } from './rules/retention.ts'
 import * as workloads from './rules/workloads.ts'
+import * as workloadDeletion from './rules/workload-deletion.ts'
 import * as holders from './rules/holders.ts'
 import * as images from './rules/images.ts'
 import * as health from './rules/liveness.ts'
@@ -99,7 +100,8 @@ const rules: Rules<Command> = {
   'workload.edit': workloads.edit,
   'workload.extend': extend,
   'workload.stop': workloads.stop,
-  'workload.delete': workloads.remove,
+  'workload.delete': workloadDeletion.remove,
+  'workload.restore': workloadDeletion.restore,
   'workloads.archive': archive.archive,
   'workload.recall': archive.recall,
   'workload.wait': workloads.queue,

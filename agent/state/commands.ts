@@ -90,13 +90,27 @@ export type Command =
   /** Sets the new total time limit, in seconds. */
   | { type: 'workload.extend'; id: string; timeout_seconds: number }
   | { type: 'workload.stop'; id: string; force?: boolean; reason?: StoredReason }
-  | { type: 'workload.delete'; id: string; if_version?: number }
+  | {
+      type: 'workload.delete'
+      id: string
+      if_version?: number
+      /** Set for a user's deletion, which respects pins and dependants. Needs level 3. */
+      plan?: { trash: boolean; force: boolean }
+    }
+  /** Takes a workload and its descendants out of the trash. */
+  | { type: 'workload.restore'; id: string; entry: string }
   /** Moves finished workloads from memory to the archive. */
   | { type: 'workloads.archive'; ids: readonly string[] }
   /** Starts a new day of event retention, so that the oldest day expires. */
   | { type: 'events.day' }
   /** Restores an archived workload. `read_at` is the last entry that was applied before the archive was read. */
-  | { type: 'workload.recall'; record: Archived; read_at: number }
+  | {
+      type: 'workload.recall'
+      record: Archived
+      /** Further workloads. Needs level 3. */
+      more?: readonly Archived[]
+      read_at: number
+    }
   /** Records the pending reason of a workload that the planner could not place. */
   | { type: 'workload.wait'; id: string; reason: StoredReason }
   | Place
@@ -225,6 +239,8 @@ export interface Results {
   'node.join': { member: number; node: string }
   /** `made` is an earlier workload's id when the idempotency key was seen before. */
   'workload.create': { id: string; made: boolean }
+  /** The ID of the new trash entry, if there is one. */
+  'workload.delete': string | null
   'user.sync': { name: string }
   'build.ensure': { id: string }
   'model.register': { version: number }

@@ -30,6 +30,7 @@ const quick = new Set<Operation>([
   'run',
   'file',
   'results',
+  'countWorkloadRuns',
   'usage',
   'hasRuns',
   'taskRuns',

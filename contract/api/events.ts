@@ -149,7 +149,7 @@ export const eventCodes = {
   'experiment.edited': { subject: 'experiment', meaning: 'Its description or tags were changed.' },
   'experiment.extended': { subject: 'experiment', meaning: 'Its time limit was extended.' },
   'experiment.shared': { subject: 'experiment', meaning: 'Its sharing was changed.' },
-  'experiment.deleted': { subject: 'experiment', meaning: 'The experiment was deleted, with its files.' },
+  'experiment.deleted': { subject: 'experiment', meaning: 'The experiment was deleted or trashed.' },
 
   'task.placed': { subject: 'task', meaning: 'An attempt was placed on a node.' },
   'task.queued': { subject: 'task', meaning: 'The attempt ended, and the task is pending again.' },

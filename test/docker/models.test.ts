@@ -53,7 +53,7 @@ describe('a model in a container', needs.engine, () => {
       ln -s ../step-9.bin best/weights.bin; echo labels > best/labels.txt`
     const trained = await run(lab, script, on(2))
     await cli(lab, 'model', 'register', 'net', '--from', 'job/best', '--alias', 'champion')
-    await cli(lab, 'experiment', 'delete', trained.id, '--yes')
+    await cli(lab, 'experiment', 'delete', trained.id, '--permanent', '--yes')
     await lab.agents[1]?.kill()
 
     const reader = `cd $SUBMARINE_MODEL; pwd; cat labels.txt; wc -c < weights.bin; touch x 2> /dev/null || echo refused

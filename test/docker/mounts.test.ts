@@ -67,7 +67,9 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     const { id } = await site.submit('ana', 'fallocate -l 1200M model.pt')
     const { state, tasks } = await site.lab.ended(id)
     expect([state, tasks[0]?.artifacts?.bytes]).toEqual(['Succeeded', 1200 * 1024 ** 2])
-    await site.as('ana').call('experiments.delete', { params: { experiment: id } })
+    await site
+      .as('ana')
+      .call('deletions.create', { body: { targets: [{ kind: 'experiment', ref: id }], permanent: true } })
     const blobs = path.join(site.disks[0] ?? '', 'data', 'blobs')
     await exec('find', [blobs, '-size', '+1000M', '-delete'])
   })

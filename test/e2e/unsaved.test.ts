@@ -18,7 +18,8 @@ describe('unsaved files', () => {
     const command =
       'for step in 500 1000; do mkdir step-$step; yes $step | head -c 3000000 > step-$step/model.pt; done'
     const { id } = await lab.submit({ name: 'llama', command, resources: 'cpu=0.1, memory=64Mi' })
-    onTestFinished(() => lab.client().call('experiments.delete', { params: { experiment: id } }))
+    const body = { targets: [{ kind: 'experiment' as const, ref: id }], permanent: true }
+    onTestFinished(async () => void (await lab.client().call('deletions.create', { body })))
     await lab.ended(id)
     return id
   }

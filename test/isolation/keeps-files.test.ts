@@ -35,7 +35,9 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
           client.call('experiments.stop', { params: { experiment }, query: { force: '1' } }),
         ])
       await site.lab.ended(experiment)
-      await client.call('experiments.delete', { params: { experiment } })
+      await client.call('deletions.create', {
+        body: { targets: [{ kind: 'experiment', ref: experiment }], permanent: true, force: true },
+      })
     }
     await expect.poll(lowNodes).toEqual([])
   })

@@ -155,7 +155,7 @@ export async function experimentFor(
 ): Promise<WorkloadRow> {
   const { row } = await findExperiment(cluster, actor, action, ref, consistency)
   await recall(cluster, row.id)
-  if (action === 'experiment:delete' || action === 'experiment:share') await recallChildren(cluster, row.id)
+  if (action === 'experiment:share') await recallChildren(cluster, row.id)
   return cluster.state().workloads.get(row.id) ?? row
 }
 

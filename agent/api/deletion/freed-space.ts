@@ -12,5 +12,9 @@ export async function freedSpace(
     if (owner !== null) quota.set(owner, (quota.get(owner) ?? 0) + bytes)
     disk += bytes * holders.length
   }
+  for (const files of released.flatMap(({ unsaved = [] }) => unsaved)) {
+    quota.set(files.owner, (quota.get(files.owner) ?? 0) + files.quota)
+    disk += files.bytes
+  }
   return { quota, disk }
 }

@@ -56,10 +56,22 @@ export type DeletionPlanner = (
 /** Restores and purges the trash entries of one kind. The caller has checked the actor's access. */
 export interface TrashHandler<Entry extends TrashEntry = TrashRow> {
   restore(actor: Actor, entry: Entry, request: RestoreRequest): Promise<Restored>
+  /** Returns the entries of other kinds that cannot be restored without these. */
+  purgedWith?(entries: readonly Entry[]): Promise<readonly TrashEntry[]>
   released(entries: readonly Entry[]): ReleasedData | Promise<ReleasedData>
   /** Skips entries that have left the trash meanwhile. The actor is `system` for entries that have expired. */
   purge(actor: Actor, entries: readonly Entry[]): Promise<void>
 }
+
+export const plannedPurge = ({ kind, id, name, owner, bytes }: TrashEntry): PlannedObject => ({
+  kind,
+  id,
+  name,
+  owner,
+  count: 1,
+  bytes,
+  action: 'delete',
+})
 
 /** Applies a plan without showing it. Throws ProblemError `conflict` if a dependant blocks it. */
 export function applyPlan(plan: PlannedDeletion, options: DeletionOptions = {}): Promise<readonly string[]> {

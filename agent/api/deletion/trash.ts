@@ -11,7 +11,7 @@ import { trashAccess } from '../../state/rules/trash.ts'
 import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
-import { checkIsUser, type PlannedDeletion, type TrashHandler } from './plan.ts'
+import { checkIsUser, type PlannedDeletion, plannedPurge, type TrashHandler } from './plan.ts'
 
 export interface TrashSources {
   readonly handlers: Readonly<Partial<Record<DeletionKind, TrashHandler>>>
@@ -55,26 +55,23 @@ export class TrashService {
 
   /** Plans to purge one entry, those of `user:NAME`, or with `user:*` all that the actor can see. */
   async planPurge(actor: Actor, ref: string): Promise<PlannedDeletion> {
-    const entries = ref.startsWith('user:')
+    const chosen = ref.startsWith('user:')
       ? (await this.#entries(actor)).filter(({ owner }) => ref === 'user:*' || ref === `user:${owner}`)
       : [await this.#find(actor, ref)]
+    const byId = new Map(chosen.map((entry) => [entry.id, entry]))
+    for (const [kind, some] of Map.groupBy(chosen, (entry) => entry.kind))
+      for (const entry of (await this.#handlerOf(kind).purgedWith?.(some)) ?? []) byId.set(entry.id, entry)
+    const entries = [...byId.values()]
     const groups = [...Map.groupBy(entries, ({ kind }) => this.#handlerOf(kind))]
     return {
-      objects: entries.map(({ kind, id, name, owner, bytes }) => ({
-        kind,
-        id,
-        name,
-        owner,
-        count: 1,
-        bytes,
-        action: 'delete',
-      })),
+      objects: entries.map(plannedPurge),
       dependants: [],
       fingerprint: '',
       async released() {
         const all = await Promise.all(groups.map(async ([handler, some]) => handler.released(some)))
         return {
           items: all.flatMap(({ items }) => items),
+          unsaved: all.flatMap(({ unsaved = [] }) => unsaved),
           uploads: all.flatMap(({ uploads = [] }) => uploads),
         }
       },

@@ -19,13 +19,15 @@ import { type ArchiveOptions, storeArchive } from './archive.ts'
 import { storedLayers } from './stored-layers.ts'
 import type { Contained } from './archive-reader.ts'
 import { checkManifests, contents, withNames } from './contents.ts'
-import { controlsName, mayName, namesakesOf, neededBy, ownerOf, ownsImage } from './names.ts'
+import { mayName, namesakesOf, ownsImage } from './names.ts'
 import { checkPrefix } from './prefixes.ts'
 import { checkImageQuota } from './quota.ts'
 import { imageViews, importedView, keyOf } from './views.ts'
 import { nodeFor } from '../cluster/nodes.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
+import { applyPlan, type DeletionOptions } from '../deletion/plan.ts'
+import { planImageDeletion } from './deletion.ts'
 
 export type ImageService = ReturnType<typeof createImages>
 
@@ -46,6 +48,11 @@ export function createImages(deps: ServiceDeps) {
   const view = (digest: string): Image => {
     const state = cluster.state()
     return importedView(cluster, state, need(state, digest))
+  }
+  async function planDeletion(actor: Actor, ref: string, options: DeletionOptions = {}) {
+    authorizeOwn(actor, 'image:delete')
+    await cluster.barrier()
+    return planImageDeletion(cluster, actor, { row: need(cluster.state(), ref), ref }, options)
   }
 
   return {
@@ -110,21 +117,9 @@ export function createImages(deps: ServiceDeps) {
     },
     /** Removes a name. Removing the digest or the last name deletes the imported image. */
     async remove(actor: Actor, name: string): Promise<void> {
-      authorizeOwn(actor, 'image:delete')
-      await cluster.barrier()
-      const state = cluster.state()
-      const row = need(state, name)
-      const { digest, names } = row
-      const normal = normalImage(name)
-      const one = names.includes(normal) ? { name: normal } : {}
-      const removed = one.name ? [one.name] : names
-      // Several users can have a name for the same image, and each removes only their own.
-      if (!removed.length || !removed.every((each) => controlsName(state, actor, row, each)))
-        authorize(actor, 'image:delete', removed.length ? {} : { owner: ownerOf(row) })
-      const who = neededBy(state, actor, { ...row, names: removed })
-      if (who !== undefined) throw inUse(name, who)
-      await cluster.propose({ type: 'image.remove', digest, ...one }, actor)
+      await applyPlan(await planDeletion(actor, name))
     },
+    planDeletion,
     /** Asks nodes to pull or remove an image. They do so asynchronously. */
     async ask(
       actor: Actor,
@@ -203,11 +198,6 @@ async function take(deps: ServiceDeps, actor: Actor, image: Contained): Promise<
   const scope = same && !ownsImage(actor, same) ? { names_only: true } : {}
   await cluster.propose({ ...command, holders, replaces, ...scope }, actor)
 }
-
-const inUse = (name: string, who: string) =>
-  new ProblemError('conflict', `Image ${name} is in use by ${who}.`, {
-    hint: 'Stop the experiments that use it, or wait until they finish. To cancel a pull, run `submarine image delete NAME --node NODE`.',
-  })
 
 function withEngine(state: State, kind: 'pull' | 'remove', image: string): NodeRow[] {
   const able = [...state.nodes.values()].filter(({ inventory }) => inventory?.runtimes.includes('docker'))

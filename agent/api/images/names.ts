@@ -1,16 +1,5 @@
-import {
-  type Actor,
-  actorName,
-  isFinal,
-  limits,
-  normalImage,
-  parseImage,
-  permits,
-  ProblemError,
-} from '../../../contract/index.ts'
-import { idsOf, isWanted } from '../../state/images.ts'
+import { type Actor, actorName, limits, normalImage, permits, ProblemError } from '../../../contract/index.ts'
 import type { ImageRow, State } from '../../state/state.ts'
-import { mayRead } from '../access/authorize.ts'
 import type { Contained } from './archive-reader.ts'
 import { checkPrefix, controlsPrefix } from './prefixes.ts'
 
@@ -83,28 +72,3 @@ const isOnEngines = ({ engineImages }: State, name: string, { digest, manifests 
         manifests.some(({ config }) => config.digest !== id),
     ),
   )
-
-/** Describes what still uses the image's names, without naming experiments that the actor may not see. */
-export function neededBy(state: State, actor: Actor, row: ImageRow): string | undefined {
-  if (!isWanted(state, row)) return undefined
-  const ids = idsOf(row)
-  const means = (name: string) =>
-    row.names.includes(normalImage(name)) || ids.includes(parseImage(name)?.digest ?? name)
-  const experiments = state.workloads
-    .valueSeq()
-    .filter((one) => !isFinal(one.state))
-    .filter(({ spec, tasks }) => {
-      const named = Object.values(spec.roles).some(({ image }) => image !== undefined && means(image))
-      return named || tasks.some((id) => ids.includes(state.tasks.get(id)?.image_id ?? ''))
-    })
-    .map((one) => (mayRead(actor, one) ? one.name : `an experiment of ${one.owner}`))
-    .take(4)
-    .toArray()
-  const nodes = [...state.nodes.values()]
-    .filter(({ inventory }) => inventory?.default_image && means(inventory.default_image))
-    .map(({ name }) => `${name} (as its default image)`)
-  const jobs = [...state.imageJobs.values()]
-    .filter(({ kind, image, reason }) => kind === 'pull' && !reason && means(image))
-    .map(({ node }) => `${state.nodes.get(node)?.name ?? node} (pull in progress)`)
-  return [...new Set(experiments), ...nodes, ...jobs].join(', ') || undefined
-}

@@ -1,4 +1,4 @@
-import { experimentSearch, isFinal, limits, ProblemError } from '../../../contract/index.ts'
+import { experimentSearch, isFinal, limits } from '../../../contract/index.ts'
 import type {
   Actor,
   Experiment,
@@ -8,15 +8,7 @@ import type {
 } from '../../../contract/index.ts'
 import type { WorkloadRow } from '../../state/state.ts'
 import { sizeOfSpec } from '../../state/rules/limits.ts'
-import { workloadVersion } from '../../state/rules/status.ts'
-import {
-  authorize,
-  authorizeOwn,
-  experimentFor,
-  findExperiment,
-  mayRead,
-  tasksOf,
-} from '../access/authorize.ts'
+import { authorize, authorizeOwn, experimentFor, findExperiment, mayRead } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { extend } from './extension.ts'
 import { listExperiments } from './list.ts'
@@ -26,6 +18,8 @@ import { experimentView } from '../views.ts'
 import { formOf } from '../../../contract/flows/document.ts'
 import { create, readSpec, viewOf } from './submit.ts'
 import { hasUnsaved } from '../../state/unsaved.ts'
+import { applyPlan } from '../deletion/plan.ts'
+import { planExperimentDeletion } from './deletion.ts'
 
 export interface ExperimentFilter {
   readonly state?: RunState | undefined
@@ -109,16 +103,8 @@ export function createExperiments(deps: ServiceDeps) {
       return viewOf(cluster.state(), id)
     },
     async delete(actor: Actor, ref: string, ifVersion?: number): Promise<void> {
-      // The version may come from an agent that is ahead of this one, so catch up before comparing.
-      if (ifVersion !== undefined) await cluster.barrier()
-      const row = await experimentFor(cluster, actor, 'experiment:delete', ref)
-      const shown = workloadVersion(row, tasksOf(cluster.state(), row))
-      if (ifVersion !== undefined && ifVersion !== shown)
-        throw new ProblemError(
-          'precondition_failed',
-          `Experiment ${row.id} has changed and is now at version ${shown}.`,
-        )
-      await cluster.propose({ type: 'workload.delete', id: row.id, if_version: ifVersion }, actor)
+      await cluster.barrier()
+      await applyPlan(await planExperimentDeletion(deps, actor, ref, { ifVersion }))
     },
   }
 }

@@ -13,6 +13,7 @@ import {
 import { experimentFor } from '../../api/access/authorize.ts'
 import { asJson, byId, type Context, firstPage, optional, route, strong } from './route.ts'
 import { ExperimentSpec, roleInput, specView, toExperiment } from './spec.ts'
+import { checkDeletableAfterStop } from '../../api/workloads/deletion.ts'
 
 const statuses: Record<RunState, string> = {
   Accepted: 'Accepted',
@@ -114,7 +115,7 @@ export const experimentRoutes = {
 
   'DELETE /v1/experiment/:id': route('experiment:delete', byId, async (input, context) => {
     const { services, cluster, actor, signal } = context
-    const { id } = await experimentFor(cluster, actor, 'experiment:delete', input.id)
+    const id = await checkDeletableAfterStop(cluster, actor, input.id)
     const before = await services.experiments.get(actor, id, strong)
     await stop(context, id, true)
     // After 30 seconds, the deletion reports that the experiment is still running.

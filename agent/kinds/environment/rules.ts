@@ -14,7 +14,8 @@ import {
 } from '../../state/kernels.ts'
 import { resourceKey, resourceOf } from '../../state/references.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
-import { create, remove } from '../../state/rules/workloads.ts'
+import { remove } from '../../state/rules/workload-deletion.ts'
+import { create } from '../../state/rules/workloads.ts'
 import { environmentTable, programs } from './state.ts'
 
 export const environmentRules: Rules<EnvironmentCommand> = {

@@ -18,7 +18,13 @@ export type ImageCommand =
       names_only?: boolean
     }
   /** Removes a name. Deletes the image if this is its last name, or if no name is given. */
-  | { type: 'image.remove'; digest: string; name?: string }
+  | {
+      type: 'image.remove'
+      digest: string
+      name?: string
+      /** Set if a plan has checked the dependants: the IDs of the workloads that may be failed. Needs level 3. */
+      fail?: readonly string[]
+    }
   /** Asks nodes to pull or remove an image. */
   | { type: 'image.job'; kind: 'pull' | 'remove'; image: string; nodes: readonly string[] }
   /** A node finished an image job, or failed for a reason that a retry cannot fix. */

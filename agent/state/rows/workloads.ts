@@ -39,7 +39,7 @@ export interface WorkloadRow extends Versioned {
   readonly pinned?: boolean
   /**
    * The ID of the trash entry that hides it. A pipeline or sweep shares one with its descendants. The row stays in memory
-   * or in the archive, and retains its data. See docs/decisions/0092-experiments-in-the-trash.md.
+   * or in the archive, and retains its data. See docs/decisions/0092-trashed-experiments.md.
    */
   readonly trashed?: string
   readonly stop_requested: boolean

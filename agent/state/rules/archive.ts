@@ -35,18 +35,22 @@ export function archive(tx: Transaction, { ids }: CommandOf<'workloads.archive'>
  * Moves a workload from the archive back to the in-memory tables. Throws ProblemError `busy` if the record may be
  * stale.
  */
-export function recall(tx: Transaction, { record, read_at }: CommandOf<'workload.recall'>): void {
-  const { workload, tasks } = record
-  if (tx.get('workloads', workload.id)) return
+export function recall(tx: Transaction, command: CommandOf<'workload.recall'>): void {
+  const { record: first, more = [], read_at } = command
+  const records = [first, ...more].filter(({ workload }) => !tx.get('workloads', workload.id))
+  if (!records.length) return
   // The workload may have been restored, and then changed or deleted, since it was read.
   if (read_at < archiveOf(tx.state).recalled_at)
-    throw new ProblemError('busy', `${workload.name} is being restored from the archive.`, {
+    throw new ProblemError('busy', `${first.workload.name} is being restored from the archive.`, {
       hint: 'Try again.',
     })
-  tx.archive({ record, kept: false })
-  for (const task of tasks) tx.restore('tasks', task.id, task)
-  tx.restore('workloads', workload.id, { ...workload, recalled: tx.index })
-  count(tx, [record], -1)
+  for (const record of records) {
+    tx.archive({ record, kept: false })
+    // The storage totals look up a task's owner in its workload.
+    tx.restore('workloads', record.workload.id, { ...record.workload, recalled: tx.index })
+    for (const task of record.tasks) tx.restore('tasks', task.id, task)
+  }
+  count(tx, records, -1)
 }
 
 /** Changes the tasks of records that were read at the entry `readAt`. Throws ProblemError `busy` if they may be stale. */

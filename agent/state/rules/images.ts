@@ -6,6 +6,8 @@ import type { ImageRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
 import { supportsLevel } from './upgrade.ts'
+import { removalOf, workloadsNeeding } from '../image-removal.ts'
+import { failDependants } from './dependants.ts'
 
 const shown = (row: Pick<ImageRow, 'digest' | 'names'>) => row.names[0] ?? row.digest.slice(0, 19)
 
@@ -67,12 +69,16 @@ function takeName(tx: Transaction, name: string, digest: string, replaces: reado
   }
 }
 
-export function remove(tx: Transaction, { digest, name }: CommandOf<'image.remove'>): void {
+export function remove(tx: Transaction, { digest, name, fail }: CommandOf<'image.remove'>): void {
   const row = tx.getOrThrow('images', digest, 'image')
   const normal = name === undefined ? undefined : normalImage(name)
   if (normal !== undefined && !row.names.includes(normal))
     throw new ProblemError('not_found', `Image ${digest} does not have the name ${normal}.`)
-  if (isWanted(tx.state, { ...row, names: normal === undefined ? row.names : [normal] }))
+  const removal = removalOf(row, normal)
+  const users = fail ? workloadsNeeding(tx.state, removal) : []
+  if (
+    fail ? users.some(({ id }) => !fail.includes(id)) : isWanted(tx.state, { ...row, names: removal.names })
+  )
     throw new ProblemError(
       'conflict',
       `Image ${normal ?? shown(row)} is in use by a pending or running job.`,
@@ -80,6 +86,7 @@ export function remove(tx: Transaction, { digest, name }: CommandOf<'image.remov
         hint: 'Stop the experiments that use it, or wait for them to finish. See `submarine experiment list`.',
       },
     )
+  failDependants(tx, users, { kind: 'image', id: normal ?? shown(row) })
   const subject = { kind: 'image', id: digest } as const
   const names = row.names.filter((one) => one !== normal)
   if (normal !== undefined && names.length > 0) {

@@ -18,6 +18,7 @@ import { trashEntryOf } from '../resource-content.ts'
 import { settleDependants } from './dependants.ts'
 import { putInTrash, takeFromTrash } from './trash.ts'
 import { supportsLevel } from './upgrade.ts'
+import { purgeExperiment } from './workload-deletion.ts'
 
 /** Creates a resource or adds a version. A PUT that changes nothing adds no version. */
 export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
@@ -158,8 +159,9 @@ export function putBack(tx: Transaction, entry: TrashRow<ResourceRow>, id: strin
 export function purge(tx: Transaction, { ids }: CommandOf<'trash.purge'>): void {
   for (const id of ids) {
     if (!tx.get('trash', id)) continue
-    const { kind, content } = takeFromTrash<ResourceRow>(tx, id, 'purged')
-    if (isKindName(kind)) tableOf(kind).afterPurge?.(tx, content)
+    const entry = takeFromTrash<ResourceRow>(tx, id, 'purged')
+    if (isKindName(entry.kind)) tableOf(entry.kind).afterPurge?.(tx, entry.content)
+    if (entry.kind === 'experiment') purgeExperiment(tx, entry)
   }
 }
 

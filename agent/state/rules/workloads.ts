@@ -9,7 +9,6 @@ import {
 import { message } from '../../../contract/messages/cluster.ts'
 import { sameMessage } from '../../../contract/messages/catalog.ts'
 import type { CommandOf, Results } from '../commands.ts'
-import { isBuildInUse } from '../kernels.ts'
 import { checkModels } from '../models.ts'
 import { tasksOfSpec } from '../spec-tasks.ts'
 import { descendantsOf } from '../references.ts'
@@ -33,8 +32,6 @@ import { checkVersion } from './versions.ts'
 import { checkVolumes, ensureHome } from './volume-use.ts'
 import { dataUploadsOf } from '../datasets.ts'
 import { trailOf } from '../token-trail.ts'
-import { wholeFamily } from '../flows.ts'
-import { dropBuiltImage } from '../image-builds.ts'
 import { supportsLevel } from './upgrade.ts'
 
 /** Ten seconds save no checkpoint of a real model. Sessions and endpoints write none, and should free their GPUs soon. */
@@ -201,32 +198,6 @@ function stopOne(tx: Transaction, workload: WorkloadRow, force = false, reason?:
     message('workload.stop_requested', { who: tx.who, name: workload.name }),
   )
   requestStop(tx, marked, reason ?? { code: 'stopped', text: message('end.stopped_by', { who: tx.who }) })
-}
-
-/** Deletes a finished workload with its descendants. Throws ProblemError `conflict` if one of them is active. */
-export function remove(tx: Transaction, { id, if_version }: CommandOf<'workload.delete'>): void {
-  const workload = tx.getOrThrow('workloads', id, 'workload')
-  checkVersion(id, workload.resource_version, if_version)
-  if (workload.build && isBuildInUse(tx.state, id))
-    throw new ProblemError('conflict', `The build ${id} is in use.`, {
-      hint: 'Stop the runs and sessions that use it, and delete the endpoints.',
-    })
-  if (workload.child)
-    throw new ProblemError(
-      'conflict',
-      `${workload.name} is part of the pipeline or sweep ${workload.parent}.`,
-      {
-        hint: 'Delete that instead. Registered models are not affected.',
-      },
-    )
-  for (const row of wholeFamily(tx.state, workload)) {
-    if (!isFinal(row.state))
-      throw new ProblemError('conflict', `${row.name} is still ${row.state}.`, { hint: 'Stop it first.' })
-    for (const task of row.tasks) tx.delete('tasks', task)
-    tx.delete('workloads', row.id)
-    dropBuiltImage(tx, row)
-    workloadEvent(tx, row, 'deleted', message('workload.deleted', { who: tx.who, name: row.name }))
-  }
 }
 
 /** Records the pending reason on the pending tasks of a workload. */

@@ -104,6 +104,19 @@ test("re-replicates an archived workload's files after their node is unreachable
   expect(await Array.fromAsync(rig.agent(c).blobs.local.list())).toHaveLength(2)
 })
 
+test('re-replicates the log and outputs of an experiment in the trash, and restores it with its new replicas', async () => {
+  const { key } = await finished(a, b)
+  const entry = propose({ type: 'workload.delete', id: 'exp', plan: { trash: true, force: false } }) as string
+  await lose(b)
+  await replicator.repair()
+  propose({ type: 'workload.restore', id: 'exp', entry })
+  expect(await holders()).toEqual([
+    [a, b, c],
+    [a, b, c],
+  ])
+  expect(await rig.agent(c).streams.size(key)).toBe(10)
+})
+
 test('repairs data onto the node that has nearly all the free space', async () => {
   for (const roomy of [b, c]) {
     const usageOf = (node: string) => ({ disk_free: node === roomy ? 1e15 : 1e3 }) as Usage

@@ -10,7 +10,7 @@ import { sampleJoined } from './joined-series.ts'
 import { mediaKeys, mediaOf } from './media.ts'
 import { projectsAfterMove } from './moves.ts'
 import { discardPreview, extendPreview, type PreviewStep } from './preview.ts'
-import { nestedRuns, objective, results, workloadSeries } from './results.ts'
+import { countWorkloadRuns, nestedRuns, objective, results, workloadSeries } from './results.ts'
 import { expirableFiles, expirableHistories, sizesByProject } from './retention.ts'
 import { headerOf, type LostPart, requireComplete, runOf } from './runs.ts'
 import { salvage } from './salvage.ts'
@@ -102,6 +102,7 @@ const operations = {
   results,
   objective,
   nestedRuns,
+  countWorkloadRuns,
   taskRuns,
   projectsAfterMove,
 

@@ -27,6 +27,14 @@ const preferredSeries = (runs: string, condition: string) =>
 export const nestedRuns = (db: Connection, workload: string) =>
   db.column<string>(`SELECT id FROM ${workloadRuns} WHERE depth AND check_time()`, workload)
 
+/** Returns the number of runs that these workloads have logged, without deleted ones. */
+export const countWorkloadRuns = (db: Connection, workloads: readonly string[]): number =>
+  db.column<number>(
+    `SELECT count(*) FROM runs
+     WHERE workload IN (SELECT value FROM json_each(?)) AND kind = 'run' AND deleted_at ISNULL`,
+    JSON.stringify(workloads),
+  )[0] ?? 0
+
 /** Returns up to 1,000 series, one per task and key, with at most `each` points and `total` in all. */
 export function workloadSeries(
   db: Connection,

@@ -40,7 +40,8 @@ describe('a large checkpoint on three hosts', { ...needs.engine, timeout: 2 * se
   beforeAll(async () => void (hosts = await Hosts.start(3)), 300_000)
   afterAll(() => hosts?.stop())
   afterEach(async () => {
-    for (const id of jobs.splice(0).reverse()) await hosts.cli(['experiment', 'delete', id, '--yes'])
+    for (const id of jobs.splice(0).reverse())
+      await hosts.cli(['experiment', 'delete', id, '--permanent', '--yes'])
   })
 
   async function on(node: string, line: string): Promise<string> {
@@ -131,7 +132,7 @@ describe('a large checkpoint on three hosts', { ...needs.engine, timeout: 2 * se
     await checksumOf(id)
     for (const node of hosts.names) await checksumOf(await submit(node, readModel, '--input', `${id}:/in`))
     expect(await copies()).toBeGreaterThanOrEqual(3)
-    await hosts.cli(['experiment', 'delete', jobs.shift()!, '--yes'])
+    await hosts.cli(['experiment', 'delete', jobs.shift()!, '--permanent', '--yes'])
     await expect.poll(() => largeFiles(0.9), { timeout: 180_000, interval: 1000 }).toEqual([])
   })
 

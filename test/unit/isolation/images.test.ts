@@ -109,7 +109,7 @@ test('the "image in use" error does not reveal the name of a private experiment 
   await lab.ana.call('experiments.create', { body })
   await expect(lab.mallory.call('images.remove', { params: { image: 'mallory/x:1' } })).rejects.toMatchObject(
     {
-      message: 'Image mallory/x:1 is in use by an experiment of ana.',
+      message: 'Cannot delete mallory/x:1: it is in use by a private experiment of ana.',
     },
   )
 })

@@ -1,0 +1,57 @@
+import type { Dependant } from '../../../contract/data/deletion.ts'
+import type { Actor } from '../../../contract/index.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { system } from '../../state/commands.ts'
+import { futureUses, usersOf } from '../../state/future-work.ts'
+import { readersOf } from '../../state/rules/workload-deletion.ts'
+import type { WorkloadRow } from '../../state/state.ts'
+import { userActorOf } from '../../state/user-ids.ts'
+import { experimentsNamed, mayRead, workloadTarget } from '../access/authorize.ts'
+import { dependantViews, mayForce } from '../deletion/dependants.ts'
+
+/** Returns the pins of `family`, which is `root` with its descendants, and the other work that needs its outputs. */
+export async function experimentDependants(
+  cluster: Cluster,
+  actor: Actor,
+  root: WorkloadRow,
+  family: readonly WorkloadRow[],
+): Promise<Dependant[]> {
+  const state = cluster.state()
+  const byId = new Map(family.map((row) => [row.id, row]))
+  const uses = futureUses(state, 'inputs')
+  const used = new Set(uses.map(({ name }) => name))
+  const names = await namesMeaning(
+    cluster,
+    family.filter(({ name }) => used.has(name)),
+  )
+  const future = usersOf(
+    uses.filter(({ name, row: { owner } }) => {
+      const row = byId.get(name)
+      const user = row && userActorOf(state, owner)
+      // A user who cannot read an experiment must not keep its owner from deleting it.
+      return row && user ? mayRead(user, row) : owner === root.owner && names.has(name)
+    }),
+  )
+  const workloads = [...readersOf(state, family), ...future.workloads].filter(({ id }) => !byId.has(id))
+  const access = workloadTarget(root)
+  const pin = {
+    target: root.name,
+    reason: 'pinned',
+    blocks: true,
+    can_force: mayForce(actor, access),
+  } as const
+  return [
+    ...family.filter(({ pinned }) => pinned).map(({ kind, name, owner }) => ({ ...pin, kind, name, owner })),
+    ...dependantViews(actor, state, { ...future, workloads }, { name: root.name, access }),
+  ]
+}
+
+/** Returns the names that mean these experiments in their owner's inputs. A name means the newest experiment. */
+async function namesMeaning(cluster: Cluster, experiments: readonly WorkloadRow[]): Promise<Set<string>> {
+  const names = new Set<string>()
+  for (const { id, name, owner } of experiments) {
+    const { rows } = await experimentsNamed(cluster, system, name)
+    if (rows.find((row) => row.owner === owner)?.id === id) names.add(name)
+  }
+  return names
+}
