@@ -20,6 +20,8 @@ export type DeletionKind = z.infer<typeof DeletionKind>
 /** A plan lists at most this many objects, and as many dependants. */
 export const maxListed = 1000
 
+export const maxTargets = 1000
+
 export const DeletionTarget = z.strictObject({
   kind: DeletionKind,
   ref: z
@@ -45,7 +47,7 @@ export type DeletionTarget = z.infer<typeof DeletionTarget>
 
 export const DeletionRequest = z
   .strictObject({
-    targets: z.array(DeletionTarget).min(1).max(1000),
+    targets: z.array(DeletionTarget).min(1).max(maxTargets),
     dry_run: z.boolean().default(false).describe('Only return the plan.'),
     force: z
       .boolean()

@@ -12,6 +12,7 @@
   import Server from '@lucide/svelte/icons/server'
   import Settings from '@lucide/svelte/icons/settings'
   import ShieldCheck from '@lucide/svelte/icons/shield-check'
+  import Trash2 from '@lucide/svelte/icons/trash-2'
   import Users from '@lucide/svelte/icons/users'
   import { isFinal } from '../../contract/workload/states.ts'
   import { kindPageNames, kindPages } from '../kinds/index.ts'
@@ -33,7 +34,16 @@
     // In the order of a model's life.
     {
       title: sections.work,
-      icons: { overview: Gauge, datasets, notebooks, experiments: FlaskConical, projects, models, endpoints },
+      icons: {
+        overview: Gauge,
+        datasets,
+        notebooks,
+        experiments: FlaskConical,
+        projects,
+        models,
+        endpoints,
+        trash: Trash2,
+      },
     },
     { title: sections.setup, icons: setup },
     {

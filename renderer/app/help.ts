@@ -28,6 +28,7 @@ export const help: Partial<Record<PageName, string>> = {
   doctor: '/docs/admin/doctor',
   queue: '/docs/guide/scheduling',
   usage: '/docs/admin/usage',
+  trash: '/docs/guide/deleting',
   images: '/docs/guide/images',
   mirror: '/docs/guide/mirror',
   users: '/docs/admin/users',

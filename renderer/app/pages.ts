@@ -26,6 +26,7 @@ const loaders: Record<PageName, Loader> = {
   doctor: () => import('../pages/doctor/DoctorPage.svelte'),
   queue: () => import('../pages/queue/QueuePage.svelte'),
   usage: () => import('../pages/usage/UsagePage.svelte'),
+  trash: () => import('../pages/trash/TrashPage.svelte'),
   images: () => import('../pages/images/ImagesPage.svelte'),
   mirror: () => import('../pages/mirror/MirrorPage.svelte'),
   ...(Object.fromEntries(

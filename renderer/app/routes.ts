@@ -15,6 +15,7 @@ export const paths = {
   doctor: '/doctor',
   queue: '/queue',
   usage: '/usage',
+  trash: '/trash',
   images: '/images',
   mirror: '/mirror',
   ...(Object.fromEntries(kindPageNames.map((page) => [page, `/${page}`])) as { [P in KindPage]: `/${P}` }),

@@ -16,7 +16,7 @@
   import { sharingText } from '../pages/sharing/sharing.ts'
   import Badge from '../ui/Badge.svelte'
   import Button from '../ui/Button.svelte'
-  import Confirm from '../ui/Confirm.svelte'
+  import DeleteDialog from '../ui/DeleteDialog.svelte'
   import Dialog from '../ui/Dialog.svelte'
   import List from '../ui/List.svelte'
   import Loading from '../ui/Loading.svelte'
@@ -33,7 +33,8 @@
   interface Props {
     kind: K
     icon: Component<{ size?: number; strokeWidth?: number }>
-    texts: Readonly<Record<'create' | 'empty' | 'hint' | 'deleteEffect', string>>
+    /** `deleteEffect` describes the effects that a deletion plan does not list. */
+    texts: Readonly<Record<'create' | 'empty' | 'hint', string> & { deleteEffect?: string }>
     /** Columns besides those that every kind has. */
     columns: readonly Column<ResourceOf<K>>[]
     /** The dialog that edits a resource, or creates one if it is given none. */
@@ -88,10 +89,6 @@
   }
   const share = ({ id }: ResourceMetadata, sharing: Sharing): Promise<string | undefined> =>
     client.share(id, sharing).then(() => void notices.good(t.sharingSaved(id)), problemText)
-  async function remove({ id }: ResourceMetadata) {
-    const isDeleted = await notices.outcome(() => client.delete(id), t.deleted(id), t.notDeleted(id))
-    if (isDeleted && shown) router.go(location.pathname, true)
-  }
 </script>
 
 {#snippet name(one: Resource)}
@@ -179,13 +176,14 @@
       {close}
     />
   {:else if dialog === 'delete'}
-    <Confirm
-      open
-      title={t.deleteOne(resource.id)}
-      verb={words.delete}
+    <DeleteDialog
+      targets={[{ kind, ref: resource.id }]}
+      name={resource.id}
+      deleted={() => shown && router.go(location.pathname, true)}
       {close}
-      confirm={() => remove(resource)}>{texts.deleteEffect}</Confirm
     >
+      {#if texts.deleteEffect}<p>{texts.deleteEffect}</p>{/if}
+    </DeleteDialog>
   {:else}
     <Dialog open title={t.versionsOf(resource.id)} {close}>
       {#await client.versions(resource.id) then { items }}

@@ -95,6 +95,7 @@ const fixedPages = texts({
   doctor: ['Doctor', '集群诊断'],
   queue: ['Queue', '队列'],
   usage: ['Usage', '用量'],
+  trash: ['Trash', '回收站'],
   images: ['Images', '镜像'],
   mirror: ['Mirror', '离线源'],
   users: ['Users', '用户'],

@@ -7,10 +7,7 @@ export const t = texts({
     'A dataset is named, versioned data that experiments and notebooks mount read-only.',
     '数据集是带有名称和版本的数据，可由实验和 Notebook 以只读方式挂载。',
   ],
-  deleteEffect: [
-    'All versions and their uploaded files are deleted. Files on a storage or a host path stay.',
-    '将删除所有版本及其上传的文件。外部存储或宿主机路径中的文件会保留。',
-  ],
+  deleteEffect: ['Files on a storage or a host path stay.', '外部存储或宿主机路径中的文件会保留。'],
 
   location: ['Location', '位置'],
   uploaded: [(size: string) => `Upload (${size})`, (size) => `上传（${size}）`],

@@ -7,10 +7,6 @@ export const t = texts({
     'An environment is a container image with packages on top, which you can share and run in. Every edit adds a version.',
     '环境是容器镜像及其上安装的软件包，可以共享并用于运行实验。每次编辑都会生成一个新版本。',
   ],
-  deleteEffect: [
-    'All versions are deleted. Experiments that were already submitted are not affected.',
-    '将删除所有版本。已提交的实验不受影响。',
-  ],
   image: ['Container image', '容器镜像'],
   vmImage: ['VM image', '虚拟机镜像'],
   vmImageHint: ['Stored for reference. This cluster does not use it.', '仅作记录，本集群不会使用。'],

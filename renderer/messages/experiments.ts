@@ -70,18 +70,10 @@ export const t = texts({
     (number: number) => `Stop ${count(number, 'experiment')}?`,
     (number) => `停止 ${number} 个实验？`,
   ],
-  deleteAll: [
-    (number: number) => `Delete ${count(number, 'experiment')}?`,
-    (number) => `删除 ${number} 个实验？`,
-  ],
   andMore: [(more: number) => ` and ${more} more`, (more) => `等，另有 ${more} 个`],
   stopAllEffect: [
     (names: string) => `${names}. Running tasks are signalled to stop, then killed after their grace period.`,
     (names) => `${names}。运行中的任务会先收到停止信号，宽限期过后被强制终止。`,
-  ],
-  deleteAllEffect: [
-    (names: string) => `${names}. Their logs, metrics and artifacts are also deleted. This cannot be undone.`,
-    (names) => `${names}。它们的日志、指标和产物会一并删除，且无法恢复。`,
   ],
   forceStop: ['Force stop', '强制停止'],
   forceStopEffect: [
@@ -89,25 +81,16 @@ export const t = texts({
     '任务将被立即终止，没有时间写入检查点。',
   ],
   stopOne: [(name: string) => `Stop ${name}?`, (name) => `停止 ${name}？`],
-  deleteOne: [(name: string) => `Delete ${name}?`, (name) => `删除 ${name}？`],
   stopEffect: [
     (running: number, waiting: number) =>
       `${running ? `This stops ${count(running, 'running task')}${waiting ? ` and cancels ${count(waiting, 'pending task')}` : ''}` : 'This removes the experiment from the queue'}. Existing logs are retained.`,
     (running, waiting) =>
       `${running ? `将停止 ${running} 个运行中的任务${waiting ? `，并取消 ${waiting} 个排队中的任务` : ''}` : '实验将被移出队列'}。已有日志会保留。`,
   ],
-  deleteEffect: [
-    'The experiment’s logs, metrics, artifacts and unsaved files are also deleted. This cannot be undone.',
-    '实验的日志、指标、产物和未保存的文件会一并删除，且无法恢复。',
-  ],
   stopping: [(name: string) => `Stopping ${name}`, (name) => `正在停止 ${name}`],
   stoppingAll: [
     (number: number) => `Stopping ${count(number, 'experiment')}`,
     (number) => `正在停止 ${number} 个实验`,
-  ],
-  deletingAll: [
-    (number: number) => `Deleting ${count(number, 'experiment')}`,
-    (number) => `正在删除 ${number} 个实验`,
   ],
   ofAll: [
     (number: number, all: number) =>
@@ -115,8 +98,6 @@ export const t = texts({
     (number, all) => (number === all ? `${all} 个实验` : `${number} / ${all} 个实验`),
   ],
   notStopped: [(name: string) => `Failed to stop ${name}`, (name) => `无法停止 ${name}`],
-  deleted: [(name: string) => `Deleted ${name}`, (name) => `已删除 ${name}`],
-  notDeleted: [(name: string) => `Failed to delete ${name}`, (name) => `无法删除 ${name}`],
 
   overview: ['Overview', '概览'],
   log: ['Log', '日志'],

@@ -30,10 +30,7 @@ export const t = texts({
       `已恢复 ${restored} 个文件。${aside ? `较旧的版本位于 ${directory}。` : ''}检查文件后，请删除冲突副本。`,
   ],
   filesNotRestored: ['Could not restore the files', '无法恢复文件'],
-  deleteEffect: [
-    'All versions are deleted. The file in your home volume or session stays.',
-    '将删除所有版本。主目录存储卷或会话中的文件会保留。',
-  ],
+  deleteEffect: ['The file in your home volume or session stays.', '主目录存储卷或会话中的文件会保留。'],
   file: ['File', '文件'],
   import: ['Import an .ipynb file', '导入 .ipynb 文件'],
   export: ['Export', '导出'],

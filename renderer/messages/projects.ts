@@ -7,10 +7,6 @@ export const t = texts({
     'A project groups runs with their parameters, metrics and files. MLflow calls it an experiment.',
     '项目是一组运行及其参数、指标和文件，相当于 MLflow 中的 experiment。',
   ],
-  deleteEffect: [
-    'All of its runs, metrics and files are deleted. This cannot be undone. A project with runs of other users is not deleted.',
-    '将删除其所有运行、指标和文件，且无法撤销。包含其他用户运行的项目不会被删除。',
-  ],
   runs: ['Runs', '运行'],
   lastRun: ['Last run', '最近运行'],
   archived: ['Archived', '已归档'],

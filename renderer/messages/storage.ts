@@ -58,6 +58,10 @@ export const t = texts({
     'Total for the cluster, such as 2Ti. The oldest data expires first.',
     '集群总量，例如 2Ti。最旧的数据最先过期。',
   ],
+  trashAgeHint: [
+    'How long work that is deleted from now on can be restored, such as 7d.',
+    '此后删除的内容可恢复的时长，例如 7d。',
+  ],
   unlimited: ['Unlimited', '不限'],
   preview: ['Preview', '预览'],
   wouldDelete: [
@@ -97,4 +101,5 @@ export const dataNames = texts({
   images: ['Images', '镜像'],
   kernels: ['Package builds', '软件包构建'],
   releases: ['Releases', '发行版'],
+  trash: ['Trash', '回收站'],
 })

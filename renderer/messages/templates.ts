@@ -7,10 +7,6 @@ export const t = texts({
     'A template is an experiment with parameters. You can save any experiment as a template.',
     '模板是带参数的实验。任何实验都可以保存为模板。',
   ],
-  deleteEffect: [
-    'All versions are deleted. Existing experiments are not affected.',
-    '将删除所有版本。已有的实验不受影响。',
-  ],
   builtin: ['Built-in templates', '内置模板'],
   saved: ['Saved templates', '已保存的模板'],
   parameters: ['Parameters', '参数'],

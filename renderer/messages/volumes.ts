@@ -7,10 +7,6 @@ export const t = texts({
     'A volume is a directory that outlives experiments. It is synced to a second node, unless it is on shared storage. Your home volume is created on first use.',
     '存储卷是在实验结束后仍然保留的目录。除非位于共享存储上，否则会同步到第二个节点。您的 home 卷会在首次使用时创建。',
   ],
-  deleteEffect: [
-    'All its files and conflict copies are deleted. This cannot be undone.',
-    '将删除其中的所有文件和冲突副本，且无法恢复。',
-  ],
   size: ['Size limit', '容量上限'],
   sizeHint: [
     'Only the space that is used counts against your storage quota.',

@@ -38,6 +38,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/queue?tab=reservations', 'Queue', 'No reservations'],
   ['/usage', 'Usage', 'GPU-hours'],
   ['/usage?tab=storage', 'Usage', 'Largest experiments'],
+  ['/trash', 'Trash', 'The trash is empty'],
   ['/models', 'Models', 'No models'],
   ['/endpoints', 'Endpoints', 'vllm'],
   ['/templates', 'Templates', 'No saved templates'],

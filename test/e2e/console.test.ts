@@ -421,12 +421,18 @@ describe('the console', needs.chromium, () => {
       for (const name of ['note-1', 'note-2'])
         await main.getByRole('checkbox', { name: `Select ${name}` }).check()
       await main.getByRole('button', { name: 'Delete 2' }).click()
-      await dialog.getByText(/cannot be undone/).waitFor()
+      await dialog.getByRole('row', { name: /note-2.*admin.*Moves to the trash/ }).waitFor()
       await dialog.getByRole('button', { name: 'Delete' }).click()
       await expect
         .poll(async () => (await list.names()).filter((name) => name.startsWith('note-')), soon)
         .toEqual([])
       for (const id of ids) await expect(lab.get(id)).rejects.toMatchObject({ code: 'not_found' })
+
+      await list.go('Trash')
+      await main.getByRole('button', { name: 'Restore note-1' }).click()
+      await page.getByText('Restored note-1').waitFor()
+      await list.go('Experiments')
+      await main.getByRole('row', { name: 'note-1' }).getByText('by=ana').waitFor()
     },
   )
 

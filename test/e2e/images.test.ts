@@ -116,10 +116,10 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await button(`Remove from ${third}`).click()
     await button(`Pull to ${third}`).waitFor()
     await button('Delete from cluster').click()
-    await dialog().getByRole('alert').waitFor()
-    await button('Keep image').click()
+    await dialog().getByText('This cannot be undone.').waitFor()
+    await button('Cancel').click()
     await button('Delete from cluster').click()
-    await button('Delete permanently').click()
+    await button('Delete').click()
     await row.waitFor({ state: 'detached' })
     await expect(lab.client().call('images.get', { params: { image: name } })).rejects.toMatchObject({
       code: 'not_found',

@@ -10,7 +10,7 @@
   import Button from '../../ui/Button.svelte'
   import { t as backup } from '../../messages/backup.ts'
   import Card from '../../ui/Card.svelte'
-  import ConfirmButton from '../../ui/ConfirmButton.svelte'
+  import DeleteButton from '../../ui/DeleteButton.svelte'
   import { bytes } from '../../ui/format.ts'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
@@ -24,7 +24,7 @@
     refresh: () => void
   }
   const { model, rows, deploy, refresh }: Props = $props()
-  const { api, login, notices } = getConsole()
+  const { login } = getConsole()
   const target = $derived({ ...model, belongsToTeam: true })
   let edited = $state.raw<ModelVersion>()
   const columns: Column<ModelVersion>[] = [
@@ -37,16 +37,6 @@
     { key: 'created', title: words.created, cell },
     { key: 'actions', title: words.actions, cell: actions, quiet: true, end: true },
   ]
-
-  async function remove(version: number, ref: string) {
-    const params = { model: model.id, version: String(version) }
-    await notices.outcome(
-      () => api.call('models.delete_version', { params }),
-      common.deleted(ref),
-      common.notDeleted(ref),
-    )
-    refresh()
-  }
 </script>
 
 {#snippet cell(one: ModelVersion, key: string)}
@@ -67,12 +57,12 @@
       <Button small label={common.editOne(ref)} onclick={() => (edited = one)}>{words.edit}</Button>
     {/if}
     {#if login.may('models.delete_version', target)}
-      <ConfirmButton
-        verb={words.delete}
+      <DeleteButton
+        small
         label="{words.delete} {ref}"
-        title={common.deleteOne(ref)}
-        effect={t.deleteVersionEffect}
-        act={() => remove(one.version, ref)}
+        targets={[{ kind: 'model_version', ref }]}
+        name={ref}
+        deleted={refresh}
       />
     {/if}
   </span>

@@ -2,15 +2,17 @@
   import { slide } from 'svelte/transition'
   import GitCompare from '@lucide/svelte/icons/git-compare'
   import type { ExperimentSummary } from '../../../contract/api/objects.ts'
+  import { maxTargets } from '../../../contract/data/deletion.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Confirm from '../../ui/Confirm.svelte'
+  import DeleteButton from '../../ui/DeleteButton.svelte'
   import { lasting } from '../../ui/motion.ts'
   import { maxCompared } from '../compare/chosen.ts'
-  import { canDelete, canStop, deleteAll, stopAll } from './actions.ts'
+  import { canDelete, canStop, stopAll } from './actions.ts'
 
   interface Props {
     experiments: readonly ExperimentSummary[]
@@ -19,10 +21,10 @@
   const { experiments, done }: Props = $props()
   const shell = getConsole()
   const stoppable = $derived(experiments.filter((one) => canStop(shell.login, one)))
-  const deletable = $derived(experiments.filter((one) => canDelete(shell.login, one)))
+  const deletable = $derived(experiments.filter((one) => canDelete(shell.login, one)).slice(0, maxTargets))
   const comparable = $derived(experiments.length > 1 && experiments.length <= maxCompared)
   const comparison = $derived(href('compare', undefined, { ids: experiments.map(({ id }) => id).join(',') }))
-  let asking = $state<'stop' | 'delete'>()
+  let asking = $state(false)
   const names = (list: readonly ExperimentSummary[]) =>
     list
       .slice(0, 5)
@@ -41,22 +43,25 @@
       {...comparable ? {} : { label: t.compareWhich(maxCompared) }}
       >{t.compareSome(experiments.length)}</Button
     >
-    <Button small disabled={!stoppable.length} onclick={() => (asking = 'stop')}
+    <Button small disabled={!stoppable.length} onclick={() => (asking = true)}
       >{t.stop} {stoppable.length || ''}</Button
     >
-    <Button small kind="danger" disabled={!deletable.length} onclick={() => (asking = 'delete')}>
-      {words.delete}
-      {deletable.length || ''}
-    </Button>
+    <DeleteButton
+      small
+      verb="{words.delete} {deletable.length || ''}"
+      targets={deletable.map(({ id }) => ({ kind: 'experiment', ref: id }))}
+      name={t.ofAll(deletable.length, experiments.length)}
+      deleted={done}
+    />
     <Button small kind="quiet" onclick={done}>{t.clear}</Button>
   </div>
 {/if}
 
 <Confirm
-  open={asking === 'stop'}
+  open={asking}
   title={t.stopAll(stoppable.length)}
   verb={t.stop}
-  close={() => (asking = undefined)}
+  close={() => (asking = false)}
   confirm={async () => {
     // The batch continues in the status bar, where the user can cancel it.
     void stopAll(shell, stoppable)
@@ -64,18 +69,6 @@
   }}
 >
   {t.stopAllEffect(names(stoppable))}
-</Confirm>
-<Confirm
-  open={asking === 'delete'}
-  title={t.deleteAll(deletable.length)}
-  verb={words.delete}
-  close={() => (asking = undefined)}
-  confirm={async () => {
-    void deleteAll(shell, deletable)
-    done()
-  }}
->
-  {t.deleteAllEffect(names(deletable))}
 </Confirm>
 
 <style>

@@ -16,9 +16,10 @@
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Confirm from '../../ui/Confirm.svelte'
+  import DeleteDialog from '../../ui/DeleteDialog.svelte'
   import TensorBoardButton from '../runs/TensorBoardButton.svelte'
   import ShareExperiment from '../sharing/ShareExperiment.svelte'
-  import { asked, canDelete, canExtend, canStop, deleteAll, stopAll, stopEffect } from './actions.ts'
+  import { asked, canDelete, canExtend, canStop, stopAll, stopEffect } from './actions.ts'
   import ExtendTime from './ExtendTime.svelte'
   import { rerun } from './run-again.ts'
 
@@ -87,14 +88,11 @@
 >
   {asking === 'kill' ? t.forceStopEffect : stopEffect(experiment)}
 </Confirm>
-<Confirm
-  open={asking === 'delete'}
-  title={t.deleteOne(experiment.name)}
-  verb={words.delete}
-  close={() => (asking = undefined)}
-  confirm={async () => {
-    if (await deleteAll(shell, [experiment])) shell.router.go(href('experiments'))
-  }}
->
-  {t.deleteEffect}
-</Confirm>
+{#if asking === 'delete'}
+  <DeleteDialog
+    targets={[{ kind: 'experiment', ref: experiment.id }]}
+    name={experiment.name}
+    deleted={() => shell.router.go(href('experiments'))}
+    close={() => (asking = undefined)}
+  />
+{/if}

@@ -41,59 +41,27 @@ export const stopEffect = (experiment: ExperimentSummary): string =>
     : t.stopEffect(countTasks(experiment, 'Running'), countTasks(experiment, 'Queued'))
 
 /** Stops the experiments and reports each failure. Resolves to true if all requests succeeded. */
-export function stopAll(
-  shell: Console,
+export async function stopAll(
+  { api, batches, cluster, notices }: Console,
   experiments: readonly ExperimentSummary[],
   force = false,
 ): Promise<boolean> {
-  const { api, cluster } = shell
-  return toEach(shell, experiments, {
-    title: t.stoppingAll(experiments.length),
-    act: async (experiment) =>
-      cluster.show(
-        await api.call('experiments.stop', {
-          params: { experiment: experiment.id },
-          query: force ? { force: '1' } : {},
-        }),
-      ),
-    done: t.stopping,
-    failed: t.notStopped,
-  })
-}
-
-/** Deletes the experiments and reports each failure. Resolves to true if all were deleted. */
-export function deleteAll(shell: Console, experiments: readonly ExperimentSummary[]): Promise<boolean> {
-  return toEach(shell, experiments, {
-    title: t.deletingAll(experiments.length),
-    act: ({ id }) => shell.api.call('experiments.delete', { params: { experiment: id } }),
-    done: t.deleted,
-    failed: t.notDeleted,
-  })
-}
-
-interface BulkAction {
-  readonly title: string
-  readonly act: (experiment: ExperimentSummary) => Promise<void>
-  readonly done: (name: string) => string
-  readonly failed: (name: string) => string
-}
-
-async function toEach(
-  { batches, notices }: Console,
-  experiments: readonly ExperimentSummary[],
-  { title, act, done, failed }: BulkAction,
-): Promise<boolean> {
+  const stop = async ({ id }: ExperimentSummary) =>
+    cluster.show(
+      await api.call('experiments.stop', { params: { experiment: id }, query: force ? { force: '1' } : {} }),
+    )
   const [only, second] = experiments
-  if (only && !second) return notices.outcome(() => act(only), done(only.name), failed(only.name))
-  let well = 0
-  await batches.run(title, experiments, async (experiment) => {
+  if (only && !second)
+    return notices.outcome(() => stop(only), t.stopping(only.name), t.notStopped(only.name))
+  let stopped = 0
+  await batches.run(t.stoppingAll(experiments.length), experiments, async (experiment) => {
     try {
-      await act(experiment)
-      well++
+      await stop(experiment)
+      stopped++
     } catch (error) {
-      notices.bad(failed(experiment.name), error)
+      notices.bad(t.notStopped(experiment.name), error)
     }
   })
-  if (well) notices.good(done(t.ofAll(well, experiments.length)))
-  return well === experiments.length
+  if (stopped) notices.good(t.stopping(t.ofAll(stopped, experiments.length)))
+  return stopped === experiments.length
 }

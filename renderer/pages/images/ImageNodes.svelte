@@ -4,6 +4,7 @@
   import { t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
+  import DeleteDialog from '../../ui/DeleteDialog.svelte'
   import Dialog from '../../ui/Dialog.svelte'
   import { copiesOf, nameOf, type OnNode, placeOf, refOf } from './images.ts'
   import NodeCell from './NodeCell.svelte'
@@ -28,12 +29,6 @@
       notices.bad(kind === 'pull' ? t.notPulled(name) : t.notRemovedFromNode(name), error)
     }
     changed()
-  }
-
-  async function remove() {
-    const forget = () => api.call('images.remove', { params: { image: image.id } })
-    if (await notices.outcome(forget, t.removedFromCluster(name), t.notRemoved(name))) close()
-    asking = false
   }
 
   const lacking = $derived(image.nodes.filter((on) => !on.engine && placeOf(on).kind !== 'asked'))
@@ -63,24 +58,22 @@
       </li>
     {/each}
   </ul>
-  {#if asking}
-    <p role="alert" class="sure">
-      {t.removeEffect}
-    </p>
-  {/if}
   {#snippet actions()}
-    {#if asking}
-      <Button onclick={() => (asking = false)}>{t.keepImage}</Button>
-      <Button kind="danger" onclick={remove}>{t.removePermanently}</Button>
-    {:else}
-      {#if image.imported}
-        <Button kind="danger" onclick={() => (asking = true)}>{t.removeFromCluster}</Button>
-      {/if}
-      {#if lacking.length > 1}<Button onclick={() => void ask('pull', lacking)}>{t.pullToAll}</Button>{/if}
-      <Button kind="primary" onclick={close}>{t.done}</Button>
+    {#if image.imported}
+      <Button kind="danger" onclick={() => (asking = true)}>{t.removeFromCluster}</Button>
     {/if}
+    {#if lacking.length > 1}<Button onclick={() => void ask('pull', lacking)}>{t.pullToAll}</Button>{/if}
+    <Button kind="primary" onclick={close}>{t.done}</Button>
   {/snippet}
 </Dialog>
+{#if asking}
+  <DeleteDialog
+    targets={[{ kind: 'image', ref: image.id }]}
+    {name}
+    deleted={close}
+    close={() => (asking = false)}><p>{t.removeEffect}</p></DeleteDialog
+  >
+{/if}
 
 <style>
   .about {
@@ -108,10 +101,6 @@
   .why {
     grid-column: 1 / -1;
     font-size: var(--size-s);
-    color: var(--bad);
-  }
-  .sure {
-    margin-top: 0.75rem;
     color: var(--bad);
   }
 </style>

@@ -32,7 +32,6 @@
     filter: filterOf(router.query('q')),
     order_by: orderBy(parseSort(router.query('sort'))),
     keys: keysFor(chosen ?? defaultFields(keys)),
-    deleted: router.query('show') === 'deleted',
     page_token: page || undefined,
   })
   const found = new Reading(() => api.call('runs.search', { body }))
@@ -87,7 +86,7 @@
     <Choice label={t.view} options={views} current={view} select={(view) => router.turnTo({ view })} />
   </RunToolbar>
   {#if found.problem}<ProblemView problem={found.problem} />{/if}
-  {#if runs.length && view === 'results' && !body.deleted}
+  {#if runs.length && view === 'results'}
     <ProjectResults {runs} bind:selection={selection.runs} {pages} />
   {:else}
     <Card flush>
@@ -95,7 +94,7 @@
         {#key page}<RunTable {runs} {fields} bind:selection={selection.runs} />{/key}
         {@render pages()}
       {:else if !found.value}{#if !found.problem}<Loading />{/if}
-      {:else if body.filter || body.deleted}<EmptyState title={t.noMatch} />
+      {:else if body.filter}<EmptyState title={t.noMatch} />
       {:else}
         <EmptyState title={t.noRuns}>
           <RichText text={t.noRunsHint} />

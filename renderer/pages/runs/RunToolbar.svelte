@@ -7,7 +7,6 @@
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/runs.ts'
   import Button from '../../ui/Button.svelte'
-  import Choice from '../../ui/Choice.svelte'
   import SearchField from '../../ui/SearchField.svelte'
   import { maxComparedRuns } from '../compare/chosen.ts'
   import RunActions from './RunActions.svelte'
@@ -21,8 +20,6 @@
   }
   let { runs, selection = $bindable(), refresh, children }: Props = $props()
   const { router } = getConsole()
-  const show = $derived(router.query('show') === 'deleted' ? 'deleted' : 'active')
-  const options = (['active', 'deleted'] as const).map((key) => ({ key, title: t[key] }))
   const ids = $derived((selection.length ? selection : runs).map(({ id }) => id))
   const tooMany = $derived(ids.length > maxComparedRuns)
 
@@ -42,19 +39,12 @@
     <span class="number">{t.selected(selection.length)}</span>
     <Button kind="quiet" icon={X} label={t.clear} onclick={() => (selection = [])} />
     <RunActions runs={selection} changed={() => ((selection = []), refresh())} />
-  {:else}
-    <Choice
-      label={t.runs}
-      {options}
-      current={show}
-      select={(key) => router.setQuery({ show: key === 'deleted' ? key : undefined, page: undefined })}
-    />
   {/if}
   {@render children()}
   <Button
     kind="primary"
     icon={GitCompare}
-    disabled={ids.length < 2 || tooMany || show === 'deleted'}
+    disabled={ids.length < 2 || tooMany}
     {...tooMany ? { label: t.tooMany(maxComparedRuns) } : {}}
     onclick={() => router.go(href('compare', undefined, { runs: ids.join() }))}
     >{t.compare(ids.length)}</Button

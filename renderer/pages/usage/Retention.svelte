@@ -1,9 +1,5 @@
 <script lang="ts">
-  import {
-    type RetentionKind,
-    retentionKinds,
-    type RetentionPreview,
-  } from '../../../contract/cluster/retention.ts'
+  import { retentionKinds, type RetentionPreview } from '../../../contract/cluster/retention.ts'
   import { getConsole } from '../../app/context.ts'
   import { dataNames, t } from '../../messages/storage.ts'
   import { words } from '../../messages/words.ts'
@@ -21,22 +17,29 @@
   const { api, login } = getConsole()
   const reading = new Reading(() => api.call('retention.get', { query: {} }))
   void reading.refresh()
+  const rows = [...retentionKinds, 'trash'] as const
+  type Kind = (typeof rows)[number]
   const limits = ['max_age', 'max_size'] as const
-  const columns: Column<RetentionKind>[] = [
+  const columns: Column<Kind>[] = [
     { key: 'kind', title: t.category, text: (kind) => dataNames[kind], grow: true },
     ...limits.map((key) => ({ key, title: t[key], cell: limit, end: true })),
     ...(login.may('retention.set') ? [{ key: 'edit', title: words.edit, cell: action, quiet: true }] : []),
   ]
-  let editing = $state<RetentionKind>()
+  let editing = $state<Kind>()
   let form = $state({ max_age: '', max_size: '' })
   let preview = $state<RetentionPreview & { of: string }>()
-  const body = $derived({
-    [editing ?? '']: { max_age: form.max_age || null, max_size: form.max_size || null },
-  })
-  const isPreviewed = $derived(preview?.of === JSON.stringify(body))
+  const isTrash = $derived(editing === 'trash')
+  const body = $derived(
+    isTrash
+      ? { trash: { max_age: form.max_age } }
+      : { [editing ?? '']: { max_age: form.max_age || null, max_size: form.max_size || null } },
+  )
+  const ruleOf = (kind: Kind) => ({ max_size: null, ...reading.value![kind] })
+  // A new duration of the trash deletes nothing, so it needs no preview.
+  const isPreviewed = $derived(isTrash || preview?.of === JSON.stringify(body))
 
-  function edit(kind: RetentionKind) {
-    const { max_age: age, max_size: size } = reading.value![kind]
+  function edit(kind: Kind) {
+    const { max_age: age, max_size: size } = ruleOf(kind)
     form = { max_age: age ? ageText(age) : '', max_size: size ? bytesText(size) : '' }
     ;[editing, preview] = [kind, undefined]
   }
@@ -54,17 +57,15 @@
   }
 </script>
 
-{#snippet limit(kind: RetentionKind, key: string)}
-  {@const value = reading.value?.[kind][key as 'max_age' | 'max_size']}
+{#snippet limit(kind: Kind, key: string)}
+  {@const value = ruleOf(kind)[key as 'max_age' | 'max_size']}
   {value ? (key === 'max_age' ? timeSpan : bytes)(value) : t.unlimited}
 {/snippet}
-{#snippet action(kind: RetentionKind)}<Button small onclick={() => edit(kind)}>{words.edit}</Button>{/snippet}
+{#snippet action(kind: Kind)}<Button small onclick={() => edit(kind)}>{words.edit}</Button>{/snippet}
 
 {#if reading.problem}<ProblemView problem={reading.problem} />
 {:else if reading.value}
-  <Card title={t.retention} flush
-    ><Table label={t.retention} rows={retentionKinds} {columns} key={String} /></Card
-  >
+  <Card title={t.retention} flush><Table label={t.retention} {rows} {columns} key={String} /></Card>
 {/if}
 {#if editing}
   <FormDialog
@@ -73,12 +74,12 @@
     {save}
     close={() => (editing = undefined)}
   >
-    {#each limits as key (key)}
+    {#each isTrash ? [limits[0]] : limits as key (key)}
       <TextField
         label={t[key]}
-        hint={t[`${key}_hint`]}
+        hint={isTrash ? t.trashAgeHint : t[`${key}_hint`]}
         at="/{editing}/{key}"
-        optional
+        optional={!isTrash}
         bind:value={form[key]}
       />
     {/each}

@@ -241,12 +241,13 @@ describe('tracking in the console', needs.chromium, () => {
     await showTable()
     await page.getByLabel('Select trial-99').check()
     await button('Delete run').click()
-    await button('Delete run', page.getByRole('dialog')).click()
+    await button('Delete', page.getByRole('dialog')).click()
     await expect.poll(names).toHaveLength(99)
-    await page.getByText('Deleted', { exact: true }).click()
-    await page.getByLabel('Select trial-99').check()
-    await button('Restore').click()
-    await page.getByText('No matching runs').waitFor()
+    await page.getByRole('link', { name: 'Trash', exact: true }).click()
+    await button('Restore trial-99').click()
+    await page.getByText('Restored trial-99').waitFor()
+    await page.goBack()
+    await expect.poll(names).toHaveLength(100)
   })
 
   it('moves the selected runs to a new project', async () => {
