@@ -17,6 +17,7 @@ import { planRetention } from '../store/upkeep/retention.ts'
 import { authorize } from './access/authorize.ts'
 import { UserSlots } from './access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ReadQuery, type ServiceDeps } from './context.ts'
+import { largestDirectories, largestResources } from './largest-data.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 
 const mostLargest = 20
@@ -45,10 +46,14 @@ export function createStorage(deps: ServiceDeps) {
       const view = (user: string) => usageOf(state, user)
       return pageOf(users, query, 'ascending', String, view, cluster.status().applied)
     },
-    async report(actor: Actor, user: string): Promise<StorageReport> {
+    async report(actor: Actor, user: string, of?: string, signal?: AbortSignal): Promise<StorageReport> {
       authorize(actor, 'usage:read')
-      const largest = await scan(actor, user, () => largestOf(cluster, user))
-      return { ...usageOf(cluster.state(), user), largest }
+      return scan(actor, user, async () => ({
+        ...usageOf(cluster.state(), user),
+        largest: await largestOf(cluster, user),
+        resources: largestResources(cluster.state(), actor, user),
+        ...(of && { directories: await largestDirectories(deps, actor, { user, of, signal }) }),
+      }))
     },
     /** Releases the uploads that none of the user's workloads and resources uses. */
     async prune(actor: Actor, user: string): Promise<PruneResult> {

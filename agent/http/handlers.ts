@@ -231,7 +231,7 @@ export function coreHandlers(services: CoreServices) {
     'prices.get': ({ actor, query }) => queues.prices(actor, query),
     'prices.put': ({ actor, body }) => queues.putPrices(actor, body),
     'storage.list': ({ actor, query }) => storage.list(actor, query),
-    'storage.get': ({ actor, params }) => storage.report(actor, params.user),
+    'storage.get': ({ actor, params, query, signal }) => storage.report(actor, params.user, query.of, signal),
     'storage.disks': ({ actor }) => storage.disks(actor),
     'storage.prune': ({ actor, params }) => storage.prune(actor, params.user),
     'usage.get': ({ actor, query }) => usage.report(actor, query),

@@ -16,7 +16,30 @@ export const StorageUsage = z
   .meta({ id: 'StorageUsage' })
 export type StorageUsage = z.infer<typeof StorageUsage>
 
-/** A user's storage usage and largest experiments. */
+/** The kinds of resource that store directories. */
+export const browsableKinds = ['model', 'dataset', 'volume'] as const
+
+export const StorageQuery = z.object({
+  of: z
+    .string()
+    .min(1)
+    .max(200)
+    .optional()
+    .describe(
+      'Also list the largest directories of an experiment, `model:NAME`, `dataset:NAME` or `volume:NAME`.',
+    ),
+})
+
+const DirectorySize = z.object({
+  task: z.string().optional().describe('The task of an experiment, such as `worker-0`.'),
+  version: z.int().optional().describe('The version of a model or dataset.'),
+  conflict: z.int().optional().describe('The conflict copy of a volume.'),
+  path: z.string().describe('Empty for the top level.'),
+  files: z.int().describe('Files and symlinks, at any depth.'),
+  bytes: z.int().describe('Their total size, as in `du --apparent-size --count-links`.'),
+})
+
+/** A user's storage usage, and the objects that take the most space. */
 export const StorageReport = z
   .object({
     ...StorageUsage.shape,
@@ -32,6 +55,20 @@ export const StorageReport = z
         }),
       )
       .describe('The 20 largest experiments, the largest first.'),
+    resources: z
+      .array(
+        z.object({
+          kind: z.enum([...browsableKinds, 'trash']),
+          id: z.string(),
+          name: z.string(),
+          bytes: z.int().describe('The size of all versions, including content that other objects share.'),
+        }),
+      )
+      .describe('The 20 largest models, datasets, volumes and entries of the trash, the largest first.'),
+    directories: z
+      .array(DirectorySize)
+      .optional()
+      .describe('With `of`: the 50 largest directories, the largest first.'),
   })
   .meta({ id: 'StorageReport' })
 export type StorageReport = z.infer<typeof StorageReport>

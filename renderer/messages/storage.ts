@@ -20,6 +20,17 @@ export const t = texts({
     '存储配额已用完。在释放空间或管理员提高配额之前，无法上传文件或提交实验。',
   ],
   largest: ['Largest experiments', '占用最多的实验'],
+  largestResources: [
+    'Largest models, datasets, volumes and trash entries',
+    '占用最多的模型、数据集、存储卷和回收站条目',
+  ],
+  directoriesOf: [(name: string) => `Largest directories of ${name}`, (name) => `${name} 中占用最多的目录`],
+  directory: ['Directory', '目录'],
+  allFiles: ['(all files)', '（所有文件）'],
+  place: ['Task or version', '任务或版本'],
+  files: ['Files', '文件数'],
+  open: [(name: string) => `Open ${name}`, (name) => `打开 ${name}`],
+  back: ['Back', '返回'],
   allUsers: ['All users', '所有用户'],
   prune: ['Delete unused uploads', '删除未使用的上传'],
   pruneEffect: [

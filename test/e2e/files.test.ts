@@ -139,7 +139,7 @@ describe('files in the console', needs.chromium, () => {
     await link('step_2').waitFor()
   })
 
-  it('shows storage usage, and deletes unused uploads', async () => {
+  it('shows storage usage, deletes unused uploads, and leads to the largest directories', async () => {
     const { main, dialog } = experiment
     await lab.client().raw('blobs.create', {}, Buffer.alloc(3 * 1024 ** 2, 1))
     await visit.goto('/usage?tab=storage')
@@ -152,5 +152,36 @@ describe('files in the console', needs.chromium, () => {
     for (const place of [main, dialog])
       await place.getByRole('button', { name: 'Delete unused uploads' }).click()
     await expect.poll(() => uploads.innerText()).toBe('0 B')
+
+    await link('train').click()
+    await link('checkpoints/step_2').click()
+    await link('model.txt').waitFor()
+  })
+
+  it('shows a changed deletion plan again, and restores from the trash under a new name', async () => {
+    const { main, dialog } = experiment
+    const client = lab.client()
+    const create = (url: string) =>
+      client.call('datasets.put', { params: { dataset: 'iris' }, body: { url } })
+    visit.expect(/status of 412.*deletions$/, /status of 409.*restore$/)
+    await create('https://data.example/1.csv')
+    await visit.goto('/datasets')
+    await main.getByRole('button', { name: 'Delete admin/iris' }).click()
+    await dialog.getByRole('row', { name: /iris admin .*Moves to the trash/ }).waitFor()
+    await create('https://data.example/2.csv')
+    await dialog.getByRole('button', { name: 'Delete' }).click()
+    await dialog.getByText('the plan has changed').waitFor()
+    await dialog.getByRole('button', { name: 'Delete' }).click()
+    await main.getByText('No datasets').waitFor()
+
+    await create('https://data.example/3.csv')
+    await experiment.go('Trash')
+    await main.getByRole('button', { name: 'Restore iris' }).click()
+    await dialog.getByLabel('New name').fill('old')
+    await dialog.getByRole('button', { name: 'Restore' }).click()
+    await main.getByText('The trash is empty').waitFor()
+    expect(await client.call('datasets.get', { params: { dataset: 'old' } })).toMatchObject({
+      url: 'https://data.example/2.csv',
+    })
   })
 })

@@ -119,7 +119,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await dialog().getByText('This cannot be undone.').waitFor()
     await button('Cancel').click()
     await button('Delete from cluster').click()
-    await button('Delete').click()
+    await button(/^Delete$/).click()
     await row.waitFor({ state: 'detached' })
     await expect(lab.client().call('images.get', { params: { image: name } })).rejects.toMatchObject({
       code: 'not_found',

@@ -1,6 +1,7 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { categoryLabel } from '../../../contract/cluster/data.ts'
 import type { Client } from '../../../contract/api/client.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import {
   diskGroups,
   type DiskShare,
@@ -19,9 +20,15 @@ import { bandwidthVerb } from './bandwidth.ts'
 /** Adds the verbs of `submarine storage` that concern the nodes' own disks. */
 export function diskUsageVerbs(storage: Command, tool: Tool): void {
   const { terminal } = tool
-  readVerb(storage, 'usage [user]', 'Show disk usage, the quota and the largest experiments')
+  readVerb(storage, 'usage [user]', 'Show disk usage, the quota and the largest objects')
     .option('-a, --all', 'List the usage of every user; only admins see other users')
-    .action((user: string | undefined, options: CommonOptions & { all?: boolean }) =>
+    .addOption(
+      new Option(
+        '--of <object>',
+        'List the largest directories of an experiment, model:NAME, dataset:NAME or volume:NAME',
+      ).conflicts('all'),
+    )
+    .action((user: string | undefined, options: CommonOptions & { all?: boolean; of?: string }) =>
       connected(tool, options, async ({ client }) => {
         if (options.all) {
           const page = await listAll(client, 'storage.list', options)
@@ -29,8 +36,19 @@ export function diskUsageVerbs(storage: Command, tool: Tool): void {
             usageTable(page.items.toSorted((a, b) => b.used - a.used)),
           )
         }
-        const report = await client.call('storage.get', { params: await userOrSelf(client, user) })
-        print(terminal, options.output, report, () => usageTable([report]) + largestTable(report))
+        const report = await client.call('storage.get', {
+          params: await userOrSelf(client, user),
+          query: { of: options.of },
+        })
+        if (options.of && !report.directories)
+          throw new ProblemError('unsupported', 'This agent is too old to list the largest directories.', {
+            hint: 'Ask an admin to upgrade the cluster.',
+          })
+        print(terminal, options.output, report, () =>
+          report.directories
+            ? directoryTable(report.directories)
+            : usageTable([report]) + largestTable(report),
+        )
       }),
     )
   verb(
@@ -92,7 +110,23 @@ function diskTable(group: string, rows: readonly DiskShare[]): string {
   )
 }
 
-function largestTable({ largest, used }: StorageReport): string {
+const directoryTable = (rows: NonNullable<StorageReport['directories']>) =>
+  table<(typeof rows)[number]>(
+    [
+      { title: 'SIZE', cell: (row) => formatBytes(row.bytes) },
+      { title: 'FILES', cell: (row) => String(row.files) },
+      {
+        title: 'IN',
+        cell: ({ task, version, conflict }) =>
+          task ?? (version ? `version ${version}` : conflict ? `conflict copy ${conflict}` : 'last sync'),
+      },
+      { title: 'DIRECTORY', cell: (row) => plain(row.path || '.') },
+    ],
+    rows,
+  )
+
+/** Agents of version 0.3 report no resources. */
+function largestTable({ largest = [], resources = [], used }: Partial<StorageReport>): string {
   const experiments = table<StorageReport['largest'][number]>(
     [
       { title: 'ID', cell: (row) => row.id },
@@ -103,6 +137,19 @@ function largestTable({ largest, used }: StorageReport): string {
     ],
     largest,
   )
-  const advice = '\nTo free up space, run `submarine experiment delete ID`, then `submarine storage prune`.\n'
-  return (largest.length ? `\nLargest experiments:\n${experiments}` : '') + (used ? advice : '')
+  const others = table<StorageReport['resources'][number]>(
+    [
+      { title: 'ID', cell: ({ kind, id }) => (kind === 'trash' ? id : `${kind}:${id}`) },
+      { title: 'NAME', cell: (row) => plain(row.name) },
+      { title: 'SIZE', cell: (row) => formatBytes(row.bytes) },
+    ],
+    resources,
+  )
+  const advice =
+    '\nAdd `--of ID` to see the largest directories.\nTo free up space, delete what you do not need, then run `submarine trash empty` and `submarine storage prune`.\n'
+  return (
+    (largest.length ? `\nLargest experiments:\n${experiments}` : '') +
+    (resources.length ? `\nLargest models, datasets, volumes and trash entries:\n${others}` : '') +
+    (used ? advice : '')
+  )
 }

@@ -9,7 +9,7 @@ import {
   UsageQuery,
   UsageReport,
 } from '../../cluster/queues.ts'
-import { DiskUsage, PruneResult, StorageReport, StorageUsage } from '../../cluster/storage.ts'
+import { DiskUsage, PruneResult, StorageQuery, StorageReport, StorageUsage } from '../../cluster/storage.ts'
 import { consistency, page, pageOf, type Route } from '../route.ts'
 import { Queue, Reservation } from '../../workload/scheduling.ts'
 
@@ -35,6 +35,6 @@ export const queueRoutes = {
 
   'storage.list': { method: 'GET', path: '/storage', summary: 'List storage usage by user; only admins see other users', access: 'usage:read', query: list, status: 200, reply: pageOf(StorageUsage), problems: [] },
   'storage.disks': { method: 'GET', path: '/disk-usage', summary: 'Get the stored data by team, user, category and node; only admins see more than their own and their teams’ data', access: 'usage:read', status: 200, reply: DiskUsage, problems: ['busy'] },
-  'storage.get': { method: 'GET', path: '/storage/{user}', summary: 'Get the storage usage and the largest experiments of a user', access: 'usage:read', status: 200, reply: StorageReport, problems: ['not_found'] },
+  'storage.get': { method: 'GET', path: '/storage/{user}', summary: 'Get the storage usage of a user, with the largest objects and directories', access: 'usage:read', query: StorageQuery, status: 200, reply: StorageReport, problems: ['not_found', 'conflict', 'data_expired', 'node_unreachable'] },
   'storage.prune': { method: 'POST', path: '/storage/{user}/prune', summary: 'Delete the uploads of a user that none of their experiments or resources uses', access: 'blob:create', status: 200, reply: PruneResult, problems: ['not_found', 'outcome_unknown'] },
 } as const satisfies Record<string, Route> // prettier-ignore

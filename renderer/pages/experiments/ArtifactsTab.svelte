@@ -23,7 +23,7 @@
   let outputs = $state<string>()
   const { tasks } = $derived(experiment)
   const task = $derived(
-    tasks.find(({ id }) => id === router.query('task')) ??
+    tasks.find((one) => [one.id, taskName(one)].includes(router.query('task'))) ??
       tasks.find(({ artifacts }) => artifacts?.files) ??
       tasks[0]!,
   )

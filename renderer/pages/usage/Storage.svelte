@@ -3,6 +3,7 @@
   import type { StorageReport } from '../../../contract/cluster/storage.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
+  import { kindLabels, t as deletion } from '../../messages/deletion.ts'
   import { t } from '../../messages/storage.ts'
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'
@@ -16,11 +17,13 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
+  import LargestDirectories from './LargestDirectories.svelte'
   import StorageByUser from './StorageByUser.svelte'
 
   type Row = StorageReport['largest'][number]
   const { api, login, notices, router } = getConsole()
   const user = $derived(router.query('user') || (login.user ?? ''))
+  const of = $derived(router.query('of'))
   const reading = new Reading(() => api.call('storage.get', { params: { user } }))
   const report = $derived(reading.value)
   $effect(() => {
@@ -34,6 +37,12 @@
     { key: 'outputs', title: t.outputs, cell: size, by: (row) => row.outputs, end: true },
     { key: 'code', title: t.code, cell: size, by: (row) => row.code, end: true },
   ]
+  const resourceColumns: Column<StorageReport['resources'][number]>[] = [
+    { key: 'name', title: words.name, text: (row) => row.name, link: true, grow: true },
+    { key: 'kind', title: deletion.kind, text: (row) => kindLabels[row.kind] },
+    { key: 'size', title: words.size, text: (row) => bytes(row.bytes), end: true },
+  ]
+  const directoriesOf = (of: string) => href('usage', undefined, { tab: 'storage', user, of })
 
   async function prune() {
     await notices.outcome(() => api.call('storage.prune', { params: { user } }), t.pruned, t.notPruned)
@@ -77,14 +86,28 @@
       </div>
       <p class="hint">{t.hint}</p>
     </Card>
-    {#if report.largest.length}
+    {#if of}{#key user + of}<LargestDirectories {user} {of} />{/key}{/if}
+    {#if !of && report.largest.length}
       <Card title={t.largest} flush>
         <Table
           label={t.largest}
           rows={report.largest}
           {columns}
           key={(row) => row.id}
-          href={({ id }) => href('experiment', { id })}
+          href={({ id }) => directoriesOf(id)}
+        />
+      </Card>
+    {/if}
+    <!-- The desktop app can be connected to an agent of version 0.3, which reports no resources. -->
+    {#if !of && report.resources?.length}
+      <Card title={t.largestResources} flush>
+        <Table
+          label={t.largestResources}
+          rows={report.resources}
+          columns={resourceColumns}
+          key={({ kind, id }) => kind + id}
+          href={({ kind, id }) =>
+            kind === 'trash' ? href('trash', undefined, { owner: user }) : directoriesOf(`${kind}:${id}`)}
         />
       </Card>
     {/if}
