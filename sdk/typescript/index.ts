@@ -5,6 +5,7 @@ export type { CallInput, CallOutput, Client, ServerEvent } from '../../contract/
 export type { Experiment } from '../../contract/api/objects.ts'
 export { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
 export type { RouteId } from '../../contract/api/routes.ts'
+export type { DeletionPlan, TrashEntry } from '../../contract/data/deletion.ts'
 export type { Run } from '../../contract/tracking/run.ts'
 export type { ExperimentInput } from '../../contract/workload/spec.ts'
 

@@ -38,7 +38,7 @@ import { shareVerb } from '../share.ts'
 import { withDownloads } from './data-options.ts'
 import { childrenTable } from '../../output/children.ts'
 import { flowVerbs } from '../automation/flows.ts'
-import { deleteVerb } from '../standard.ts'
+import { deleteVerb } from './experiment-delete.ts'
 
 export function experimentVerbs(program: Command, tool: Tool): void {
   const experiment = program.command('experiment').description('Submit and manage experiments')
@@ -54,11 +54,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   rerunVerb(experiment, tool)
   flowVerbs(experiment, tool)
   stopVerb(experiment, tool)
-  deleteVerb(experiment, tool, {
-    names: 'IDs or names of finished experiments',
-    note: 'Logs, metrics, outputs and unsaved files are deleted too.',
-    remove: (client, name) => client.call('experiments.delete', { params: { experiment: name } }),
-  })
+  deleteVerb(experiment, tool)
   inspectionVerbs(experiment, tool)
   experimentDataVerbs(experiment, tool)
   compareVerb(experiment, tool)

@@ -18,7 +18,7 @@ import { describeArguments } from '../help/help.ts'
 import { buildVerb, pushVerb } from './image-build.ts'
 import { durationOption, repeated } from '../options.ts'
 import { listAll } from '../pages.ts'
-import { deleteVerb } from '../standard.ts'
+import { deleteVerb } from './image-delete.ts'
 
 export function imageVerbs(program: Command, tool: Tool): void {
   const image = program.command('image').description('Manage container images and registries')
@@ -27,17 +27,7 @@ export function imageVerbs(program: Command, tool: Tool): void {
   listVerbs(image, tool)
   pullVerb(image, tool)
   pushVerb(image, tool)
-  deleteVerb(image, tool, {
-    names: 'Image names or digests',
-    note: 'Without --node or --engines, an imported image that has no other name is deleted permanently. A digest selects all names.',
-    remove: async (client, name, options: OnNodes & { engines?: boolean }) => {
-      if (!options.node && !options.engines) return client.call('images.remove', { params: { image: name } })
-      const { nodes } = await client.call('images.evict', { body: { image: name, nodes: options.node } })
-      return `${name}: removal requested on ${nodes.join(', ')}`
-    },
-  })
-    .option('--node <name>', "Delete the image only from this node's Docker Engine (repeatable)", repeated)
-    .option('--engines', 'Delete the image only from the Docker Engines of all nodes')
+  deleteVerb(image, tool)
   gcVerb(image, tool)
   policyVerb(image, tool)
   describeArguments(image, {

@@ -15,7 +15,7 @@ import { downloadFile } from '../../transfer/download-file.ts'
 import { describeArguments } from '../help/help.ts'
 import { integerOption, repeated } from '../options.ts'
 import { collect } from '../pages.ts'
-import { deleteVerb } from '../standard.ts'
+import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
 
 interface ListOptions extends CommonOptions {
@@ -53,15 +53,7 @@ export function runsVerbs(program: Command, tool: Tool): void {
       }),
   )
   addFiles(runs, tool)
-  deleteVerb(runs, tool, {
-    noun: 'run',
-    names: 'IDs of the runs',
-    note: 'Without --permanent, a run can be restored for 30 days.',
-    remove: (client, run, { permanent }: { permanent?: true }) =>
-      permanent
-        ? client.call('runs.purge', { params: { run } })
-        : client.call('runs.edit', { params: { run }, body: { deleted: true } }),
-  }).option('--permanent', 'Delete their metrics, files and logged models now')
+  addDelete(runs, tool)
   verb(runs, 'restore <runs...>', 'Restore deleted runs').action((ids: string[], options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       for (const run of ids) {
@@ -77,6 +69,22 @@ export function runsVerbs(program: Command, tool: Tool): void {
   )
   addMove(runs, tool)
   describeArguments(runs, { run: 'ID of the run', runs: 'IDs of the runs', metric: 'Metric (default: all)' })
+}
+
+function addDelete(runs: Command, tool: Tool): void {
+  deletionOptions(
+    verb(runs, 'delete <runs...>', 'Delete runs\n\nWithout --permanent, a run can be restored for 30 days.'),
+  ).action((ids: string[], options: DeletionOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const find = (run: string) => client.call('runs.get', { params: { run } })
+      const remove = (run: string) =>
+        options.permanent
+          ? client.call('runs.purge', { params: { run } })
+          : client.call('runs.edit', { params: { run }, body: { deleted: true } })
+      const targets = ids.map((ref) => ({ kind: 'run' as const, ref }))
+      await deleteWithPlan(tool.terminal, client, targets, options, { legacy: { find, remove } })
+    }),
+  )
 }
 
 function addMove(runs: Command, tool: Tool): void {

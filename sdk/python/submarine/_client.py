@@ -15,7 +15,7 @@ from urllib.parse import quote
 from ._config import load_config
 from ._download import Download
 from ._endpoints import ModelCalls
-from ._errors import SubmarineError
+from ._errors import SubmarineError, warn
 from ._transport import Request, Transport, read_json
 
 Json = Dict[str, Any]
@@ -55,9 +55,34 @@ class Resources(Collection):
         """Creates or updates a resource, and returns it."""
         return dict(self._client.call(f"{self._name}.put", name, **fields))
 
-    def delete(self, name: str) -> None:
-        """Deletes a resource. Raises SubmarineError with the code "conflict" if it is in use."""
+    def delete(self, name: str, *, dry_run: bool = False, force: bool = False, permanent: bool = False) -> Json:
+        """Deletes a resource, and returns the plan. See `Client.delete`."""
+        if "deletions.create" in self._client._operations or dry_run or force:
+            return self._client.delete(self._name[:-1], name, dry_run=dry_run, force=force, permanent=permanent)
+        warn("The agent has version 0.3 or older, which has no trash. Deletions are permanent.")
         self._client.call(f"{self._name}.delete", name)
+        return {"trash": [], "restorable_until": None}
+
+
+class Trash(Collection):
+    """Deleted work that can still be restored. An entry is given by its ID, or by its name if that is unique."""
+
+    def list(self, owner: str | None = None, kind: str | None = None) -> builtins.list[Json]:
+        """Returns the entries that you can restore, newest first."""
+        return list(self._client.call("trash.list", owner=owner, kind=kind))
+
+    def restore(self, entry: str, name: str | None = None) -> Json:
+        """Restores an entry, optionally under a new name. A taken name raises the code "already_exists"."""
+        return dict(self._client.call("trash.restore", entry, **({} if name is None else {"name": name})))
+
+    def empty(self, *, owner: str | None = None, dry_run: bool = False) -> Json:
+        """Permanently deletes your own entries, or those of `owner` ("*" for all users). Returns the plan."""
+        owner = self._client.me.get()["name"] if owner is None else owner
+        return self.delete(f"user:{owner}", dry_run=dry_run)
+
+    def delete(self, *entries: str, dry_run: bool = False) -> Json:
+        """Permanently deletes only these entries, and returns the plan."""
+        return self._client.delete("trash", *entries, dry_run=dry_run)
 
 
 class Endpoints(Resources, ModelCalls):
@@ -90,6 +115,7 @@ class Client:
         self.notifications = Resources(self, "notifications")
         self.computes = Resources(self, "computes")
         self.storages = Resources(self, "storages")
+        self.trash = Trash(self, "trash")
 
     def __getattr__(self, name: str) -> Collection:
         if name.startswith("_"):
@@ -132,6 +158,30 @@ class Client:
             page = self._send(self._request(operation, names, {**fields, "page_token": token}))
             items += page["items"]
         return items[:limit]
+
+    def delete(
+        self,
+        kind: str,
+        *names: str,
+        dry_run: bool = False,
+        force: bool = False,
+        permanent: bool = False,
+        digest: str | None = None,
+    ) -> Json:
+        """Deletes objects of a kind, such as "experiment", "run" or "model_version", and returns the plan.
+
+        The plan has `objects`, `dependants`, `freed` (in bytes), `digest`, and in `trash` the IDs of the new entries.
+        `dry_run` deletes nothing, and `permanent` bypasses the trash. Raises SubmarineError with the code "conflict" if
+        an object is pinned or in use and `force` is not set, or "precondition_failed" if the plan has another `digest`.
+        """
+        if "deletions.create" not in self._operations:
+            raise SubmarineError("unsupported", "The agent has no deletion plans and no trash. Upgrade the cluster.")
+        targets = [{"kind": kind, "ref": name} for name in names]
+        send = partial(self.deletions.create, targets=targets, force=force, permanent=permanent)
+        if dry_run:
+            return dict(send(dry_run=True))
+        # Without a digest, a retry after a lost response would delete the next experiment of the same name.
+        return dict(send(digest=send(dry_run=True)["digest"] if digest is None else digest))
 
     def _request(self, operation: str, names: tuple[str | int, ...], fields: Json) -> Request:
         if not (route := self._operations.get(operation)):

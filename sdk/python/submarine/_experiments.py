@@ -97,6 +97,11 @@ class Experiment:
         """Asks the cluster to stop all tasks."""
         self._client.experiments.stop(self._id_to_change())
 
+    def delete(self, *, dry_run: bool = False, force: bool = False, permanent: bool = False) -> Json:
+        """Moves the experiment to the trash with its logs and files, and returns the plan. See `Client.delete`."""
+        id = self._id_to_change()
+        return self._client.delete("experiment", id, dry_run=dry_run, force=force, permanent=permanent)
+
     def children(self) -> list[Json]:
         """Returns the steps of a pipeline, or the trials of a sweep with their `parameters`, `value` and its `run`."""
         return list(self._client.experiments.children(self.id))
