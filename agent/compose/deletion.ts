@@ -1,6 +1,8 @@
 import { kindNames } from '../../contract/kinds/index.ts'
 import type { ServiceDeps } from '../api/context.ts'
 import { type DeletionPlanners, DeletionService } from '../api/deletion/deletions.ts'
+import { outputsPlanner } from '../api/deletion/outputs/planner.ts'
+import { outputsTrash } from '../api/deletion/outputs/trash.ts'
 import { TrashService } from '../api/deletion/trash.ts'
 import type { CoreServices } from '../api/index.ts'
 import type { ResourceServices } from '../api/resources.ts'
@@ -20,6 +22,7 @@ export function createDeletion(
     handlers: {
       experiment: experimentTrash(deps),
       model_version: modelVersionTrash(deps.cluster),
+      outputs: outputsTrash(deps),
       ...Object.fromEntries(kindNames.map((kind) => [kind, resources(kind).trash])),
     },
     deletedRuns: async () => [],
@@ -28,6 +31,7 @@ export function createDeletion(
     model_version: (actor, { ref }, options) => models.planDeletion(actor, splitModelRef(ref), options),
     experiment: (actor, { ref }, options) => planExperimentDeletion(deps, actor, ref, options),
     image: (actor, { ref }, options) => core.images.planDeletion(actor, ref, options),
+    outputs: outputsPlanner(deps),
     trash: (actor, { ref }) => trash.planPurge(actor, ref),
   }
   for (const kind of kindNames)

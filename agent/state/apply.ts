@@ -25,6 +25,7 @@ import * as loss from './rules/loss.ts'
 import * as members from './rules/nodes.ts'
 import * as operations from './rules/node-operations.ts'
 import { serverReport } from './rules/readiness.ts'
+import { outputDeletionRules } from './rules/output-deletion.ts'
 import { synced } from './rules/outputs.ts'
 import * as placement from './rules/placement.ts'
 import * as preemption from './rules/preemption.ts'
@@ -119,6 +120,7 @@ const rules: Rules<Command> = {
   'task.server': serverReport,
   'task.synced': synced,
   ...unsavedRules,
+  ...outputDeletionRules,
   'holders.update': holders.update,
   'holders.update_archived': holders.updateArchived,
   'node.damaged': holders.setDamaged,

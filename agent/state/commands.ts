@@ -33,6 +33,7 @@ import type { Archived, BlobRow, ChildOf, EventRow, FlowOf, StoredOutput, TableN
 import type { OutputStorageCommand } from './commands/output-storage.ts'
 import type { PublicAccessFields } from './rows/public-access.ts'
 import type { HoldersCommand } from './commands/holders.ts'
+import type { OutputDeletionCommand } from './commands/output-deletion.ts'
 import type { UnsavedCommand } from './commands/unsaved.ts'
 import type { UnsavedFiles } from './rows/workloads.ts'
 
@@ -121,6 +122,7 @@ export type Command =
   | { type: 'task.reports'; reports: readonly TaskReport[] }
   | AttemptCommand
   | UnsavedCommand
+  | OutputDeletionCommand
   | AuditCommand
   | AuthorityCommand
   | MonitoringCommand
@@ -242,6 +244,8 @@ export interface Results {
   /** The ID of the new trash entry, if there is one. */
   'workload.delete': string | null
   'user.sync': { name: string }
+  /** The IDs of the new trash entries. */
+  'workload.delete_outputs': readonly string[]
   'build.ensure': { id: string }
   'model.register': { version: number }
   'model.restore_version': { id: string }

@@ -24,6 +24,13 @@ export interface TransferOptions {
   readonly onProgress?: ((bytes: number) => void) | undefined
 }
 
+export interface PutOptions {
+  /** The digest that the content must have. */
+  readonly sha256?: string
+  /** The file is needed to free space, so it may use most of the disk's floor. */
+  readonly belowFloor?: boolean
+}
+
 /** A file of a tree whose content is one whole blob. */
 export interface LinkedFile {
   readonly sha256: string
@@ -64,7 +71,7 @@ export interface BlobFiles {
 /** A content-addressed file store on this agent's disk. */
 export interface Blobs {
   /** Stores a stream durably. Throws ProblemError `invalid_request` on a digest mismatch, or `disk_low`. */
-  put(source: Readable, promised?: { readonly sha256?: string }): Promise<Stored>
+  put(source: Readable, options?: PutOptions): Promise<Stored>
   /** Like `put`, for content that `write` copies into an empty file. */
   readonly putFile?:
     ((write: (file: FileHandle) => Promise<void>, options: TransferOptions) => Promise<Stored>) | undefined
@@ -102,8 +109,12 @@ export interface Blobs {
   readonly downloads?: { abandon(sha256: string): Promise<void> }
   /** Checks a local file against its block sums. If they differ, it starts a repair and throws ProblemError `data_damaged`. */
   verify(sha256: string, signal?: AbortSignal): Promise<void>
-  /** Sends a small file to those of the given nodes that respond. */
-  copyTo?(sha256: string, nodes: readonly string[]): Promise<void>
+  /** Sends a small file to those of the given nodes that respond, and returns those that have stored it. */
+  copyTo?(
+    sha256: string,
+    nodes: readonly string[],
+    options?: Pick<PutOptions, 'belowFloor'>,
+  ): Promise<string[]>
   /**
    * Reads a file locally or from a replica, with failover. `range` is inclusive, and `bytes` is the size of the whole
    * file. Throws ProblemError `node_unreachable`, `not_found` or `data_damaged`.

@@ -146,7 +146,7 @@ export const eventCodes = {
   'experiment.stop_requested': { subject: 'experiment', meaning: 'A stop was requested.' },
   'experiment.preempted': { subject: 'experiment', meaning: 'The experiment was preempted and is requeued.' },
   'experiment.retried': { subject: 'experiment', meaning: 'The pipeline was resumed from the steps that did not succeed.' },
-  'experiment.edited': { subject: 'experiment', meaning: 'Its description or tags were changed.' },
+  'experiment.edited': { subject: 'experiment', meaning: 'Its description or tags were changed, or some of its outputs were deleted or restored.' },
   'experiment.extended': { subject: 'experiment', meaning: 'Its time limit was extended.' },
   'experiment.shared': { subject: 'experiment', meaning: 'Its sharing was changed.' },
   'experiment.deleted': { subject: 'experiment', meaning: 'The experiment was deleted or trashed.' },

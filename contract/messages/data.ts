@@ -15,6 +15,14 @@ export const data = templates({
     ({ who }: Args<'who'>) => `${who} changed the retention rules`,
     ({ who }) => `${who} 更改了保留规则`,
   ],
+  'outputs.deleted': [
+    ({ who, name, paths }: Args<'who' | 'name' | 'paths'>) => `${who} deleted outputs of ${name}: ${paths}`,
+    ({ who, name, paths }) => `${who} 删除了 ${name} 的输出：${paths}`,
+  ],
+  'outputs.restored': [
+    ({ who, name, paths }: Args<'who' | 'name' | 'paths'>) => `${who} restored outputs of ${name}: ${paths}`,
+    ({ who, name, paths }) => `${who} 恢复了 ${name} 的输出：${paths}`,
+  ],
   'workload.pinned': [
     ({ who, name }: Args<'who' | 'name'>) => `${who} pinned ${name}`,
     ({ who, name }) => `${who} 固定了 ${name}`,

@@ -130,7 +130,7 @@ const releasedBy = (records: readonly Archived[], outputs: readonly TrashRow[] =
 })
 
 /** Proposes a command that needs these workloads in memory. The leader can archive them again at any time. */
-async function proposeLive<C extends Command>(
+export async function proposeLive<C extends Command>(
   cluster: Cluster,
   actor: Actor,
   rows: readonly WorkloadRow[],

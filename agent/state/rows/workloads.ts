@@ -124,10 +124,12 @@ export interface StoredOutput {
   readonly as_of?: string
   /** For trees: the previous sync, retained while the task runs or this tree has a single replica. */
   readonly previous?: StoredOutput
+  /** For trees on a storage: the digest of the tree before any of its files were deleted. */
+  readonly original?: string
 }
 
 /** A tree that a node has saved. */
-export type StoredTree = Required<Omit<StoredOutput, 'previous' | 'blobs'>>
+export type StoredTree = Required<Omit<StoredOutput, 'previous' | 'blobs' | 'original'>>
 
 export interface TaskRow extends Versioned {
   readonly id: string

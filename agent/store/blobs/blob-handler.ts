@@ -31,7 +31,7 @@ export interface FetchReport {
 export function blobHandler(blobs: Store & Pick<Blobs, 'fetch'>): PeerHandler {
   const { local } = blobs
   return async (from, request, response) => {
-    const sha256 = /^\/blobs\/([0-9a-f]{64})$/.exec(request.url ?? '')?.[1]
+    const [, sha256, belowFloor] = /^\/blobs\/([0-9a-f]{64})(\?below-floor)?$/.exec(request.url ?? '') ?? []
     if (sha256 === undefined) throw new ProblemError('not_found')
     switch (request.method) {
       case 'HEAD':
@@ -47,7 +47,7 @@ export function blobHandler(blobs: Store & Pick<Blobs, 'fetch'>): PeerHandler {
         )
       case 'PUT': {
         // A 2xx response guarantees that the file is verified and on disk.
-        const { bytes } = await local.put(request, { sha256 })
+        const { bytes } = await local.put(request, { sha256, belowFloor: !!belowFloor })
         response.writeHead(201, { 'content-type': 'application/json' }).end(JSON.stringify({ bytes }))
         return
       }

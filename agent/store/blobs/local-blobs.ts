@@ -8,7 +8,7 @@ import { BlockSums, Damaged, Digester, fileReader } from './block-sums.ts'
 import { diskProblem, hasCode, readBlocks, SparseWriter, syncFolder, whenAbsent } from '../disk.ts'
 import { StreamDigest } from './stream-digest.ts'
 import { streamOf } from '../peer-io.ts'
-import type { Space, Stored } from '../store.ts'
+import type { PutOptions, Space, Stored } from '../store.ts'
 import { digestFile, type DigestOptions, FileDigest, verifyFile } from './file-digest.ts'
 import { LastUse, type Use } from './last-use.ts'
 import { Unlinker } from './unlinker.ts'
@@ -86,10 +86,11 @@ export class LocalBlobs {
   }
 
   /** Stores a stream. On failure the source stays open, so that the caller can still send a response. */
-  put(source: Readable, promised: { readonly sha256?: string } = {}) {
+  put(source: Readable, { sha256, belowFloor }: PutOptions = {}) {
     // The reading below reports the error; one that comes before it has begun must not end the process.
     source.on('error', () => undefined)
-    return this.#track(this.#put((tmp) => this.#write(source, tmp), promised.sha256))
+    const share = belowFloor ? 0.1 : 1
+    return this.#track(this.#put((tmp) => this.#write(source, tmp, share), sha256, share))
   }
 
   /** Stores what `write` copies into an empty file. */
@@ -110,9 +111,13 @@ export class LocalBlobs {
     return work
   }
 
-  async #put(write: (tmp: string) => Promise<BlockSums>, promised: string | undefined): Promise<Stored> {
+  async #put(
+    write: (tmp: string) => Promise<BlockSums>,
+    promised: string | undefined,
+    share = 1,
+  ): Promise<Stored> {
     if (promised !== undefined) this.#path(promised)
-    this.#space.check()
+    this.#space.check(share)
     const tmp = path.join(this.#tmp, randomUUID())
     try {
       const written = await write(tmp)
@@ -129,7 +134,7 @@ export class LocalBlobs {
     }
   }
 
-  async #write(source: Readable, tmp: string) {
+  async #write(source: Readable, tmp: string, share: number) {
     await using handle = await open(tmp, 'wx+', 0o600)
     await using large = new FileDigest()
     const [small, writer] = [new Digester(), new SparseWriter(handle)]
@@ -142,7 +147,7 @@ export class LocalBlobs {
       await writer.write(data)
       if (bytes - flushed < syncEvery) continue
       await Promise.all([behind, writer.end()])
-      this.#space.check()
+      this.#space.check(share)
       behind = catchUp((flushed = bytes))
       behind.catch(() => undefined)
     }

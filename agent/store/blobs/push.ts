@@ -16,6 +16,7 @@ export interface PushOptions {
   readonly idleMs: number
   readonly retryMs: number
   readonly signal: AbortSignal
+  readonly belowFloor?: boolean
   /** Called with the bytes that the node has, whenever they change. */
   readonly onArrived?: (bytes: number) => void
 }
@@ -35,7 +36,8 @@ export async function push(node: string, options: PushOptions): Promise<'stored'
   }
   do
     try {
-      const isFetched = bytes > smallBlobBytes && (await askToFetch(node, { ...options, onArrived }))
+      const isFetched =
+        bytes > smallBlobBytes && !options.belowFloor && (await askToFetch(node, { ...options, onArrived }))
       if (!isFetched) await put(node, { ...options, onArrived })
       return 'stored'
     } catch (error) {
@@ -95,8 +97,9 @@ async function put(node: string, options: PushOptions): Promise<void> {
       throw error
     }
   }
-  await send(group, node, path, chunks(), options).then(discard, (error: Error) =>
-    Promise.reject(damage ?? error),
+  await send(group, node, options.belowFloor ? `${path}?below-floor` : path, chunks(), options).then(
+    discard,
+    (error: Error) => Promise.reject(damage ?? error),
   )
 }
 

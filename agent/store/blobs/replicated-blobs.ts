@@ -10,7 +10,7 @@ import { BlockSums, Damaged } from './block-sums.ts'
 import { Repairs } from '../damage-repairs.ts'
 import { type LocalBlobs, type Range, smallBlobBytes } from './local-blobs.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
-import type { Blobs, Priority, TransferOptions } from '../store.ts'
+import type { Blobs, Priority, PutOptions, TransferOptions } from '../store.ts'
 import { chunksOf, type Group, living, othersOf, pause, placesFor, streamOf, isAlone } from '../peer-io.ts'
 import { isStorageHolder } from '../../state/output-storage.ts'
 import type { OutputStorage } from '../output-storage.ts'
@@ -50,7 +50,7 @@ interface Query extends Range {
   readonly prefers?: 'sums' | 'connection'
 }
 
-type Pushed = Pick<PushOptions, 'sha256' | 'bytes' | 'priority' | 'signal' | 'onArrived'>
+type Pushed = Pick<PushOptions, 'sha256' | 'bytes' | 'priority' | 'signal' | 'onArrived' | 'belowFloor'>
 
 const whole: Range = { start: 0, end: Infinity }
 /** A read of more than this many bytes makes syncs and repairs yield. */
@@ -94,8 +94,8 @@ export class ReplicatedBlobs implements Blobs {
     this.retain(sha256)
   }
 
-  put(source: Readable, promised?: { readonly sha256?: string }) {
-    return this.local.put(source, promised)
+  put(source: Readable, options?: PutOptions) {
+    return this.local.put(source, options)
   }
 
   get device() {
@@ -154,11 +154,12 @@ export class ReplicatedBlobs implements Blobs {
     }
   }
 
-  async copyTo(sha256: string, nodes: readonly string[]): Promise<void> {
+  async copyTo(sha256: string, nodes: readonly string[], { belowFloor = false } = {}): Promise<string[]> {
     const bytes = (await this.size(sha256)) ?? 0
     const others = living(this.#group, othersOf(this.#group)).filter((node) => nodes.includes(node))
-    const file = { sha256, bytes, signal: this.#until(), priority: 'foreground' } as const
-    await Promise.all(others.map((node) => this.#give(node, file)))
+    const file = { sha256, bytes, signal: this.#until(), priority: 'foreground', belowFloor } as const
+    const outcomes = await Promise.all(others.map((node) => this.#give(node, file)))
+    return others.filter((_, at) => outcomes[at] === 'stored')
   }
 
   /** Sends the file to the first node that accepts it, and returns that node. */

@@ -15,6 +15,7 @@ import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
 import type { StreamKey } from '../store.ts'
 import { blobsOfTree } from '../trees/manifest.ts'
 import { intactHolders } from '../../state/replication.ts'
+import { DeletedOutputs } from './deleted-outputs.ts'
 
 export interface OutputMoverOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'status' | 'archive' | 'propose' | 'barrier'>
@@ -31,10 +32,12 @@ const retryMs = 60_000
 export class OutputMover {
   readonly #options: OutputMoverOptions
   readonly #stopped = new AbortController()
+  readonly #deleted: DeletedOutputs
   readonly #running: Promise<unknown>
 
   constructor(options: OutputMoverOptions) {
     this.#options = options
+    this.#deleted = new DeletedOutputs(options.cluster, options.blobs)
     this.#running = Promise.all([
       this.#repeat('failed to move outputs to the storage', 0, () => this.#moveAll()),
       // However much is stored, listing it takes a hundredth of the time.
@@ -133,7 +136,13 @@ export class OutputMover {
     await cluster.barrier()
     for (const { name, type } of directories) {
       this.#stopped.signal.throwIfAborted()
-      if (type !== 'directory' || (await this.#isUsed(index, name))) continue
+      if (type !== 'directory') continue
+      await this.#deleted
+        .collect(name, storageHolder(index, name), (file) => remote.delete(`${target.key}/${name}/${file}`))
+        .catch((err: unknown) =>
+          this.#options.log.warn({ err, task: name }, 'failed to free deleted outputs'),
+        )
+      if (await this.#isUsed(index, name)) continue
       for (const { key } of await Array.fromAsync(remote.list(`${target.key}/${name}`)))
         await remote.delete(key)
       // File systems have an empty directory left.

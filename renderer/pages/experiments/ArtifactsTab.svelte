@@ -11,16 +11,21 @@
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
+  import DeleteDialog from '../../ui/DeleteDialog.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
   import FileBrowser from '../../ui/files/FileBrowser.svelte'
   import { bytes } from '../../ui/format.ts'
   import RichText from '../../ui/RichText.svelte'
   import Time from '../../ui/Time.svelte'
-  import { artifactSource, inputOption, outputRef } from './artifacts.ts'
+  import { asked } from './actions.ts'
+  import { artifactSource, inputOption, literalPattern, outputRef } from './artifacts.ts'
+  import DeleteOutputs from './DeleteOutputs.svelte'
 
-  const { experiment }: { experiment: Experiment } = $props()
+  /** `isInFlow` is set on the page of a sweep or a pipeline, which has its own button to delete by pattern. */
+  const { experiment, isInFlow = false }: { experiment: Experiment; isInFlow?: boolean } = $props()
   const { api, router, login } = getConsole()
   let outputs = $state<string>()
+  let toDelete = $state<{ task: string; path: string }>()
   const { tasks } = $derived(experiment)
   const task = $derived(
     tasks.find((one) => [one.id, taskName(one)].includes(router.query('task'))) ??
@@ -30,7 +35,10 @@
   const id = $derived(task.id)
   const saved = $derived(task.artifacts)
   // Listing a running task syncs it. Reading again after every sync would therefore never end.
-  const version = $derived(`${task.attempt} ${task.state}`)
+  const version = $derived(
+    `${task.attempt} ${task.state} ${isFinal(task.state) ? task.resource_version : ''}`,
+  )
+  const mayDelete = $derived(isFinal(task.state) && login.may('experiments.delete', asked(experiment)))
 
   // A link from the inputs of another experiment has a path that may start with a task name.
   $effect(() => {
@@ -60,6 +68,7 @@
         {:else}{t.replicaCount(saved.copies)}{/if}
       </span>
     {/if}
+    {#if mayDelete && !isInFlow}<DeleteOutputs {experiment} />{/if}
   </div>
 {/if}
 {#key id}
@@ -68,6 +77,7 @@
     label={t.artifacts}
     {version}
     live={task.state === 'Running'}
+    remove={mayDelete ? (path) => (toDelete = { task: id, path }) : undefined}
   >
     {#snippet empty()}
       <EmptyState
@@ -90,6 +100,15 @@
     {/snippet}
   </FileBrowser>
 {/key}
+{#if toDelete}
+  <DeleteDialog
+    targets={[
+      { kind: 'outputs', ref: experiment.id, task: toDelete.task, paths: [literalPattern(toDelete.path)] },
+    ]}
+    name={toDelete.path}
+    close={() => (toDelete = undefined)}
+  />
+{/if}
 {#if outputs}<RegisterDialog {outputs} close={() => (outputs = undefined)} />{/if}
 
 <style>

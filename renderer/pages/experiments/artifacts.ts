@@ -22,6 +22,9 @@ export function artifactSource(api: Api, experiment: string, task: string, unsav
   }
 }
 
+/** Returns the glob pattern that matches only this path. */
+export const literalPattern = (path: string): string => path.replace(/[*?[{]/g, '\\$&')
+
 /** Returns the name of a task's output, `EXPERIMENT[/TASK][/PATH]`. */
 export const outputRef = ({ id, tasks }: Experiment, task: Task, path: string): string =>
   [id, tasks.length > 1 ? taskName(task) : '', path].filter(Boolean).join('/')

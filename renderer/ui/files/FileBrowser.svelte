@@ -30,8 +30,10 @@
     empty: Snippet
     /** Shown below the content of a path. */
     footer?: Snippet<[path: string]>
+    /** Adds a delete button to each entry. */
+    remove?: ((path: string) => void) | undefined
   }
-  const { source, label, version, live = false, empty, footer }: Props = $props()
+  const { source, label, version, live = false, empty, footer, remove }: Props = $props()
   const { router } = getConsole()
   const path = $derived(router.query('path'))
   /** The tokens of the pages that led to the current one. */
@@ -87,7 +89,14 @@
   {:else if view.file}
     <FilePreview file={view.file} {source} />
   {:else if hasFiles}
-    <FileTable {label} entries={view.items} {source} {hrefOf} sortable={!token && !next && !view.truncated} />
+    <FileTable
+      {label}
+      entries={view.items}
+      {source}
+      {hrefOf}
+      {remove}
+      sortable={!token && !next && !view.truncated}
+    />
   {:else if path || token}<EmptyState title={t.noFiles}>{t.noFilesHint}</EmptyState>
   {:else}{@render empty()}{/if}
   {#if view?.truncated}<p class="sheet-more">{t.truncated(view.items.length)}</p>{/if}

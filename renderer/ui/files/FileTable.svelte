@@ -3,7 +3,9 @@
   import File from '@lucide/svelte/icons/file'
   import Symlink from '@lucide/svelte/icons/file-symlink'
   import Directory from '@lucide/svelte/icons/folder'
+  import Trash2 from '@lucide/svelte/icons/trash-2'
   import { t } from '../../messages/files.ts'
+  import { t as common } from '../../messages/resources.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../Button.svelte'
   import { bytes } from '../format.ts'
@@ -20,8 +22,9 @@
     hrefOf: (path: string) => string
     /** False if the entries are one page of several, because sorting only that page would mislead. */
     sortable: boolean
+    remove?: ((path: string) => void) | undefined
   }
-  const { label, entries, source, hrefOf, sortable }: Props = $props()
+  const { label, entries, source, hrefOf, sortable, remove }: Props = $props()
   const icons = { file: File, directory: Directory, symlink: Symlink }
   const group = ({ type }: FileEntry) => (type === 'directory' ? 0 : 1)
   const rows = $derived(
@@ -35,6 +38,7 @@
       ? [{ key: 'time', title: t.modified, cell: time, ...sortBy((entry) => entry.mtime_us ?? 0) }]
       : []),
     { key: 'get', title: t.download, cell: download, end: true, quiet: true },
+    ...(remove ? [{ key: 'delete', title: words.delete, cell: deletion, end: true, quiet: true }] : []),
   ])
 </script>
 
@@ -60,6 +64,15 @@
       label={t.downloadEntry(baseName(entry.path))}
     />
   {/if}
+{/snippet}
+{#snippet deletion({ path }: FileEntry)}
+  <Button
+    small
+    kind="quiet"
+    icon={Trash2}
+    label={common.deleteOne(baseName(path))}
+    onclick={() => remove?.(path)}
+  />
 {/snippet}
 
 <Table {label} {rows} {columns} key={(entry) => entry.path} />
