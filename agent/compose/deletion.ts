@@ -23,15 +23,17 @@ export function createDeletion(
       experiment: experimentTrash(deps),
       model_version: modelVersionTrash(deps.cluster),
       outputs: outputsTrash(deps),
+      run: core.runs.trash,
       ...Object.fromEntries(kindNames.map((kind) => [kind, resources(kind).trash])),
     },
-    deletedRuns: async () => [],
+    deletedRuns: (actor, filter) => core.runs.trash.entries(actor, filter),
   })
   const planners: Partial<DeletionPlanners> = {
     model_version: (actor, { ref }, options) => models.planDeletion(actor, splitModelRef(ref), options),
     experiment: (actor, { ref }, options) => planExperimentDeletion(deps, actor, ref, options),
     image: (actor, { ref }, options) => core.images.planDeletion(actor, ref, options),
     outputs: outputsPlanner(deps),
+    run: (actor, { ref }, options) => core.runs.deletion.plan(core.runs.writer(actor), ref, options),
     trash: (actor, { ref }) => trash.planPurge(actor, ref),
   }
   for (const kind of kindNames)

@@ -68,6 +68,7 @@ const kindOfField = new Map<string, KindName>([
   ['environment', 'environment'],
   ['models', 'model'],
   ['notebook', 'notebook'],
+  ['project', 'project'],
   ['secrets', 'secret'],
   ['storage', 'storage'],
   ['storages', 'storage'],

@@ -1,6 +1,6 @@
 import type { SpecOf } from '../../contract/kinds/index.ts'
-import { resourceOf, resourceRefs } from './references.ts'
-import type { ResourceRow, State } from './state.ts'
+import { resourceOf, resourceRefs, trashRefs } from './references.ts'
+import type { ResourceRow, State, TrashRow } from './state.ts'
 
 /** `aliases` are the numbers that isolated nodes gave the project, because they did not know it. */
 export type ProjectRow = ResourceRow<SpecOf<'project'>> & {
@@ -12,6 +12,16 @@ export const allProjects = ({ resources }: State) =>
 
 export const projectByNumber = ({ resources }: State, number: number) =>
   resourceRefs.find(resources, `project-number:${number}`)[0] as ProjectRow | undefined
+
+export const trashedProjects = ({ trash }: State) =>
+  trashRefs.find(trash, 'kind:project') as TrashRow<ProjectRow>[]
+
+export const trashedProject = ({ trash }: State, number: number) =>
+  trashRefs.find(trash, `project-number:${number}`)[0] as TrashRow<ProjectRow> | undefined
+
+/** Like `projectByNumber`, but also finds a project in the trash. */
+export const retainedProject = (state: State, number: number): ProjectRow | undefined =>
+  projectByNumber(state, number) ?? trashedProject(state, number)?.content
 
 /** Returns `wanted`, with a number if the user has a project of that name. */
 export function unusedProjectName(state: State, owner: string, wanted: string): string {

@@ -35,6 +35,7 @@ export const workloadRefs = new TableIndex<WorkloadRow>(
 export function refsOfSpec(spec: WorkloadRow['spec'], owner: string): string[] {
   const refs: string[] = []
   if (spec.cluster) refs.push('remote:active', `compute:${spec.cluster}`)
+  if (spec.project) refs.push(`project:${resourceId(owner, spec.project)}`)
   for (const { experiment } of spec.inputs ?? []) refs.push(`outputs:${experiment}`)
   if (spec.notebook_content) refs.push(`blob:${spec.notebook_content}`)
   for (const { name } of spec.secrets ?? []) refs.push(`secret:${resourceId(owner, name)}`)
@@ -53,19 +54,20 @@ export function refsOfSpec(spec: WorkloadRow['spec'], owner: string): string[] {
 export const resourceRefs = new TableIndex<ResourceRow>((row) => [
   `kind:${row.kind}`,
   `owner:${row.owner}`,
-  ...(row.kind === 'project' ? projectNumbers(row).map((number) => `project-number:${number}`) : []),
+  ...(row.kind === 'project' ? projectKeys(row) : []),
   ...[row, ...row.past].flatMap(({ refs }) => refs),
 ])
 
-function projectNumbers({ status }: ResourceRow): number[] {
+function projectKeys({ status }: ResourceRow): string[] {
   const { number, aliases = [] } = status as { number: number; aliases?: number[] }
-  return [number, ...aliases]
+  return [number, ...aliases].map((one) => `project-number:${one}`)
 }
 
 /** Indexes the trash by what its entries refer to, by `kind:KIND`, and by `owner:USER`. */
 export const trashRefs = new TableIndex<TrashRow>((row) => [
   `kind:${row.kind}`,
   `owner:${row.owner}`,
+  ...(row.kind === 'project' ? projectKeys(row.content as ResourceRow) : []),
   ...row.refs,
 ])
 

@@ -4,14 +4,16 @@ import { crashedTag, heartbeatAttribute } from '../../contract/tracking/run.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { type Chore, startChore } from '../cluster/leader-chore.ts'
 import { system } from '../state/commands.ts'
-import { projectByNumber } from '../state/projects.ts'
+import { retainedProject } from '../state/projects.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
 import { archivedTask } from '../store/metadata/archive.ts'
 import type { TrackingStore } from './store.ts'
 import { serversOf } from '../state/servers.ts'
 
-const retainedMs = 30 * 24 * 3600_000
+/** How long a deleted run can be restored. */
+export const deletedRunMs = 30 * 24 * 3600_000
 const silenceMs = 5 * 60_000
 const trimBytes = 256 * 1024
 
@@ -93,11 +95,18 @@ export async function publishUsage(cluster: Cluster, store: TrackingStore): Prom
     await cluster.propose({ type: 'tracking.usage', usage }, system)
 }
 
-/** Purges the runs of deleted projects, and runs that were deleted 30 days before `now` (ms). */
+/** Moves the remaining runs of a project that no longer exists to the trash of their owners. */
+export async function deleteOrphans(store: TrackingStore, project: number): Promise<void> {
+  while (await store.read('hasLiveRuns', project)) await store.write({ type: 'delete_orphans', project })
+}
+
+/** Purges the runs that were deleted 30 days before `now` (ms). Below state level 3, those of deleted projects go at once. */
 export async function purgeRuns(cluster: Cluster, store: TrackingStore, now = Date.now()): Promise<void> {
   const projects = await store.read('projects')
   await cluster.barrier()
-  const deleted = projects.filter((number) => !projectByNumber(cluster.state(), number))
-  for (let ids; (ids = await store.read('expired', now - retainedMs, deleted)).length;)
+  const gone = projects.filter((number) => !retainedProject(cluster.state(), number))
+  const hasTrash = supportsLevel(cluster.state(), 3)
+  if (hasTrash) for (const project of gone) await deleteOrphans(store, project)
+  for (let ids; (ids = await store.read('expired', now - deletedRunMs, hasTrash ? [] : gone)).length;)
     await Promise.all(ids.map((id) => store.write({ type: 'purge', id })))
 }

@@ -10,6 +10,12 @@ export const models = templates({
     ({ name }: Args<'name'>) => `Promoted ${name} to voter`,
     ({ name }) => `将 ${name} 提升为投票成员`,
   ],
+  'audit.run_restored': [({ id }: Args<'id'>) => `Restored run ${id}`, ({ id }) => `恢复了运行 ${id}`],
+  'audit.runs_purged': [
+    ({ owner, count }: { owner: string; count: number }) =>
+      `Permanently deleted ${count} of the runs of ${owner}`,
+    ({ owner, count }) => `永久删除了 ${owner} 的 ${count} 个运行`,
+  ],
   'audit.run_deleted': [({ id }: Args<'id'>) => `Deleted run ${id}`, ({ id }) => `删除了运行 ${id}`],
   'audit.run_moved': [
     ({ id, from, to }: Args<'id' | 'from' | 'to'>) => `Moved run ${id} from project ${from} to ${to}`,

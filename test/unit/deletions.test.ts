@@ -12,8 +12,10 @@ const world = () => all.served.world
 const state = () => world().log.state
 const cli = (user: User, line: string) =>
   runCli(line.split(' '), { env: { SUBMARINE_ADDRESS: all.served.origin, SUBMARINE_TOKEN: all[user].token } })
-const createRun = async (user: User) =>
-  (await all[user].call('runs.create', { body: { project: 'ana/vision' } })).id
+const createRun = async (user: User) => {
+  const { id } = await all[user].call('runs.create', { body: { project: 'ana/vision' } })
+  return (await all[user].call('runs.edit', { params: { run: id }, body: { status: 'FINISHED' } })).id
+}
 
 /** Returns a run after the leader's clean-up. */
 async function runAfterPurge(user: User, run: string) {
@@ -37,7 +39,7 @@ describe('user delete', () => {
     expect(['ses-lab', 'exp-1'].map((id) => state().workloads.get(id)?.stop_requested)).toEqual([true, false])
     expect(uidOf(state(), 'ana')).toBe(uid)
     await expect(all.ana.call('me.get', {})).rejects.toMatchObject({ code: 'unauthenticated' })
-    expect(await cli('admin', 'project delete ana/vision')).toMatchObject({ code: 0 })
+    expect(await cli('admin', 'project delete ana/vision --yes')).toMatchObject({ code: 0 })
   })
 
   it('refuses while an older node would delete the work of the user', async () => {
@@ -85,16 +87,6 @@ describe('project delete', () => {
     await createRun('ana')
   })
 
-  it("refuses while a teammate's run exists or can be restored", async () => {
-    const run = await createRun('mallory')
-    for (const user of ['ana', 'admin'] as const)
-      expect((await cli(user, 'project delete ana/vision')).stderr).toContain('1 run of mallory')
-    await cli('mallory', `runs delete ${run}`)
-    expect((await cli('ana', 'project delete vision')).stderr).toContain(run)
-    await cli('mallory', `runs delete ${run} --permanent --yes`)
-    expect(await cli('ana', 'project delete vision')).toMatchObject({ code: 0 })
-  })
-
   it("refuses MLflow's deletion of an experiment with a teammate's run", async () => {
     await createRun('mallory')
     const { number } = await all.ana.call('projects.get', { params: { project: 'vision' } })
@@ -103,7 +95,10 @@ describe('project delete', () => {
       headers: { authorization: `Bearer ${all.ana.token}`, 'content-type': 'application/json' },
       body: JSON.stringify({ experiment_id: String(number) }),
     })
-    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining('1 run of mallory')])
+    expect([answer.status, await answer.text()]).toEqual([
+      400,
+      expect.stringContaining('in use by user mallory'),
+    ])
   })
 
   it('refuses if a run was created after the check', async () => {

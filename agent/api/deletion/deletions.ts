@@ -116,19 +116,22 @@ function shortened(objects: readonly PlannedObject[]): PlannedObject[] {
 
 async function applyAll(plans: readonly PlannedDeletion[]): Promise<string[]> {
   const entries: string[] = []
-  for (const [done, plan] of plans.entries()) {
-    try {
-      entries.push(...(await plan.apply()))
-    } catch (error) {
-      if (!done || !(error instanceof ProblemError)) throw error
-      throw new ProblemError(
-        'conflict',
-        `Only the first ${done} of ${plans.length} targets were deleted. ${error.message}`,
-        {
-          hint: 'Try again with the rest. `submarine trash list` shows what can be restored.',
-        },
-      )
-    }
+  const size = plans.every(({ isIndependent }) => isIndependent) ? 50 : 1
+  for (let at = 0; at < plans.length; at += size) {
+    const results = await Promise.allSettled(plans.slice(at, at + size).map(async (plan) => plan.apply()))
+    const applied = results.filter((result) => result.status === 'fulfilled')
+    entries.push(...applied.flatMap(({ value }) => value))
+    if (applied.length === results.length) continue
+    const error = results.find((result) => result.status === 'rejected')?.reason as Error
+    const done = at + applied.length
+    if (!done || !(error instanceof ProblemError)) throw error
+    throw new ProblemError(
+      'conflict',
+      `Only ${size === 1 ? 'the first ' : ''}${done} of ${plans.length} targets were deleted. ${error.message}`,
+      {
+        hint: 'Try again with the rest. `submarine trash list` shows what can be restored.',
+      },
+    )
   }
   return entries
 }

@@ -42,6 +42,8 @@ export interface PlannedDeletion {
   released(): ReleasedData | Promise<ReleasedData>
   /** How long the target can be restored, in seconds, if that is not the cluster's setting. */
   readonly restorableFor?: number
+  /** Whether the plan can be applied at the same time as others, so that they share entries of the log. */
+  readonly isIndependent?: boolean
   /** Deletes the objects, and returns the IDs of the new trash entries. The rules check the dependants again. */
   apply(): Promise<readonly string[]>
 }
@@ -58,7 +60,9 @@ export interface TrashHandler<Entry extends TrashEntry = TrashRow> {
   restore(actor: Actor, entry: Entry, request: RestoreRequest): Promise<Restored>
   /** Returns the entries of other kinds that cannot be restored without these. */
   purgedWith?(entries: readonly Entry[]): Promise<readonly TrashEntry[]>
-  released(entries: readonly Entry[]): ReleasedData | Promise<ReleasedData>
+  /** Throws ProblemError `forbidden` if the actor may restore an entry, but not purge it. */
+  checkPurge?(actor: Actor, entry: Entry): void
+  released(entries: readonly Entry[], actor: Actor): ReleasedData | Promise<ReleasedData>
   /** Skips entries that have left the trash meanwhile. The actor is `system` for entries that have expired. */
   purge(actor: Actor, entries: readonly Entry[]): Promise<void>
 }

@@ -23,15 +23,16 @@ export function planResourceDeletion(
   row: ResourceRow,
   { deletion }: KindTable<KindName>,
   options: DeletionOptions,
+  ofRuns?: { runs_checked?: number; bytes: number },
 ): PlannedDeletion {
   const state = cluster.state()
   const { kind, id, owner } = row
   const mode = modeOf(state, actor, row, deletion === 'trash', options)
   const command = {
     ...({ type: 'resource.delete', kind, id, if_version: options.ifVersion } as const),
-    ...(mode && { ...mode, planned_at: row.updated_at }),
+    ...(mode && { ...mode, ...ofRuns, planned_at: row.updated_at }),
   }
-  tried(state, { ...command, force: !!mode }, Date.now(), actor)
+  tried(state, { ...command, force: !!mode, runs_checked: undefined }, Date.now(), actor)
   const { bytes, refs } = contentOfResource(state, row)
   const target = { name: `${kind} ${id}`, access: resourceTarget(row) }
   return {

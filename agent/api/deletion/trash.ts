@@ -10,13 +10,25 @@ import { system } from '../../state/commands.ts'
 import { trashAccess } from '../../state/rules/trash.ts'
 import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
-import { type Page, pageOf, type PageQuery } from '../paging.ts'
+import { type Page, pageOf, type PageQuery, Position, readToken } from '../paging.ts'
 import { checkIsUser, type PlannedDeletion, plannedPurge, type TrashHandler } from './plan.ts'
 
+/** Selects deleted runs, of which there can be too many to load. */
+export interface RunFilter {
+  readonly id?: string
+  readonly name?: string
+  readonly owner?: string | undefined
+  /** The key of the last entry of the previous page. */
+  readonly after?: string | undefined
+  readonly limit?: number
+  /** Leaves out the runs that the actor can only restore. */
+  readonly toPurge?: boolean
+}
+
 export interface TrashSources {
-  readonly handlers: Readonly<Partial<Record<DeletionKind, TrashHandler>>>
+  readonly handlers: Readonly<Partial<Record<DeletionKind, TrashHandler<TrashEntry>>>>
   /** Returns the deleted runs that the actor can restore. They are in the run database, and not in the `trash` table. */
-  readonly deletedRuns: (actor: Actor) => Promise<readonly TrashEntry[]>
+  readonly deletedRuns: (actor: Actor, filter: RunFilter) => Promise<readonly TrashEntry[]>
 }
 
 /** Lists, restores and purges deleted work. Only its owner, its team's admins and cluster admins can see it. */
@@ -33,7 +45,8 @@ export class TrashService {
     actor: Actor,
     { owner, kind, ...page }: PageQuery & { owner?: string | undefined; kind?: DeletionKind | undefined },
   ): Promise<Page<TrashEntry>> {
-    const entries = (await this.#entries(actor)).filter(
+    const runs = { owner, after: readToken(Position, page.page_token)?.after, limit: page.page_size + 1 }
+    const entries = (await this.#entries(actor, (kind ?? 'run') === 'run' ? [runs] : [])).filter(
       (entry) => entry.owner === (owner ?? entry.owner) && entry.kind === (kind ?? entry.kind),
     )
     const { applied } = this.#deps.cluster.status()
@@ -55,20 +68,25 @@ export class TrashService {
 
   /** Plans to purge one entry, those of `user:NAME`, or with `user:*` all that the actor can see. */
   async planPurge(actor: Actor, ref: string): Promise<PlannedDeletion> {
+    const runs = { owner: ref === 'user:*' ? undefined : ref.slice('user:'.length), toPurge: true }
     const chosen = ref.startsWith('user:')
-      ? (await this.#entries(actor)).filter(({ owner }) => ref === 'user:*' || ref === `user:${owner}`)
+      ? (await this.#entries(actor, [runs])).filter(
+          ({ owner }) => ref === 'user:*' || ref === `user:${owner}`,
+        )
       : [await this.#find(actor, ref)]
     const byId = new Map(chosen.map((entry) => [entry.id, entry]))
     for (const [kind, some] of Map.groupBy(chosen, (entry) => entry.kind))
       for (const entry of (await this.#handlerOf(kind).purgedWith?.(some)) ?? []) byId.set(entry.id, entry)
     const entries = [...byId.values()]
+    for (const entry of entries) this.#handlerOf(entry.kind).checkPurge?.(actor, entry)
     const groups = [...Map.groupBy(entries, ({ kind }) => this.#handlerOf(kind))]
     return {
       objects: entries.map(plannedPurge),
       dependants: [],
       fingerprint: '',
+      isIndependent: entries.every(({ kind }) => kind === 'run'),
       async released() {
-        const all = await Promise.all(groups.map(async ([handler, some]) => handler.released(some)))
+        const all = await Promise.all(groups.map(async ([handler, some]) => handler.released(some, actor)))
         return {
           items: all.flatMap(({ items }) => items),
           unsaved: all.flatMap(({ unsaved = [] }) => unsaved),
@@ -93,19 +111,28 @@ export class TrashService {
     if (errors.length) throw errors[0]
   }
 
-  async #entries(actor: Actor): Promise<TrashEntry[]> {
+  async #entries(actor: Actor, filters: readonly RunFilter[]): Promise<TrashEntry[]> {
     const { cluster } = this.#deps
     checkIsUser(actor)
     await cluster.barrier()
     const rows = [...cluster.state().trash.values()].filter((row) => permits(actor, ...trashAccess(row)))
-    return [...rows, ...(await this.#sources.deletedRuns(actor))]
+    const runs = await Promise.all(filters.map((filter) => this.#sources.deletedRuns(actor, filter)))
+    return [...rows, ...runs.flat()]
   }
 
   /** A bare name never means another user's entry. */
   async #find(actor: Actor, ref: string): Promise<TrashEntry> {
     const row = this.#deps.cluster.state().trash.get(ref)
     if (row && permits(actor, ...trashAccess(row))) return row
-    const entries = await this.#entries(actor)
+    const [run] = await this.#sources.deletedRuns(actor, { id: ref })
+    if (run) return run
+    checkIsUser(actor)
+    const [, prefix, rest] = /^([^/]+)\/(.+)$/.exec(ref) ?? []
+    const entries = await this.#entries(actor, [
+      { id: ref },
+      { owner: userOf(actor), name: ref },
+      ...(rest ? [{ owner: prefix, name: rest }] : []),
+    ])
     const byId = entries.find(
       ({ id, kind, detail }) => id === ref || (kind === 'experiment' && detail === ref),
     )

@@ -14,6 +14,7 @@ import { readToken, writeToken } from '../paging.ts'
 import { type Caller, callerMay, confinedError, reaches } from './caller.ts'
 import { projectNamed, projectNotFound } from './projects.ts'
 import type { RunService } from './runs.ts'
+import { restorerOf } from './trash.ts'
 import { runView } from './views.ts'
 
 const Cursor = z.strictObject({ offset: z.int().min(0) })
@@ -79,9 +80,14 @@ export class RunQueries {
             ...numbers(false),
           ])
         : []
-    const confined = job && { projects: [...numbers(false), ...moved], workload: job.workload.id }
+    const exists = (number: number) => projectByNumber(this.#deps.tracking.state(), number)
+    const confined = job && {
+      projects: [...numbers(false), ...moved.filter(exists)],
+      workload: job.workload.id,
+    }
     const offset = readToken(Cursor, query.page_token)?.offset ?? 0
     const { runs, total } = await this.read(caller.user, 'search', {
+      restorer: restorerOf(caller.user, visible),
       ...query,
       projects: numbers(true),
       confined,

@@ -251,12 +251,13 @@ describe('attacks by a member', () => {
     await refused(api.runs.get(task, id), 'not_found')
   })
 
-  it('retains a model in a private project when another user purges its source run', async () => {
+  it('retains a model in a private project when an admin purges its source run', async () => {
     const [source_run, caller] = [await logged('a'), api.runs.writer(ana)]
     const project = await ensureProject(api.mlflow.deps, caller, 'private')
     const id = await api.runs.start(caller, project, { kind: 'model', source_run })
     await share()
-    await api.runs.purge(bob, source_run)
+    await refused(api.runs.purge(bob, source_run), 'forbidden')
+    await api.runs.purge(admin, source_run)
     expect(await api.runs.load(caller, id)).toMatchObject({ id })
   })
 

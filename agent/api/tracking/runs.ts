@@ -1,5 +1,4 @@
 import { type Actor, isFinal, limits, permits, ProblemError } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
 import type { MediaEntry } from '../../../contract/tracking/media.ts'
 import {
   type Run,
@@ -21,9 +20,11 @@ import { UserSlots } from '../access/user-slots.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
 import { awaitNewest, type Caller, callerOf, reaches, spooledSender } from './caller.ts'
+import { RunDeletion } from './deletion.ts'
 import { prepareMove } from './moving.ts'
 import { ensureProject } from './projects.ts'
 import { idFrom, type RunStart, RunStarter } from './starter.ts'
+import { isHidden, RunTrash } from './trash.ts'
 import { runView } from './views.ts'
 
 /** `time` is in milliseconds since 1970. */
@@ -34,7 +35,7 @@ const largeRunBytes = 128 * 1024
 
 const notFound = (id: string) =>
   new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`, {
-    hint: "Use the run's ID, not its name. See `submarine runs list`.",
+    hint: "Use the run's ID, not its name. See `submarine runs list` and `submarine trash list`.",
   })
 export const actorOf = ({ id, workload, attempt }: TaskRow): Actor => ({
   kind: 'task',
@@ -56,6 +57,8 @@ export const redacted = ({ user }: Caller, run: StoredRun): StoredRun =>
  * caller may not see is reported as `not_found`.
  */
 export class RunService {
+  readonly deletion: RunDeletion
+  readonly trash: RunTrash
   readonly #deps: ServiceDeps
   readonly #audit: AuditService
   readonly #now: () => number
@@ -66,6 +69,8 @@ export class RunService {
     this.#deps = deps
     this.#audit = audit
     this.#now = deps.now ?? Date.now
+    this.deletion = new RunDeletion(deps, audit, this)
+    this.trash = new RunTrash(deps, audit)
     this.#starter = new RunStarter(deps, (caller, write) => this.write(caller, write))
   }
 
@@ -92,20 +97,25 @@ export class RunService {
     return this.#view(await this.reader(actor), id)
   }
 
-  async edit(actor: Actor, id: string, { project, ...patch }: RunPatch): Promise<Run> {
+  async edit(actor: Actor, id: string, { project, deleted, ...patch }: RunPatch): Promise<Run> {
     const caller = this.writer(actor)
     const ends = patch.status && !['RUNNING', 'SCHEDULED'].includes(patch.status)
     if (id.startsWith('m-')) throw notFound(id)
+    if (deleted === false) await this.restore(caller, id)
     const move = project
       ? await prepareMove(this.#deps, caller, await this.find(caller, id, 'write'), project)
       : undefined
-    await this.change(caller, id, {
-      ...(ends && { end_time: this.#now() }),
-      ...patch,
-      project: move?.project,
-    })
+    if (move || Object.keys(patch).length)
+      await this.change(caller, id, {
+        ...(ends && { end_time: this.#now() }),
+        ...patch,
+        project: move?.project,
+      })
     if (move) await this.#audit.note(caller.user, move.note)
-    return this.#view(caller, id)
+    // The caller may lose access to the run by deleting it.
+    const run = await this.#view(caller, (await this.find(caller, id, 'write')).id)
+    if (deleted) await this.deletion.delete(caller, id)
+    return { ...run, deleted: deleted ?? run.deleted }
   }
 
   async log(actor: Actor, id: string, { metrics = [], params, tags }: RunData): Promise<void> {
@@ -116,16 +126,14 @@ export class RunService {
   }
 
   async purge(actor: Actor, ref: string): Promise<void> {
-    const caller = this.writer(actor)
-    if (caller.job)
-      throw new ProblemError('forbidden', 'Permission denied: a task cannot permanently delete runs.')
-    const { id } = await this.find(caller, ref, 'write')
-    await this.write(caller, { type: 'purge', id })
-    await this.#audit.note(actor, {
-      action: 'run.purge',
-      object: { kind: 'run', id },
-      text: message('audit.run_deleted', { id }),
-    })
+    await this.deletion.delete(this.writer(actor), ref, { permanent: true })
+  }
+
+  /** Restores a run if it is deleted. A task restores only the runs within its reach. */
+  async restore(caller: Caller, id: string): Promise<void> {
+    await awaitNewest(this.#deps, caller)
+    const [entry] = caller.job ? [] : await this.trash.entries(caller.user, { id })
+    await (entry ? this.trash.restore(caller.user, entry, {}) : this.change(caller, id, { deleted: false }))
   }
 
   /**
@@ -176,14 +184,7 @@ export class RunService {
 
   async change(caller: Caller, ref: string, change: RunChange): Promise<void> {
     const { id } = await this.find(caller, ref, 'write')
-    const text = message('audit.run_deleted', { id })
-    const audit = () =>
-      this.#audit.note(caller.user, { action: 'run.delete', object: { kind: 'run', id }, text })
-    // Without a leader, the spool takes a deletion even if its audit record is refused.
-    const isSpooled = spooledSender(this.#deps, caller)
-    if (change.deleted && isSpooled) await audit()
     await this.write(caller, { type: 'edit', id, change })
-    if (change.deleted && !isSpooled) await audit()
   }
 
   /**
@@ -281,6 +282,7 @@ export class RunService {
     const run = found && found.id !== id ? await this.#deps.tracking.read('header', found.id) : found
     const project = run && projectByNumber(this.#deps.tracking.state(), run.project)
     if (!project || !mayKnowResource(caller.user, project)) return undefined
+    if (await isHidden(this.#deps, caller.user, run, project)) return undefined
     return reaches(caller, project) || run.job?.experiment === caller.job?.workload.id
       ? { run, project }
       : undefined

@@ -1,10 +1,13 @@
-// An MLflow experiment is a project. Its ID is the project's number, and deleting it archives the project.
-import { ProblemError } from '../../../contract/index.ts'
+// An MLflow experiment is a project. Its ID is the project's number, and it is deleted while the project is
+// in the trash or archived.
+import { permits, ProblemError } from '../../../contract/index.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { projectKind } from '../../../contract/kinds/project.ts'
 import { authorize, mayKnowResource } from '../../api/access/authorize.ts'
+import { checkDependants } from '../../api/deletion/plan.ts'
 import { ResourceService } from '../../api/resources.ts'
 import { type Caller, callerMay, confinedError, reaches } from '../../api/tracking/caller.ts'
+import { applyDespiteRunning } from '../../api/tracking/deletion.ts'
 import {
   commitOrSpool,
   createProject,
@@ -13,13 +16,22 @@ import {
   projectTitled,
   usualProject,
 } from '../../api/tracking/projects.ts'
-import { allProjects, projectByNumber, type ProjectRow, titleOf } from '../../state/projects.ts'
+import { ProjectService } from '../../kinds/project/service.ts'
+import {
+  allProjects,
+  projectByNumber,
+  type ProjectRow,
+  titleOf,
+  trashedProject,
+  trashedProjects,
+} from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
+import { trashAccess } from '../../state/rules/trash.ts'
+import type { TrashRow } from '../../state/state.ts'
 import { notFound } from './errors.ts'
 import { ExperimentId, Key, list, searchFields, Tag, Title, toPairs, toRecord, View } from './fields.ts'
 import { type Context, parse, retrying, route } from './route.ts'
 import { search, searchRoute } from './search.ts'
-import { checkOnlyOwnRuns } from '../../kinds/project/service.ts'
 
 /** Looks up a project that the caller can see. ID 0 is the task's project, or else the caller's default project. */
 export function visibleProject({ deps, caller }: Context, id: number): ProjectRow | undefined {
@@ -28,14 +40,29 @@ export function visibleProject({ deps, caller }: Context, id: number): ProjectRo
   return row && mayKnowResource(caller.user, row) ? row : undefined
 }
 
-/** Like `visibleProject`, but creates project 0 if needed. Throws ProblemError `not_found`. */
+/** The scope `project:edit` is enough for a deletion that can be undone, so that MLflow's calls work in a notebook. */
+const deleter = ({ user }: Caller) => ({ ...user, scopes: ['project:delete'] })
+
+const mayRestore = (caller: Caller, entry: TrashRow<ProjectRow>) =>
+  reaches(caller, entry.content) && permits(deleter(caller), ...trashAccess(entry))
+
+function entryInTrash({ deps, caller }: Context, id: number): TrashRow<ProjectRow> | undefined {
+  const entry = trashedProject(deps.cluster.state(), id)
+  return entry && mayRestore(caller, entry) ? entry : undefined
+}
+
+/** Like `visibleProject`, but creates project 0 if needed. Throws ProblemError `not_found`, or `conflict` if it is in the trash. */
 export async function findProject(context: Context, id: number): Promise<ProjectRow> {
   if (id === 0) return ensureProject(context.deps, context.caller)
   const row =
     visibleProject(context, id) ??
     (await context.deps.cluster.barrier().then(() => visibleProject(context, id)))
-  if (!row) throw notFound(`Experiment ${id}`)
-  return row
+  if (row) return row
+  const entry = entryInTrash(context, id)
+  if (!entry) throw notFound(`Experiment ${id}`)
+  throw new ProblemError('conflict', `Experiment ${id} is in the trash.`, {
+    hint: `Restore it with \`submarine trash restore ${entry.id}\`.`,
+  })
 }
 
 const experimentView = (caller: Caller, row: ProjectRow) => ({
@@ -47,6 +74,11 @@ const experimentView = (caller: Caller, row: ProjectRow) => ({
   last_update_time: Date.parse(row.updated_at),
   tags: reaches(caller, row) ? toPairs(row.spec.tags) : [],
   workspace: 'default',
+})
+
+const deletedView = (caller: Caller, { content, deleted_at }: TrashRow<ProjectRow>) => ({
+  ...experimentView(caller, { ...content, updated_at: deleted_at }),
+  lifecycle_stage: 'deleted',
 })
 
 async function editable(context: Context, id: number): Promise<ProjectRow> {
@@ -80,27 +112,35 @@ async function setTags(context: Context, id: number, tags: Record<string, string
 
 const id = { experiment_id: ExperimentId }
 
-const setArchived = (archived: boolean) =>
-  route('project:edit', id, async ({ experiment_id }, context) => {
-    const { deps, caller } = context
-    if (archived)
-      await checkOnlyOwnRuns(deps, caller.user, await editable(context, experiment_id), {
-        isPermanent: false,
-      })
-    await update(context, experiment_id, ({ spec }) => {
-      if (!!spec.archived === archived)
-        throw notFound(`${archived ? 'Active' : 'Deleted'} experiment ${experiment_id}`)
-      return { archived }
-    })
+const deleteExperiment = route('project:edit', id, async ({ experiment_id }, context) => {
+  const row = entryInTrash(context, experiment_id) ? undefined : await editable(context, experiment_id)
+  if (!row || row.spec.archived) throw notFound(`Active experiment ${experiment_id}`)
+  const plan = await new ProjectService(context.deps).planDeletion(deleter(context.caller), row.id, {})
+  if (plan.objects[0]?.action === 'trash') return void (await applyDespiteRunning(plan))
+  // Clients expect to be able to restore an experiment, also while an older node has no trash.
+  checkDependants(plan.dependants, { force: true })
+  await update(context, experiment_id, () => ({ archived: true }))
+})
+
+const restoreExperiment = route('project:edit', id, async ({ experiment_id }, context) => {
+  const entry = entryInTrash(context, experiment_id)
+  if (entry) await new ProjectService(context.deps).trash.restore(context.caller.user, entry, {})
+  if (entry && !entry.content.spec.archived) return
+  await update(context, experiment_id, ({ spec }) => {
+    if (!spec.archived) throw notFound(`Deleted experiment ${experiment_id}`)
+    return { archived: false }
   })
+})
 
 const searchExperiments = searchRoute(
   'project:read',
   { ...searchFields, view_type: View },
   (query, { deps, caller }) => {
+    const trashed = trashedProjects(deps.cluster.state()).filter((entry) => mayRestore(caller, entry))
     const all = allProjects(deps.tracking.state())
       .filter((row) => callerMay(caller, 'project:read', row))
       .map((row) => experimentView(caller, row))
+      .concat(trashed.map((entry) => deletedView(caller, entry)))
       .filter(({ lifecycle_stage }) => ['all', lifecycle_stage].includes(query.view_type))
     const { items, next_page_token } = search(
       all,
@@ -127,9 +167,11 @@ export const experimentRoutes = {
     },
   ),
 
-  'GET mlflow/experiments/get': route('project:read', id, async ({ experiment_id }, context) => ({
-    experiment: experimentView(context.caller, await findProject(context, experiment_id)),
-  })),
+  'GET mlflow/experiments/get': route('project:read', id, async ({ experiment_id }, context) => {
+    const entry = entryInTrash(context, experiment_id)
+    if (entry) return { experiment: deletedView(context.caller, entry) }
+    return { experiment: experimentView(context.caller, await findProject(context, experiment_id)) }
+  }),
 
   'GET mlflow/experiments/get-by-name': route(
     'project:read',
@@ -143,8 +185,8 @@ export const experimentRoutes = {
 
   'GET mlflow/experiments/search': searchExperiments,
   'POST mlflow/experiments/search': searchExperiments,
-  'POST mlflow/experiments/delete': setArchived(true),
-  'POST mlflow/experiments/restore': setArchived(false),
+  'POST mlflow/experiments/delete': deleteExperiment,
+  'POST mlflow/experiments/restore': restoreExperiment,
 
   'POST mlflow/experiments/update': route(
     'project:edit',

@@ -72,7 +72,7 @@ export const loggedModelRoutes = {
   ),
 
   'DELETE mlflow/logged-models/:model_id': route('project:log', id, ({ model_id }, { runs, caller }) =>
-    runs.change(caller, model_id, { deleted: true }),
+    runs.deletion.delete(caller, model_id),
   ),
 
   'POST mlflow/logged-models/:model_id/params': route(

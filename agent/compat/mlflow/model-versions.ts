@@ -1,10 +1,8 @@
 import { z } from 'zod'
 import { line } from '../../../contract/index.ts'
 import { ModelAlias, ModelVersionFields, ModelVersionPatch } from '../../../contract/kinds/model.ts'
-import { authorize } from '../../api/access/authorize.ts'
 import { existing } from '../../kinds/model/state.ts'
 import { selectVersion, type VersionContent } from '../../state/models.ts'
-import { resourceTarget } from '../../state/references.ts'
 import { invalid } from './errors.ts'
 import { integer, list, searchFields, Tag, Title, toRecord } from './fields.ts'
 import { locate, type Location, Path, versionUri } from './locations.ts'
@@ -107,13 +105,8 @@ export const modelVersionRoutes = {
   ),
 
   'DELETE mlflow/model-versions/delete': route('model:delete', ref, async ({ name, version }, context) => {
-    const { deps, caller } = context
-    const row = findModel(context, name)
-    authorize(caller.user, 'model:delete', resourceTarget(row))
-    await deps.cluster.propose(
-      { type: 'model.delete_version', id: row.id, version, with_aliases: true },
-      caller.user,
-    )
+    const target = { model: findModel(context, name).id, version: String(version) }
+    await context.models.delete(context.caller.user, target, { withAliases: true })
   }),
 
   'GET mlflow/model-versions/search': searchRoute('model:read', searchFields, (query, context) => {

@@ -79,9 +79,6 @@ const logFields = <Shape extends z.ZodRawShape>(
     runs.append(caller, id, [], fieldsOf(input)),
   )
 
-const setDeleted = (deleted: boolean) =>
-  runRoute('project:log', {}, (id, _, { runs, caller }) => runs.change(caller, id, { deleted }))
-
 const pointOf = ({ key, value, step, timestamp }: Metric) => ({ key, value, step, time: timestamp })
 
 /** A point with a `model_id` is also stored with that logged model. */
@@ -166,8 +163,12 @@ export const runRoutes = {
     },
   ),
 
-  'POST mlflow/runs/delete': setDeleted(true),
-  'POST mlflow/runs/restore': setDeleted(false),
+  'POST mlflow/runs/delete': runRoute('project:log', {}, (id, _, { runs, caller }) =>
+    runs.deletion.delete(caller, id),
+  ),
+  'POST mlflow/runs/restore': runRoute('project:log', {}, (id, _, { runs, caller }) =>
+    runs.restore(caller, id),
+  ),
   'POST mlflow/runs/log-parameter': logFields(Param.shape, (param) => toFields('param', [param])),
   'POST mlflow/runs/set-tag': logFields(Tag.shape, (tag) => toFields('tag', [tag])),
   'POST mlflow/runs/log-model': runRoute('project:log', { model_json: z.string() }, recordModel),

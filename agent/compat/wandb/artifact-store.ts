@@ -58,10 +58,12 @@ export async function newestVersion(
   projects: readonly ProjectRow[],
   name: string,
   filter: Condition[],
+  { withTrash = false } = {},
 ) {
   const { runs } = await context.runQueries.searchIn(context.caller, projects, {
     kind: 'artifact',
-    view: 'active',
+    view: withTrash ? 'all' : 'active',
+    ...(withTrash && { restorer: undefined }),
     filter: [{ kind: 'attribute', key: 'name', operator: '=', value: name }, ...filter],
     order: [{ kind: 'param', key: 'version', descending: true }],
     numericParams: true,

@@ -99,7 +99,9 @@ async function startArtifact(context: Context, id: string, given: z.output<typeo
   const source = runName ? await runs.find(caller, runIdOf(place, runName), 'write') : undefined
   const project =
     (source && projectByNumber(deps.tracking.state(), source.project)) ?? (await projectFor(context, place))
-  const version = ((await newestVersion(context, [project], name, []))?.version ?? -1) + 1
+  // A version in the trash retains its number, because it can be restored.
+  const version =
+    ((await newestVersion(context, [project], name, [], { withTrash: true }))?.version ?? -1) + 1
   const directory =
     type === 'run_table' ? tableDirectory(caller.user.name, given.clientID) : `artifacts/${name}/v${version}`
   const description: Description = {

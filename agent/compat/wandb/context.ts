@@ -124,7 +124,7 @@ export async function existingRun(
     'conflict',
     `The run ID ${name.slice(0, 200)} is taken by a run that you cannot continue.`,
     {
-      hint: 'Choose another ID. If you have just deleted its project, try again in a minute.',
+      hint: 'Choose another ID. If the run or its project is in the trash, restore it or run `submarine trash empty`.',
     },
   )
   const run = await loadIfExists(context, runIdOf(place, name)).catch((error: unknown) => {

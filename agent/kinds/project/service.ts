@@ -1,56 +1,124 @@
-import { type Actor, counted, ProblemError } from '../../../contract/index.ts'
-import { listed } from '../../../contract/messages/format.ts'
+// A project moves to the trash with its runs. See docs/decisions/0093-runs-in-the-trash.md.
+import type { Dependant } from '../../../contract/data/deletion.ts'
+import type { Actor } from '../../../contract/index.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { ResourceService, type WriteOptions } from '../../api/resources.ts'
-import type { ProjectRow } from '../../state/projects.ts'
+import { mayForce } from '../../api/deletion/dependants.ts'
+import type { DeletionOptions, PlannedDeletion, TrashHandler } from '../../api/deletion/plan.ts'
+import { planResourceDeletion, resourceTrash } from '../../api/deletion/resources.ts'
+import { ResourceService } from '../../api/resources.ts'
+import { applyDespiteRunning } from '../../api/tracking/deletion.ts'
+import { dataOfRuns, mayPurgeRunsOf, purgeNow } from '../../api/tracking/trash.ts'
+import { type ProjectRow, retainedProject } from '../../state/projects.ts'
+import { resourceTarget } from '../../state/references.ts'
 import { trackingOf } from '../../state/rules/tracking.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { TrashRow } from '../../state/state.ts'
+import { deleteOrphans } from '../../tracking/maintenance.ts'
+import { projectTable } from './state.ts'
 
 export class ProjectService extends ResourceService<'project'> {
+  override readonly trash: TrashHandler
   readonly #deps: ServiceDeps
 
   constructor(deps: ServiceDeps) {
     super(deps, 'project')
     this.#deps = deps
+    const entries = resourceTrash(deps.cluster)
+    const projectIn = ({ content, owner }: TrashRow) => ({ ...(content as ProjectRow), owner })
+    this.trash = {
+      ...entries,
+      released: async (some, actor) => {
+        const ids = await Promise.all(some.map((entry) => this.#runsToPurge(actor, projectIn(entry))))
+        return dataOfRuns(deps, ids.flat())
+      },
+      purge: async (actor, some) => {
+        for (const entry of some)
+          await this.#destroy(actor, projectIn(entry), () => entries.purge(actor, [entry]))
+      },
+    }
   }
 
-  /** Deletes a project with its runs. Throws ProblemError `conflict` while it has runs of other users. */
-  override async delete(actor: Actor, ref: string, { ifVersion }: WriteOptions = {}): Promise<void> {
-    const { cluster } = this.#deps
+  override async delete(actor: Actor, ref: string, options: DeletionOptions = {}): Promise<void> {
+    await applyDespiteRunning(await this.planDeletion(actor, ref, options), options)
+  }
+
+  /** Lists the runs by owner. Only those of the project's owner are ever deleted permanently with the project. */
+  override async planDeletion(actor: Actor, ref: string, options: DeletionOptions): Promise<PlannedDeletion> {
+    const { cluster, tracking } = this.#deps
     const row = (await this.authorized(actor, ref, 'delete')) as ProjectRow
-    const checked = supportsLevel(cluster.state(), 3) && { runs_checked: trackingOf(cluster.state()).last }
-    await checkOnlyOwnRuns(this.#deps, actor, row, { isPermanent: true })
-    await cluster.propose(
-      { type: 'resource.delete', kind: 'project', id: row.id, if_version: ifVersion, ...checked },
-      actor,
+    const hasTrash = supportsLevel(cluster.state(), 3)
+    // A teammate who creates runs all the time must not be able to prevent an override.
+    const isForced = options.force && mayForce(actor, resourceTarget(row))
+    const checked = !isForced && { runs_checked: trackingOf(cluster.state()).last }
+    const owners = tracking.isUsed ? await tracking.read('runOwners', row.status.number, !hasTrash) : []
+    const total = owners.reduce((sum, { bytes }) => sum + bytes, 0)
+    const plan = planResourceDeletion(cluster, actor, row, projectTable, options, {
+      ...checked,
+      bytes: total,
+    })
+    const isPermanent = plan.objects[0]?.action === 'delete'
+    const actionFor = (owner: string) =>
+      !hasTrash || (isPermanent && owner === row.owner && mayPurgeRunsOf(actor, owner)) ? 'delete' : 'trash'
+    const runs = owners.map(
+      ({ owner, runs: count, bytes }) =>
+        ({ kind: 'run', id: null, name: null, owner, count, bytes, action: actionFor(owner) }) as const,
     )
+    return {
+      ...plan,
+      objects: [...plan.objects, ...runs],
+      dependants: [...(await this.#dependants(actor, row, owners)), ...plan.dependants],
+      released: async () => dataOfRuns(this.#deps, await this.#runsToPurge(actor, row)),
+      apply: () => (isPermanent ? this.#destroy(actor, row, () => plan.apply()) : plan.apply()),
+    }
   }
-}
 
-/**
- * Throws ProblemError `conflict` if a project has runs, logged models or artifacts of another user than the actor.
- * A permanent deletion also counts the runs that can still be restored.
- */
-export async function checkOnlyOwnRuns(
-  { cluster, tracking }: ServiceDeps,
-  actor: Actor,
-  project: ProjectRow,
-  { isPermanent }: { isPermanent: boolean },
-): Promise<void> {
-  const all = tracking.isUsed ? await tracking.read('runOwners', project.status.number, isPermanent) : []
-  // An admin may act for the project's owner if that can be undone, or if that user was deleted.
-  const isAdmin = actor.kind === 'user' && actor.role === 'admin'
-  const actsForOwner = isAdmin && !(isPermanent && cluster.state().users.has(project.owner))
-  const others = all.filter(
-    ({ owner }) => owner !== userOf(actor) && !(actsForOwner && owner === project.owner),
-  )
-  if (!others.length) return
-  const whose = listed(
-    others.map(({ owner, runs }) => `${counted(runs, 'run')} of ${owner}`),
-    5,
-  )
-  throw new ProblemError('conflict', `Cannot delete project ${project.id}: it has ${whose}.`, {
-    hint: `Archive it with \`submarine project set ${project.id} --archived\`. Or first move those runs (such as ${others[0]?.example}) with \`submarine runs move\`, or remove them with \`submarine runs delete --permanent\`.`,
-  })
+  async #dependants(
+    actor: Actor,
+    row: ProjectRow,
+    owners: readonly { owner: string }[],
+  ): Promise<Dependant[]> {
+    if (!owners.length) return []
+    const state = this.#deps.cluster.state()
+    const hasTrash = supportsLevel(state, 3)
+    const can_force = mayForce(actor, resourceTarget(row))
+    const common = { target: `project ${row.id}`, kind: 'run', blocks: true, can_force }
+    // An admin acts for the project's owner unless an older node has no trash and that user still exists.
+    const actsForOwner = mayPurgeRunsOf(actor, row.owner) && (hasTrash || !state.users.has(row.owner))
+    const others = owners
+      .filter(({ owner }) => !(actsForOwner && owner === row.owner) && owner !== userOf(actor))
+      .map(({ owner }): Dependant => ({
+        ...common,
+        reason: 'uses',
+        kind: 'user',
+        name: owner,
+        owner,
+        can_force: hasTrash ? can_force : mayPurgeRunsOf(actor, owner),
+      }))
+    const pinned = [...state.workloads.values()].filter((one) => one.pinned).map(({ id }) => id)
+    const runs = await this.#deps.tracking.read('protectedRuns', row.status.number, pinned)
+    return [...others, ...runs.map((run) => ({ ...common, ...run }))]
+  }
+
+  async #runsToPurge(actor: Actor, { owner, status }: ProjectRow): Promise<string[]> {
+    const { tracking } = this.#deps
+    return tracking.isUsed && mayPurgeRunsOf(actor, owner)
+      ? tracking.read('runsOfOwner', status.number, owner)
+      : []
+  }
+
+  /** The project goes first, so that it is never restored with half of its runs. A crash leaves the rest in the trash. */
+  async #destroy<T>(actor: Actor, row: ProjectRow, removeProject: () => Promise<T>): Promise<T> {
+    const { cluster, tracking } = this.#deps
+    const project = row.status.number
+    const ids = await this.#runsToPurge(actor, row)
+    const result = await removeProject()
+    if (!tracking.isUsed || retainedProject(cluster.state(), project)) return result
+    await purgeNow(
+      this.#deps,
+      ids.map((id) => ({ id, only_if: { project, deleted: false } })),
+    )
+    if (supportsLevel(cluster.state(), 3)) await deleteOrphans(tracking, project)
+    return result
+  }
 }

@@ -1,5 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import type { ProjectRow } from '../../state/projects.ts'
+import { allProjects, type ProjectRow, titleOf } from '../../state/projects.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 import { mayHaveNewRuns } from '../../state/rules/tracking.ts'
 
@@ -26,6 +26,22 @@ export const projectTable: KindTable<'project'> = {
         `Project ${row.id} was not deleted, because it may have just got a new run.`,
         { hint: 'Try again.' },
       )
+  },
+  // MLflow's clients find a project by its title, so a new name replaces the title too.
+  restored(tx, given, entry) {
+    const { title: _, ...untitled } = (given as ProjectRow).spec
+    const row = (
+      given.id === `${entry.owner}/${entry.name}` ? given : { ...given, spec: untitled }
+    ) as ProjectRow
+    const other = allProjects(tx.state).find(
+      (one) => one.owner === row.owner && titleOf(one) === titleOf(row),
+    )
+    if (!other) return row
+    throw new ProblemError(
+      'already_exists',
+      `Cannot restore the project ${row.id}, because ${other.id} has the title ${titleOf(row)}.`,
+      { hint: `Choose another name with \`submarine trash restore ${entry.id} --name NAME\`.` },
+    )
   },
   status: {
     initial: (_, index) => ({ number: index }),

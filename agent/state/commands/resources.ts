@@ -32,12 +32,14 @@ export type ResourceCommand =
   | (Target & {
       type: 'resource.delete'
       /** For a project: the log index up to which the owners of its runs were checked. Needs level 3. */
-      runs_checked?: number
+      runs_checked?: number | undefined
       /** The resource's `updated_at` when the deletion was planned. Like the next fields, it needs level 3. */
       planned_at?: string
       force?: boolean
       trash?: boolean
       trash_seconds?: number
+      /** For a project: the size of its runs. */
+      bytes?: number
     })
   /** `id` is the resource's ID from now on. */
   | (Target & { type: 'resource.restore'; entry: string })

@@ -6,7 +6,8 @@ import type { Versioned } from './versioned.ts'
 /** A run, or a logged model or a version of a wandb artifact, which also have parameters, tags, metrics and files. */
 export interface NewRun {
   readonly id: string
-  readonly kind: 'run' | 'model' | 'artifact'
+  /** A row of the kind `files` holds deleted files of its `source_run`. */
+  readonly kind: 'run' | 'model' | 'artifact' | 'files'
   /** The project's number. */
   readonly project: number
   readonly owner: string
@@ -61,6 +62,8 @@ export interface RunChange {
   readonly start_time?: number | undefined
   readonly end_time?: number | undefined
   readonly deleted?: boolean | undefined
+  /** Needs state level 3. */
+  readonly deleted_by?: string | undefined
   /** The number of the project to move the run to. Needs state level 2. */
   readonly project?: number | undefined
 }
@@ -88,53 +91,60 @@ export interface Sender {
 }
 
 /** A change to the run database. Each one is applied completely or not at all, and can be repeated. */
-export type TrackingWrite = (
-  | { type: 'create'; run: NewRun; fields: readonly Field[] }
-  | { type: 'edit'; id: string; change: RunChange }
-  /** Adds a logger to a run, and makes `alias` another ID of the run. Needs state level 2. */
-  | {
-      type: 'join'
-      id: string
-      alias: string
-      logger: RunLogger
-      entry: LoggerEntry
-      change: RunChange
-      fields: readonly Field[]
-    }
-  /**
-   * `series` has the points of each key, as `encodePoints` returns them. With `replaces` (state level 2), a step that does
-   * not rise rolls its series back, as in TensorBoard.
-   */
-  | {
-      type: 'log'
-      id: string
-      fields: readonly Field[]
-      series: readonly (readonly [string, string])[]
-      replaces?: true
-    }
-  /** Needs state level 2. */
-  | ({ type: 'rewind'; id: string } & Rewind)
-  /** Needs state level 2. `replaces` works as for `log`. */
-  | { type: 'media'; id: string; entries: readonly EncodedMedia[]; replaces?: true }
-  | { type: 'put_file'; id: string; file: StoredFile }
-  | { type: 'delete_files'; id: string; path: string }
-  | { type: 'copied'; sha256: string; holders: readonly string[] }
-  | { type: 'task_ended'; task: string; status: string; reason: StoredReason | null; time: number }
-  | { type: 'purge'; id: string }
-  /** Deletes the metric history of a run, unless the run is pinned or running. */
-  | { type: 'expire'; id: string }
-  /** Like `expire`, for the files and media of a run, logged model or artifact. Needs state level 2. */
-  | { type: 'expire_files'; id: string }
-  /** Adds tags to a project, or creates one that a task needed during an outage. Only a spool has this write. */
-  | {
-      type: 'project'
-      number: number
-      create?: { readonly owner: string; readonly name: string; readonly title: string }
-      tags: Readonly<Record<string, string>>
-    }
-  /** Replaces a write of an attempt that is no longer running. */
-  | { type: 'stale' }
-) & { sender?: Sender | undefined; logger?: RunLogger | undefined }
+export type TrackingWrite =
+  /** `deleted_project` (state level 3) is the project that the run was meant for. */
+  (
+    | { type: 'create'; run: NewRun; fields: readonly Field[]; deleted_project?: number }
+    /** `recover_for` (state level 3) moves the run to that user's project for recovered runs. */
+    | { type: 'edit'; id: string; change: RunChange; recover_for?: string }
+    /** Adds a logger to a run, and makes `alias` another ID of the run. Needs state level 2. */
+    | {
+        type: 'join'
+        id: string
+        alias: string
+        logger: RunLogger
+        entry: LoggerEntry
+        change: RunChange
+        fields: readonly Field[]
+      }
+    /**
+     * `series` has the points of each key, as `encodePoints` returns them. With `replaces` (state level 2), a step that does
+     * not rise rolls its series back, as in TensorBoard.
+     */
+    | {
+        type: 'log'
+        id: string
+        fields: readonly Field[]
+        series: readonly (readonly [string, string])[]
+        replaces?: true
+      }
+    /** Needs state level 2. */
+    | ({ type: 'rewind'; id: string } & Rewind)
+    /** Needs state level 2. `replaces` works as for `log`. */
+    | { type: 'media'; id: string; entries: readonly EncodedMedia[]; replaces?: true }
+    | { type: 'put_file'; id: string; file: StoredFile }
+    /** `trash` (state level 3) has the ID under which the files can be restored, and the user who deletes them. */
+    | { type: 'delete_files'; id: string; path: string; trash?: { id: string; by: string } }
+    | { type: 'copied'; sha256: string; holders: readonly string[] }
+    | { type: 'task_ended'; task: string; status: string; reason: StoredReason | null; time: number }
+    /** With `only_if` (state level 3), a run that was moved or restored meanwhile is skipped. */
+    | { type: 'purge'; id: string; only_if?: { project: number; deleted: boolean } | undefined }
+    /** Marks up to 500 runs of a project that no longer exists as deleted. Needs state level 3. */
+    | { type: 'delete_orphans'; project: number }
+    /** Deletes the metric history of a run, unless the run is pinned or running. */
+    | { type: 'expire'; id: string }
+    /** Like `expire`, for the files and media of a run, logged model or artifact. Needs state level 2. */
+    | { type: 'expire_files'; id: string }
+    /** Adds tags to a project, or creates one that a task needed during an outage. Only a spool has this write. */
+    | {
+        type: 'project'
+        number: number
+        create?: { readonly owner: string; readonly name: string; readonly title: string }
+        tags: Readonly<Record<string, string>>
+      }
+    /** Replaces a write of an attempt that is no longer running. */
+    | { type: 'stale' }
+  ) & { sender?: Sender | undefined; logger?: RunLogger | undefined }
 
 /** Writes that not every run database has saved yet. The key is the index of their log entry. */
 export interface TrackingBatchRow extends Versioned {

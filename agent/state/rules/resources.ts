@@ -133,7 +133,9 @@ export function remove(tx: Transaction, command: CommandOf<'resource.delete'>): 
   if (supportsLevel(tx.state, 3) && !isCredential(row)) settleDependants(tx, row, command.force)
   const isKept = !!command.trash && table.deletion === 'trash'
   drop(tx, row, isKept)
-  return { trash: isKept ? [putInTrash(tx, trashEntryOf(tx.state, row), command.trash_seconds)] : [] }
+  if (!isKept) return { trash: [] }
+  const entry = trashEntryOf(tx.state, row)
+  return { trash: [putInTrash(tx, { ...entry, bytes: command.bytes ?? entry.bytes }, command.trash_seconds)] }
 }
 
 export function restore(tx: Transaction, { entry, id }: CommandOf<'resource.restore'>): void {

@@ -1,7 +1,14 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
-import { allProjects, projectByNumber, titleOf, unusedProjectName } from '../projects.ts'
+import {
+  allProjects,
+  projectByNumber,
+  retainedProject,
+  titleOf,
+  trashedProject,
+  unusedProjectName,
+} from '../projects.ts'
 import { resourceKey } from '../references.ts'
 import type { State, TrackingBatchRow, TrackingRow, TrackingWrite } from '../state.ts'
 import { Transaction } from '../transaction.ts'
@@ -62,7 +69,7 @@ function fenced(tx: Transaction, { sender, ...write }: TrackingWrite): TrackingW
 /** Applies a write to a project, or gives a new or moved run the number that its project has now. */
 function inProject(tx: Transaction, write: TrackingWrite): TrackingWrite {
   if (write.type === 'project') putProject(tx, write)
-  const current = (number: number) => projectByNumber(tx.state, number)?.status.number ?? number
+  const current = (number: number) => retainedProject(tx.state, number)?.status.number ?? number
   if ('change' in write && write.change.project)
     return { ...write, change: { ...write.change, project: current(write.change.project) } }
   return write.type === 'create'
@@ -70,7 +77,7 @@ function inProject(tx: Transaction, write: TrackingWrite): TrackingWrite {
     : write
 }
 
-/** The project for runs that arrive after their own project was deleted, such as from a node that was cut off. */
+/** The project for runs that arrive after their own project was deleted, or that are restored without it. */
 const recoveredTitle = 'recovered-runs'
 /** Other projects have the number of their log entry, or one from 2 ** 47 on. */
 const firstRecoveredNumber = 2 ** 46
@@ -78,12 +85,19 @@ const firstRecoveredNumber = 2 ** 46
 /** Keeps a run out of a deleted project, where it would be purged although the deletion has never checked it. */
 function outOfDeletedProject(tx: Transaction, write: TrackingWrite): TrackingWrite {
   const isDeleted = (number: number) => !projectByNumber(tx.state, number) && supportsLevel(tx.state, 3)
+  if (write.type === 'edit' && write.recover_for)
+    return { ...write, change: { ...write.change, project: recoveredProject(tx, write.recover_for) } }
   if ('change' in write && write.change.project && isDeleted(write.change.project)) {
     const { project: _, ...change } = write.change
     return { ...write, change }
   }
   if (write.type !== 'create' || !isDeleted(write.run.project)) return write
-  const { owner } = write.run
+  const { owner, project } = write.run
+  return { ...write, run: { ...write.run, project: recoveredProject(tx, owner) }, deleted_project: project }
+}
+
+/** Returns the number of a user's project for recovered runs, and creates the project if needed. */
+function recoveredProject(tx: Transaction, owner: string): number {
   const known = allProjects(tx.state).find((row) => row.owner === owner && titleOf(row) === recoveredTitle)
   let number = known?.status.number ?? firstRecoveredNumber + tx.index * 1024
   if (!known) {
@@ -95,7 +109,7 @@ function outOfDeletedProject(tx: Transaction, write: TrackingWrite): TrackingWri
       tags: {},
     })
   }
-  return { ...write, run: { ...write.run, project: number } }
+  return number
 }
 
 type ProjectWrite = Extract<TrackingWrite, { type: 'project' }>
@@ -109,6 +123,12 @@ export function withProjects(state: State, writes: readonly ProjectWrite[], at: 
 
 /** If the owner has created a project with the same title meanwhile, that one gets the number as an alias. */
 function putProject(tx: Transaction, { number, create, tags }: ProjectWrite): void {
+  const trashed = trashedProject(tx.state, number)
+  if (trashed) {
+    const { content } = trashed
+    const spec = { ...content.spec, tags: { ...content.spec.tags, ...tags } }
+    return void tx.put('trash', trashed.id, { ...trashed, content: { ...content, spec } })
+  }
   const known = projectByNumber(tx.state, number)
   const row =
     known ?? allProjects(tx.state).find((one) => one.owner === create?.owner && titleOf(one) === create.title)

@@ -1,6 +1,6 @@
 import type { DiskGroup, DiskShare, DiskUsage } from '../../../contract/cluster/storage.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { projectByNumber } from '../../state/projects.ts'
+import { retainedProject } from '../../state/projects.ts'
 import type { StoredItem } from '../../state/replicated-content.ts'
 import { teamStorageOf } from '../../state/rules/storage.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
@@ -44,7 +44,7 @@ async function* itemsOf({ cluster, tracking }: DataSources): AsyncGenerator<Item
   for (const { project, ...size } of tracking.isUsed ? await tracking.read('sizesByProject') : [])
     yield {
       category: 'runs',
-      team: projectByNumber(cluster.state(), project)?.team ?? null,
+      team: retainedProject(cluster.state(), project)?.team ?? null,
       holders,
       ...size,
     }

@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
-import { projectByNumber } from '../../state/projects.ts'
+import { retainedProject } from '../../state/projects.ts'
 import { itemsOfTask, liveItems, type StoredItem } from '../../state/replicated-content.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import type { Blobs } from '../store.ts'
@@ -31,7 +31,7 @@ export async function* inventory({ cluster, tracking }: InventorySources): Async
     await archived.close()
   }
   for await (const { project, ...file } of tracking?.blobs() ?? []) {
-    const team = projectByNumber(state, project)?.team ?? null
+    const team = retainedProject(state, project)?.team ?? null
     yield { category: 'run_artifacts', source: 'run', form: 'blob', team, ...file }
   }
 }

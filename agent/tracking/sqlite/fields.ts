@@ -82,7 +82,7 @@ export function charge(db: Connection, run: RunHeader, sizes: Sizes, isLimited =
     throw new ProblemError(
       'storage_quota_exceeded',
       `The runs and metrics of ${run.owner} have reached the limit of ${limits.trackingBytes / 2 ** 30} GiB.`,
-      { hint: 'Delete old runs with `submarine runs delete --permanent`, or delete a project.' },
+      { hint: 'Delete old runs with `submarine runs delete --permanent`, or run `submarine trash empty`.' },
     )
 }
 

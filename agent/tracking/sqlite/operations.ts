@@ -16,6 +16,15 @@ import { headerOf, type LostPart, requireComplete, runOf } from './runs.ts'
 import { salvage } from './salvage.ts'
 import { search } from './search.ts'
 import { pageOfPoints, sample, seriesOf, type Window } from './series.ts'
+import {
+  filesOfRuns,
+  hasLiveRuns,
+  protectedRuns,
+  runOwners,
+  runsOfOwner,
+  sizesOfRuns,
+  trashedRuns,
+} from './trash.ts'
 import { applyBatches } from './writes.ts'
 
 /** Lets an operation take a run's ID instead of its row number. It fails if the run has lost what it `needs`. */
@@ -129,16 +138,13 @@ const operations = {
        WHERE kind = 'run' AND deleted_at ISNULL GROUP BY project`,
     ),
 
-  /** Counts a project's runs by owner. A logged model or artifact counts if it has files and is not part of a counted run. */
-  runOwners: (db: Connection, project: number, withDeleted: boolean) =>
-    db.all<{ owner: string; runs: number; example: string }>(
-      `SELECT owner, count(*) AS runs, min(id) AS example FROM runs AS one
-       WHERE project = ? AND (? OR deleted_at ISNULL) AND (kind = 'run' OR files AND NOT EXISTS
-         (SELECT 1 FROM runs WHERE id = one.source_run AND owner = one.owner AND project = one.project))
-       GROUP BY owner ORDER BY owner`,
-      project,
-      Number(withDeleted),
-    ),
+  trashedRuns,
+  runOwners,
+  runsOfOwner,
+  hasLiveRuns,
+  protectedRuns,
+  sizesOfRuns,
+  filesOfRuns,
 
   usage: (db: Connection) =>
     db

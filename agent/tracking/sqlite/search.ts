@@ -2,6 +2,7 @@ import type { SQLInputValue } from 'node:sqlite'
 import { type Column, type Condition, invalidSearch, type Ordering } from '../filter.ts'
 import type { Connection } from './connection.ts'
 import { runOf } from './runs.ts'
+import { isPartOf, type Restorer } from './trash.ts'
 
 export interface Search {
   readonly kind: 'run' | 'model' | 'artifact'
@@ -11,6 +12,8 @@ export interface Search {
   readonly confined?: { readonly projects: readonly number[]; readonly workload: string } | undefined
   readonly workload?: string | undefined
   readonly view: 'active' | 'deleted' | 'all'
+  /** Leaves out the deleted runs that this user cannot restore, with their logged models and artifacts. */
+  readonly restorer?: Restorer | undefined
   readonly filter: readonly Condition[]
   readonly order: readonly Ordering[]
   /** Compares and sorts parameters that are numbers as numbers. MLflow treats them all as text. */
@@ -48,12 +51,13 @@ const attributes = new Map(
 export function search(db: Connection, query: Search): { runs: string[]; total: number } {
   const values: SQLInputValue[] = []
   const bind: Bind = (value) => `?${values.push(value)}`
-  const { projects, confined, workload, view, numericParams = false } = query
+  const { projects, confined, workload, view, restorer, numericParams = false } = query
   const where = [
     `project IN ${listOf([...projects, ...(confined?.projects ?? [])], bind)} AND kind = ${bind(query.kind)}`,
     confined && `(project IN ${listOf(projects, bind)} OR workload = ${bind(confined.workload)})`,
     workload !== undefined && `workload = ${bind(workload)}`,
     view !== 'all' && `deleted_at ${view === 'active' ? 'ISNULL' : 'NOTNULL'}`,
+    restorer && (view !== 'active' || query.kind !== 'run') && visibleSql(restorer, bind),
     'check_time()',
     ...query.filter.map((condition) => conditionSql(condition, numericParams, bind)),
   ]
@@ -77,6 +81,10 @@ export function search(db: Connection, query: Search): { runs: string[]; total: 
 
 const listOf = (values: readonly unknown[], bind: Bind) =>
   `(SELECT value FROM json_each(${bind(JSON.stringify(values))}))`
+
+const visibleSql = ({ user, projects }: Restorer, bind: Bind) =>
+  `(owner = ${bind(user)} OR project IN ${listOf(projects, bind)} OR deleted_at ISNULL AND NOT EXISTS
+     (SELECT 1 FROM runs AS whole WHERE ${isPartOf('runs', 'whole')} AND whole.deleted_at NOTNULL))`
 
 /** Returns a column's SQL expression, and a function that evaluates an expression on the row that holds it. */
 function locate({ kind, key }: Column, bind: Bind) {

@@ -3,11 +3,11 @@ import { hash } from 'node:crypto'
 import { limits } from '../../../contract/api/limits.ts'
 import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
 import { expiredTag, filesExpiredTag, heartbeatAttribute } from '../../../contract/tracking/run.ts'
-import { parentOf } from '../../../contract/trees/path.ts'
 import type { TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
 import { decodePoints, pointBytes } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { addUsage, charge, fieldOf, nameTag, record, setFields, sizeOf, store } from './fields.ts'
+import { deleteFiles, putFile, restoreFiles } from './file-writes.ts'
 import { fileOf, filesIn } from './files.ts'
 import { loggerField, loggersOf } from './loggers.ts'
 import { deleteMedia, hasMedia, putMedia, rewindMedia } from './media.ts'
@@ -16,6 +16,7 @@ import { expirableFiles, expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
 import { appendPoints, dropHistory, replacePoints, rewindSeries } from './series.ts'
 import { reopen, reportStatus, sharedKeys } from './shared-runs.ts'
+import { deletedByKey, isLiveRoot } from './trash.ts'
 
 type Of<T extends TrackingWrite['type']> = Extract<TrackingWrite, { type: T }>
 
@@ -81,9 +82,12 @@ function isLocalFailure(error: unknown): boolean {
 }
 
 const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time: number) => void } = {
-  create(db, { run, fields }) {
-    const { id, kind, project, owner, name, status, start_time, source_run, job } = run
+  create(db, { run, fields, deleted_project }) {
+    const { id, kind, owner, name, status, start_time, source_run, job } = run
     if (headerOf(db, id)) return
+    // A late model or artifact stays with its run, so that it is restored with it.
+    const source = deleted_project ? headerOf(db, source_run ?? '') : undefined
+    const project = source && source.project === deleted_project ? source.project : run.project
     db.run(
       `INSERT INTO runs (id, kind, project, owner, name, status, start_time, source_run, workload, task, awaits_task, job)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
@@ -114,6 +118,13 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
   edit(db, { id, logger, change }, time) {
     const { name, deleted, project } = change
     const run = deleted === undefined ? active(db, id) : existing(db, id)
+    if (run.kind === 'files') {
+      const files = filesIn(db, run.n, '', limits.runFiles)
+      rules.purge(db, { type: 'purge', id }, time)
+      return restoreFiles(db, active(db, run.source_run ?? ''), files)
+    }
+    if (change.deleted_by || deleted === false)
+      record(db, run, ['attribute', deletedByKey, change.deleted_by ?? null])
     const status = change.status && reportStatus(db, run, change.status, logger)
     const end_time = status === 'RUNNING' && change.status !== status ? undefined : change.end_time
     if (project) moveRun(db, run, project, 0)
@@ -162,32 +173,9 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     charge(db, run, { data_bytes: putMedia(db, run.n, write) })
   },
 
-  put_file(db, { id, file: { path, sha256, bytes, holders } }) {
-    const run = active(db, id)
-    let other = filesIn(db, run.n, path, 1)[0]
-    for (let at = parentOf(path); at; at = parentOf(at)) other ??= fileOf(db, run.n, at)
-    if (other)
-      throw new ProblemError(
-        'conflict',
-        `Cannot store ${path}, because the run has the file ${other.path}.`,
-        {
-          hint: 'A file and a directory cannot have the same name. Choose another path.',
-        },
-      )
-    const before = fileOf(db, run.n, path)
-    db.run('REPLACE INTO files VALUES (?, ?, ?, ?, ?)', run.n, path, sha256, bytes, holders.join())
-    const row = before ? {} : { files: 1, data_bytes: sizeOf(path) }
-    charge(db, run, { ...row, file_bytes: bytes - (before?.bytes ?? 0) })
-  },
+  put_file: (db, { id, file }) => putFile(db, active(db, id), file),
 
-  delete_files(db, { id, path }) {
-    const run = existing(db, id)
-    const one = fileOf(db, run.n, path)
-    for (const file of one ? [one] : filesIn(db, run.n, path, limits.runFiles)) {
-      db.run('DELETE FROM files WHERE run = ? AND path = ?', run.n, file.path)
-      charge(db, run, { files: -1, data_bytes: -sizeOf(file.path), file_bytes: -file.bytes })
-    }
-  },
+  delete_files: (db, write, time) => deleteFiles(db, existing(db, write.id), write, time),
 
   copied(db, { sha256, holders }) {
     db.run('UPDATE files SET holders = ? WHERE sha256 = ?', holders.join(), sha256)
@@ -212,7 +200,16 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     db.run('UPDATE runs SET awaits_task = 0 WHERE awaits_task AND task = ?', task)
   },
 
-  purge(db, { id }) {
+  delete_orphans(db, { project }, time) {
+    db.run(
+      `UPDATE runs SET deleted_at = ? WHERE n IN (SELECT n FROM runs WHERE project = ? AND ${isLiveRoot} ORDER BY n LIMIT 500)`,
+      ...[time, project],
+    )
+  },
+
+  purge(db, { id, only_if }) {
+    const now = only_if && headerOf(db, id)
+    if (now && (now.project !== only_if.project || (only_if.deleted && now.deleted_at === null))) return
     const purged = db.all<RunHeader>(
       `DELETE FROM runs WHERE id = ?1
          OR source_run = ?1 AND (owner, project) = (SELECT owner, project FROM runs WHERE id = ?1)

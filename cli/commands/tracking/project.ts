@@ -11,7 +11,7 @@ export const projectCommand: KindCommand<'project'> = {
   ],
   omitted: ['VERSION', 'USED BY'],
   deleteNote:
-    'All runs in a project are deleted too, with their metrics and files. A project with runs of other users is not deleted.',
+    'The runs of a project are deleted with it. Other users can restore their own runs for 30 days.',
   addVerbs(group, tool, show) {
     verb(group, 'set', 'Create or update a project')
       .argument('<name>', 'Name of the project (NAME or OWNER/NAME)')

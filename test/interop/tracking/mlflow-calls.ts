@@ -39,14 +39,17 @@ const experiments: Call[] = [
     .map((filter): Call => ['POST experiments/search', { filter, max_results: 10, order_by: ['name DESC'] }]),
   ['GET experiments/search', { filter: "name != 'Default'", max_results: 3 }, 'page'],
   ['GET experiments/search', { filter: "name != 'Default'", max_results: 3, page_token: '$page' }],
+  ['POST runs/create', { ...other, run_name: 'open', user_id: 'admin', start_time: 1 }, 'open'],
   ['POST experiments/delete', other],
   ['POST experiments/delete', other],
   ['POST experiments/search', { view_type: 'DELETED_ONLY', max_results: 10 }],
   ['POST runs/create', other],
-  ['POST experiments/create', { name: 'Renamed one' }],
+  ['GET experiments/get', other],
+  ['POST experiments/set-experiment-tag', { ...other, key: 'late', value: 'x' }],
   ['POST experiments/restore', other],
   ['POST experiments/restore', other],
   ['GET experiments/get', other],
+  ['GET runs/get', { run_id: '$open' }],
 ]
 
 // prettier-ignore

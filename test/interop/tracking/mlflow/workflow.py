@@ -89,6 +89,15 @@ except MlflowException as error:
 client.delete_run(run_id)
 mlflow.pyfunc.load_model(f"models:/promoted-{major}/1")
 
+# A deleted experiment comes back with its runs, and its name is free meanwhile.
+scratch = client.create_experiment(f"scratch-{major}")
+unfinished = client.create_run(scratch).info.run_id
+client.delete_experiment(scratch)
+assert client.get_experiment(scratch).lifecycle_stage == "deleted"
+client.delete_experiment(client.create_experiment(f"scratch-{major}"))
+client.restore_experiment(scratch)
+assert [found.info.run_id for found in client.search_runs([scratch])] == [unfinished]
+
 # Tracing is not supported, which must not stop a program.
 with mlflow.start_span("step"):
     pass

@@ -1,0 +1,248 @@
+import { Readable } from 'node:stream'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { type DeletionKind, DeletionRequest } from '../../../contract/data/deletion.ts'
+import type { Actor, UserActor } from '../../../contract/index.ts'
+import { pinnedTag, RunSearch } from '../../../contract/tracking/run.ts'
+import { mlflowRoutes } from '../../compat/mlflow/index.ts'
+import { createServices, type Services } from '../../compose/services.ts'
+import { storageOf } from '../../state/rules/storage.ts'
+import type { NewRun, TrackingWrite, WorkloadRow } from '../../state/state.ts'
+import { publishUsage, purgeRuns } from '../../tracking/maintenance.ts'
+import type { TrackingStore } from '../../tracking/store.ts'
+import { admin, World } from '../testing/world.ts'
+
+const ana: UserActor = { kind: 'user', name: 'ana', role: 'member' }
+const bob: UserActor = { ...ana, name: 'bob' }
+const day = 86_400_000
+let world: World
+let api: Services
+let store: TrackingStore
+let experiment_id: number
+beforeEach(async () => {
+  world = await World.create(1)
+  world.report('node-1', { state_level: 3 })
+  for (const { name } of [ana, bob]) world.addUser(name)
+  api = createServices(world.deps())
+  store = api.mlflow.deps.tracking
+  experiment_id = (await api.resources('project').put(ana, 'vision', {})).number
+  await share([{ with: 'user:bob', level: 'admin' }])
+})
+afterEach(async () => {
+  await api.close()
+  await world.close()
+})
+
+const share = (shares: { with: string; level: 'admin' }[]) =>
+  api.resources('project').share(ana, 'vision', { visibility: 'private', shares })
+const upload = (actor: Actor, id: string, text: string) =>
+  api.runFiles.upload(actor, id, 'dir/model.pt', Readable.from([Buffer.from(text)]))
+async function finished(actor: Actor, name: string): Promise<string> {
+  const { id } = await api.runs.create(actor, { project: 'ana/vision', name })
+  await upload(actor, id, name.repeat(5000))
+  await api.runs.edit(actor, id, { status: 'FINISHED' })
+  return id
+}
+const remove = (actor: Actor, kind: DeletionKind, ref: string, more = {}) =>
+  api.deletions.create(actor, DeletionRequest.parse({ targets: [{ kind, ref }], ...more }))
+const trashOf = async (actor: Actor) =>
+  (await api.trash.list(actor, { page_size: 9 })).items.map(({ name }) => name).sort()
+const names = async (actor: Actor, query = {}) =>
+  (await api.runQueries.search(actor, RunSearch.parse(query))).items.map(({ name }) => name).sort()
+const refused = (call: Promise<unknown>, code: string) => expect(call).rejects.toMatchObject({ code })
+const used = () => storageOf(world.log.state, 'ana').used
+const mlflow = (actor: Actor, path: string, fields: object = { experiment_id }) =>
+  new Map(Object.entries(mlflowRoutes))
+    .get(`POST mlflow/${path}`)!
+    .handle(fields, { ...api.mlflow, actor, body: Readable.from([]) })
+
+describe('a deleted run', () => {
+  it('is hidden from other users with its logged models, until it is restored', async () => {
+    const id = await finished(ana, 'a')
+    await mlflow(ana, 'logged-models', { experiment_id, source_run_id: id })
+    const before = await api.runs.get(bob, id)
+    expect(await api.runs.edit(bob, id, { deleted: true })).toMatchObject({ deleted: true })
+    for (const ref of [id, before.models[0]!.id])
+      await refused(api.runs.load(api.runs.writer(bob), ref), 'not_found')
+    expect(await mlflow(bob, 'logged-models/search', { experiment_ids: [experiment_id] })).toEqual({
+      models: [],
+    })
+    expect([await trashOf(bob), await names(bob, { deleted: true })]).toEqual([[], []])
+    await refused(api.runs.edit(bob, id, { deleted: false }), 'not_found')
+    const [entry] = (await api.trash.list(ana, { page_size: 9 })).items
+    expect(entry).toMatchObject({ id, kind: 'run', detail: 'ana/vision', deleted_by: 'bob' })
+    expect(Date.parse(entry!.expires_at) - Date.parse(entry!.deleted_at)).toBe(30 * day)
+    await api.trash.restore(ana, 'a', {})
+    expect(await api.runs.get(bob, id)).toEqual(before)
+  })
+
+  it('needs an override while it is running or pinned, but MLflow can delete a running one', async () => {
+    const { id } = await api.runs.create(ana, { project: 'vision', name: 'a' })
+    await expect(remove(ana, 'run', id)).rejects.toThrow('run a is still active')
+    await refused(remove(bob, 'run', id, { force: true }), 'conflict')
+    for (const verb of ['delete', 'delete', 'restore']) await mlflow(ana, `runs/${verb}`, { run_id: id })
+    await api.runs.log(ana, id, { tags: { [pinnedTag]: '1' } })
+    await expect(mlflow(ana, 'runs/delete', { run_id: id })).rejects.toThrow('run a is pinned')
+    await expect(mlflow(ana, 'experiments/delete')).rejects.toThrow('run a is pinned')
+    expect((await remove(ana, 'run', id, { force: true })).trash).toEqual([id])
+  })
+
+  it('survives a purge that was planned before its restore', async () => {
+    await remove(ana, 'run', await finished(ana, 'a'))
+    const plan = await api.trash.planPurge(ana, 'user:ana')
+    await api.trash.restore(ana, 'a', {})
+    await plan.apply()
+    expect(await names(ana)).toEqual(['a'])
+  })
+
+  it('appears once in the pages of the trash', async () => {
+    for (const name of 'abc') await remove(ana, 'run', await finished(ana, name))
+    await remove(ana, 'project', 'vision')
+    const first = await api.trash.list(ana, { page_size: 2 })
+    const rest = await api.trash.list(ana, { page_size: 2, page_token: first.next_page_token! })
+    expect([...first.items, ...rest.items].map(({ name }) => name).sort()).toEqual([...'abc', 'vision'])
+  })
+
+  it("cannot be destroyed by the project's owner", async () => {
+    const id = await finished(bob, 'b')
+    await share([])
+    await refused(remove(ana, 'run', id, { permanent: true }), 'forbidden')
+    await remove(ana, 'run', id)
+    await refused(remove(ana, 'trash', id), 'forbidden')
+    await remove(ana, 'trash', 'user:*')
+    expect(await api.runs.edit(bob, id, { deleted: false })).toMatchObject({ project: 'bob/recovered-runs' })
+  })
+})
+
+it('restores the deleted files of a run, but never over newer ones', async () => {
+  const id = await finished(ana, 'a')
+  const usage = await store.read('usage')
+  await api.runFiles.delete(bob, id, 'dir')
+  await refused(api.runFiles.download(ana, id, 'dir/model.pt'), 'not_found')
+  await upload(ana, id, 'new')
+  await refused(api.trash.restore(ana, 'a/dir', {}), 'already_exists')
+  await api.runFiles.delete(ana, id, 'dir/model.pt')
+  await api.trash.restore(ana, 'a/dir', {})
+  await remove(ana, 'trash', 'user:ana')
+  expect(await api.runFiles.download(ana, id, 'dir/model.pt')).toMatchObject({ bytes: 5000 })
+  expect(await store.read('usage')).toEqual(usage)
+  await store.read('verify')
+})
+
+describe('a deleted project', () => {
+  it('hides its runs, and comes back with them under another name', async () => {
+    await finished(ana, 'a')
+    await remove(ana, 'run', await finished(ana, 'x'))
+    await remove(ana, 'project', 'vision')
+    await purgeRuns(world.cluster, store, world.now + day)
+    expect([await names(ana), await trashOf(ana), await trashOf(bob)]).toEqual([[], ['vision', 'x'], []])
+    await refused(api.trash.restore(ana, 'x', {}), 'conflict')
+    await api.resources('project').put(ana, 'other', { title: 'vision' })
+    await refused(api.trash.restore(ana, 'vision', {}), 'already_exists')
+    await api.trash.restore(ana, 'vision', { name: 'old' })
+    expect(await names(bob, { projects: ['ana/old'] })).toEqual(['a'])
+  })
+
+  it('counts against the quota until the trash is emptied', async () => {
+    await finished(ana, 'a')
+    const { freed } = await remove(ana, 'project', 'vision')
+    await publishUsage(world.cluster, store)
+    expect(freed.quota).toEqual([{ user: 'ana', bytes: used() }])
+    expect((await remove(ana, 'trash', 'user:ana')).freed).toEqual(freed)
+    expect([used(), await store.read('blobs', '')]).toEqual([0, []])
+  })
+
+  it.each(['in the trash', 'emptied', 'expired', 'permanent'])(
+    "leaves a teammate's run restorable: %s",
+    async (how) => {
+      await finished(ana, 'a')
+      const id = await finished(bob, 'b')
+      await expect(remove(ana, 'project', 'vision')).rejects.toThrow('in use by user bob')
+      await refused(remove(bob, 'project', 'ana/vision', { force: true }), 'conflict')
+      const permanent = how === 'permanent'
+      expect((await remove(ana, 'project', 'vision', { force: true, permanent })).objects).toMatchObject([
+        { kind: 'project' },
+        { kind: 'run', owner: 'ana', count: 1, action: permanent ? 'delete' : 'trash' },
+        { kind: 'run', owner: 'bob', count: 1, action: 'trash' },
+      ])
+      if (how === 'emptied') await remove(ana, 'trash', 'user:*')
+      if (how === 'expired') await api.trash.expire(world.now + 8 * day)
+      await purgeRuns(world.cluster, store, world.now + 29 * day)
+      expect([await trashOf(ana), await trashOf(bob)]).toEqual([
+        how === 'in the trash' ? ['vision'] : [],
+        ['b'],
+      ])
+      expect(await api.trash.restore(bob, id, {})).toMatchObject({ name: 'bob/recovered-runs/b' })
+      expect(await api.runFiles.download(bob, id, 'dir/model.pt')).toMatchObject({ bytes: 5000 })
+    },
+  )
+
+  it('leaves its runs in the trash if the agent stops during the purge', async () => {
+    await finished(ana, 'a')
+    world.log.propose({ type: 'trash.purge', ids: (await remove(ana, 'project', 'vision')).trash }, ana)
+    await purgeRuns(world.cluster, store, world.now)
+    expect(await trashOf(ana)).toEqual(['a'])
+    await purgeRuns(world.cluster, store, world.now + 31 * day)
+    expect(await store.read('usage')).toEqual([])
+  })
+
+  it('fails a pending job that logs to it, only with an override', async () => {
+    world.submit('exp-0')
+    const spec = { ...(world.log.state.workloads.get('exp-0') as WorkloadRow).spec, project: 'ana/vision' }
+    world.log.propose({ type: 'workload.create', kind: 'experiment', id: 'exp-1', spec, owner: 'bob' }, admin)
+    await expect(remove(ana, 'project', 'vision')).rejects.toThrow('a private experiment of bob')
+    await remove(ana, 'project', 'vision', { force: true })
+    expect(world.log.state.workloads.get('exp-1')?.state).toBe('Failed')
+  })
+
+  it('takes the writes that a node forwards late', async () => {
+    const id = await finished(ana, 'a')
+    await remove(ana, 'project', 'vision')
+    const run = (await store.read('header', id)) as NewRun
+    const writes: TrackingWrite[] = [
+      { type: 'log', id, fields: [['param', 'late', '1']], series: [] },
+      { type: 'create', run: { ...run, id: 'm-1', kind: 'model', source_run: id }, fields: [] },
+      { type: 'project', number: experiment_id, tags: { late: '1' } },
+    ]
+    const spool = { node: 'node-2', after: 0, through: 1 }
+    await world.cluster.propose({ type: 'tracking.append', writes, bytes: 1, spool }, { kind: 'system' })
+    await api.trash.restore(ana, 'vision', {})
+    expect(await api.runs.get(ana, id)).toMatchObject({ params: { late: '1' }, models: [{ id: 'm-1' }] })
+    expect(await api.resources('project').put(ana, 'vision', {})).toMatchObject({ tags: { late: '1' } })
+  })
+})
+
+describe("MLflow's deletion of an experiment", () => {
+  const deleted = (actor: Actor) => mlflow(actor, 'experiments/search', { view_type: 'DELETED_ONLY' })
+
+  it('uses the trash, also from a task', async () => {
+    const [task = ''] = world.submit('exp-1', { owner: 'ana' })
+    world.run('exp-1')
+    const actor = { kind: 'task', task, workload: 'exp-1', attempt: 1 } as const
+    await mlflow(ana, 'runs/create', { experiment_id, run_name: 'a' })
+    await mlflow(actor, 'experiments/delete')
+    expect(await trashOf(ana)).toEqual(['vision'])
+    expect(await deleted(actor)).toMatchObject({ experiments: [{ name: 'vision' }] })
+    expect(await deleted(bob)).toMatchObject({ experiments: [] })
+    await refused(mlflow(bob, 'experiments/restore'), 'not_found')
+    await mlflow(actor, 'experiments/restore')
+    expect(await names(bob)).toEqual(['a'])
+  })
+
+  it('archives the project while a node runs an older version, which never expires', async () => {
+    await finished(ana, 'a')
+    world.report('node-1', { state_level: 2 })
+    await mlflow(ana, 'experiments/delete')
+    world.report('node-1', { state_level: 3 })
+    await api.trash.expire(world.now + 99 * day)
+    await purgeRuns(world.cluster, store, world.now + 99 * day)
+    expect(await deleted(ana)).toMatchObject({ experiments: [{ name: 'vision' }] })
+    await mlflow(ana, 'experiments/restore')
+    expect(await names(ana)).toEqual(['a'])
+  })
+})
+
+it("refuses to delete a teammate's run with its project while a node has no trash", async () => {
+  await remove(bob, 'run', await finished(bob, 'b'))
+  world.report('node-1', { state_level: 2 })
+  await refused(remove(ana, 'project', 'vision', { force: true }), 'conflict')
+})
