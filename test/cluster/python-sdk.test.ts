@@ -202,6 +202,24 @@ describe('the Python SDK', needs.python, () => {
       assert submarine.create_environment("e", "python:3.12") == "admin/e@1"`)
   })
 
+  test('plans a deletion, restores it and empties the trash from Python', async () => {
+    await python(`
+      from unittest import TestCase
+      client, raises = submarine.Client(), TestCase().assertRaisesRegex
+      client.volumes.set("data", size="1Gi")
+      plan = client.volumes.delete("data", dry_run=True)
+      [entry] = client.volumes.delete("data")["trash"]
+      client.volumes.set("data", size="1Gi")
+      raises(submarine.SubmarineError, "has changed", client.delete, "volume", "data", digest=plan["digest"])
+      client.trash.restore(entry, name="old")
+      assert client.volumes.delete("data", permanent=True)["trash"] == []
+      client.volumes.delete("old")
+      client.trash.empty(dry_run=True)
+      assert [one["name"] for one in client.trash.list(kind="volume")] == ["old"]
+      client.trash.empty()
+      assert client.trash.list() == []`)
+  })
+
   test('the Python SDK submits code, prints the log of every attempt, and downloads the outputs', async () => {
     await mkdir(path.join(lab.folder, 'job'))
     await writeFile(

@@ -83,7 +83,7 @@ describe('volumes', needs.engine, () => {
       async () => !(await copiesOn(lab.agentOf('node-2'), 'data')).length,
     )
     expect(await copiesOn(lab.agentOf('node-3'), 'data')).toHaveLength(1)
-    await cli('volume', 'delete', 'data', '--yes')
+    await cli('volume', 'delete', 'data', '--permanent', '--yes')
     await eventually(
       'the copy is deleted',
       async () => !(await copiesOn(lab.agentOf('node-3'), 'data')).length,
@@ -169,7 +169,7 @@ describe('volumes', needs.engine, () => {
     await Promise.all([meet(1, 2), meet(2, 1)])
     expect(await readdir((await get('common')).shared_path ?? '')).toEqual(['1', '2'])
     expect(await cli('volume', 'get', 'common')).toContain(`Stored in ${shared}/`)
-    await cli('volume', 'delete', 'common', '--yes')
+    await cli('volume', 'delete', 'common', '--permanent', '--yes')
     await eventually('the directory is deleted', async () => !(await readdir(shared)).length)
   })
 })

@@ -81,10 +81,33 @@ function addDelete(runs: Command, tool: Tool): void {
         options.permanent
           ? client.call('runs.purge', { params: { run } })
           : client.call('runs.edit', { params: { run }, body: { deleted: true } })
+      // A task's token gets no plans, but it can move its owner's runs to the trash.
+      if (!options.dryRun && !options.force && (await isTask(client))) {
+        for (const run of ids) {
+          await remove(run)
+          printItem(
+            tool.terminal,
+            options.output,
+            { name: run, deleted: true },
+            () => `Deleted run ${plain(run)}.\n`,
+          )
+        }
+        return
+      }
       const targets = ids.map((ref) => ({ kind: 'run' as const, ref }))
       await deleteWithPlan(tool.terminal, client, targets, options, { legacy: { find, remove } })
     }),
   )
+}
+
+async function isTask(client: Client): Promise<boolean> {
+  try {
+    await client.call('me.get', {})
+    return false
+  } catch (error) {
+    if (failedWith(error, 'forbidden')) return true
+    throw error
+  }
 }
 
 function addMove(runs: Command, tool: Tool): void {

@@ -112,7 +112,7 @@ describe("a lab's file server", needsVm, () => {
     expect(await failure(...line(script, options))).toContain('Volume small is full')
     expect(await site.vm.run('stat -c "%u %a" /srv/lab/group/volumes/*')).toBe('1500 700\n1500 700')
     expect(await failure(...line('true', ['--home', '--user', 'root']))).toContain('Root has no access')
-    await site.succeed('volume', 'delete', 'small', 'old', '--yes')
+    await site.succeed('volume', 'delete', 'small', 'old', '--permanent', '--yes')
     const left = () => site.vm.run('find /srv/lab/group/volumes /srv/trusted -mindepth 1 -maxdepth 1')
     await eventually(
       'only the home volume is left',
