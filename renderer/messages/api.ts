@@ -7,6 +7,11 @@ export const t = texts({
     'Check that the agent is running, or open the console on another node.',
     '请检查 Agent 是否在运行，或打开其他节点上的控制台。',
   ],
+  oldAgent: ['The agent is too old for this action.', 'Agent 版本过旧，不支持此操作。'],
+  oldAgentHint: [
+    'Open the cluster’s own console in a browser, or ask an admin to upgrade the cluster.',
+    '请在浏览器中打开集群自带的控制台，或请管理员升级集群。',
+  ],
   unavailable: ['The cluster is unavailable.', '集群不可用。'],
   nodesMissing: [
     (names: string) => `Changes and new logins are not possible while ${names} cannot be reached.`,

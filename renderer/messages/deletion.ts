@@ -26,9 +26,12 @@ export const t = texts({
   ],
   quotaFreed: ['Quota freed', '释放的配额'],
   diskFreed: ['Disk space freed', '释放的磁盘空间'],
-  onAllNodes: [(size: string) => `${size} on all nodes`, (size) => `所有节点共 ${size}`],
+  onAllNodes: [(size: string) => `${size} (all nodes together)`, (size) => `所有节点共 ${size}`],
   restorableUntil: ['Restorable until', '恢复期限'],
-  freedLater: ['The trash counts against the quota until it is emptied.', '回收站在清空之前仍计入配额。'],
+  freedLater: [
+    'The space is freed when the trash is emptied or the entries expire.',
+    '清空回收站或条目过期后，才会释放这些空间。',
+  ],
   cannotUndo: ['This cannot be undone.', '此操作无法撤销。'],
   permanent: ['Skip the trash and delete permanently', '跳过回收站，永久删除'],
   changed: [
@@ -47,6 +50,7 @@ export const effects = texts({
 
 /** A plan can have other kinds too, which are shown as the agent names them. */
 export const kindLabels: Readonly<Record<string, string>> = texts({
+  build: ['Build', '构建'],
   compute: ['Compute cluster', '计算集群'],
   dataset: ['Dataset', '数据集'],
   endpoint: ['Endpoint', '服务端点'],
@@ -64,6 +68,7 @@ export const kindLabels: Readonly<Record<string, string>> = texts({
   secret: ['Secret', '机密'],
   session: ['Session', '会话'],
   storage: ['Storage', '外部存储'],
+  symlink: ['Symlink', '符号链接'],
   team: ['Team', '团队'],
   template: ['Template', '模板'],
   token: ['Token', '令牌'],

@@ -68,6 +68,9 @@ export function translated(problem: ProblemError): ProblemError {
     })
   if (code === 'no_leader' && /leader|voter/.test(message + hint))
     return new ProblemError(code, t.unavailable, { hint: t.unavailableHint, cause })
+  // The desktop app can be newer than the cluster.
+  if (code === 'not_found' && /^Route [A-Z]+ \//.test(message))
+    return new ProblemError(code, t.oldAgent, { hint: t.oldAgentHint, cause })
   if (language !== 'zh' || isChinese(message)) return problem
   const [title, usualHint] = chinese[code]
   const [, englishTitle, englishHint] = problems[code]

@@ -45,7 +45,7 @@
   <span class="whole">
     {#if 'count' in row}
       {row.name ?? t.items(row.count)}
-      {#if row.name && row.kind === 'outputs'}<small>{t.files(row.count)}</small>
+      {#if row.name && row.kind === 'outputs' && row.count > 1}<small>{t.files(row.count)}</small>
       {:else if row.kind === 'experiment'}<small>{row.id}</small>{/if}
     {:else}{row.name ?? t.private}{/if}
   </span>

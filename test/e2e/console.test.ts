@@ -281,9 +281,10 @@ describe('the console', needs.chromium, () => {
     expect(await spec.innerText()).toContain('name: penguins')
   })
 
-  it('the web console stops, reruns, clones and deletes an experiment, and extends its time limit', async () => {
+  it('stops, reruns, clones, deletes and restores an experiment, and extends its time limit', async () => {
     const { id } = await lab.submit({ ...long('sleeper'), retries: 2, grace: '2s', timeout: '1h' })
-    const { page } = await at(`/experiments/${id}`, 'sleeper')
+    const opened = await at(`/experiments/${id}`, 'sleeper')
+    const { page } = opened
     const experiment = new ExperimentPage(page)
     await expect.poll(() => experiment.state(), soon).toBe('Running')
     await experiment.stop()
@@ -330,11 +331,20 @@ describe('the console', needs.chromium, () => {
     })
     await expect.poll(() => experiment.state(), later).toBe('Succeeded')
 
+    // The watch stream can report the deletion before its response arrives.
+    opened.expect(new RegExp(`status of 404.*${copy}`))
     await experiment.delete()
     await experiment.settled('Experiments')
     await expect.poll(() => new ExperimentsPage(page).names(), soon).not.toContain('sleeper-2')
     await expect(lab.get(copy)).rejects.toMatchObject({ code: 'not_found' })
     expect((await lab.get(id)).state).toBe('Stopped')
+
+    await experiment.go('Trash')
+    const restore = main.getByRole('button', { name: 'Restore sleeper-2' })
+    await restore.click()
+    await restore.waitFor({ state: 'detached' })
+    await experiment.go('Experiments')
+    await expect.poll(() => new ExperimentsPage(page).names(), soon).toContain('sleeper-2')
   })
 
   it("shows why a task's previous attempts ended, and links to their logs", async () => {
@@ -427,12 +437,6 @@ describe('the console', needs.chromium, () => {
         .poll(async () => (await list.names()).filter((name) => name.startsWith('note-')), soon)
         .toEqual([])
       for (const id of ids) await expect(lab.get(id)).rejects.toMatchObject({ code: 'not_found' })
-
-      await list.go('Trash')
-      await main.getByRole('button', { name: 'Restore note-1' }).click()
-      await page.getByText('Restored note-1').waitFor()
-      await list.go('Experiments')
-      await main.getByRole('row', { name: 'note-1' }).getByText('by=ana').waitFor()
     },
   )
 
