@@ -164,7 +164,7 @@ function startServerWork(
   ]
   started.add(startYielder(cluster, loads, log), (it) => it.stop())
   started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
-  for (const chore of startRetention({ cluster, tracking }, services.trash, log))
+  for (const chore of startRetention({ cluster, tracking, blobs: blobStores.blobs }, services.trash, log))
     started.add(chore, (it) => it.stop())
   started.add(startArchivist({ cluster, log }), (it) => it.stop())
   for (const chore of startMaintenance(cluster, tracking, log)) started.add(chore, (it) => it.stop())

@@ -44,6 +44,7 @@ import * as teams from './rules/teams.ts'
 import * as tokens from './rules/tokens.ts'
 import * as tracking from './rules/tracking.ts'
 import * as upgrade from './rules/upgrade.ts'
+import { setCorrections } from './rules/storage.ts'
 import { release } from './rules/upload-release.ts'
 import * as users from './rules/users.ts'
 import type { State } from './state.ts'
@@ -144,6 +145,7 @@ const rules: Rules<Command> = {
   'bandwidth.set': setBandwidth,
   'retention.set': setRetention,
   'workload.expire': expire,
+  'user.storage': setCorrections,
   'teams.storage': setTeamStorage,
   'node.paths': reportPaths,
   'node.upcoming': setUpcoming,

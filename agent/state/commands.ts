@@ -150,6 +150,8 @@ export type Command =
       by?: string
       tree?: BlobRow['tree']
       fingerprint?: string
+      /** The bytes of a tree with `from_outputs` that the user already pays for. */
+      paid?: number
       /** The outputs that a tree with `from_outputs` was taken from. */
       outputs?: { task: string; sha256: string }
     }

@@ -6,14 +6,14 @@ import type { ImageRow, State } from './state.ts'
 type Content = Pick<ImageRow, 'digest' | 'media_type' | 'manifests'>
 
 /** Each user who has a name for an image pays in full, because any of them keeps it from being deleted. */
-const payersOf = ({ names, named_by, imported_by }: ImageRow): string[] =>
+export const imagePayersOf = ({ names, named_by, imported_by }: ImageRow): string[] =>
   names.length ? names.map((name) => named_by?.[name] ?? imported_by) : [imported_by]
 
 /** The sizes of the blobs that each actor pays for, by digest. */
 const blobsByActor = memoize((images: State['images']) => {
   const byActor = new Map<string, Map<string, number>>()
   for (const row of images.values())
-    for (const actor of new Set(payersOf(row))) {
+    for (const actor of new Set(imagePayersOf(row))) {
       const blobs = byActor.get(actor) ?? new Map<string, number>()
       for (const { digest, bytes } of blobsOf(row)) blobs.set(digest, bytes)
       byActor.set(actor, blobs)

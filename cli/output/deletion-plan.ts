@@ -39,7 +39,8 @@ function freedLines({ freed, objects, restorable_until }: DeletionPlan): string 
   const when = restorable_until ? ' when the trash is emptied' : ''
   const quota = freed.quota.map(({ user, bytes }) => `${formatBytes(bytes)} (${plain(user)})`).join(', ')
   const disk = freed.disk === null ? '' : `Disk space freed${when}: ${formatBytes(freed.disk)} (all nodes)\n`
-  return `Quota freed${when}: ${quota || 'none'}\n${disk}`
+  const note = freed.estimated ? 'This is an estimate, because some lists of files could not be read.\n' : ''
+  return `Quota freed${when}: ${quota || 'none'}\n${disk}${note}`
 }
 
 function undoLine({ objects, restorable_until }: DeletionPlan): string {

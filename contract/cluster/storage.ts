@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { runStates } from '../workload/states.ts'
 
-/** The data that a user has stored, in bytes. Replicas count once. */
+/** The data that a user has stored, in bytes. Replicas count once, and so does content that several parts share. */
 export const StorageUsage = z
   .object({
     user: z.string(),
@@ -10,8 +10,9 @@ export const StorageUsage = z
     uploads: z.int().describe('Uploaded code and files.'),
     outputs: z.int().describe('Output files, logs and metrics, including those of earlier attempts.'),
     volumes: z.int(),
-    models: z.int().describe('Model versions, except those whose files still count as uploads.'),
+    models: z.int().describe('Model versions, except the files that count as outputs or uploads.'),
     images: z.int().describe('Imported and built images. A layer that several of them share counts once.'),
+    trash: z.int().default(0).describe('The bytes that emptying the trash would free.'),
   })
   .meta({ id: 'StorageUsage' })
 export type StorageUsage = z.infer<typeof StorageUsage>

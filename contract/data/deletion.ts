@@ -98,6 +98,10 @@ export const DeletionPlan = z
       .object({
         quota: z.array(z.object({ user: z.string(), bytes: z.int() })),
         disk: z.int().nullable().describe('Bytes on all nodes together. Only admins see it.'),
+        estimated: z
+          .boolean()
+          .optional()
+          .describe('Set if some lists of files could not be read in time. Less may be freed.'),
       })
       .describe('The space that is free once the objects have also left the trash.'),
     restorable_until: Time.nullable().describe('Null if nothing moves to the trash.'),

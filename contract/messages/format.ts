@@ -79,3 +79,9 @@ export function gpuAmountZh(count: number, { mig, share, memory, model }: GpuKin
 
 /** Like `ended`, for Chinese. */
 export const endedZh = (text: string) => ended(text, '。')
+
+/** Returns a sentence to append to a quota error, or nothing if the trash has no bytes. */
+export const trashAdvice = (bytes = 0): string =>
+  bytes ? ` Emptying the trash would free ${formatBytes(bytes)}: run \`submarine trash empty\`.` : ''
+export const trashAdviceZh = (bytes = 0): string =>
+  bytes ? `清空回收站可释放 ${formatBytes(bytes)}：请运行 \`submarine trash empty\`。` : ''

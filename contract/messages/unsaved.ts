@@ -1,7 +1,7 @@
 import { formatBytes } from '../grammar/bytes.ts'
 import { counted } from '../grammar/counted.ts'
 import { templates } from './catalog.ts'
-import { type Args, ended, endedZh } from './format.ts'
+import { type Args, ended, endedZh, trashAdvice, trashAdviceZh } from './format.ts'
 
 /** Failures, events and warnings about outputs that are not stored. */
 export const unsaved = templates({
@@ -53,9 +53,9 @@ export const unsaved = templates({
       `${node} 上有 ${count} 个任务未保存的文件。请参见 \`submarine experiment list --unsaved\`。`,
   ],
   'pending.storage': [
-    ({ user, used, limit }: Args<'user', 'used' | 'limit'>) =>
-      `${user} uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota. Delete experiments or unsaved files, or ask an admin to raise the quota.`,
-    ({ user, used, limit }) =>
-      `${user} 已使用 ${formatBytes(used)}，存储配额为 ${formatBytes(limit)}。请删除实验或未保存的文件，或请管理员提高配额。`,
+    ({ user, used, limit, trash }: Args<'user', 'used' | 'limit'> & { trash?: number }) =>
+      `${user} uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota. Delete experiments or unsaved files, or ask an admin to raise the quota.${trashAdvice(trash)}`,
+    ({ user, used, limit, trash }) =>
+      `${user} 已使用 ${formatBytes(used)}，存储配额为 ${formatBytes(limit)}。请删除实验或未保存的文件，或请管理员提高配额。${trashAdviceZh(trash)}`,
   ],
 })

@@ -1,7 +1,7 @@
 import { formatBytes } from '../grammar/bytes.ts'
 import { counted } from '../grammar/counted.ts'
 import { templates } from './catalog.ts'
-import type { Args } from './format.ts'
+import type { Args, trashAdvice, trashAdviceZh } from './format.ts'
 
 type Named = Args<'name'>
 type Since = { at: string | null }
@@ -141,10 +141,10 @@ export const volumes = templates({
       `存储卷 ${name} 中有您无法读取的目录，因此无法检查其大小。请勿移除您自己对这些目录的访问权限。若它们属于其他 UID，请管理员在文件服务器上修复。`,
   ],
   'volume.over_quota': [
-    ({ name, used }: Args<'name', 'used'>) =>
-      `Volume ${name} grew to ${formatBytes(used)}, which exceeds your storage quota. Delete files or experiments, or ask an admin to raise the quota.`,
-    ({ name, used }) =>
-      `存储卷 ${name} 增长到 ${formatBytes(used)}，超出了您的存储配额。请删除文件或实验，或请管理员提高配额。`,
+    ({ name, used, trash }: Args<'name', 'used'> & { trash?: number }) =>
+      `Volume ${name} grew to ${formatBytes(used)}, which exceeds your storage quota. Delete files or experiments, or ask an admin to raise the quota.${trashAdvice(trash)}`,
+    ({ name, used, trash }) =>
+      `存储卷 ${name} 增长到 ${formatBytes(used)}，超出了您的存储配额。请删除文件或实验，或请管理员提高配额。${trashAdviceZh(trash)}`,
   ],
   'volume.node_full': [
     ({ name, bytes }: Args<'name', 'bytes'>) =>

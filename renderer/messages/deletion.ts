@@ -25,6 +25,10 @@ export const t = texts({
     '你无法强制删除。请先消除上述原因，或联系所有者或管理员。',
   ],
   quotaFreed: ['Quota freed', '释放的配额'],
+  estimated: [
+    'The freed space is an estimate, because some lists of files could not be read.',
+    '部分文件列表无法读取，因此释放的空间为估计值。',
+  ],
   diskFreed: ['Disk space freed', '释放的磁盘空间'],
   onAllNodes: [(size: string) => `${size} (all nodes together)`, (size) => `所有节点共 ${size}`],
   restorableUntil: ['Restorable until', '恢复期限'],

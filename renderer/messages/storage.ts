@@ -12,8 +12,8 @@ export const t = texts({
   volumes: ['Volumes', '存储卷'],
   code: ['Code', '代码'],
   hint: [
-    'Outputs include logs and metrics. Deleting an experiment frees its outputs immediately. Unused uploads are deleted after a day.',
-    '输出包括日志和指标。删除实验会立即释放其输出。未使用的上传会在一天后删除。',
+    'Outputs include logs and metrics. The same content counts once. Deleted work counts until the trash is emptied. Unused uploads are deleted after a day.',
+    '输出包括日志和指标。相同的内容只计算一次。已删除的内容在清空回收站之前仍计入配额。未使用的上传会在一天后删除。',
   ],
   full: [
     'The storage quota is used up. New uploads and experiments are refused until space is freed or an admin raises the quota.',

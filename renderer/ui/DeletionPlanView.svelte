@@ -57,6 +57,7 @@
 {/snippet}
 {#snippet until()}<Time at={plan.restorable_until} />{/snippet}
 
+{#if plan.freed.estimated}<p>{t.estimated}</p>{/if}
 {#if others.length}<strong>{t.othersWork(others.join(', '))}</strong>{/if}
 <div>
   <Table label={t.objects} rows={plan.objects} columns={objectColumns} key={positionIn(plan.objects)} />

@@ -125,8 +125,20 @@ it('restores all data from a full backup after all hosts are destroyed', async (
   await lab
     .client()
     .call('secrets.put', { params: { secret: 'word' }, body: { value: 'sesame', kind: 'generic' } })
+  const [{ name, experiment }] = seeded as [Seeded]
+  const { trash } = await lab.client().call('deletions.create', {
+    body: {
+      targets: [
+        { kind: 'experiment', ref: experiment },
+        { kind: 'model', ref: name },
+        { kind: 'notebook', ref: name },
+      ],
+    },
+  })
+  expect(trash).toHaveLength(3)
   await backUp('full', '--full')
   expect(await restore('full')).toEqual({})
+  for (const entry of trash) expect(await cli('trash', 'restore', entry)).toMatchObject({ code: 0 })
   await verifyData(lab.client(), seeded)
   const { id } = await lab.submit({
     name: 'secret',

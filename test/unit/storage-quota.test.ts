@@ -3,14 +3,24 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { admin } from '../../agent/api/testing/world.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
-import { storageOf } from '../../agent/state/rules/storage.ts'
+import {
+  checkTeamStorage,
+  noStorage,
+  overStorage,
+  storageOf,
+  storageParts,
+} from '../../agent/state/rules/storage.ts'
 import { entriesOf, manifestOf } from '../../agent/store/testing/trees.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
-import type { Actor } from '../../contract/index.ts'
+import { type Actor, createClient } from '../../contract/index.ts'
 import { render } from '../../contract/messages/cluster.ts'
+import { publishUserUsage } from '../../agent/store/quota/measure.ts'
+import { publishTeamUsage } from '../../agent/store/upkeep/disk-usage.ts'
+import { DeletionRequest, type DeletionTarget } from '../../contract/data/deletion.ts'
+import { publishUsage } from '../../agent/tracking/maintenance.ts'
 
 const [ana, ben] = ['ana', 'ben'].map((name) => ({ kind: 'user', name, role: 'member' })) as [Actor, Actor]
 const exceeded = { code: 'storage_quota_exceeded' }
@@ -73,7 +83,7 @@ describe('storage usage', () => {
     archive('large', 'other')
     expect([used('ana'), used('ben')]).toEqual([2105, 45])
     expect((await cli('ana', 'storage', 'usage')).stdout).toMatch(
-      /ana +2.1 KiB +1 TiB +5 B +2.1 KiB +0 B +0 B +0 B\n[^]*large .* 2 KiB.*\nsmall .* 100 B.*\n\n/,
+      /ana +2.1 KiB +1 TiB +5 B +2.1 KiB +0 B +0 B +0 B +0 B\n[^]*large .* 2 KiB.*\nsmall .* 100 B.*\n\n/,
     )
     await served.services.experiments.delete(ana, 'large')
     expect([used('ana'), used('ben')]).toEqual([105, 45])
@@ -193,4 +203,145 @@ describe('pruning', () => {
       expect([used('ben'), blobs().size]).toEqual([0, 0])
     },
   )
+})
+
+describe('shared content and the trash', () => {
+  const mib = 1024 ** 2
+  const weights = 'w'.repeat(2 * mib)
+  const state = () => served.world.log.state
+  const usedMib = (user = 'ana') => Math.round(used(user) / mib)
+  const measure = () => publishUserUsage(served.world.deps())
+  const remove = (target: DeletionTarget, options = {}, actor = ana) =>
+    served.services.deletions.create(actor, DeletionRequest.parse({ targets: [target], ...options }))
+  const trash = { kind: 'trash', ref: 'user:ana' } as const
+  beforeEach(() => {
+    for (const node of state().nodes.keys()) served.world.report(node, { state_level: 3 })
+  })
+
+  const clientOf = (user: string) =>
+    createClient((path, init) => {
+      const headers = new Headers(init?.headers)
+      headers.set('authorization', `Bearer ${served.world.logIn(user)}`)
+      return served.fetch(path, { ...init, headers })
+    })
+
+  function train(id: string, owner = 'ana'): void {
+    const { world } = served
+    const [task = ''] = world.submit(id, { owner })
+    world.run(id)
+    const tree = world.keep({ 'best/w.pt': weights, id })
+    world.finish(task, { artifacts: { ...tree, stored: tree.bytes + 1000 } })
+  }
+
+  /** Empties the trash, and checks the announced quota against the change. Returns the quota and the disk space in MiB. */
+  async function empty(): Promise<number[]> {
+    const before = storageOf(state(), 'ana')
+    const { freed } = await remove(trash, {}, admin)
+    const bytes = before.used - used('ana')
+    expect([freed.quota[0]?.bytes ?? 0, before.trash, freed.estimated]).toEqual([bytes, bytes, undefined])
+    return [bytes, freed.disk ?? NaN].map((size) => Math.round(size / mib))
+  }
+
+  it('counts a file once for each user, until the last copy has left the trash', async () => {
+    train('first')
+    await measure()
+    train('second')
+    train('other', 'ben')
+    archive('first', 'other')
+    await measure()
+    expect([usedMib(), usedMib('ben')]).toEqual([2, 2])
+    await remove({ kind: 'experiment', ref: 'second' })
+    expect(await empty()).toEqual([0, 0])
+    await remove({ kind: 'experiment', ref: 'first' })
+    expect(storageParts(state(), 'ana')).toEqual({ ...noStorage, trash: used('ana') })
+    expect(await empty()).toEqual([2, 0])
+    expect([used('ana'), usedMib('ben')]).toEqual([0, 2])
+  })
+
+  it('makes a model and a dataset from outputs near the quota, and frees the files with the last of them', async () => {
+    train('job')
+    setQuota('user:ana', 2 * mib + 10_000)
+    expect(await cli('ana', 'model', 'register', 'net', '--from', 'job/best')).toMatchObject({ code: 0 })
+    await served.services.datasets.put(ana, 'data', { from: { experiment: 'job', path: 'best' } })
+    const before = used('ana')
+    await measure()
+    expect([used('ana'), usedMib()]).toEqual([before, 2])
+    await remove({ kind: 'experiment', ref: 'job' })
+    await remove({ kind: 'model', ref: 'net' })
+    expect(await empty()).toEqual([0, 0])
+    await remove({ kind: 'dataset', ref: 'data' })
+    expect(await empty()).toEqual([2, 4])
+    expect([used('ana'), state().blobs.size]).toEqual([0, 0])
+  })
+
+  it('counts the same file once in runs, outputs and uploads', async () => {
+    train('job')
+    await upload(ana, weights)
+    const client = clientOf('ana')
+    const { id: run } = await client.call('runs.create', { body: { project: 'p', name: 'r' } })
+    for (const path of ['a', 'b'])
+      await client.raw('runs.upload', { params: { run }, query: { path } }, new Blob([weights]))
+    await publishUsage(served.world.deps().cluster, served.world.deps().tracking)
+    expect(usedMib()).toBe(8)
+    await measure()
+    expect(usedMib()).toBe(2)
+  })
+
+  it('releases the uploads of purged and expired work, except those that other work needs', async () => {
+    const { datasets, models } = served.services
+    finished('old', 'ana', 3, await uploadTree(ana, { a: 'shared' }))
+    const needed = state().blobs.keySeq().sort().toArray()
+    archive('old')
+    await datasets.put(ana, 'data', { upload: await uploadTree(ana, { a: 'shared', b: weights }) })
+    await remove({ kind: 'dataset', ref: 'data' })
+    expect((await empty())[0]).toBe(2)
+    await models.register(ana, 'net', { from: { upload: await uploadTree(ana, { 'w.pt': weights }) } })
+    await remove({ kind: 'model', ref: 'net' })
+    expect(usedMib()).toBe(2)
+    await served.services.trash.expire(Infinity)
+    expect(state().blobs.keySeq().sort().toArray()).toEqual(needed)
+  })
+
+  it('says in quota errors and pending reasons how much the trash holds', async () => {
+    train('job')
+    served.world.submit('pending', { owner: 'ana' })
+    await remove({ kind: 'experiment', ref: 'job' })
+    setQuota('user:ana', mib)
+    const advice = 'Emptying the trash would free 2 MiB'
+    await expect(submit()).rejects.toThrow(advice)
+    expect(render(overStorage(state(), 'pending')!.text)).toContain(advice)
+    await empty()
+    await submit()
+  })
+
+  it("counts a team's deleted project against its quota", async () => {
+    served.world.addTeam('vision', { admin: 'member' })
+    const client = clientOf('admin')
+    await client.call('projects.put', { params: { project: 'p' }, body: { team: 'vision' } })
+    const { id: run } = await client.call('runs.create', { body: { project: 'p', name: 'r' } })
+    await client.raw('runs.upload', { params: { run }, query: { path: 'w' } }, new Blob([weights]))
+    setQuota('team:vision', mib)
+    await remove({ kind: 'project', ref: 'p' }, { force: true }, admin)
+    await publishTeamUsage(served.world.deps())
+    expect(() => checkTeamStorage(state(), 'vision')).toThrow('Emptying the trash would free 2 MiB')
+  })
+
+  it('deletes outputs whose manifest is lost, and marks the figures as estimates', async () => {
+    train('job')
+    vi.spyOn(served.world.deps().blobs, 'open').mockRejectedValue(new Error('lost'))
+    const { freed } = await remove({ kind: 'experiment', ref: 'job' }, { permanent: true })
+    expect([freed.estimated, used('ana')]).toEqual([true, 0])
+  })
+
+  it('skips only one outdated measurement in a row', () => {
+    const record = (read_at: number) => {
+      const corrections = { ...noStorage, trash: read_at }
+      served.world.log.propose(
+        { type: 'user.storage', user: 'ana', corrections, read_at },
+        { kind: 'system' },
+      )
+      return used('ana')
+    }
+    expect([9, 7, 8].map(record)).toEqual([9, 9, 8])
+  })
 })

@@ -10,8 +10,14 @@ import {
 import { type Actor, invalidField, permits, ProblemError } from '../../../contract/index.ts'
 import { trashSeconds } from '../../state/rules/trash.ts'
 import type { ServiceDeps } from '../context.ts'
-import { freedSpace } from './freed-space.ts'
-import { checkDependants, checkIsUser, type DeletionPlanner, type PlannedDeletion } from './plan.ts'
+import { freedSpace, updateUsage } from './freed-space.ts'
+import {
+  checkDependants,
+  checkIsUser,
+  type DeletionPlanner,
+  type PlannedDeletion,
+  type ReleasedData,
+} from './plan.ts'
 
 export type DeletionPlanners = Readonly<Record<DeletionKind, DeletionPlanner>>
 
@@ -42,13 +48,15 @@ export class DeletionService {
       )
     const dependants = plans.flatMap((plan) => plan.dependants)
     if (!request.dry_run) checkDependants(dependants, request)
+    const released: ReleasedData[] = []
+    for (const plan of plans) released.push(await plan.released())
     return {
       digest,
       objects: shortened(plans.flatMap((plan) => plan.objects)),
       dependants: dependants.toSorted((a, b) => Number(b.blocks) - Number(a.blocks)).slice(0, maxListed),
-      freed: await this.#freed(actor, plans),
+      freed: await this.#freed(actor, released),
       restorable_until: this.#restorableUntil(plans),
-      trash: request.dry_run ? [] : await applyAll(plans),
+      trash: request.dry_run ? [] : await applyAll(plans).finally(() => updateUsage(this.#deps, released)),
     }
   }
 
@@ -68,14 +76,13 @@ export class DeletionService {
     return [...plans.values()]
   }
 
-  async #freed(actor: Actor, plans: readonly PlannedDeletion[]): Promise<DeletionPlan['freed']> {
-    const released = []
-    for (const plan of plans) released.push(await plan.released())
-    const { quota, disk } = await freedSpace(this.#deps, released)
+  async #freed(actor: Actor, released: readonly ReleasedData[]): Promise<DeletionPlan['freed']> {
+    const { quota, disk, isExact } = await freedSpace(this.#deps, released, permits(actor, 'cluster:admin'))
     return {
       quota: [...quota].filter(([, bytes]) => bytes > 0).map(([user, bytes]) => ({ user, bytes })),
       // Disk space would tell a member whether another user has the same files.
       disk: permits(actor, 'cluster:admin') ? disk : null,
+      ...(!isExact && { estimated: true }),
     }
   }
 

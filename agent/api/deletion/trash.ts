@@ -12,6 +12,8 @@ import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery, Position, readToken } from '../paging.ts'
 import { checkIsUser, type PlannedDeletion, plannedPurge, type TrashHandler } from './plan.ts'
+import type { TrashRow } from '../../state/state.ts'
+import { releaseUploads, uploadUses } from './freed-space.ts'
 
 /** Selects deleted runs, of which there can be too many to load. */
 export interface RunFilter {
@@ -105,10 +107,20 @@ export class TrashService {
     const errors: unknown[] = []
     for (const row of this.#deps.cluster.state().trash.values())
       if (Date.parse(row.expires_at) <= now)
-        await this.#handlerOf(row.kind)
-          .purge(system, [row])
-          .catch((error: unknown) => errors.push(error))
+        await this.#expire(row).catch((error: unknown) => errors.push(error))
     if (errors.length) throw errors[0]
+  }
+
+  async #expire(row: TrashRow): Promise<void> {
+    const handler = this.#handlerOf(row.kind)
+    const uses = uploadUses(await handler.released([row], system))
+    await handler.purge(system, [row])
+    const { blobs } = this.#deps.cluster.state()
+    // The owner may have uploaded the same files again, for another purpose.
+    await releaseUploads(
+      this.#deps,
+      uses.filter(({ sha256 }) => (blobs.get(sha256)?.used_at ?? '') <= row.deleted_at),
+    )
   }
 
   async #entries(actor: Actor, filters: readonly RunFilter[]): Promise<TrashEntry[]> {

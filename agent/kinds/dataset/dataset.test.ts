@@ -199,7 +199,8 @@ describe('datasets', () => {
     const put = vi.spyOn(world.blobs, 'put')
     const { upload = '' } = await services.datasets.put(ana, 'clean', { from: { experiment: id, path: 'd' } })
     expect(put.mock.settledResults).toMatchObject([{ value: { sha256: upload } }])
-    await services.experiments.delete(ana, id)
+    const targets = [{ kind: 'experiment' as const, ref: id }]
+    await services.deletions.create(ana, { targets, permanent: true, force: false, dry_run: false })
     expect([...liveItems(world.log.state, 'tree')]).toMatchObject([{ sha256: upload, category: 'datasets' }])
     expect(storageParts(world.log.state, 'ana').uploads).toBeGreaterThan(5001)
     expect(String(await (await (await services.datasets.download(ana, 'clean', 'b')).open()).toArray())).toBe(

@@ -12,6 +12,7 @@ import { isOnStorage } from '../../state/output-storage.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { Provisional } from '../../store/blobs/provisional.ts'
 import { sizeOf, subtree } from '../model/register.ts'
+import { paidBytes } from '../../store/quota/measure.ts'
 
 type Output = Awaited<ReturnType<typeof findOutput>>
 
@@ -35,9 +36,11 @@ export async function treeFromOutputs(deps: ServiceDeps, actor: Actor, output: O
   // A pack counts in full, also if the dataset uses only a part of it.
   const stored = await pMap(sizes, ([blob, size]) => size ?? sizeOf(deps, blob, view), { concurrency: 8 })
   const charged = stored.reduce((sum, size) => sum + size, manifest.bytes)
+  const paid =
+    actor.kind === 'user' ? await paidBytes(deps, actor.name, { sha256, holders, stored: charged }) : 0
   try {
     checkTreeSize(0, bytes, maxTreeBytes(deps, actor))
-    checkQuota(deps, actor, { sha256, bytes: charged })
+    checkQuota(deps, actor, { sha256, bytes: charged - paid })
   } catch (error) {
     added.undo()
     throw error
@@ -50,6 +53,7 @@ export async function treeFromOutputs(deps: ServiceDeps, actor: Actor, output: O
       type: 'blob.create',
       sha256,
       bytes: charged,
+      paid,
       holders,
       by: actorName(actor),
       tree: { bytes, blobs: [], from_outputs: true },

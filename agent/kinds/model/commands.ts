@@ -13,6 +13,8 @@ export type ModelCommand =
       readme?: string | undefined
       /** The task outputs that the content is part of. They keep it from being collected until the version exists. */
       outputs?: { readonly task: string; readonly sha256: string } | undefined
+      /** The bytes of the content that the model's owner already pays for. It needs state level 3. */
+      paid?: number
       idempotency?: Idempotency | undefined
     }
   | { type: 'model.edit_version'; id: string; version: number; patch: ModelVersionPatch }

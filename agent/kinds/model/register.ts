@@ -33,6 +33,7 @@ import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
 import { isStorageHolder } from '../../state/output-storage.ts'
 import { existing } from './state.ts'
+import { paidBytes } from '../../store/quota/measure.ts'
 
 type From = Exclude<ModelRegistration['from'], { run: string }>
 
@@ -41,7 +42,7 @@ type From = Exclude<ModelRegistration['from'], { run: string }>
  * model; the caller checks their access to the files. Throws ProblemError, such as `invalid_request` for unusable files.
  */
 export async function addVersion(
-  { cluster, blobs, now = Date.now }: Pick<ServiceDeps, 'cluster' | 'blobs' | 'now'>,
+  { cluster, blobs, tracking, now = Date.now }: Pick<ServiceDeps, 'cluster' | 'blobs' | 'tracking' | 'now'>,
   actor: Actor,
   ref: string,
   { tree, source, outputs }: VersionContent,
@@ -63,8 +64,9 @@ export async function addVersion(
           request_sha256: hash('sha256', JSON.stringify([id, source, outputs ? null : digest, fields])),
         }
   const readme = await readmeOf(view)
+  const paid = await paidBytes({ cluster, blobs, tracking }, id.slice(0, id.indexOf('/')), tree)
   const { version } = await cluster.propose(
-    { type: 'model.register', id, content, fields, readme, outputs, idempotency },
+    { type: 'model.register', id, content, fields, readme, outputs, idempotency, ...(paid > 0 && { paid }) },
     actor,
   )
   const row = findResource(actor, cluster.state(), 'model', id) as ModelRow

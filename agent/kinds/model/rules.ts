@@ -20,7 +20,7 @@ import { withFiles } from '../../state/rules/attempts.ts'
 import { replayOf } from '../../state/rules/idempotency.ts'
 import { put, putBack, remove } from '../../state/rules/resources.ts'
 import { recheckAccess } from '../../state/rules/sharing.ts'
-import { checkAddedStorage, checkTeamStorage } from '../../state/rules/storage.ts'
+import { checkAddedStorage, checkTeamStorage, discount, nominalParts } from '../../state/rules/storage.ts'
 import { trashEntryOf } from '../../state/resource-content.ts'
 import { settleDependants } from '../../state/rules/dependants.ts'
 import { putInTrash, takeFromTrash, withCurrentHolders } from '../../state/rules/trash.ts'
@@ -80,7 +80,7 @@ function ensureModel(tx: Transaction, { id, fields, readme = '' }: CommandOf<'mo
 function addVersion(
   tx: Transaction,
   row: ModelRow,
-  { content, fields, outputs }: CommandOf<'model.register'>,
+  { content, fields, outputs, paid = 0 }: CommandOf<'model.register'>,
 ): void {
   const { versions, last_version } = row.status
   checkVersionCount(row)
@@ -95,6 +95,8 @@ function addVersion(
   const added = { version, ...content, description, tags, stage, created_at: tx.at, created_by: tx.who }
   const before = tx.state
   save(tx, row, { versions: [...versions, added], last_version: version })
+  const growth = nominalParts(tx.state, row.owner).models - nominalParts(before, row.owner).models
+  discount(tx, row.owner, 'models', Math.min(paid, growth))
   checkAddedStorage(before, tx.state, row.owner)
   checkTeamStorage(before, row.team)
   tx.record('model.version_added', subjectOf(row), about(tx, row, version))

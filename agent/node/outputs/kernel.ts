@@ -26,7 +26,7 @@ const mostWastedBytes = 64 * 1024 ** 2
 
 /** Whether a note about unsaved files makes a kernel unusable. Caches, credentials and sockets in /code do not. */
 export const breaksKernel = (note: string): boolean =>
-  !note.startsWith('Not saved: /code/') || /(storage quota|disk space)\)$/.test(note)
+  !note.startsWith('Not saved: /code/') || /(storage quota(;[^)]*)?|disk space)\)$/.test(note)
 
 /** Saves the output of an ended build, at a cost that depends on its changes. See docs/decisions/0047-kernel-reuse.md. */
 export class KernelSaver {

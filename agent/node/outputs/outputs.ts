@@ -160,7 +160,7 @@ async function save(
   const { task, workload } = attempt
   const directory = folders.of(task.id, task.attempt)
   const row = cluster.state().tasks.get(task.id)
-  const { used, limit } = storageOf(cluster.state(), workload.owner)
+  const { used, limit, trash } = storageOf(cluster.state(), workload.owner)
   const { roots, rules, baseline } = outputSource(workload, attempt.record, directory)
   // Without space for the manifest, reading the files would only waste time.
   space.check()
@@ -172,6 +172,7 @@ async function save(
       scratch,
       previous: lastSync(attempt, { cluster }),
       baseline,
+      trash,
       budget: quotaOverdraft * limit - used + (withFiles(row ?? task).artifacts?.bytes ?? 0),
       skip: rules.skip,
       skipContent: rules.skipContent,

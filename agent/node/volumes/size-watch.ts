@@ -9,6 +9,7 @@ import { type Baseline, baselineOf, type DiskUsage } from '../host/disk/usage.ts
 import type { MountedVolume } from '../attempt/records.ts'
 import { allowedBytes } from './save.ts'
 import type { VolumeFiles } from './volume-files.ts'
+import { storageOf } from '../../state/rules/storage.ts'
 
 /** A running attempt that may write to a volume. */
 export interface VolumeTask {
@@ -140,7 +141,11 @@ export class SizeWatch implements Writer {
     const { name, isOnTaskDisk } = this.#volume
     const text =
       row && allowed < row.spec.size
-        ? message('volume.over_quota', { name, used })
+        ? message('volume.over_quota', {
+            name,
+            used,
+            trash: storageOf(this.#context.cluster.state(), row.owner).trash,
+          })
         : message('volume.full', { name, used, size: allowed })
     // Files are normally retained. They go only if one short task after another has filled the disk.
     const most =

@@ -1,6 +1,6 @@
 import type { RetentionChange, WorkloadDataKind } from '../../../contract/cluster/retention.ts'
 import type { ContainerPolicy } from '../../../contract/index.ts'
-import type { PathStatus } from '../rows/cluster.ts'
+import type { PathStatus, StorageParts } from '../rows/cluster.ts'
 
 export type PolicyCommand =
   /** Sets the container policy, which controls host access by containers. */
@@ -15,4 +15,6 @@ export type PolicyCommand =
   | { type: 'retention.set'; change: RetentionChange }
   /** `lineage` has the IDs of the workload's ancestors, which may be archived. */
   | { type: 'workload.expire'; id: string; kind: WorkloadDataKind; lineage: readonly string[] }
-  | { type: 'teams.storage'; usage: readonly (readonly [team: string, bytes: number])[] }
+  | { type: 'teams.storage'; usage: readonly (readonly [team: string, bytes: number, trash?: number])[] }
+  /** Records a measurement, unless a later one is known. It needs state level 3. */
+  | { type: 'user.storage'; user: string; corrections: StorageParts; read_at: number }

@@ -38,7 +38,14 @@ export interface ClusterRow extends Versioned {
   /** How long deleted work can be restored. */
   readonly trash_seconds?: number
   /** As last measured by the leader. Empty unless a team has a storage quota. */
-  readonly team_storage?: readonly (readonly [team: string, bytes: number])[]
+  readonly team_storage?: readonly (readonly [team: string, bytes: number, trash?: number])[]
+  /** The bytes to add to each user's running totals, as measured at the log entry `read_at`. It needs state level 3. */
+  readonly user_storage?: readonly {
+    user: string
+    corrections: StorageParts
+    read_at: number
+    has_skipped?: boolean
+  }[]
   /** The directory, shared by all nodes, in which new volumes are stored. */
   readonly volume_path?: string | null
   /** The directories of deleted volumes that are still on shared storage. */
@@ -163,3 +170,8 @@ export interface EventRow extends Omit<Event, 'message' | 'text' | 'reason'> {
   readonly text: Message
   readonly reason: StoredReason | null
 }
+
+/** A user's stored bytes by kind. */
+export type StorageParts = Readonly<
+  Record<'uploads' | 'outputs' | 'volumes' | 'models' | 'images' | 'trash', number>
+>

@@ -5,13 +5,13 @@ import { isReferenced } from '../references.ts'
 import type { BlobRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { withFiles } from './attempts.ts'
-import { checkStorage } from './storage.ts'
+import { checkStorage, discount } from './storage.ts'
 import { manifestOf } from './upgrade.ts'
 
 /** Registers an upload, or adds replicas to a known one. */
 export function create(
   tx: Transaction,
-  { sha256, bytes, holders, by, tree, fingerprint, outputs }: CommandOf<'blob.create'>,
+  { sha256, bytes, holders, by, tree, fingerprint, outputs, paid = 0 }: CommandOf<'blob.create'>,
 ): void {
   const expired = tree?.blobs.find((part) => !tx.get('blobs', part))
   if (expired)
@@ -21,8 +21,11 @@ export function create(
   if (row && row.tree?.from_outputs !== tree?.from_outputs)
     throw new ProblemError('conflict', `Blob ${sha256} is in use for another purpose.`)
   if (outputs) checkOnNodes(tx, outputs)
-  if (by?.startsWith('user:') && !row?.uploaders?.includes(by))
-    checkStorage(tx.state, by.slice('user:'.length), bytes)
+  if (by?.startsWith('user:') && !row?.uploaders?.includes(by)) {
+    const user = by.slice('user:'.length)
+    checkStorage(tx.state, user, bytes - paid)
+    discount(tx, user, 'uploads', paid)
+  }
   const known = row?.holders ?? []
   const sample = row?.fingerprint ?? fingerprint
   tx.put('blobs', sha256, {

@@ -9,43 +9,101 @@ import { volumeUses } from '../../../contract/kinds/volume.ts'
 import { imageBytesOf } from '../image-storage.ts'
 import { sharedKernelBytes } from '../kernel-storage.ts'
 import { modelsOwnedBy, treesOfModel } from '../models.ts'
-import type { State } from '../state.ts'
+import type { CommandOf } from '../commands.ts'
+import { memoize } from '../memoize.ts'
+import { type State, type StorageParts, type StoredOutput, theCluster } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
 import { outputsByUser, payersOf, uploadsByUser } from '../storage-totals.ts'
 import { volumeBytesOf } from '../volumes.ts'
 import { supportsLevel } from './upgrade.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { trashAdvice } from '../../../contract/messages/format.ts'
 
-/** Returns a user's stored bytes and storage quota in bytes. It reads cached totals, not every row. */
-export function storageOf(state: State, user: string): { used: number; limit: number } {
-  const { uploads, outputs, volumes, models, images } = storageParts(state, user)
+export const noStorage: StorageParts = { uploads: 0, outputs: 0, volumes: 0, models: 0, images: 0, trash: 0 }
+const partNames = Object.keys(noStorage) as (keyof StorageParts)[]
+const totalOf = (parts: StorageParts) => partNames.reduce((sum, part) => sum + parts[part], 0)
+
+const measurementOf = ({ cluster }: State, user: string) =>
+  cluster.first()?.user_storage?.find((one) => one.user === user)
+
+/**
+ * Returns a user's stored bytes, their storage quota, and the bytes that emptying their trash would free. It reads cached
+ * totals, not every row.
+ */
+export function storageOf(state: State, user: string): { used: number; limit: number; trash: number } {
+  const parts = correctedParts(state, user, -Infinity)
   const limitOf = (subject: string) => state.quotas.get(subject)?.limits.storage
   return {
-    used: uploads + outputs + volumes + models + images,
+    used: Math.max(0, totalOf(parts)),
     limit: limitOf(`user:${user}`) ?? limitOf('user:*') ?? limits.defaultStorageBytes,
+    trash: Math.max(0, parts.trash),
   }
 }
 
-/** Returns a user's stored bytes by kind. Outputs include logs and runs, also of archived workloads. */
-export function storageParts(
-  state: State,
-  user: string,
-): Record<'uploads' | 'outputs' | 'volumes' | 'models' | 'images', number> {
+/** Returns a user's stored bytes by kind. Content that several kinds share counts for one of them. */
+export const storageParts = (state: State, user: string): StorageParts => correctedParts(state, user, 0)
+
+/** A part can be negative between a deletion and the next measurement. */
+function correctedParts(state: State, user: string, min: number): StorageParts {
+  const parts = { ...nominalParts(state, user) }
+  const { corrections = noStorage } = measurementOf(state, user) ?? {}
+  for (const part of partNames) parts[part] = Math.max(min, parts[part] + corrections[part])
+  return parts
+}
+
+/** Skips an outdated measurement, but never two in a row. A user could otherwise keep an old discount by adding new ones. */
+export function setCorrections(
+  tx: Transaction,
+  { user, corrections, read_at }: CommandOf<'user.storage'>,
+): void {
+  const known = measurementOf(tx.state, user)
+  const skips = known && read_at < known.read_at && !known.has_skipped
+  putMeasurement(tx, skips ? { ...known, has_skipped: true } : { user, corrections, read_at })
+}
+
+function putMeasurement(tx: Transaction, one: NonNullable<ReturnType<typeof measurementOf>>): void {
+  const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
+  const others = cluster.user_storage?.filter(({ user }) => user !== one.user) ?? []
+  tx.put('cluster', theCluster, { ...cluster, user_storage: [...others, one] })
+}
+
+/** Stops new data from counting twice until the next measurement. The user already pays for `bytes` of it. */
+export function discount(tx: Transaction, user: string, part: keyof StorageParts, bytes: number): void {
+  if (bytes <= 0) return
+  const { corrections = noStorage, ...known } = measurementOf(tx.state, user) ?? {}
+  putMeasurement(tx, {
+    ...known,
+    user,
+    corrections: { ...corrections, [part]: corrections[part] - bytes },
+    read_at: tx.index,
+  })
+}
+
+/** Returns the running totals. Outputs include logs and runs, also those in the archive or the trash. */
+export function nominalParts(state: State, user: string): StorageParts {
   const archived = state.archive.first()?.stored.find(([owner]) => owner === user)?.[1] ?? 0
   const runs = state.tracking.first()?.usage.find(([owner]) => owner === user)?.[1] ?? 0
   return {
     uploads: uploadsByUser(state).get(user, 0),
     outputs: outputsByUser(state).get(user, 0) - sharedKernelBytes(state, user) + archived + runs,
     volumes: volumeBytesOf(state, user),
-    models: modelBytesOf(state, user),
+    models: treeBytesOf(state, user, modelsOwnedBy(state, user).flatMap(treesOfModel)),
     // Rules check the quota, and must agree with the nodes of version 0.2, which do not count images.
     images: supportsLevel(state, 2) ? imageBytesOf(state, user) : 0,
+    trash: treeBytesOf(state, user, trashedTrees(state.trash).get(user) ?? []),
   }
 }
 
+/** Most entries are experiments, which have no trees here. */
+const trashedTrees = memoize((trash: State['trash']) => {
+  const byOwner = Map.groupBy(trash.values(), ({ owner }) => owner)
+  return new Map(byOwner.entries().map(([owner, rows]) => [owner, rows.flatMap(({ trees }) => trees)]))
+})
+
 /** A tree counts once, and not at all while the user is still charged for its upload. */
-function modelBytesOf(state: State, user: string): number {
+function treeBytesOf(state: State, user: string, trees: readonly StoredOutput[]): number {
   const bytes = new Map<string, number>()
-  for (const { sha256, stored } of modelsOwnedBy(state, user).flatMap(treesOfModel)) {
+  for (const { sha256, stored = 0 } of trees) {
     const upload = state.blobs.get(sha256)
     if (!upload?.tree || !payersOf(upload).includes(user)) bytes.set(sha256, stored)
   }
@@ -60,14 +118,14 @@ export function checkAddedStorage(before: State, after: State, user: string): vo
 
 /** Throws ProblemError `storage_quota_exceeded` if the user is at the quota, or `added` bytes of `what` would exceed it. */
 export function checkStorage(state: State, user: string, added = 0, what = 'upload'): void {
-  const { used, limit } = storageOf(state, user)
+  const { used, limit, trash } = storageOf(state, user)
   if (used < limit && used + added <= limit) return
   const usage = `${user} uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota`
   throw new ProblemError(
     'storage_quota_exceeded',
     used < limit
-      ? `${usage}, and the ${what} needs more than the ${formatBytes(limit - used)} left.`
-      : `${usage}.`,
+      ? `${usage}, and the ${what} needs more than the ${formatBytes(limit - used)} left.${trashAdvice(trash)}`
+      : `${usage}.${trashAdvice(trash)}`,
   )
 }
 
@@ -88,18 +146,23 @@ export function overStorage(
 ): StoredReason | null {
   const row = state.workloads.get(id)
   if (!row || !['experiment', 'session'].includes(row.kind) || canFreeStorage(row.spec)) return null
-  const usage = usageOf(row.owner)
+  const { trash, ...usage } = usageOf(row.owner)
   if (usage.used < usage.limit) return null
-  return { code: 'storage_quota_exceeded', text: message('pending.storage', { user: row.owner, ...usage }) }
+  return {
+    code: 'storage_quota_exceeded',
+    text: message('pending.storage', { user: row.owner, ...usage, ...(trash > 0 && { trash }) }),
+  }
 }
 
 /** Returns a team's stored bytes as last measured, and its storage quota in bytes if it has one. */
 export function teamStorageOf(
   { cluster, quotas }: State,
   team: string,
-): { used: number; limit: number | null } {
+): { used: number; limit: number | null; trash: number } {
+  const [, used = 0, trash = 0] = cluster.first()?.team_storage?.find(([name]) => name === team) ?? []
   return {
-    used: cluster.first()?.team_storage?.find(([name]) => name === team)?.[1] ?? 0,
+    used,
+    trash,
     limit: quotas.get(`team:${team}`)?.limits.storage ?? quotas.get('team:*')?.limits.storage ?? null,
   }
 }
@@ -107,11 +170,11 @@ export function teamStorageOf(
 /** Throws ProblemError `storage_quota_exceeded` if the team is at its quota. */
 export function checkTeamStorage(state: State, team: string | null | undefined): void {
   if (!team) return
-  const { used, limit } = teamStorageOf(state, team)
+  const { used, limit, trash } = teamStorageOf(state, team)
   if (limit === null || used < limit) return
   throw new ProblemError(
     'storage_quota_exceeded',
-    `Team ${team} uses ${formatBytes(used)} of its ${formatBytes(limit)} storage quota.`,
+    `Team ${team} uses ${formatBytes(used)} of its ${formatBytes(limit)} storage quota.${trashAdvice(trash)}`,
     {
       hint: 'Delete experiments, models or datasets of the team, or ask an admin to raise the quota. `submarine storage disks` shows what takes the space.',
     },

@@ -8,8 +8,10 @@ export const mostHoleBytes = 16 * 1024 ** 3
 export class Budget {
   #left: number
   #holes = 0
+  readonly #advice: string
 
-  constructor(left: number) {
+  constructor(left: number, trash = 0) {
+    this.#advice = trash ? `; emptying the trash would free ${formatBytes(trash)}` : ''
     this.#left = left
   }
 
@@ -22,7 +24,7 @@ export class Budget {
       }
     const growth = entry.bytes - charged
     if (growth > Math.max(0, this.#left))
-      return { problem: `${formatBytes(entry.bytes)}, over the storage quota` }
+      return { problem: `${formatBytes(entry.bytes)}, over the storage quota${this.#advice}` }
     this.#left -= growth
     return undefined
   }

@@ -30,6 +30,8 @@ export interface SaveOptions extends CaptureOptions, WalkOptions, LiveOptions {
   readonly scratch: string
   /** The maximum total size of the files, in bytes. */
   readonly budget: number
+  /** The bytes that emptying the owner's trash would free, for the note on a file that does not fit. */
+  readonly trash?: number
   /** An earlier tree of this directory. Files that have not changed since its `as_of` are not read again. */
   readonly previous?: StoredTree | undefined
   /**
@@ -126,7 +128,7 @@ class Pass {
 
   constructor(options: SaveOptions) {
     this.#options = options
-    this.#budget = new Budget(options.budget - (options.previous?.bytes ?? 0))
+    this.#budget = new Budget(options.budget - (options.previous?.bytes ?? 0), options.trash)
     this.#live = new LiveFiles(options)
   }
 

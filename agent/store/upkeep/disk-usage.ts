@@ -1,11 +1,12 @@
 import type { DiskGroup, DiskShare, DiskUsage } from '../../../contract/cluster/storage.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { retainedProject } from '../../state/projects.ts'
+import { retainedProject, trashedProject } from '../../state/projects.ts'
 import type { StoredItem } from '../../state/replicated-content.ts'
 import { teamStorageOf } from '../../state/rules/storage.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { inventory } from './inventory.ts'
 import { serversOf } from '../../state/servers.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 export interface DataSources {
   readonly cluster: Cluster
@@ -54,8 +55,21 @@ async function* itemsOf({ cluster, tracking }: DataSources): AsyncGenerator<Item
 export async function publishTeamUsage(sources: DataSources): Promise<void> {
   const state = sources.cluster.state()
   const isNeeded = state.teams.some(({ name }) => teamStorageOf(state, name).limit !== null)
-  const shares = isNeeded ? (await diskUsage(sources, ({ team }) => team !== null)).team : []
-  const usage = shares.map(({ name, bytes }) => [name ?? '', bytes] as const).sort()
+  const totals = new Map<string, [bytes: number, trash: number]>()
+  for await (const { team, bytes, category } of isNeeded ? itemsOf(sources) : []) {
+    if (!team || !bytes) continue
+    const [used, trash] = totals.get(team) ?? [0, 0]
+    totals.set(team, [used + bytes, trash + (category === 'trash' ? bytes : 0)])
+  }
+  for (const { project, deleted, bytes } of isNeeded && sources.tracking.isUsed
+    ? await sources.tracking.read('content')
+    : []) {
+    const total = totals.get(retainedProject(state, project)?.team ?? '')
+    if (total && (deleted || trashedProject(state, project))) total[1] = Math.min(total[0], total[1] + bytes)
+  }
+  const usage = Array.from(totals, ([team, [used, trash]]) =>
+    trash && supportsLevel(state, 3) ? ([team, used, trash] as const) : ([team, used] as const),
+  ).sort()
   if (String(usage) !== String(state.cluster.first()?.team_storage ?? []))
     await sources.cluster.propose({ type: 'teams.storage', usage }, { kind: 'system' })
 }

@@ -20,6 +20,8 @@ import { period } from '../../time/time-scale.ts'
 import { allWorkloads } from '../metadata/archive.ts'
 import { ClockJumps } from './clock-jumps.ts'
 import { type DataSources, publishTeamUsage } from './disk-usage.ts'
+import type { ContentSources } from '../quota/content-index.ts'
+import { publishUserUsage } from '../quota/measure.ts'
 
 /** `ended` is in ms since 1970. */
 type Candidate = Expiry & { readonly workload: string | null; readonly ended: number }
@@ -35,9 +37,9 @@ const runQueries = [
 /** Keeps a pass short, so that its plan stays current. */
 const itemsPerPass = 1000
 
-/** Starts the leader's work on retention, the trash and team quotas. */
+/** Starts the leader's work on retention, the trash and storage quotas. */
 export function startRetention(
-  sources: DataSources,
+  sources: DataSources & ContentSources,
   trash: { expire(now: number): Promise<void> },
   log: Logger,
 ): Chore[] {
@@ -47,6 +49,14 @@ export function startRetention(
   const repeat = (failure: string, work: () => Promise<void>) =>
     startChore(sources.cluster, log, { everyMs: period(10_000), spacingMs, failure, work })
   return [
+    startChore(sources.cluster, log, {
+      everyMs: 2000,
+      // A first measurement reads all manifests, and must not delay the next one for long.
+      spacingMs: (tookMs) => tookMs + Math.min(60_000, 50 * tookMs),
+      failure: 'failed to measure the storage of users; retrying',
+      expectsRefusals: true,
+      work: () => publishUserUsage(sources),
+    }),
     repeat('failed to measure the storage of teams; retrying', () => publishTeamUsage(sources)),
     repeat('failed to apply the retention rules; retrying', async () => {
       // A clock that was set ahead makes everything look old.

@@ -4,6 +4,7 @@ import type { MediaRequest } from '../../../contract/tracking/media.ts'
 import type { Point } from '../points.ts'
 import { intact, verifiedRows, verifyAll } from './checksums.ts'
 import type { Connection } from './connection.ts'
+import { content } from './content.ts'
 import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
 import { taskRuns } from './loggers.ts'
 import { sampleJoined } from './joined-series.ts'
@@ -176,6 +177,7 @@ const operations = {
       ...[time, JSON.stringify(projects)],
     ),
   blobs: blobsAfter,
+  content,
 }
 
 export type Operation = keyof typeof operations

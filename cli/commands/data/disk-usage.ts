@@ -93,6 +93,7 @@ const usageTable = (rows: readonly StorageUsage[]) =>
       { title: 'VOLUMES', cell: (row) => formatBytes(row.volumes) },
       { title: 'MODELS', cell: (row) => formatBytes(row.models) },
       { title: 'IMAGES', cell: (row) => formatBytes(row.images) },
+      { title: 'TRASH', cell: (row) => formatBytes(row.trash) },
     ],
     rows,
   )

@@ -4,7 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { kindLabels, t as deletion } from '../../messages/deletion.ts'
-  import { t } from '../../messages/storage.ts'
+  import { dataNames, t } from '../../messages/storage.ts'
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
@@ -78,8 +78,8 @@
         />
         {#if report.used >= report.limit}<p class="full">{t.full}</p>{/if}
         <Facts
-          facts={(['uploads', 'outputs', 'volumes'] as const).map((part) => ({
-            name: t[part],
+          facts={(['uploads', 'outputs', 'volumes', 'models', 'images', 'trash'] as const).map((part) => ({
+            name: part === 'uploads' ? t.uploads : dataNames[part],
             value: bytes(report[part]),
           }))}
         />

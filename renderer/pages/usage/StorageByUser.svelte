@@ -46,6 +46,7 @@
     figure('volumes', t.volumes),
     figure('models', kindTitles.models),
     figure('images', dataNames.images),
+    figure('trash', dataNames.trash),
     figure('used', t.used),
     figure('limit', t.quota),
   ]

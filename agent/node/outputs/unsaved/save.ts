@@ -35,7 +35,7 @@ export async function saveAgain(
   const staging = path.join(unsaved.pathOf(key), 'staging')
   await resetStaging(staging)
   const stored = withFiles(task).artifacts
-  const { used, limit } = storageOf(cluster.state(), workload.owner)
+  const { used, limit, trash } = storageOf(cluster.state(), workload.owner)
   const added = new Provisional(blobs)
   const { tree, firstMissing } = await saveTree(source.roots, {
     blobs: added,
@@ -46,6 +46,7 @@ export async function saveAgain(
     previous: stored ? { stored: 0, ...stored, as_of: new Date(0).toISOString() } : undefined,
     isAddition: true,
     stableMs: 0,
+    trash,
     budget: quotaOverdraft * limit - used + quotaBytesOf({ files, bytes }) + (stored?.bytes ?? 0),
     skip: source.rules.skip,
     skipContent: source.rules.skipContent,
