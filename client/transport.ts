@@ -152,7 +152,9 @@ export class Transport {
     const failures: Failures = { reasons: new Map(), untrusted: new Set() }
     const tell = once(() => this.#reportWait(waitingFor(failures)))
     // Uploads, deletions and the unpacking of an image are expected to be slow, so only a failure gets a waiting message.
-    const isSlow = init.body instanceof Blob || /\/(image-uploads\/[^/]+\/import|v2\/deletions)$/.test(path)
+    const isSlow =
+      init.body instanceof Blob ||
+      /\/(image-uploads\/[^/]+\/import|v2\/deletions|trash\/[^/]+\/restore)$/.test(path)
     const timer = isSlow ? undefined : setTimeout(tell, reportWaitAfterMs)
     return this.#persist(path, request, failures, tell).finally(() => clearTimeout(timer))
   }
@@ -305,7 +307,7 @@ const isLarge = (body: HttpRequest['body']) => body instanceof Blob && body.size
 /** A read is abandoned at the deadline. The result of a write is worth waiting for. */
 function timeoutOf(path: string, { method, body }: HttpRequest, deadline: number): number {
   if (body instanceof Blob) return isLarge(body) ? timeoutsMs.largeUpload : timeoutsMs.upload
-  if (/\/(archive|download|v2\/deletions)(\?|$)/.test(path)) return timeoutsMs.archive
+  if (/\/(archive|download|v2\/deletions|trash\/[^/]+\/restore)(\?|$)/.test(path)) return timeoutsMs.archive
   if (/\/(artifacts|files)(\?|$)/.test(path)) return timeoutsMs.listing
   return method === 'GET'
     ? Math.min(timeoutsMs.read, Math.max(1000, deadline - Date.now()))

@@ -103,6 +103,30 @@ describe('files in the console', needs.chromium, () => {
     await show('evil.png', () => main.getByText('No preview').waitFor())
   })
 
+  it('the web console deletes an output file, and others by pattern', async () => {
+    const job = await lab.submit({
+      name: 'cleanup',
+      command: "touch 'm[1].pt' m1.pt m2.pt notes.txt",
+      resources,
+    })
+    await lab.ended(job.id)
+    await visit.goto(`/experiments/${job.id}?tab=artifacts`)
+    const dialog = visit.page.getByRole('dialog')
+    const confirm = async (name: string) => {
+      await dialog.getByText(`cleanup/${name}`).waitFor()
+      await dialog.getByRole('button', { name: 'Delete', exact: true }).click()
+      await dialog.waitFor({ state: 'detached' })
+      await link(name).waitFor({ state: 'detached' })
+    }
+    await experiment.main.getByRole('button', { name: 'Delete m[1].pt' }).click()
+    await confirm('m[1].pt')
+    await experiment.main.getByRole('button', { name: 'Delete files' }).click()
+    await dialog.getByLabel('Paths or patterns').fill('*.pt')
+    await dialog.getByRole('button', { name: 'Show plan' }).click()
+    await confirm('m1.pt')
+    await link('notes.txt').waitFor()
+  })
+
   it('the web console shows new output files while a task is still running', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'submarine-files-'))
     const gate = join(directory, 'gate')

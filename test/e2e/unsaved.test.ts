@@ -44,17 +44,25 @@ describe('unsaved files', () => {
     expect(await lab.get(id)).toMatchObject({ state: 'Succeeded', tasks: [{ artifacts: { files: 1 } }] })
   })
 
-  it('downloads and saves unsaved files with the Python SDK', needs.python, async () => {
-    const id = await overQuota()
-    await setQuota('1Gi')
-    const script = `
+  it(
+    'downloads and saves unsaved files, and deletes an output, with the Python SDK',
+    needs.python,
+    async () => {
+      const id = await overQuota()
+      await setQuota('1Gi')
+      const script = `
       job = submarine.get_experiment("${id}")
       assert [one["files"] for one in job.unsaved()] == [2]
       assert [file.stat().st_size for file in job.download_outputs("out")] == [3000000, 3000000]
       assert job.save() == "Succeeded"
       job.delete_unsaved()
+      assert len(job.download_outputs("out")) == 2
+      plan = job.delete_outputs("step-5*")
+      assert len(job.download_outputs("out")) == 1
+      submarine.Client().trash.restore(plan["trash"][0])
       assert len(job.download_outputs("out")) == 2`
-    const env = { SUBMARINE_API: lab.agents[0]?.url, SUBMARINE_TOKEN: lab.token }
-    await new PythonScript(script, { cwd: lab.folder, env }).succeeded()
-  })
+      const env = { SUBMARINE_API: lab.agents[0]?.url, SUBMARINE_TOKEN: lab.token }
+      await new PythonScript(script, { cwd: lab.folder, env }).succeeded()
+    },
+  )
 })

@@ -49,6 +49,26 @@ describe('user delete', () => {
   })
 })
 
+it('never deletes a whole experiment because of an empty or unquoted pattern', async () => {
+  for (const id of ['job', 'b']) {
+    world().submit(id, { owner: 'ana' })
+    world().run(id)
+    world().finish(`${id}-worker-0`, { artifacts: world().keep({ a: '1', b: '2', c: '3' }) })
+  }
+  for (const options of [
+    '--path',
+    '--path ',
+    '--path=',
+    '--path --yes',
+    '--path /*',
+    '--task ',
+    '--keep-best 1',
+  ])
+    expect((await cli('ana', `experiment delete job ${options}`)).code, options).not.toBe(0)
+  expect((await cli('ana', 'experiment delete job --path a b')).stdout).toBe('Deleted 2 files of job.\n')
+  expect([...state().trash.values()]).toMatchObject([{ kind: 'outputs', name: 'job', detail: 'a, b' }])
+})
+
 describe('the name of an experiment', () => {
   beforeEach(() => {
     world().submit('exp-ana', { name: 'baseline', owner: 'ana' })

@@ -174,9 +174,11 @@ class Client:
         `dry_run` deletes nothing, and `permanent` bypasses the trash. Raises SubmarineError with the code "conflict" if
         an object is pinned or in use and `force` is not set, or "precondition_failed" if the plan has another `digest`.
         """
+        return self._delete([{"kind": kind, "ref": name} for name in names], dry_run, force, permanent, digest)
+
+    def _delete(self, targets: list[Json], dry_run: bool, force: bool, permanent: bool, digest: str | None) -> Json:
         if "deletions.create" not in self._operations:
             raise SubmarineError("unsupported", "The agent has no deletion plans and no trash. Upgrade the cluster.")
-        targets = [{"kind": kind, "ref": name} for name in names]
         send = partial(self.deletions.create, targets=targets, force=force, permanent=permanent)
         if dry_run:
             return dict(send(dry_run=True))

@@ -102,6 +102,25 @@ class Experiment:
         id = self._id_to_change()
         return self._client.delete("experiment", id, dry_run=dry_run, force=force, permanent=permanent)
 
+    def delete_outputs(
+        self,
+        *paths: str,
+        task: str | None = None,
+        keep_best: int | None = None,
+        dry_run: bool = False,
+        force: bool = False,
+        permanent: bool = False,
+        digest: str | None = None,
+    ) -> Json:
+        """Moves files, directories or the matches of glob patterns to the trash, and returns the plan.
+
+        It includes all finished tasks, steps or trials, except the `keep_best` best trials of a sweep. Raises
+        SubmarineError with the code "not_found" if a path matches nothing. See `Client.delete` for the other options.
+        """
+        fields = {"kind": "outputs", "ref": self._id_to_change(), "paths": paths, "task": task, "keep_best": keep_best}
+        target = {key: value for key, value in fields.items() if value is not None}
+        return self._client._delete([target], dry_run, force, permanent, digest)
+
     def children(self) -> list[Json]:
         """Returns the steps of a pipeline, or the trials of a sweep with their `parameters`, `value` and its `run`."""
         return list(self._client.experiments.children(self.id))

@@ -12,11 +12,12 @@ import type { StoredOutput, TaskRow, WorkloadRow } from '../../../state/state.ts
 import { hasUnsaved } from '../../../state/unsaved.ts'
 import { Glob, namesOf } from '../../../store/trees/glob.ts'
 import { existingOutputs, manifestOfSide, type Split, Splitter } from '../../../store/trees/split.ts'
-import { mayRead, workloadTarget } from '../../access/authorize.ts'
+import { workloadTarget } from '../../access/authorize.ts'
 import { UserSlots } from '../../access/user-slots.ts'
 import type { ServiceDeps } from '../../context.ts'
 import { proposeLive } from '../../workloads/deletion.ts'
-import { dependantsOf, mayForce } from '../dependants.ts'
+import { experimentDependants } from '../../workloads/dependants.ts'
+import { dependantViews, mayForce } from '../dependants.ts'
 import type { DeletionOptions, DeletionPlanner, ReleasedData } from '../plan.ts'
 import { holdersOf, storeManifest } from './manifests.ts'
 import { lineageOf, type Scope, scopeOf } from './scope.ts'
@@ -66,7 +67,7 @@ export function outputsPlanner(deps: ServiceDeps): DeletionPlanner {
     return {
       objects: objectsOf(selection, options),
       dependants: [
-        ...dependantsIn(actor, selection),
+        ...(await dependantsIn(deps, actor, selection)),
         ...trees.filter(({ slot }) => isShown(slot)).flatMap(brokenLinksOf),
       ],
       fingerprint: hash(
@@ -166,25 +167,19 @@ const affectedBy = ({ state, trees }: Pick<Selection, 'state' | 'trees'>): Workl
   ...new Set(trees.flatMap(({ row }) => lineageOf(state, row))),
 ]
 
-function dependantsIn(actor: Actor, selection: Selection): Dependant[] {
-  const target = `the outputs of ${selection.root.name}`
-  return affectedBy(selection).flatMap((row) => {
-    const access = workloadTarget(row)
-    const name = mayRead(actor, row) ? row.name : null
-    const itself = {
-      target,
-      kind: 'experiment',
-      name,
-      owner: row.owner,
-      blocks: true,
-      can_force: mayForce(actor, access),
-    }
-    return [
-      ...(row.pinned ? [{ ...itself, reason: 'pinned' } as const] : []),
-      ...(isActivePipeline(row) ? [{ ...itself, reason: 'uses' } as const] : []),
-      ...dependantsOf(actor, selection.state, `outputs:${row.id}`, { name: target, access }),
-    ]
-  })
+async function dependantsIn(
+  { cluster }: ServiceDeps,
+  actor: Actor,
+  selection: Selection,
+): Promise<Dependant[]> {
+  const { root, state } = selection
+  const rows = affectedBy(selection)
+  const target = `the outputs of ${root.name}`
+  const pipelines = { workloads: rows.filter(isActivePipeline), resources: [] }
+  return [
+    ...(await experimentDependants(cluster, actor, root, rows)).map((one) => ({ ...one, target })),
+    ...dependantViews(actor, state, pipelines, { name: target, access: workloadTarget(root) }),
+  ]
 }
 
 /** A symlink such as last.ckpt looks like a checkpoint that stays. */
