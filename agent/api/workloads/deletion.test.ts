@@ -190,6 +190,18 @@ describe('experiment deletion', () => {
     expect([...state().workloads.keys(), ...world.log.archived.keys()]).toEqual(['exp-1'])
   })
 
+  it.each([true, false])(
+    'plans and purges its trashed outputs with it (permanent: %s)',
+    async (permanent) => {
+      const entry = { id: 'trash-1', kind: 'outputs', owner: 'ana', trees: [], refs: ['workload:exp-1'] }
+      world.log.state = { ...state(), trash: state().trash.set(entry.id, entry as never) }
+      const first = await remove('train', { permanent })
+      const { objects } = permanent ? first : await request({ kind: 'trash', ref: 'exp-1' })
+      expect(objects).toMatchObject([{ kind: 'experiment' }, { kind: 'outputs', action: 'delete' }])
+      expect(state().trash.size).toBe(0)
+    },
+  )
+
   it('purges an experiment that the leader archives at the same moment', async () => {
     await remove('train')
     vi.spyOn(world.cluster, 'propose').mockImplementationOnce((command, actor) => {
