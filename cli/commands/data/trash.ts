@@ -44,7 +44,7 @@ export function trashVerbs(program: Command, tool: Tool): void {
 
 function restoreVerb(trash: Command, tool: Tool): void {
   verb(trash, 'restore', 'Restore deleted work with its content and shares')
-    .argument('<entries...>', 'IDs from `submarine trash list`, or names that are unique in it')
+    .argument('<entries...>', 'IDs from `submarine trash list`, or unique names (NAME or OWNER/NAME)')
     .option('--name <name>', 'New name, if the old one is taken')
     .action((entries: string[], { name, ...options }: CommonOptions & { name?: string }) => {
       if (entries.includes('')) throw new UsageError('Nothing was restored, because a name is empty.')

@@ -64,7 +64,9 @@ function deleteVerb(group: Command, tool: Tool): void {
     .argument('<names...>', 'NAME or NAME@VERSION')
     .action((names: string[], options: DeletionOptions) =>
       connected(tool, options, async ({ client }) => {
-        const targets = names.map(
+        // A model takes its versions along, so deleting one of them afterwards would fail.
+        const refs = names.filter((ref) => !ref.includes('@') || !names.includes(splitModelRef(ref).model))
+        const targets = refs.map(
           (ref) => ({ kind: ref.includes('@') ? 'model_version' : 'model', ref }) as const,
         )
         await deleteWithPlan(tool.terminal, client, targets, options, {
