@@ -142,6 +142,21 @@ describe('project delete', () => {
   })
 })
 
+it("lets a member read only her own runs in a teammate's project after `team delete`", async () => {
+  world().addTeam('lab', { ana: 'member', mallory: 'member' })
+  await cli('ana', 'project set vision --team lab')
+  const other = await createRun('ana')
+  const own = await createRun('mallory')
+  const found = async () => (await all.mallory.call('runs.search', { body: {} })).items.map(({ id }) => id)
+  world().log.propose({ type: 'team.member', team: 'lab', user: 'mallory', role: null }, admin)
+  expect(await found()).toEqual([])
+  world().addTeam('lab', { mallory: 'member' })
+  world().log.propose({ type: 'team.delete', name: 'lab' }, admin)
+  expect(await found()).toEqual([own])
+  expect(await runAfterPurge('mallory', own)).toMatchObject({ owner: 'mallory' })
+  await expect(runAfterPurge('mallory', other)).rejects.toMatchObject({ code: 'not_found' })
+})
+
 describe('node remove', () => {
   beforeEach(() => {
     const ready = { liveness: 'ready', silent_ms: 0, usage: null } as const

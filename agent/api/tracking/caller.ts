@@ -75,6 +75,10 @@ export const reaches = ({ isConfined, job }: Caller, { team, sharing }: Resource
 export const callerMay = (caller: Caller, action: Action, row: ResourceRow): boolean =>
   reaches(caller, row) && permits(caller.user, action, resourceTarget(row))
 
+/** Whether a user can read their own runs in a project that is closed to them. Only a team that they have left prevents it. */
+export const readsOwnRuns = ({ teams }: State, { user }: Caller, { team }: ResourceRow): boolean =>
+  team === null || !teams.has(team) || Object.hasOwn(user.teams ?? {}, team)
+
 export const confinedError = (what: string) =>
   new ProblemError('forbidden', `Permission denied: a shared or team job cannot access ${what}.`, {
     hint: "Use a project or model of the job's team, or do this from a private job or your own computer.",

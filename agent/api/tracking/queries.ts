@@ -11,7 +11,7 @@ import { mayKnowResource } from '../access/authorize.ts'
 import { ownerOf, UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'
 import { readToken, writeToken } from '../paging.ts'
-import { type Caller, callerMay, confinedError, reaches } from './caller.ts'
+import { type Caller, callerMay, confinedError, reaches, readsOwnRuns } from './caller.ts'
 import { projectNamed, projectNotFound } from './projects.ts'
 import type { RunService } from './runs.ts'
 import { restorerOf } from './trash.ts'
@@ -48,8 +48,12 @@ export class RunQueries {
     const caller = await this.#runs.reader(actor)
     const state = this.#deps.tracking.state()
     const projects = query.projects?.map((ref) => this.#project(caller, ref)) ?? allProjects(state)
+    const closed = projects.filter(
+      (row) => !mayKnowResource(caller.user, row) && reaches(caller, row) && readsOwnRuns(state, caller, row),
+    )
     const { runs, ...page } = await this.searchIn(caller, projects, {
       kind: 'run',
+      own: { user: caller.user.name, projects: closed.map(({ status }) => status.number) },
       workload: query.experiment,
       view: query.deleted ? 'deleted' : 'active',
       filter: parseFilter(query.filter).map(withStatusName),

@@ -19,7 +19,7 @@ import { authorize, mayKnowResource, ownTarget } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
-import { awaitNewest, type Caller, callerOf, reaches, spooledSender } from './caller.ts'
+import { awaitNewest, type Caller, callerOf, reaches, readsOwnRuns, spooledSender } from './caller.ts'
 import { RunDeletion } from './deletion.ts'
 import { prepareMove } from './moving.ts'
 import { ensureProject } from './projects.ts'
@@ -281,7 +281,9 @@ export class RunService {
     // The spool knows the changes of a run only by its own ID, not by an alias.
     const run = found && found.id !== id ? await this.#deps.tracking.read('header', found.id) : found
     const project = run && projectByNumber(this.#deps.tracking.state(), run.project)
-    if (!project || !mayKnowResource(caller.user, project)) return undefined
+    if (!project) return undefined
+    const isOwn = run.owner === caller.user.name && readsOwnRuns(this.#deps.tracking.state(), caller, project)
+    if (!isOwn && !mayKnowResource(caller.user, project)) return undefined
     if (await isHidden(this.#deps, caller.user, run, project)) return undefined
     return reaches(caller, project) || run.job?.experiment === caller.job?.workload.id
       ? { run, project }

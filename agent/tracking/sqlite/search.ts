@@ -10,6 +10,8 @@ export interface Search {
   readonly projects: readonly number[]
   /** Further projects, of which only the runs of one workload are searched. */
   readonly confined?: { readonly projects: readonly number[]; readonly workload: string } | undefined
+  /** Further projects, of which only the runs of one user are searched. */
+  readonly own?: { readonly projects: readonly number[]; readonly user: string }
   readonly workload?: string | undefined
   readonly view: 'active' | 'deleted' | 'all'
   /** Leaves out the deleted runs that this user cannot restore, with their logged models and artifacts. */
@@ -51,10 +53,12 @@ const attributes = new Map(
 export function search(db: Connection, query: Search): { runs: string[]; total: number } {
   const values: SQLInputValue[] = []
   const bind: Bind = (value) => `?${values.push(value)}`
-  const { projects, confined, workload, view, restorer, numericParams = false } = query
+  const { own, confined, workload, view, restorer, numericParams = false } = query
+  const projects = [...query.projects, ...(own?.projects ?? [])]
   const where = [
     `project IN ${listOf([...projects, ...(confined?.projects ?? [])], bind)} AND kind = ${bind(query.kind)}`,
     confined && `(project IN ${listOf(projects, bind)} OR workload = ${bind(confined.workload)})`,
+    own?.projects.length && `(project NOT IN ${listOf(own.projects, bind)} OR owner = ${bind(own.user)})`,
     workload !== undefined && `workload = ${bind(workload)}`,
     view !== 'all' && `deleted_at ${view === 'active' ? 'ISNULL' : 'NOTNULL'}`,
     restorer && (view !== 'active' || query.kind !== 'run') && visibleSql(restorer, bind),
