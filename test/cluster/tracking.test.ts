@@ -80,7 +80,7 @@ it('lists, exports, downloads, deletes and restores tracked runs in the CLI', as
   expect(await cli('runs', 'get', params.run)).toMatch(/media.text +plots\/a.txt/)
   await cli('runs', 'download', params.run, '--to', 'saved')
   expect(await readdir(join(lab.folder, 'saved/plots'))).toEqual(['a.txt'])
-  await cli('runs', 'delete', params.run)
+  await cli('runs', 'delete', params.run, '--force')
   expect(await cli('runs', 'list')).not.toContain(params.run)
   await cli('runs', 'restore', params.run)
   expect(await cli('runs', 'list')).toContain(params.run)
