@@ -25,7 +25,7 @@ export interface ReleasedData {
   readonly items: readonly StoredItem[]
   /** Trees that are replaced by a tree with only the blobs in `keptBlobs`. */
   readonly partial?: readonly { readonly item: StoredItem; readonly keptBlobs: ReadonlySet<string> }[]
-  /** Unsaved files, which are on one node: their size, and the bytes that they take of the owner's quota. */
+  /** Data outside the blob store, such as unsaved files or metrics: its bytes on all disks, and in the owner's quota. */
   readonly unsaved?: readonly { readonly owner: string; readonly bytes: number; readonly quota: number }[]
   /** For each reference to an upload that ends: the upload, and the owner of the object that referred to it. */
   readonly uploads?: readonly { readonly sha256: string; readonly owner: string }[]

@@ -69,16 +69,14 @@ export function checkPurge(actor: Actor, { id, owner }: { id: string; owner: str
 /** Returns the data of runs with their logged models and artifacts. */
 export async function dataOfRuns({ tracking }: ServiceDeps, ids: readonly string[]): Promise<ReleasedData> {
   if (!ids.length) return { items: [] }
-  const common = { source: 'run', form: 'blob', team: null } as const
-  const holders = [...serversOf(tracking.state()).keys()]
+  const common = { category: 'run_artifacts', source: 'run', form: 'blob', team: null } as const
   const files = await tracking.read('filesOfRuns', ids)
-  // Every server has the metrics and fields in its database. They are no blob, so they get a unique key as their digest.
-  const rows = (await tracking.read('sizesOfRuns', ids)).map(({ owner, bytes }) => {
-    const id = `${owner}/${ids[0]}`
-    return { ...common, category: 'runs', id, sha256: id, owner, bytes, holders } as const
-  })
+  const sizes = await tracking.read('sizesOfRuns', ids)
+  // Every server has the metrics and fields in its database.
+  const copies = serversOf(tracking.state()).size
   return {
-    items: [...rows, ...files.map((file) => ({ ...common, category: 'run_artifacts', ...file }) as const)],
+    items: files.map((file) => ({ ...common, ...file })),
+    unsaved: sizes.map(({ owner, bytes }) => ({ owner, quota: bytes, bytes: bytes * copies })),
   }
 }
 
@@ -123,11 +121,9 @@ export class RunTrash implements TrashHandler<RunEntry> {
     const runs = await tracking.read('trashedRuns', {
       ...filter,
       restorer: restorerOf(actor, toPurge ? [] : allProjects(state)),
-      trashed: trashedProjects(state).map((row) => [
-        row.content.status.number,
-        row.owner,
-        Date.parse(row.deleted_at),
-      ]),
+      trashed: trashedProjects(state).map(
+        (row) => [row.content.status.number, row.owner, Date.parse(row.deleted_at)] as const,
+      ),
       before: after === undefined ? undefined : [Date.parse(time), id],
     })
     return runs.map((run) => entryOf(state, run))

@@ -241,6 +241,8 @@ describe('tracking in the console', needs.chromium, () => {
     await showTable()
     await page.getByLabel('Select trial-99').check()
     await button('Delete run').click()
+    // The run is still running, so it needs the override.
+    await page.getByRole('dialog').getByRole('checkbox').last().check()
     await button('Delete', page.getByRole('dialog')).click()
     await expect.poll(names).toHaveLength(99)
     await page.getByRole('link', { name: 'Trash', exact: true }).click()
