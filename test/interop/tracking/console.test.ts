@@ -242,7 +242,7 @@ describe('tracking in the console', needs.chromium, () => {
     await page.getByLabel('Select trial-99').check()
     await button('Delete run').click()
     // The run is still running, so it needs the override.
-    await page.getByRole('dialog').getByRole('checkbox').last().check()
+    await page.getByRole('dialog').getByLabel('Delete anyway').check()
     await button('Delete', page.getByRole('dialog')).click()
     await expect.poll(names).toHaveLength(99)
     await page.getByRole('link', { name: 'Trash', exact: true }).click()
