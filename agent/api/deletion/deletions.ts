@@ -7,8 +7,9 @@ import {
   maxListed,
   type PlannedObject,
 } from '../../../contract/data/deletion.ts'
-import { type Actor, invalidField, permits, ProblemError } from '../../../contract/index.ts'
+import { type Actor, invalidField, limits, permits, ProblemError } from '../../../contract/index.ts'
 import { trashSeconds } from '../../state/rules/trash.ts'
+import { UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'
 import { freedSpace, updateUsage } from './freed-space.ts'
 import {
@@ -25,6 +26,8 @@ export type DeletionPlanners = Readonly<Record<DeletionKind, DeletionPlanner>>
 export class DeletionService {
   readonly #deps: ServiceDeps
   readonly #planners: DeletionPlanners
+  /** Measuring the freed space visits all stored items, and a dry run can be repeated at no cost. */
+  readonly #dryRuns = new UserSlots(1, 'deletion plans in progress on one agent', limits.requestsPerUser)
 
   constructor(deps: ServiceDeps, planners: DeletionPlanners) {
     this.#deps = deps
@@ -50,11 +53,12 @@ export class DeletionService {
     if (!request.dry_run) checkDependants(dependants, request)
     const released: ReleasedData[] = []
     for (const plan of plans) released.push(await plan.released())
+    const measure = () => this.#freed(actor, released)
     return {
       digest,
       objects: shortened(plans.flatMap((plan) => plan.objects)),
       dependants: dependants.toSorted((a, b) => Number(b.blocks) - Number(a.blocks)).slice(0, maxListed),
-      freed: await this.#freed(actor, released),
+      freed: await (request.dry_run ? this.#dryRuns.run(actor, measure) : measure()),
       restorable_until: this.#restorableUntil(plans),
       trash: request.dry_run ? [] : await applyAll(plans).finally(() => updateUsage(this.#deps, released)),
     }
