@@ -1,7 +1,7 @@
 import { formatBytes } from '../grammar/bytes.ts'
 import { counted } from '../grammar/counted.ts'
 import { templates } from './catalog.ts'
-import type { Args, trashAdvice, trashAdviceZh } from './format.ts'
+import { type Args, trashAdvice, trashAdviceZh } from './format.ts'
 
 type Named = Args<'name'>
 type Since = { at: string | null }

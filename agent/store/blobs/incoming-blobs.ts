@@ -56,7 +56,7 @@ export class Incoming {
     const { blobs } = this.#options
     // Using a replica must not delay its collection after the image is deleted.
     const isReplica = holders.includes(this.#options.self)
-    if ((isReplica ? blobs.touchedAt(sha256) : blobs.local.touch(sha256)) !== undefined)
+    if ((isReplica ? blobs.local.touchedAt(sha256) : blobs.local.touch(sha256)) !== undefined)
       return blobs.open(sha256, holders, range)
     const download = blobs.downloads.find(sha256) ?? this.#begin(sha256, bytes, holders, origin)
     const end = Math.min(range.end, download.bytes - 1)
