@@ -25,7 +25,9 @@ const maxWildcardLength = 8192
 /** The average number of comparisons that one name may cost. */
 const stepsPerName = 4000
 
-const tokenSyntax = /\\.|\[(?:[!^]|(?![!^]))(?:\]|(?!\]))(?:\[:[a-z]+:\]|\\.|(?!\[:[a-z]+:\])[^\]\\])*\]|./gsu
+/** Matches an escaped character, a bracket expression, or any other character. */
+const tokenSyntax =
+  /\\.|\[(?:[!^]|(?![!^]))(?:\]|(?!\]))(?:\[:[a-z]+:\]|\\.|(?!\[:[a-z]+:\])[^\]\\]){0,255}\]|./gsu
 const classes = new Map(
   Object.entries({
     alnum: '\\p{L}0-9',
