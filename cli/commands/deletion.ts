@@ -65,7 +65,9 @@ export async function deleteWithPlan(
     if (!legacy || !isUnknownRoute(error) || options.dryRun || force) explainOldAgent(error)
   })
   if (!plan) return void (legacy && (await deleteWithoutPlan(terminal, targets, options, legacy)))
-  if (!plan.objects.length) return void print(terminal, output, plan, () => 'Nothing to delete.\n')
+  // The trash can be empty, and a run can be in it already.
+  if (plan.objects.every(({ action }) => action === 'keep'))
+    return void print(terminal, output, plan, () => 'Nothing to delete.\n')
   if (options.dryRun)
     return void print(terminal, output, plan, () => `${planText(plan, force)}Dry run: nothing was deleted.\n`)
 

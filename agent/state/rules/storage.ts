@@ -176,7 +176,7 @@ export function checkTeamStorage(state: State, team: string | null | undefined):
     'storage_quota_exceeded',
     `Team ${team} uses ${formatBytes(used)} of its ${formatBytes(limit)} storage quota.${trashAdvice(trash)}`,
     {
-      hint: 'Delete experiments, models or datasets of the team, or ask an admin to raise the quota. `submarine storage disks` shows what takes the space.',
+      hint: 'Delete experiments, models or datasets of the team and empty the trash, or ask an admin to raise the quota. `submarine storage disks` shows what takes the space.',
     },
   )
 }
