@@ -216,7 +216,7 @@ describe('the registry', () => {
       undefined,
       undefined,
     ])
-    expect((await cli('delete', 'net@1', '--yes')).stderr).toMatch(/has the alias champion/)
+    expect((await cli('delete', 'net@1', '--yes')).stderr).toMatch(/in use by alias champion/)
     await json('alias', 'net', 'champion')
     expect(versionOf('@champion')).toBe(2)
     await json('alias', 'net', 'champion', '--remove')
@@ -316,7 +316,7 @@ describe('a mounted model', () => {
     await submit(ben, { name: 'private-name', models: ['ana/net@2'] })
     expect((await json<Model>('get', 'net')).used_by).toEqual([{ workload: '', name: 'a job of ben' }])
     await expect(deleteVersion('2')).rejects.toThrow(
-      "Model ana/net@2 is in use by: another user's experiment.",
+      'Cannot delete model ana/net@2: it is in use by a private experiment of ben.',
     )
     expect((await cli('delete', 'net', '--yes')).stderr).toMatch(/Model ana\/net is in use/)
     await share(null)
@@ -333,7 +333,7 @@ describe('a mounted model', () => {
       min_replicas: 0,
     }
     await served.services.resources('endpoint').put(ana, 'chat', endpointKind.input.parse(endpoint))
-    await expect(deleteVersion('2')).rejects.toThrow(/in use by: endpoint ana\/chat/)
+    await expect(deleteVersion('2')).rejects.toThrow(/in use by endpoint ana\/chat/)
     await served.services.resources('endpoint').delete(ana, 'chat')
     await deleteVersion('2')
   })

@@ -73,7 +73,8 @@ class Trash(Collection):
 
     def restore(self, entry: str, name: str | None = None) -> Json:
         """Restores an entry, optionally under a new name. A taken name raises the code "already_exists"."""
-        return dict(self._client.call("trash.restore", entry, **({} if name is None else {"name": name})))
+        fields: Json = {} if name is None else {"name": name}
+        return dict(self._client.call("trash.restore", entry, **fields))
 
     def empty(self, *, owner: str | None = None, dry_run: bool = False) -> Json:
         """Permanently deletes your own entries, or those of `owner` ("*" for all users). Returns the plan."""
