@@ -98,6 +98,7 @@ export const commandTable: Record<string, Record<string, () => Promise<AddComman
       (await import('./commands/access/identity-provider.ts')).identityProviderVerbs,
     'admin kerberos': async () => (await import('./commands/access/kerberos.ts')).kerberosVerbs,
     'admin policy': async () => (await import('./commands/access/policy.ts')).policyVerbs,
+    'admin hand-over': async () => (await import('./commands/access/handover.ts')).handoverVerb,
     'admin audit': async () => (await import('./commands/access/audit.ts')).auditVerbs,
     'admin bundle': async () => (await import('./commands/cluster/bundle.ts')).bundleVerbs,
     agent: async () => (await import('./commands/cluster/agent.ts')).agentVerbs,

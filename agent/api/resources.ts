@@ -12,6 +12,7 @@ import {
   refPattern,
   resourceId,
   versionedRefPattern,
+  resourceName,
 } from '../../contract/kinds/define.ts'
 import {
   commandOfKind,
@@ -45,6 +46,7 @@ import { mayReadReplicaLogs, withoutLogQuotes } from './access/log-quotes.ts'
 import { applyPlan, type DeletionOptions, type PlannedDeletion, type TrashHandler } from './deletion/plan.ts'
 import { planResourceDeletion, resourceTrash } from './deletion/resources.ts'
 import { trashAccess } from '../state/rules/trash.ts'
+import { isOwnedByAdmins, resolveId } from '../state/ownership.ts'
 
 export interface WriteOptions {
   /** The `resource_version` from an If-Match header. */
@@ -222,6 +224,10 @@ export async function authorizePut<K extends KindName>(
   const id = idOf(actor, state, kind, ref)
   const before = resourceOf(state, kind, id)
   const isOwn = actor.kind === 'user' && id.startsWith(`${actor.name}/`)
+  if (before && isOwn && before.owner !== actor.name && !mayKnowResource(actor, before))
+    throw new ProblemError('forbidden', `The ${kind} ${id} was handed over, and keeps its name.`, {
+      hint: 'Choose another name.',
+    })
   if (before || !isOwn)
     authorize(actor, `${kind}:edit`, resourceTarget(findResource(actor, state, kind, ref)))
   return { id, before }
@@ -252,7 +258,7 @@ export function findResource<K extends KindName>(actor: Actor, state: State, kin
   // For the same reason, only resources of admins and of the actor's teams are suggested.
   const teams = Object.keys((actor.kind === 'user' && actor.teams) || {})
   const ids = others
-    .filter(({ owner, team }) => state.users.get(owner)?.role === 'admin' || teams.includes(team ?? ''))
+    .filter((other) => isOwnedByAdmins(state, other) || teams.includes(other.team ?? ''))
     .slice(0, 3)
     .map(({ id }) => id)
   throw new ProblemError('not_found', detail, {
@@ -278,7 +284,7 @@ function idOf(actor: Actor, state: State, kind: KindName, ref: string): string {
   // Only admins can claim the name of a compute cluster, so it needs no owner.
   const compute = kind === 'compute' && computeOf(state, ref)
   if (compute) return compute.id
-  if (refPattern.test(ref)) return resourceId(userOf(actor), ref)
+  if (refPattern.test(ref)) return resolveId(state, kind, resourceId(userOf(actor), ref), userOf(actor))
   const message = 'expected NAME or OWNER/NAME, with at most 63 letters, digits, ".", "_" or "-" in each part'
   throw invalidField(`/path/${kind}`, message)
 }
@@ -301,7 +307,7 @@ export function resourceView<K extends KindName>(
   const status = table.status?.view(state, row)
   const isLost = (ref: string) => ref.startsWith('blob:') && !state.blobs.has(ref.slice('blob:'.length))
   return {
-    ...{ id, name: id.slice(owner.length + 1), owner, team, description, version },
+    ...{ id, name: resourceName(id), owner, team, description, version },
     ...row.spec,
     ...(row.kind === 'endpoint' && !mayReadReplicaLogs(actor, row) ? withoutLogQuotes(status) : status),
     ...{ sharing, created_at, updated_at, updated_by },

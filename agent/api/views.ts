@@ -127,6 +127,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     id: row.id,
     name: row.name,
     owner: row.owner,
+    ...(row.handed_over_from && { handed_over_from: row.handed_over_from }),
     description: row.description ?? '',
     tags: row.tags ?? {},
     ...(row.pinned && { pinned: true }),

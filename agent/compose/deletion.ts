@@ -10,6 +10,7 @@ import { experimentTrash, planExperimentDeletion } from '../api/workloads/deleti
 import { splitModelRef } from '../../contract/kinds/model.ts'
 import { modelVersionTrash } from '../kinds/model/deletion.ts'
 import type { ModelService } from '../kinds/model/service.ts'
+import { planAccountDeletion } from '../api/users/deletion.ts'
 
 /** Connects every kind to the deletion path and to the trash. */
 export function createDeletion(
@@ -34,6 +35,8 @@ export function createDeletion(
     image: (actor, { ref }, options) => core.images.planDeletion(actor, ref, options),
     outputs: outputsPlanner(deps),
     run: (actor, { ref }, options) => core.runs.deletion.plan(core.runs.writer(actor), ref, options),
+    user: (actor, { ref }, options) => planAccountDeletion(deps, actor, 'user', ref, options),
+    team: (actor, { ref }, options) => planAccountDeletion(deps, actor, 'team', ref, options),
     trash: (actor, { ref }) => trash.planPurge(actor, ref),
   }
   for (const kind of kindNames)

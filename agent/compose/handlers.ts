@@ -31,6 +31,7 @@ export const createHandlers = (services: Services, gateway: GatewayListener): Ha
   ...endpointHandlers(services.endpoints, services.servingRuntimes, services.usage),
   ...environmentHandlers(services.builds, services.environmentDefaults),
   ...flowHandlers(services.flows),
+  'handovers.create': ({ actor, body }) => services.handovers.create(actor, body),
   ...mirrorHandlers(services.mirror),
   ...modelHandlers(services.models, services.hubImports),
   ...notebookHandlers(

@@ -32,6 +32,7 @@ import { StorageLogins } from '../kinds/storage/service.ts'
 import { TemplateService } from '../kinds/template/service.ts'
 import { VolumeService } from '../kinds/volume/service.ts'
 import { createDeletion } from './deletion.ts'
+import { HandoverService } from '../kinds/handover/service.ts'
 
 export type Services = ReturnType<typeof createServices>
 
@@ -73,6 +74,7 @@ export function createServices(given: ServiceDeps) {
       sweep: sweepDriver(deps),
     }),
     models,
+    handovers: new HandoverService(deps),
     hubImports,
     mirror,
     mlflow: { deps, runs, runQueries, runFiles, models },

@@ -8,6 +8,8 @@ import type { Call } from './call.ts'
 import { type Caller, callerOf, confinementHint, mayCall } from './callers.ts'
 import { GatewayError, toGatewayError } from './errors.ts'
 import { checkRoute } from './wrong-route.ts'
+import { resourceName } from '../../contract/kinds/define.ts'
+import { ownershipsOf, resolveId } from '../state/ownership.ts'
 
 const barrierMs = 1000
 const betweenBarriersMs = 100
@@ -36,7 +38,9 @@ export class Access {
   /** Looks up `OWNER/NAME`, where `-` is the caller. Throws the same error whether the endpoint is private or does not exist. */
   async endpoint(actor: Caller, named: string): Promise<EndpointRow> {
     const id = named.replace(/^-(?=\/)/, actor.name)
-    const row = await this.#find((state) => callable(actor, endpointOf(state, id)))
+    const row = await this.#find((state) =>
+      callable(actor, endpointOf(state, resolveId(state, 'endpoint', id))),
+    )
     if (!row) throw notFound(id, confinementHint(actor))
     return row
   }
@@ -115,16 +119,19 @@ export const modelsOf = (state: State, actor: Caller) =>
   allEndpoints(state).filter((row) => isModel(actor, row))
 
 const endpointNamed = (state: State, { name }: Caller, model: string) =>
-  endpointOf(state, model.includes('/') ? model : `${name}/${model}`)
+  endpointOf(state, resolveId(state, 'endpoint', model.includes('/') ? model : `${name}/${model}`))
 
 function modelNamed(state: State, actor: Caller, model: string): EndpointRow | undefined {
   const exact = endpointNamed(state, actor, model)
   if (exact && isModel(actor, exact)) return exact
   // Any user can claim a name and share it, so a bare name never sends prompts to a stranger's server.
   const trusted = modelsOf(state, actor).filter(
-    ({ id, owner, team }) =>
-      id === `${owner}/${model}` &&
-      (state.users.get(owner)?.role === 'admin' || (!!team && Object.hasOwn(actor.teams ?? {}, team))),
+    (row) =>
+      resourceName(row.id) === model &&
+      ownershipsOf(row).every(
+        ({ owner, team }) =>
+          state.users.get(owner)?.role === 'admin' || (!!team && Object.hasOwn(actor.teams ?? {}, team)),
+      ),
   )
   return trusted.length === 1 ? trusted[0] : undefined
 }

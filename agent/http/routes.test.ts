@@ -99,6 +99,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'users.edit': { display_name: 'Bea', role: 'admin' },
   'me.set_password': { old: 'not this one', new: 'a long new one' },
   'teams.put': { description: 'sees', groups: ['cn=vision'] },
+  'handovers.create': { kind: 'user', ref: 'bea', to: 'user:admin', dry_run: true },
   'teams.set_member': { role: 'viewer' },
   'tokens.create': { name: 'ci', scopes: ['experiment:*'] },
   'experiments.share': { visibility: 'everyone', shares: [{ with: 'user:bea', level: 'run' }] },
@@ -296,7 +297,7 @@ describe('API routes', () => {
       expect(await codeOf(response)).toBe(id === 'images.build' ? 'conflict' : 'not_found')
       return
     }
-    if (id === 'mirror.import' || id === 'bandwidth.set') {
+    if (id === 'mirror.import' || id === 'bandwidth.set' || id === 'handovers.create') {
       // These nodes have the state level of version 0.2. See test/unit/mirror.test.ts.
       expect(await codeOf(response)).toBe('conflict')
       return

@@ -8,6 +8,7 @@ import type { NotebookCommand } from './notebook/commands.ts'
 import type { NotificationCommand } from './notification/commands.ts'
 import type { ScheduleCommand } from './schedule/commands.ts'
 import type { VolumeCommand } from './volume/commands.ts'
+import type { HandoverCommand } from './handover/commands.ts'
 
 /** The commands that kinds add to those of the core. */
 export type KindCommand =
@@ -15,6 +16,7 @@ export type KindCommand =
   | EndpointCommand
   | EnvironmentCommand
   | FlowCommand
+  | HandoverCommand
   | MirrorCommand
   | ModelCommand
   | NotebookCommand

@@ -10,6 +10,7 @@ import { notebookRules } from './notebook/rules.ts'
 import { notificationRules } from './notification/rules.ts'
 import { scheduleRules } from './schedule/rules.ts'
 import { volumeRules } from './volume/rules.ts'
+import { handoverRules } from './handover/rules.ts'
 
 /** The rules of every kind. The compiler reports a command that has none. */
 export const kindRules: Rules<KindCommand> = {
@@ -17,6 +18,7 @@ export const kindRules: Rules<KindCommand> = {
   ...endpointRules,
   ...environmentRules,
   ...flowRules,
+  ...handoverRules,
   ...mirrorRules,
   ...modelRules,
   ...notebookRules,

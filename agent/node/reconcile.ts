@@ -39,6 +39,7 @@ import { Reports } from './attempt/reports.ts'
 import { Volumes } from './volumes/volumes.ts'
 import { UnsavedDirectories } from './attempt/unsaved-directories.ts'
 import { type UnsavedOptions, UnsavedReconciler } from './outputs/unsaved/reconcile.ts'
+import { hostUserOf } from '../state/user-ids.ts'
 
 export interface ReconcilerOptions extends NodeServices, Pick<PrefetcherOptions, 'images' | 'prefetches'> {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'> &
@@ -131,7 +132,7 @@ export class NodeReconciler {
     this.#caches = new Caches({
       tasks: this.#directories.root,
       diskGuard: this.#diskGuard,
-      hasTasks: (user) => [...this.#desired().values()].some(({ workload }) => workload.owner === user),
+      hasTasks: (user) => [...this.#desired().values()].some(({ workload }) => hostUserOf(workload) === user),
       isDeleted: (user) => cluster.state().formerNames.has(`user:${user}`),
       measureMs: this.#timing.disk,
       log,

@@ -56,6 +56,7 @@ import { stopTokenWork } from './rules/token-work.ts'
 import { recordBuiltImage } from './image-builds.ts'
 import { unsavedRules } from './rules/unsaved.ts'
 import { setBandwidth } from './rules/bandwidth.ts'
+import { stopTeamWork } from './rules/team-work.ts'
 
 /** These rules check every invariant of the cluster. */
 const rules: Rules<Command> = {
@@ -81,7 +82,10 @@ const rules: Rules<Command> = {
   'user.password': users.setPassword,
   'user.delete': users.remove,
   'team.put': teams.put,
-  'team.delete': teams.remove,
+  'team.delete': (tx, command) => {
+    if (command.force) stopTeamWork(tx, command.name)
+    teams.remove(tx, command)
+  },
   'team.member': teams.setMember,
   'token.create': tokens.create,
   'token.delete': tokens.remove,

@@ -1,8 +1,9 @@
-import type { Constraint, WorkloadSpec } from '../../contract/index.ts'
+import type { Constraint } from '../../contract/index.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { PathStatus } from './rows/cluster.ts'
-import type { NodeRow } from './state.ts'
+import type { NodeRow, WorkloadRow } from './state.ts'
+import { hostUserOf } from './user-ids.ts'
 
 /**
  * Returns the key under which nodes report a host path. A path is checked with the permissions of `user`, or as root if
@@ -20,8 +21,8 @@ export function parsePathKey(key: string): { user: string; path: string } {
 }
 
 /** Returns the keys of the host paths that a workload mounts. */
-export const pathKeysOf = ({ spec, owner }: { spec: WorkloadSpec; owner: string }): string[] =>
-  (spec.mounts ?? []).map(({ path }) => pathKey(path, spec.user === 'root' ? '' : owner))
+export const pathKeysOf = (row: Pick<WorkloadRow, 'spec' | 'owner' | 'runs_as'>): string[] =>
+  (row.spec.mounts ?? []).map(({ path }) => pathKey(path, row.spec.user === 'root' ? '' : hostUserOf(row)))
 
 /** Returns the constraint that a node has the host path. Users cannot write it themselves. */
 export const pathConstraint = (key: string): Constraint => ({

@@ -5,9 +5,15 @@ import type { ImageRow, State } from './state.ts'
 
 type Content = Pick<ImageRow, 'digest' | 'media_type' | 'manifests'>
 
+/** Returns the actor who owns an image, or one of its names. Unlike the importer, it changes with a handover. */
+export function imageOwnerOf({ named_by, imported_by, handed_over }: ImageRow, name?: string): string {
+  const actor = (name && named_by?.[name]) || imported_by
+  return handed_over?.[actor] ? `user:${handed_over[actor].owner}` : actor
+}
+
 /** Each user who has a name for an image pays in full, because any of them keeps it from being deleted. */
-export const imagePayersOf = ({ names, named_by, imported_by }: ImageRow): string[] =>
-  names.length ? names.map((name) => named_by?.[name] ?? imported_by) : [imported_by]
+export const imagePayersOf = (row: ImageRow): string[] =>
+  row.names.length ? row.names.map((name) => imageOwnerOf(row, name)) : [imageOwnerOf(row)]
 
 /** The sizes of the blobs that each actor pays for, by digest. */
 const blobsByActor = memoize((images: State['images']) => {

@@ -11,6 +11,8 @@ export interface StoredVersion extends Readonly<
   readonly tree: StoredTree
   /** Covers the names and content of the files, but not their times or how they are stored. */
   readonly digest: string
+  /** Set if its repository on the hub is known to be public. Version 0.3 did not record this. */
+  readonly is_ungated?: true
 }
 
 export interface ModelStatus {
@@ -72,7 +74,10 @@ export function readableVersion(state: State, user: string, ref: string): Stored
 }
 
 /** Returns a version as the API shows it. */
-export function versionView(row: ModelRow, { tree, digest: _, ...fields }: StoredVersion): ModelVersion {
+export function versionView(
+  row: ModelRow,
+  { tree, digest: _, is_ungated: _ungated, ...fields }: StoredVersion,
+): ModelVersion {
   const aliases = aliasesOf(row, fields.version).sort()
   return {
     model: row.id,
@@ -97,5 +102,6 @@ export function checkModels(state: State, { models = [] }: WorkloadSpec, owner: 
 export interface VersionContent {
   readonly tree: Pick<StoredTree, 'sha256' | 'holders' | 'stored'>
   readonly source: ModelSource
+  readonly is_ungated?: boolean
   readonly outputs?: { readonly task: string; readonly sha256: string }
 }

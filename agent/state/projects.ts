@@ -1,6 +1,8 @@
 import type { SpecOf } from '../../contract/kinds/index.ts'
 import { resourceOf, resourceRefs, trashRefs } from './references.ts'
 import type { ResourceRow, State, TrashRow } from './state.ts'
+import { resourceName } from '../../contract/kinds/define.ts'
+import { isNamedBy, resolveId } from './ownership.ts'
 
 /** `aliases` are the numbers that isolated nodes gave the project, because they did not know it. */
 export type ProjectRow = ResourceRow<SpecOf<'project'>> & {
@@ -26,10 +28,17 @@ export const retainedProject = (state: State, number: number): ProjectRow | unde
 /** Returns `wanted`, with a number if the user has a project of that name. */
 export function unusedProjectName(state: State, owner: string, wanted: string): string {
   let name = wanted
-  for (let number = 2; resourceOf(state, 'project', `${owner}/${name}`); number++)
+  for (
+    let number = 2;
+    resourceOf(state, 'project', resolveId(state, 'project', `${owner}/${name}`, owner));
+    number++
+  )
     name = `${wanted.slice(0, 58)}-${number}`
   return name
 }
 
 /** Returns the name by which its owner's MLflow clients know a project. */
-export const titleOf = ({ id, owner, spec }: ProjectRow): string => spec.title ?? id.slice(owner.length + 1)
+export const titleOf = ({ id, spec }: ProjectRow): string => spec.title ?? resourceName(id)
+
+export const ownProject = (state: State, owner: string, title: string): ProjectRow | undefined =>
+  allProjects(state).find((row) => isNamedBy(row, owner) && titleOf(row) === title)

@@ -1,5 +1,5 @@
 import { isFinal, type AccessTarget } from '../../contract/index.ts'
-import { resourceId } from '../../contract/kinds/define.ts'
+import { resourceId, resourceName } from '../../contract/kinds/define.ts'
 import type { KindName, SpecOf } from '../../contract/kinds/index.ts'
 import { splitModelRef } from '../../contract/kinds/model.ts'
 import { volumeUses } from '../../contract/kinds/volume.ts'
@@ -54,6 +54,10 @@ export function refsOfSpec(spec: WorkloadRow['spec'], owner: string): string[] {
 export const resourceRefs = new TableIndex<ResourceRow>((row) => [
   `kind:${row.kind}`,
   `owner:${row.owner}`,
+  // The aliases of a resource end when it is renamed.
+  ...(row.aliases ?? [])
+    .filter((id) => resourceName(id) === resourceName(row.id))
+    .map((id) => `alias:${row.kind}:${id}`),
   ...(row.kind === 'project' ? projectKeys(row) : []),
   ...[row, ...row.past].flatMap(({ refs }) => refs),
 ])

@@ -25,6 +25,7 @@ import type {
 } from './state.ts'
 import type { Transaction } from './transaction.ts'
 import { liveVolumes, treesOfVolume, volumeOf } from './volumes.ts'
+import { imageOwnerOf } from './image-storage.ts'
 
 /** Data that is replicated as a whole. Several items can share blobs, or have the same digest. */
 export type StoredItem = {
@@ -212,7 +213,7 @@ export const replicatedContent: { readonly [S in Source]: S extends KindName ? R
           source: 'image',
           form: 'image',
           id: row.digest,
-          owner: row.imported_by.replace(/^user:/, ''),
+          owner: imageOwnerOf(row).replace(/^user:/, ''),
           team: null,
           sha256: hexOf(row.digest),
           bytes: blobsOf(row).reduce((sum, { bytes }) => sum + bytes, 0),

@@ -4,8 +4,9 @@ import { type DataLocation, locationOf, urlPrefix } from '../../contract/data/ur
 import type { SpecOf } from '../../contract/kinds/index.ts'
 import { resourceOf, resourceRefs, resourceTarget } from './references.ts'
 import { policyOf } from './rules/policy.ts'
-import type { ResourceRow, State, WorkloadRow } from './state.ts'
+import type { Ownership, ResourceRow, State, WorkloadRow } from './state.ts'
 import { teamsOf, userActorOf } from './user-ids.ts'
+import { ownershipsOf } from './ownership.ts'
 
 export type StorageRow = ResourceRow<SpecOf<'storage'>>
 export type SecretRow = ResourceRow<SpecOf<'secret'>>
@@ -31,7 +32,7 @@ function implicit<K extends 'secret' | 'storage'>(
   kind: K,
 ): ResourceRow<SpecOf<K>>[] {
   const [actor, teams] = [userActorOf(state, user), teamsOf(state, user)]
-  const order = ({ owner, team }: ResourceRow) =>
+  const order = ({ owner, team }: Ownership) =>
     [owner === user && !team, teams.includes(team ?? ''), state.users.get(owner)?.role === 'admin'].indexOf(
       true,
     )
@@ -40,7 +41,7 @@ function implicit<K extends 'secret' | 'storage'>(
     .filter(
       (row) =>
         actor &&
-        order(row) >= 0 &&
+        ownershipsOf(row).every((one) => order(one) >= 0) &&
         permits(asMember(actor), kind === 'secret' ? 'secret:use' : 'storage:read', resourceTarget(row)),
     )
     .sort((a, b) => order(a) - order(b) || (a.id < b.id ? -1 : 1)) as ResourceRow<SpecOf<K>>[]
@@ -131,7 +132,8 @@ export function storagesFor(
   const [storages, secretsFor] = [implicit(state, user, 'storage'), secretFinder(state, user)]
   const logins = new Map(storages.map((row) => [row, secretsFor(row.spec.url).find(isForStorage)]))
   const isTrusted = (row: StorageRow) =>
-    row.owner === user || state.users.get(row.owner)?.role === 'admin' || logins.get(row)?.owner === user
+    ownershipsOf(row).every(({ owner }) => owner === user || state.users.get(owner)?.role === 'admin') ||
+    logins.get(row)?.owner === user
   const preferring = (rows: StorageRow[], test: (row: StorageRow) => unknown) =>
     rows.some(test) ? rows.filter(test) : rows
   function best(rows: StorageRow[]) {

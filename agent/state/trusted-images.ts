@@ -5,6 +5,7 @@ import { imageToRun } from './images.ts'
 import { environmentSettingsOf } from './kernels.ts'
 import { resourceRefs } from './references.ts'
 import type { State } from './state.ts'
+import { isOwnedByAdmins } from './ownership.ts'
 
 export const defaultImages = ({ nodes }: State): string[] =>
   [...nodes.values()].flatMap(({ inventory }) => inventory?.default_image ?? []).sort()
@@ -26,7 +27,7 @@ export function isTrustedBase(state: State, { image = '', image_digest }: RoleSp
   if (imported) return isAdmin(imported.imported_by.replace(/^user:/, ''))
   const chosen = resourceRefs
     .find(state.resources, 'kind:environment')
-    .filter((row) => isAdmin(row.owner) && !memberAuthors(state, row, ['docker-image']).length)
+    .filter((row) => isOwnedByAdmins(state, row) && !memberAuthors(state, row, ['docker-image']).length)
     .map(({ spec }) => (spec as SpecOf<'environment'>)['docker-image'])
   if ([...chosen, ...defaultImages(state)].map(normalImage).includes(normalImage(image))) return true
   // A digest selects any image of the engine, whatever name precedes it.

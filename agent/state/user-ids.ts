@@ -1,5 +1,5 @@
 import type { UserActor } from '../../contract/index.ts'
-import type { State } from './state.ts'
+import type { State, WorkloadRow } from './state.ts'
 
 const unknownUid = 1_000_000_000
 
@@ -14,6 +14,10 @@ export function uidOf({ users, formerNames }: Pick<State, 'users' | 'formerNames
   for (const byte of Buffer.from(name)) hash = Math.imul(hash ^ byte, 0x01000193) >>> 0
   return unknownUid + (hash % unknownUid)
 }
+
+/** Returns the user whose UID, groups and network a workload's tasks get. */
+export const hostUserOf = ({ owner, runs_as }: Pick<WorkloadRow, 'owner' | 'runs_as'>): string =>
+  runs_as?.name ?? owner
 
 /** Returns whether a name is that of a user, or of a deleted user, who may still own work. */
 export const isOrWasUser = ({ users, formerNames }: State, name: string): boolean =>

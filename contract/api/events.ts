@@ -125,6 +125,7 @@ export const eventCodes = {
   'user.password_changed': { subject: 'user', meaning: 'A user changed their password. Their other logins were revoked.' },
   'user.password_reset': { subject: 'user', meaning: 'An admin gave a user a one-time password. The logins of that user were revoked.' },
   'user.deleted': { subject: 'user', meaning: 'A user was deleted, with their tokens and memberships. Their experiments remain.' },
+  'user.received_work': { subject: 'user', meaning: 'An admin handed over work to the user.' },
   'team.created': { subject: 'team', meaning: 'A team was created.' },
   'team.changed': { subject: 'team', meaning: 'The description or the groups of a team were changed.' },
   'team.member_set': { subject: 'team', meaning: 'A user was added to the team, or their role in it was changed.' },

@@ -340,6 +340,7 @@ export const ExperimentSummary = z
     id: z.string(),
     name: Name,
     owner: z.string(),
+    handed_over_from: z.string().optional().describe('The user who submitted it, if it was handed over.'),
     tags: z
       .record(z.string(), z.string())
       .describe('Tags that were set after submission. See also spec.tags.'),

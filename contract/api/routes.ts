@@ -58,6 +58,7 @@ import { notificationRoutes } from './routes/notifications.ts'
 import { doctorRoutes } from './routes/doctor.ts'
 import { Replication } from '../cluster/data.ts'
 import { deletionRoutes } from './routes/deletion.ts'
+import { handoverRoutes } from './routes/handover.ts'
 
 export const routes = {
   'version.get': { method: 'GET', path: '/version', summary: 'Get the agent version and the CA fingerprint', access: 'public', status: 200, reply: Version, problems: [] },
@@ -173,6 +174,7 @@ export const routes = {
   ...dataRoutes,
   ...endpointRoutes,
   ...deletionRoutes,
+  ...handoverRoutes,
   ...upgradeRoutes,
 } as const satisfies Record<string, Route> // prettier-ignore
 

@@ -97,13 +97,13 @@ export class HubRepository {
   }
 
   /** Resolves a branch or tag to its commit, and lists the files of that commit. */
-  async list(revision: string): Promise<{ commit: string; files: HubFile[] }> {
+  async list(revision: string): Promise<{ commit: string; files: HubFile[]; private: boolean }> {
     const api = `api/${this.#type}s/${this.#name}`
     const info = await this.#request(
       `${api}/revision/${encodeURIComponent(revision)}`,
       `Revision ${revision}`,
     )
-    const commit = (await this.#parse(info, z.object({ sha: GitId }))).sha
+    const { sha: commit, ...access } = await this.#parse(info, Info.omit({ id: true, pipeline_tag: true }))
     const files: HubFile[] = []
     for (let page = 0, query: string | undefined = 'recursive=true'; query; page++) {
       if (page === mostPages) throw failed(`${this.#name} has too many files.`, offlineHint)
@@ -113,7 +113,7 @@ export class HubRepository {
       // Only the query is used, so that the token stays with this hub.
       query = /\?([^>?]*)>; *rel="next"/.exec(response.headers.get('link') ?? '')?.[1]
     }
-    return { commit, files }
+    return { commit, files, private: Boolean(access.private || access.gated) }
   }
 
   /** Throws unless the hub lets this user download the file. Everyone can list the files of a gated model. */

@@ -17,8 +17,11 @@ export const versionedRefPattern = new RegExp(`^(${name}/)?${name}(@[1-9]\\d{0,8
 /** Returns the ID, `OWNER/NAME`, that a reference means to a user. A bare name means the user's own resource. */
 export const resourceId = (user: string, ref: string): string => (ref.includes('/') ? ref : `${user}/${ref}`)
 
+/** Returns the NAME of `OWNER/NAME`. */
+export const resourceName = (id: string): string => id.slice(id.indexOf('/') + 1)
+
 const metadata = {
-  id: z.string().describe('OWNER/NAME.'),
+  id: z.string().describe('OWNER/NAME. After a handover, it can still name the first owner.'),
   name: Name,
   owner: Name,
   team: Name.nullable(),

@@ -22,6 +22,7 @@ import { transfers } from './transfers.ts'
 import { unsaved } from './unsaved.ts'
 import { volumes } from './volumes.ts'
 import { warnings } from './warnings.ts'
+import { handover } from './handover.ts'
 
 /** Creates and renders what a cluster says: events, reasons and warnings. One catalog lets them nest. */
 export const { message, render } = catalog({
@@ -41,6 +42,7 @@ export const { message, render } = catalog({
   ...hostAccounts,
   ...network,
   ...gangs,
+  ...handover,
   ...flows,
   ...remote,
   ...servers,

@@ -168,6 +168,7 @@
   {#if dialog === 'share'}
     <SharingDialog
       name={resource.id}
+      handover={{ kind, ref: resource.id }}
       sharing={resource.sharing}
       team={resource.team}
       levels={definition.shareLevels}

@@ -61,6 +61,7 @@ export const kindLabels: Readonly<Record<string, string>> = texts({
   environment: ['Environment', '环境'],
   experiment: ['Experiment', '实验'],
   image: ['Image', '镜像'],
+  mirror: ['Mirror import', '离线镜像源导入'],
   model: ['Model', '模型'],
   model_version: ['Model version', '模型版本'],
   notebook: ['Notebook', '笔记本'],

@@ -106,8 +106,8 @@ export const t = texts({
   newTeam: ['New team', '新建团队'],
   teamNamed: [(team: string) => `Team ${team}`, (team) => `团队 ${team}`],
   deleteTeamEffect: [
-    'Members lose access to everything shared with this team. A team with unfinished experiments cannot be deleted.',
-    '成员将无法再访问共享给该团队的内容。仍有未结束实验的团队无法删除。',
+    'Members lose access to everything shared with this team. Its work goes back to the members who created it.',
+    '成员将无法再访问共享给该团队的内容。团队的工作将归还给创建它们的成员。',
   ],
   roleOf: [(user: string) => `Role of ${user}`, (user) => `${user} 的角色`],
   removeMember: ['Remove', '移除'],

@@ -35,7 +35,9 @@
     create?: string
     form?: Snippet<[close: () => void, row: T | undefined]>
     editable?: true | ((row: T) => boolean)
-    deletion?: { effect: string; run: (row: T) => Promise<unknown>; allowed?: (row: T) => boolean }
+    deletion?: { allowed?: (row: T) => boolean } & (
+      { effect: string; run: (row: T) => Promise<unknown> } | { dialog: Snippet<[row: T, close: () => void]> }
+    )
     /** The buttons of a row that come before Edit and Delete. */
     actions?: Snippet<[row: T]>
   }
@@ -47,6 +49,7 @@
   const columns = $derived(readonly ? props.columns : [...props.columns, last])
   const mayCreate = $derived(create && !readonly)
   let isOpen = $state(false)
+  let deleting = $state.raw<T>()
   let edited = $state.raw<T>()
   if (untrack(() => form)) onUrlAction({ new: open })
 
@@ -61,10 +64,11 @@
   }
   function close() {
     isOpen = false
+    deleting = undefined
     void reading.refresh()
   }
-  async function remove(row: T) {
-    await notices.outcome(() => deletion!.run(row), t.deleted(rowName(row)), t.notDeleted(rowName(row)))
+  async function remove(row: T, run: (row: T) => Promise<unknown>) {
+    await notices.outcome(() => run(row), t.deleted(rowName(row)), t.notDeleted(rowName(row)))
     await reading.refresh()
   }
 </script>
@@ -77,13 +81,19 @@
       <Button small label={t.editOne(rowName(row))} onclick={() => open(row)}>{words.edit}</Button>
     {/if}
     {#if deletion && (deletion.allowed?.(row) ?? true)}
-      <ConfirmButton
-        verb={words.delete}
-        label="{words.delete} {rowName(row)}"
-        title={t.deleteOne(rowName(row))}
-        effect={deletion.effect}
-        act={() => remove(row)}
-      />
+      {#if 'dialog' in deletion}
+        <Button small kind="danger" label="{words.delete} {rowName(row)}" onclick={() => (deleting = row)}
+          >{words.delete}</Button
+        >
+      {:else}
+        <ConfirmButton
+          verb={words.delete}
+          label="{words.delete} {rowName(row)}"
+          title={t.deleteOne(rowName(row))}
+          effect={deletion.effect}
+          act={() => remove(row, deletion.run)}
+        />
+      {/if}
     {/if}
   </span>
 {/snippet}
@@ -102,4 +112,5 @@
     </EmptyState>
   {:else}<Loading problem={reading.problem} />{/if}
 </Card>
+{#if deleting && deletion && 'dialog' in deletion}{@render deletion.dialog(deleting, close)}{/if}
 {#if isOpen}{@render form?.(close, edited)}{/if}

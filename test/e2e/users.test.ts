@@ -95,7 +95,7 @@ describe('users and their resources in the console', needs.chromium, () => {
     expect(await page.getByRole('button', { name: 'Delete admin' }).count()).toBe(0)
   })
 
-  it('creates a team, adds and removes a member with a role, and deletes the team', async () => {
+  it('creates a team, adds and removes a member with a role, hands over its work and deletes it', async () => {
     await lab.client().call('users.create', { body: { name: 'mia' } })
     const page = await at('/users?tab=teams', lab.token)
     await page.getByText('No teams').waitFor()
@@ -114,7 +114,15 @@ describe('users and their resources in the console', needs.chromium, () => {
     await press(page, 'Remove mia')
     await page.getByLabel('Role of mia').waitFor({ state: 'detached' })
     await press(page, 'Close')
+    const params = { dataset: 'admin/cells' }
+    await lab.client().call('datasets.put', { params, body: { url: 'https://data.example/a', team: 'bio' } })
     await press(page, 'Delete bio')
+    await press(page, 'Hand over work')
+    await page.getByLabel('Receiver').selectOption('user:mia')
+    await page.getByText('Leaves team').waitFor()
+    await press(page, 'Hand over')
+    await page.getByRole('button', { name: 'Hand over work' }).waitFor({ state: 'detached' })
+    expect(await lab.client().call('datasets.get', { params })).toMatchObject({ owner: 'mia', team: null })
     await press(page, 'Delete')
     await page.getByText('No teams').waitFor()
   })

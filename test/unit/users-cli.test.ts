@@ -53,7 +53,7 @@ describe('user, team and token commands', () => {
     expect((await admin('user', 'reset-password', 'ana')).stdout).toContain('One-time password')
     expect(await admin('user', 'delete', 'ana')).toMatchObject({ code: 2 })
     expect(await admin('user', 'delete', 'ana', '--yes')).toMatchObject({
-      ...succeeded,
+      code: 0,
       stdout: 'Deleted user ana.\n',
     })
     expect(await admin('user', 'get', 'ana')).toMatchObject({ code: 3 })
@@ -68,7 +68,7 @@ describe('user, team and token commands', () => {
     )
     expect((await as('otto')('team', 'list')).stdout).toMatch(/bio +1 +otto +biologists/)
     expect(await as('otto')('team', 'remove', 'bio', 'otto')).toMatchObject(succeeded)
-    expect(await admin('team', 'delete', 'bio', '--yes')).toMatchObject(succeeded)
+    expect(await admin('team', 'delete', 'bio', '--yes')).toMatchObject({ code: 0 })
     expect(await admin('team', 'get', 'bio')).toMatchObject({ code: 3 })
   })
 
@@ -136,5 +136,5 @@ it.each([
   for (const name of ['vision', 'speech'])
     expect(await admin(kind, ...create, name)).toMatchObject({ code: 0 })
   expect(await admin(kind, 'delete', 'vision', part, '--yes')).toMatchObject({ code: 3, stdout: '' })
-  expect(await admin(kind, 'delete', 'vision', 'speech', '--yes')).toMatchObject(succeeded)
+  expect(await admin(kind, 'delete', 'vision', 'speech', '--yes')).toMatchObject({ code: 0 })
 })

@@ -23,6 +23,7 @@ import { type Consistency, awaitConsistency } from '../context.ts'
 import { userOf } from './actors.ts'
 import { serversOf } from '../../state/servers.ts'
 import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
+import { resolveId } from '../../state/ownership.ts'
 
 /** Throws unless the actor may perform the action. Every service method starts with this check. */
 export function authorize(actor: Actor, action: Action, target: AccessTarget = {}): void {
@@ -134,7 +135,7 @@ export interface ObjectRef {
 export function targetOf(state: State, { kind, id }: ObjectRef, actor: Actor): AccessTarget | undefined {
   if (kind === 'team') return state.teams.has(id) ? { team: id } : undefined
   if (isKindName(kind)) {
-    const resource = resourceOf(state, kind, resourceId(userOf(actor), id))
+    const resource = resourceOf(state, kind, resolveId(state, kind, resourceId(userOf(actor), id)))
     return resource && resourceTarget(resource)
   }
   const row = state.workloads.get(id)
@@ -200,6 +201,14 @@ export async function findExperiment(
     throw new ProblemError('conflict', `${row.id} is a replica of endpoint ${row.replica.endpoint}.`, {
       hint: 'Change the endpoint instead. See `submarine endpoint --help`.',
     })
+  if (row.runs_as && action === 'experiment:exec')
+    throw new ProblemError(
+      'conflict',
+      `Cannot enter ${row.id}: it runs as its former owner, ${row.runs_as.name}.`,
+      {
+        hint: 'Deploy the endpoint again first.',
+      },
+    )
   if (row.build && ['experiment:exec', 'experiment:share'].includes(action))
     throw new ProblemError('conflict', `${row.id} is a build, which cannot be entered or shared.`)
   return { row, state }
@@ -216,14 +225,17 @@ function experimentNotFound({ trash }: State, actor: Actor, ref: string): Proble
 
 /** Whether a name, and not an ID, has led to another user's experiment. That is good enough only for looking at it. */
 export const isOthersName = (actor: Actor, ref: string, row: WorkloadRow): boolean =>
-  actor.kind === 'user' && row.id !== ref && row.owner !== actor.name
+  actor.kind === 'user' && row.id !== ref && !isSubmittedBy(actor, row)
+
+const isSubmittedBy = (actor: Actor, { owner, handed_over_from = owner }: WorkloadRow): boolean =>
+  actor.kind === 'user' && owner === actor.name && handed_over_from === owner
 
 /**
  * Returns the workloads that a name can mean, newest first, preferring the actor's own. Reads get the newest. Exec and stop
  * get the active ones, or else the newest. Other actions get all matches, because they must not guess.
  */
 function ofOneName(actor: Actor, action: Action, rows: readonly WorkloadRow[]): WorkloadRow[] {
-  const own = rows.filter(({ owner }) => actor.kind === 'user' && owner === actor.name)
+  const own = rows.filter((row) => isSubmittedBy(actor, row))
   const found = [...(own.length ? own : rows)].sort((a, b) => (a.created_at < b.created_at ? 1 : -1))
   if (action.endsWith(':read')) return found.slice(0, 1)
   if (!['experiment:exec', 'experiment:stop'].includes(action)) return found

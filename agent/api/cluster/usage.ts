@@ -17,6 +17,7 @@ import { workloadOf } from '../../state/workloads.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'
 import { type ServiceDeps, awaitConsistency } from '../context.ts'
 import { findResource } from '../resources.ts'
+import { endpointOf } from '../../state/endpoints.ts'
 
 type Query = z.output<typeof UsageQuery>
 
@@ -25,7 +26,7 @@ export function createUsage({ cluster, traffic, now = Date.now }: ServiceDeps) {
     authorize(actor, 'usage:read')
     await traffic.flushAll()
     await awaitConsistency(cluster, 'strong')
-    return usageReport(cluster.state(), query, now(), (entry) => maySee(actor, entry))
+    return usageReport(cluster.state(), query, now(), (entry) => maySee(actor, cluster.state(), entry))
   }
   return {
     report,
@@ -46,10 +47,12 @@ export function createUsage({ cluster, traffic, now = Date.now }: ServiceDeps) {
 type Entry = Omit<LedgerRow, 'resource_version'> & Partial<Calls>
 
 /** Users see their own usage, that of the teams that they administer, and the requests to their endpoints. */
-const maySee = (actor: Actor, { owner, team, endpoint = '' }: Entry): boolean =>
+const maySee = (actor: Actor, state: State, { owner, team, endpoint = '' }: Entry): boolean =>
   permits(actor, 'quota:admin') ||
   (actor.kind === 'user' &&
-    (actor.name === owner || endpoint.startsWith(`${actor.name}/`) || permits(actor, 'team:edit', { team })))
+    (actor.name === owner ||
+      actor.name === (endpointOf(state, endpoint)?.owner ?? endpoint.split('/')[0]) ||
+      permits(actor, 'team:edit', { team })))
 
 export function usageReport(
   state: State,

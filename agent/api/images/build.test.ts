@@ -184,7 +184,12 @@ test("serves a model with its run's apt packages, unless the endpoint has anothe
   const { tree } = await contentOf(world.deps(), admin, { upload: world.uploadTree({ 'model.onnx': 'x' }) })
   const source = { kind: 'run', run: null, name: 'x', logged_model: null, path: null, experiment } as const
   await addVersion(world.deps(), admin, 'm', { tree, source })
-  const request = { name: 'm', owner: 'admin', team: null, model: resolveModel(world.log.state, 'admin/m') }
+  const request = {
+    id: 'admin/m',
+    owner: 'admin',
+    team: null,
+    model: resolveModel(world.log.state, 'admin/m'),
+  }
   const recipeFor = async (image: string, cluster = 'local') => {
     const { spec } = await templateOf(world.deps(), admin, {
       ...request,

@@ -2,14 +2,17 @@ import { type Actor, actorName, limits, normalImage, permits, ProblemError } fro
 import type { ImageRow, State } from '../../state/state.ts'
 import type { Contained } from './archive-reader.ts'
 import { checkPrefix, controlsPrefix } from './prefixes.ts'
+import { imageOwnerOf } from '../../state/image-storage.ts'
 
-export const ownerOf = ({ imported_by }: ImageRow): string => imported_by.replace(/^user:/, '')
+export const ownerOf = (row: ImageRow): string => imageOwnerOf(row).replace(/^user:/, '')
 
 /** Whether the actor may remove this name from the image, or give it to another image. */
-export const controlsName = (state: State, actor: Actor, row: ImageRow, name: string): boolean =>
-  controlsPrefix(state, actor, name, {
-    asImporter: (row.named_by?.[name] ?? row.imported_by) === actorName(actor),
-  })
+export function controlsName(state: State, actor: Actor, row: ImageRow, name: string): boolean {
+  const namer = row.named_by?.[name] ?? row.imported_by
+  const receiver = row.handed_over?.[namer]
+  if (receiver) return permits(actor, 'image:delete', receiver)
+  return controlsPrefix(state, actor, name, { asImporter: namer === actorName(actor) })
+}
 
 /** Whether the actor may change the image itself, and not only add a name to it. */
 export const ownsImage = (actor: Actor, row: ImageRow): boolean =>

@@ -41,7 +41,7 @@ export function callerOf(state: State, actor: Actor, action: Action): Caller {
 function taskCaller(state: State, actor: Extract<Actor, { kind: 'task' }>): Caller | undefined {
   const [task, workload] = [state.tasks.get(actor.task), state.workloads.get(actor.workload)]
   const owner = workload && userActorOf(state, workload.owner)
-  if (!task || !owner || workload.build) return undefined
+  if (!task || !owner || workload.build || workload.runs_as) return undefined
   const { spec, session, replica } = workload
   return {
     // An admin's job runs third-party code like any other, so it gets no access to other users' data.

@@ -1,5 +1,5 @@
 import { hash, randomInt } from 'node:crypto'
-import { failedWith, Name, ProblemError } from '../../../contract/index.ts'
+import { failedWith, Name, ProblemError, permits } from '../../../contract/index.ts'
 import { resourcesPerUser } from '../../../contract/kinds/define.ts'
 import type { InputOf } from '../../../contract/kinds/index.ts'
 import { defaultProject } from '../../../contract/kinds/project.ts'
@@ -7,16 +7,17 @@ import {
   allProjects,
   projectByNumber,
   type ProjectRow,
-  titleOf,
   unusedProjectName,
+  ownProject,
 } from '../../state/projects.ts'
-import { resourceOf } from '../../state/references.ts'
+import { resourceOf, resourceTarget } from '../../state/references.ts'
 import type { State, TrackingWrite } from '../../state/state.ts'
 import { authorize, mayKnowResource } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { ResourceService } from '../resources.ts'
 import { awaitNewest, type Caller, spooledSender } from './caller.ts'
 import { isOrWasUser } from '../../state/user-ids.ts'
+import { resolveId } from '../../state/ownership.ts'
 
 /** Converts any text to a resource name. A digest is added if more than spaces had to change. */
 export function slugOf(text: string): string {
@@ -26,17 +27,22 @@ export function slugOf(text: string): string {
   return [words, hash('sha256', text).slice(0, 8)].filter(Boolean).join('-')
 }
 
-const byId = (state: State, id: string) => resourceOf(state, 'project', id) as ProjectRow | undefined
+const byId = (state: State, id: string) =>
+  resourceOf(state, 'project', resolveId(state, 'project', id)) as ProjectRow | undefined
 
 /** Looks up one of the caller's projects by its title, or any that the user can see as OWNER/NAME. */
 export function projectTitled(state: State, { user }: Caller, title: string): ProjectRow | undefined {
-  const own = allProjects(state).find((row) => row.owner === user.name && titleOf(row) === title)
+  const own = ownProject(state, user.name, title)
   return [own, byId(state, title)].find((row) => row && mayKnowResource(user, row))
 }
 
 /** Like `projectTitled`, but a resource name comes first. */
 export function projectNamed(state: State, caller: Caller, ref: string): ProjectRow | undefined {
-  const row = byId(state, ref) ?? byId(state, `${caller.user.name}/${ref}`)
+  const own = byId(state, `${caller.user.name}/${ref}`)
+  // A user who has handed over a project, and can no longer log to it, gets a new one.
+  const isUsable =
+    own && (own.owner === caller.user.name || permits(caller.user, 'project:log', resourceTarget(own)))
+  const row = byId(state, ref) ?? (isUsable ? own : undefined)
   return row && mayKnowResource(caller.user, row) ? row : projectTitled(state, caller, ref)
 }
 

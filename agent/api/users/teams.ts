@@ -13,9 +13,11 @@ import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.t
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { checkPathParameter } from '../path-parameter.ts'
 import { present } from '../present.ts'
-import { deleteSubject } from './subjects.ts'
+import { planAccountDeletion } from './deletion.ts'
+import { applyPlan } from '../deletion/plan.ts'
 
-export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
+export function createTeams(deps: ServiceDeps) {
+  const { cluster } = deps
   const need = (name: string): TeamRow => {
     const row = cluster.state().teams.get(name)
     if (!row)
@@ -48,8 +50,7 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
       return teamView(need(name), actor)
     },
     async delete(actor: Actor, name: string): Promise<void> {
-      authorize(actor, 'team:admin', { team: name })
-      await deleteSubject(cluster, actor, 'team', name, now())
+      await applyPlan(await planAccountDeletion(deps, actor, 'team', name, {}))
     },
     async setMember(actor: Actor, team: string, user: string, { role }: MembershipInput): Promise<Team> {
       authorize(actor, 'team:edit', { team })

@@ -19,6 +19,7 @@ import type { ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { newTokenId } from './login.ts'
 import type { TokenUse } from '../access/token-use.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
 
 type Entry = readonly [sha256: string, row: TokenRow]
 const dayMs = 24 * 3600 * 1000
@@ -102,7 +103,7 @@ function findToken(
     ...resources.map(({ kind, id, owner }) => ({
       kind: kind as 'endpoint' | 'schedule',
       id,
-      name: id.slice(owner.length + 1),
+      name: resourceName(id),
       owner,
     })),
     ...tokens.map(([key, one]) => ({

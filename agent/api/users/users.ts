@@ -17,9 +17,11 @@ import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.t
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { present } from '../present.ts'
 import { hostAccountLookup } from './host-accounts.ts'
-import { deleteSubject } from './subjects.ts'
+import { planAccountDeletion } from './deletion.ts'
+import { applyPlan } from '../deletion/plan.ts'
 
-export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDeps) {
+export function createUsers(deps: ServiceDeps) {
+  const { cluster, hashPassword } = deps
   const need = (name: string): UserRow => {
     const row = cluster.state().users.get(name)
     if (!row)
@@ -69,8 +71,7 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
       return userView(cluster.state(), need(name), true)
     },
     async delete(actor: Actor, name: string): Promise<void> {
-      authorize(actor, 'user:admin')
-      await deleteSubject(cluster, actor, 'user', name, now())
+      await applyPlan(await planAccountDeletion(deps, actor, 'user', name, {}))
     },
     /** Resets the password and returns the new one-time password. */
     async resetPassword(actor: Actor, name: string): Promise<{ one_time_password: string }> {

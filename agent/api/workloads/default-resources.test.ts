@@ -97,7 +97,7 @@ test("endpoints, and sessions without a size, get their GPU's share of the node"
   expect([await cpusOf({ resources }), await cpusOf({ resources, size: 'M' })]).toEqual([7, 4])
   const source = { command: 'serve', environment: { image: 'a' }, port: 8000, resources }
   const { spec } = await templateOf(world.deps(), admin, {
-    name: 'e',
+    id: 'admin/e',
     owner,
     team: null,
     source,

@@ -32,6 +32,7 @@ import { notFound } from './errors.ts'
 import { ExperimentId, Key, list, searchFields, Tag, Title, toPairs, toRecord, View } from './fields.ts'
 import { type Context, parse, retrying, route } from './route.ts'
 import { search, searchRoute } from './search.ts'
+import { isNamedBy } from '../../state/ownership.ts'
 
 /** Looks up a project that the caller can see. ID 0 is the task's project, or else the caller's default project. */
 export function visibleProject({ deps, caller }: Context, id: number): ProjectRow | undefined {
@@ -67,7 +68,7 @@ export async function findProject(context: Context, id: number): Promise<Project
 
 const experimentView = (caller: Caller, row: ProjectRow) => ({
   experiment_id: String(row.status.number),
-  name: row.owner === caller.user.name ? titleOf(row) : row.id,
+  name: isNamedBy(row, caller.user.name) ? titleOf(row) : row.id,
   artifact_location: `mlflow-artifacts:/${row.status.number}`,
   lifecycle_stage: row.spec.archived ? 'deleted' : 'active',
   creation_time: Date.parse(row.created_at),

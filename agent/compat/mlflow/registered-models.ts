@@ -14,6 +14,8 @@ import { list, searchFields, Tag, Title, toPairs, toRecord } from './fields.ts'
 import { versionUri } from './locations.ts'
 import { type Context, parse, retrying, route } from './route.ts'
 import { promptTag, search, searchRoute } from './search.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
+import { isNamedBy, resolveId } from '../../state/ownership.ts'
 
 export const Stage = z
   .string()
@@ -26,13 +28,16 @@ function identify({ user }: Caller, name: string) {
   return { owner, id: `${owner}/${slugOf(title)}`, title: slugOf(title) === title ? undefined : title }
 }
 
-function nameOf(caller: Caller, { id, owner, spec: { title } }: ModelRow): string {
-  if (owner !== caller.user.name) return id.replace('/', '~')
-  return title && identify(caller, title).id === id ? title : id.slice(owner.length + 1)
+function nameOf(caller: Caller, row: ModelRow): string {
+  const { id, owner, spec } = row
+  if (!isNamedBy(row, caller.user.name)) return id.replace('/', '~')
+  const name = resourceName(id)
+  return spec.title && identify(caller, spec.title).id === `${owner}/${name}` ? spec.title : name
 }
 
 function readableModel({ deps, caller }: Context, name: string): ModelRow | undefined {
-  const row = modelOf(deps.cluster.state(), identify(caller, name).id)
+  const state = deps.cluster.state()
+  const row = modelOf(state, resolveId(state, 'model', identify(caller, name).id, caller.user.name))
   return row && callerMay(caller, 'model:read', row) ? row : undefined
 }
 

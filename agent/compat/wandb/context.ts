@@ -15,11 +15,13 @@ import {
 } from '../../api/tracking/projects.ts'
 import type { RunQueries } from '../../api/tracking/queries.ts'
 import type { RunService } from '../../api/tracking/runs.ts'
-import { allProjects, projectByNumber, type ProjectRow, titleOf } from '../../state/projects.ts'
+import { allProjects, projectByNumber, type ProjectRow, titleOf, ownProject } from '../../state/projects.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Manifests } from './manifests.ts'
 import { isOrWasUser } from '../../state/user-ids.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
+import { ownershipsOf } from '../../state/ownership.ts'
 
 /** The services that wandb's requests are translated to. */
 export interface WandbServices {
@@ -86,14 +88,23 @@ export function findProject({ deps, caller }: Context, place: Place): ProjectRow
   if (isTeamOf(caller, entity))
     return allProjects(state)
       .filter(
-        ({ id, owner, team }) =>
-          team === entity && teamTitles(place).some((title) => id === `${owner}/${slugOf(title)}`),
+        ({ id, team }) =>
+          team === entity && teamTitles(place).some((title) => resourceName(id) === slugOf(title)),
       )
-      .sort((a, b) => a.status.number - b.status.number)[0]
+      .sort(
+        (a, b) =>
+          Number(isNewTo(entity, a)) - Number(isNewTo(entity, b)) || a.status.number - b.status.number,
+      )[0]
   const isOtherUser = entity !== caller.user.name && isOrWasUser(state, entity)
   if (!isOtherUser) return projectNamed(state, caller, project)
-  return allProjects(state).find((row) => row.owner === entity && titleOf(row) === project)
+  return (
+    ownProject(state, entity, project) ??
+    allProjects(state).find((row) => row.id.startsWith(`${entity}/`) && titleOf(row) === project)
+  )
 }
+
+/** A project that was handed over to a team must not take the runs of the team's own. */
+const isNewTo = (team: string, row: ProjectRow) => ownershipsOf(row).some((one) => one.team !== team)
 
 /** Returns the project for a new run, and creates it if needed. */
 export async function projectFor(context: Context, place: Place): Promise<ProjectRow> {

@@ -21,10 +21,18 @@ export async function followAlias(deps: ServiceDeps, id: string): Promise<void> 
   const resolve = async () => {
     const found = findModel(actor, state, owner, `${moved.id}@${moved.version}`)
     const model = await inspectModel(deps, actor, owner, source, found)
-    const template =
-      fingerprintOf(model) === target.template.fingerprint
-        ? target.template
-        : await templateOf(deps, actor, { name: id.slice(owner.length + 1), owner, team, source, model })
+    const isSame = fingerprintOf(model) === target.template.fingerprint
+    if (!isSame && target.template.runs_as)
+      throw new ProblemError(
+        'conflict',
+        'This version needs other settings, and the endpoint was handed over.',
+        {
+          hint: `Ask ${owner} to deploy it.`,
+        },
+      )
+    const template = isSame
+      ? target.template
+      : await templateOf(deps, actor, { id, owner, team, source, model })
     return { template, file: model.file }
   }
   const outcome = await resolve().catch((error: unknown) => {

@@ -9,6 +9,7 @@ import { inspectGguf } from '../model/inspect/gguf.ts'
 import { profileOf } from '../model/inspect/hugging-face.ts'
 import { type ServedModel, mayBeDirectory, usesRuntime, withProfile } from './served-model.ts'
 import { planOf } from './template.ts'
+import { userOf } from '../../api/access/actors.ts'
 
 /**
  * Reads a model's small files on the hub, and throws the ProblemError that its deployment would throw after the download.
@@ -22,7 +23,8 @@ export async function checkBeforeDownload(
 ): Promise<void> {
   if (!endpoint || !usesRuntime(endpoint)) return
   const { name: ref, ...source } = endpoint
-  const [owner = '', name = ''] = (await authorizePut(cluster, actor, 'endpoint', ref, null)).id.split('/')
+  const { id, before } = await authorizePut(cluster, actor, 'endpoint', ref, null)
+  const owner = before?.owner ?? userOf(actor)
   const entries = [...files.sizes].map(([path, bytes]) => ({ path, bytes }))
   // Only the end of a .pt file shows whether it is TorchScript.
   const { format, file } = await recognize(entries, () => Promise.resolve(true))
@@ -38,7 +40,7 @@ export async function checkBeforeDownload(
   if (directory && directory.adapter) return
   if (directory) model = withProfile({ ...model, format: 'transformers' }, profileOf(directory))
   try {
-    planOf(cluster.state(), actor, { name, owner, team: null, source, model })
+    planOf(cluster.state(), actor, { id, owner, team: null, source, model })
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     const { code, message, errors, hint } = error

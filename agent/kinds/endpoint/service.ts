@@ -18,6 +18,8 @@ import { checkDelegated, type Release } from './rules/revisions.ts'
 import { followAlias } from './follow.ts'
 import { inspectModel } from './served-model.ts'
 import { templateOf } from './template.ts'
+import { userOf } from '../../api/access/actors.ts'
+import { notAdopted } from '../../state/rules/resources.ts'
 
 /** A command that a user sends, without the endpoint's ID. */
 type Change<C = EndpointCommand> = C extends { type: `endpoint.${'edit' | 'rollback' | 'restart'}` }
@@ -43,7 +45,9 @@ export class EndpointService extends ResourceService<'endpoint'> {
   follow = (id: string): Promise<void> => followAlias(this.#deps, id)
 
   protected override async prepare(actor: Actor, { id, team, fields, before }: PutRequest<'endpoint'>) {
-    const [owner = '', name = ''] = id.split('/')
+    const owner = before?.owner ?? userOf(actor)
+    // The rule checks this too, but only after package builds have started in the owner's name.
+    if (before?.handed_over_from && userOf(actor) !== owner) throw notAdopted(before)
     const requested = Deployment.parse(fields)
     if (jsonBytes(requested) > deploymentBytes)
       throw new ProblemError(
@@ -67,7 +71,7 @@ export class EndpointService extends ResourceService<'endpoint'> {
       ...(model && { model: `${model.id}@${selectorOf(requested, model)}` }),
       ...(requested.base_model && model?.base && { base_model: model.base.ref }),
     }
-    const template = await templateOf(this.#deps, actor, { name, owner, team, source, model })
+    const template = await templateOf(this.#deps, actor, { id, owner, team, source, model })
     const data: Release = {
       template,
       model: model ? { id: model.id, version: model.version, file: model.file } : null,

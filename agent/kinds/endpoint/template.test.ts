@@ -49,7 +49,7 @@ afterAll(async () => {
 const model = (format: ModelFormat, gib = 1) =>
   ({ id: 'ana/m', version: 1, format, file: 'm.bin', bytes: gib * GiB }) as ResolvedModel
 const deploy = (source: Deployment, served?: ResolvedModel, actor: Actor = ana) =>
-  templateOf(world.deps(), actor, { name: 'chat', owner: 'ana', team: null, source, model: served })
+  templateOf(world.deps(), actor, { id: 'ana/chat', owner: 'ana', team: null, source, model: served })
 const roleOf = async (...args: Parameters<typeof deploy>) => (await deploy(...args)).spec.roles['server']
 const pointerOf = (pointer: string) => ({ code: 'invalid_spec', errors: [{ pointer }] })
 const environment = { image: 'own:1' }
@@ -218,7 +218,7 @@ describe('memory estimates', () => {
 
 describe('the spec of a replica', () => {
   function replicaOf(template: Template, file: string) {
-    const endpoint = { owner: 'ana', spec: defaultSettings } as EndpointRow
+    const endpoint = { id: 'ana/chat', spec: defaultSettings } as EndpointRow
     const spec = replicaSpec(endpoint, { template, model: { id: 'ana/m', version: 2, file } } as Revision)
     return { models: spec.models, ...spec.roles['server'] }
   }

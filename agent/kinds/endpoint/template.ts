@@ -36,9 +36,10 @@ import { trainingPackages } from './training-packages.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 import { withDefaultResources } from '../../api/workloads/default-resources.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
 
 export interface DeployRequest {
-  readonly name: string
+  readonly id: string
   /** The user whom the replicas run as. The actor may be another user with write access. */
   readonly owner: string
   readonly team: string | null
@@ -92,12 +93,12 @@ function gpusOf({ resources }: Deployment): number {
 /** Resolves a deployment to what its replicas run. Throws ProblemError `invalid_spec` or `never_fits`. */
 export async function templateOf(deps: ServiceDeps, actor: Actor, request: DeployRequest): Promise<Template> {
   const { cluster } = deps
-  const { name, owner, source, model } = request
+  const { id, owner, source, model } = request
   await cluster.barrier()
   const state = cluster.state()
   const { runtime, spec: requested, task, context } = planOf(state, actor, request)
   // A user who may edit the endpoint may keep its code.
-  const revisions = endpointOf(state, `${owner}/${name}`)?.status.revisions ?? []
+  const revisions = endpointOf(state, id)?.status.revisions ?? []
   if (!revisions.some(({ template }) => template.spec.code?.upload === requested.code?.upload))
     await checkCode(cluster, actor, requested)
   await checkTeam(deps, userActorOf(state, owner) ?? actor, requested)
@@ -158,8 +159,8 @@ const withServer = (spec: WorkloadSpec, fields: Partial<RoleSpec> | undefined): 
   fields ? { ...spec, roles: { server: { ...(spec.roles['server'] as RoleSpec), ...fields } } } : spec
 
 /** An update does not follow a change of the user's default. Both the actor and the owner need access. */
-function clusterOf(state: State, actor: Actor, { owner, name, source }: DeployRequest): string | undefined {
-  const endpoint = endpointOf(state, `${owner}/${name}`)
+function clusterOf(state: State, actor: Actor, { id, owner, source }: DeployRequest): string | undefined {
+  const endpoint = endpointOf(state, id)
   const current = endpoint?.status.revisions.find(({ revision }) => revision === mainRevision(endpoint))
   const cluster = chooseCluster(state, actor, source, current && (current.template.spec.cluster ?? 'local'))
   return cluster && chooseCluster(state, userActorOf(state, owner) ?? actor, { cluster })
@@ -168,7 +169,7 @@ function clusterOf(state: State, actor: Actor, { owner, name, source }: DeployRe
 /** Parses the deployment as an experiment without roles, so that errors point to the same fields. */
 function specOf(
   state: State,
-  { name, team, source, model }: DeployRequest,
+  { id, team, source, model }: DeployRequest,
   runtime: ServingRuntime,
   cluster: string | undefined,
 ): WorkloadSpec {
@@ -178,7 +179,8 @@ function specOf(
   const { code, secrets, mounts, resources, queue, priority, constraints } = source
   const parsed = parseSpec(
     present({
-      ...{ name, cluster, kernel, code, secrets, mounts, resources, queue, priority, constraints },
+      name: resourceName(id),
+      ...{ cluster, kernel, code, secrets, mounts, resources, queue, priority, constraints },
       team: team ?? undefined,
       call_endpoints: source.call_endpoints,
       // Only an image that is named may supply the command.

@@ -50,7 +50,7 @@ async function train(
 async function serve(source: Deployment = {}) {
   const model = resolveModel(world.log.state, 'admin/m')
   const { spec } = await templateOf(world.deps(), admin, {
-    name: 'm',
+    id: 'admin/m',
     owner: 'admin',
     team: null,
     source,

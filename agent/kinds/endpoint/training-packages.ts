@@ -56,7 +56,9 @@ function packagesOfExperiment(state: State, { owner, source, model }: Request): 
   const experiment =
     origin && 'experiment' in origin ? state.workloads.get(origin.experiment ?? '') : undefined
   const [role] =
-    experiment?.owner === owner && !experiment.trashed ? Object.values(experiment.spec.roles) : []
+    experiment?.owner === owner && !experiment.handed_over_from && !experiment.trashed
+      ? Object.values(experiment.spec.roles)
+      : []
   if (!role?.image) return undefined
   const kernels = (role.kernels ?? []).filter(({ inactive }) => !inactive)
   if (kernels.some(({ build }) => build !== undefined && !isBuilt(state, build))) return undefined

@@ -21,6 +21,7 @@ import { type Base, buildKey, buildSpec, type Layer } from './build-spec.ts'
 import { codeSearches } from './code-files.ts'
 import { withEarlierBuild } from './earlier-build.ts'
 import { runLayer } from './project.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
 
 interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow'> {
   readonly actor: Actor
@@ -122,7 +123,7 @@ const reservedNames = ['project', 'ipykernel']
 function layerOf(state: State, row: ResourceRow<SpecOf<'environment'>>, user: string): Layer {
   const { kernel = {}, packages, cuda } = row.spec
   const builder = builderOf(state, row)
-  const name = kernel.name ?? row.id.slice(row.owner.length + 1)
+  const name = kernel.name ?? resourceName(row.id)
   const scope = builder ? { owner: builder, environment: row.id } : { owner: user }
   const isReserved = reservedNames.includes(name) && countPackages(kernel) > 0
   return {

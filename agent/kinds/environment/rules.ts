@@ -16,7 +16,9 @@ import { resourceKey, resourceOf } from '../../state/references.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import { remove } from '../../state/rules/workload-deletion.ts'
 import { create } from '../../state/rules/workloads.ts'
-import { environmentTable, programs } from './state.ts'
+import { environmentTable, programs, isForAllUsers } from './state.ts'
+import { isOwnedByAdmins } from '../../state/ownership.ts'
+import { notAdopted } from '../../state/rules/resources.ts'
 
 export const environmentRules: Rules<EnvironmentCommand> = {
   'environment.select': selectEnvironment,
@@ -93,6 +95,7 @@ function publish(tx: Transaction, id: string, purpose: string): void {
       `The cluster's ${purpose} environment must be owned by an admin, and ${id} is not.`,
       { hint: 'Create a copy with `submarine environment set`, and use that.' },
     )
+  if (!isOwnedByAdmins(tx.state, row) && !isForAllUsers(tx.state, id)) throw notAdopted(row)
   const sharing = { ...row.sharing, visibility: 'everyone' } as const
   environmentTable.checkChange?.(tx, row, { sharing })
   tx.put('resources', key, { ...row, sharing })

@@ -14,6 +14,8 @@ import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/co
 import { findResource, findVersion } from '../../api/resources.ts'
 import { type State, theCluster } from '../../state/state.ts'
 import { computeOf } from '../../state/computes.ts'
+import { checkNotByAlias } from '../../state/ownership.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
 
 export function createEnvironmentDefaults({ cluster }: ServiceDeps) {
   return {
@@ -100,7 +102,9 @@ function gpuNeedsOf({ cuda, driver, kernel = {} }: SpecOf<'environment'>): Const
 
 function resolve(actor: Actor, state: State, ref: string, isDefault: boolean) {
   try {
-    return findVersion(actor, state, 'environment', ref)
+    const row = findVersion(actor, state, 'environment', ref)
+    checkNotByAlias(row, resourceId(userOf(actor), ref))
+    return row
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     if (!isDefault) throw new ProblemError('invalid_spec', error.message, { hint: error.hint })

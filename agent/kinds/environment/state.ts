@@ -1,6 +1,6 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { allBuilds, buildSharing, environmentSettingsOf } from '../../state/kernels.ts'
-import { theCluster } from '../../state/state.ts'
+import { theCluster, type State } from '../../state/state.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 
 /** The settings that name an environment for all users. */
@@ -9,6 +9,10 @@ export const programs = [
   ['tensorboard', 'TensorBoard'],
 ] as const
 
+export const isForAllUsers = (state: State, id: string): boolean =>
+  state.cluster.get(theCluster)?.default_environment === id ||
+  programs.some(([key]) => environmentSettingsOf(state)[key] === id)
+
 export const environmentTable: KindTable<'environment'> = {
   deletion: 'permanent',
   // Images are not references: a node pulls or fetches them by name when a task starts.
@@ -16,8 +20,7 @@ export const environmentTable: KindTable<'environment'> = {
 
   /** An environment for all users is trusted and built in the name of the admin who owns it. */
   checkOwnerDelete(tx, { id, owner }) {
-    const settings = programs.map(([key]) => environmentSettingsOf(tx.state)[key])
-    if ([tx.get('cluster', theCluster)?.default_environment, ...settings].includes(id))
+    if (isForAllUsers(tx.state, id))
       throw new ProblemError(
         'conflict',
         `Cannot delete ${owner}: the cluster uses the environment ${id} for all users.`,

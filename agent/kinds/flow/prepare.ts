@@ -38,6 +38,7 @@ import { readSpec, resolveSpec } from '../../api/workloads/submit.ts'
 import { graphFields, inheritedBy, readSweep, samplerDocument, trialDocument } from './documents.ts'
 import { extremesOf } from './search.ts'
 import { checkRunnable } from '../../api/workloads/compute.ts'
+import { resolveId } from '../../state/ownership.ts'
 
 /** Runs `work`, and passes the pointer of each of its errors through `move`. */
 export async function located<T>(move: (pointer: string) => string, work: () => T | Promise<T>): Promise<T> {
@@ -90,7 +91,7 @@ export class Preparation {
     const expanded = expand(
       template,
       document,
-      (kind, own) => !!resourceOf(state, kind, `${userOf(this.#actor)}/${own}`),
+      (kind, own) => !!resourceOf(state, kind, resolveId(state, kind, `${userOf(this.#actor)}/${own}`)),
     )
     if ((this.#bytes += jsonBytes(expanded)) > 2 * limits.specBytes)
       throw refuse('the templates produce too large a document')

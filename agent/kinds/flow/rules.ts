@@ -12,6 +12,7 @@ import { stateEvent, tasksOf, workloadEvent } from '../../state/rules/status.ts'
 import { checkVersion } from '../../state/rules/versions.ts'
 import type { FlowCommand } from './commands.ts'
 import { checkSaved } from '../../state/unsaved.ts'
+import { checkNotHandedOver } from '../../../contract/workload/own-name.ts'
 
 export const flowRules: Rules<FlowCommand> = {
   'workload.retry': retry,
@@ -68,6 +69,7 @@ function isKept({ spec: { sweep }, reason }: WorkloadRow, one: ChildRow): boolea
 function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.retry'>): void {
   const row = tx.getOrThrow('workloads', id, 'experiment')
   if (row.trashed) throw new ProblemError('not_found', `Experiment ${id} not found.`)
+  checkNotHandedOver(row)
   if (!isFlow(row) || (row.state !== 'Failed' && row.state !== 'Stopped'))
     throw new ProblemError('conflict', `Cannot retry ${row.name}: its state is ${row.state}.`, {
       hint: 'Only a failed or stopped pipeline or sweep can be retried. To start again from the beginning, use `submarine experiment rerun`.',

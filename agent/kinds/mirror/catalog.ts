@@ -46,6 +46,8 @@ export interface Snapshot extends Omit<HubSnapshot, 'omitted'> {
   readonly files: ReadonlyMap<string, StoredFile>
   /** null: the commit has further files, whose names are unknown. */
   readonly omitted: readonly string[] | null
+  /** Set for a registered model, whose sharing applies instead of `private`. */
+  readonly mayBeGated?: boolean
 }
 
 export interface Catalog {

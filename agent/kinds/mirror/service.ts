@@ -206,8 +206,10 @@ export class MirrorService {
   /** Authorizes a user, or a task as its owner, and returns that user. */
   userOf(actor: Actor, action: Action): UserActor {
     const state = this.#deps.cluster.state()
-    const owner = actor.kind === 'task' && state.workloads.get(actor.workload)?.owner
-    const user = (owner && userActorOf(state, owner)) || actor
+    const { owner = '', runs_as } = (actor.kind === 'task' && state.workloads.get(actor.workload)) || {}
+    const user: Actor = runs_as
+      ? { kind: 'user', name: runs_as.name, role: 'member' }
+      : (userActorOf(state, owner) ?? actor)
     authorize(user, action)
     if (user.kind !== 'user') throw new ProblemError('forbidden')
     return user

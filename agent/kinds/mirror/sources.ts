@@ -10,6 +10,7 @@ import { type Confinement, isWithin } from '../../state/shared-workloads.ts'
 import type { ResourceRow, State } from '../../state/state.ts'
 import type { Blobs } from '../../store/store.ts'
 import { type Catalog, CatalogCache, listFiles, readCatalog, type Snapshot } from './catalog.ts'
+import { isOwnedByAdmins, ownershipsOf } from '../../state/ownership.ts'
 
 interface Source {
   readonly isOwn: boolean
@@ -85,8 +86,8 @@ export class MirrorSources {
     let bytes = 0
     return rows.flatMap((row) => {
       const { packages: upload } = row.spec
-      const isOwn = row.owner === user.name
-      const isApproved = isAdmin(state, row.owner) && row.sharing.visibility === 'everyone'
+      const isOwn = ownershipsOf(row).every(({ owner }) => owner === user.name)
+      const isApproved = isOwnedByAdmins(state, row) && row.sharing.visibility === 'everyone'
       // A user who may edit the environment of another could have replaced its pack.
       const isByOwner = !!state.blobs.get(upload ?? '')?.uploaders?.includes(`user:${row.owner}`)
       if (!upload || !(isOwn || isApproved) || !isByOwner) return []
@@ -130,7 +131,10 @@ export class MirrorSources {
       })
   }
 
-  async #ofModel({ tree }: StoredVersion, source: Extract<ModelSource, { kind: 'hub' }>): Promise<Catalog> {
+  async #ofModel(
+    { tree, is_ungated }: StoredVersion,
+    source: Extract<ModelSource, { kind: 'hub' }>,
+  ): Promise<Catalog> {
     const { repository: name, commit, path, revision = 'main' } = source
     const { files, bytes } = await listFiles(this.#blobs, tree)
     // The import removed the directory of the selected files from their paths.
@@ -139,6 +143,7 @@ export class MirrorSources {
       ...{ type: 'model', name, aliases: [], commit, refs: [revision], private: false },
       files: new Map([...files].map(([at, file]) => [directory ? `${directory}/${at}` : at, file])),
       omitted: path ? null : [],
+      mayBeGated: !is_ungated,
     }
     return { packages: [], snapshots: [snapshot], bytes }
   }

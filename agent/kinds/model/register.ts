@@ -45,7 +45,7 @@ export async function addVersion(
   { cluster, blobs, tracking, now = Date.now }: Pick<ServiceDeps, 'cluster' | 'blobs' | 'tracking' | 'now'>,
   actor: Actor,
   ref: string,
-  { tree, source, outputs }: VersionContent,
+  { tree, source, outputs, is_ungated }: VersionContent,
   fields: ModelVersionFields = {},
   idempotencyKey?: string,
 ): Promise<ModelVersion> {
@@ -55,7 +55,13 @@ export async function addVersion(
   const whole = { ...tree, ...size, as_of: new Date(now()).toISOString() }
   const system_packages = 'experiment' in source && systemPackagesOf(cluster.state(), source.experiment ?? '')
   const lineage = { ...source, ...(system_packages && { system_packages }) }
-  const content = { tree: whole, source: lineage, digest, ...(await detectFormat(view)) }
+  const content = {
+    tree: whole,
+    source: lineage,
+    digest,
+    ...(is_ungated && { is_ungated }),
+    ...(await detectFormat(view)),
+  }
   const idempotency =
     idempotencyKey === undefined
       ? undefined

@@ -10,6 +10,7 @@ import { put } from '../../state/rules/resources.ts'
 import { requestStop } from '../../state/rules/status.ts'
 import { create } from '../../state/rules/workloads.ts'
 import { notebooksIn, type NotebookStatus, type SessionRow, sessionsOf } from './state.ts'
+import { resolveId } from '../../state/ownership.ts'
 
 export const notebookRules: Rules<NotebookCommand> = {
   'session.create': createSession,
@@ -44,7 +45,7 @@ function createSession(
     : { shared, workspace, origin: originOf(tx, owner, shared ? name : '') }
   const sharing = { visibility: 'private' as const, shares: [] }
   tx.put('workloads', id, { ...tx.getOrThrow('workloads', id, 'session'), session, sharing })
-  if (!shared && !tensorboard && resourceOf(tx.state, 'notebook', `${owner}/${name}`))
+  if (!shared && !tensorboard && ownNotebook(tx, owner, name))
     attach(tx, { type: 'session.attach', id, notebook: name })
 }
 
@@ -62,9 +63,15 @@ function originOf(tx: Transaction, owner: string, name: string): number {
   return all.length
 }
 
+function ownNotebook({ state }: Transaction, owner: string, name: string): ResourceRow | undefined {
+  const row = resourceOf(state, 'notebook', resolveId(state, 'notebook', `${owner}/${name}`))
+  return row?.owner === owner ? row : undefined
+}
+
 function attach(tx: Transaction, { id, notebook }: CommandOf<'session.attach'>): void {
   const row = tx.getOrThrow('workloads', id, 'session') as SessionRow
-  const document = tx.getOrThrow('resources', `notebook:${row.owner}/${notebook}`, 'notebook')
+  const document = ownNotebook(tx, row.owner, notebook)
+  if (!document) throw new ProblemError('not_found', `Notebook ${row.owner}/${notebook} not found.`)
   const present = notebooksIn(tx.state, row)
   if ([...present.values()].some((one) => one.id === document.id)) return
   const path = `${unique(notebook, (name) => present.has(`${name}.ipynb`))}.ipynb`
@@ -153,7 +160,10 @@ const nameOf = (path: string) =>
 /** A guest must not claim a name that the owner may later use for a private notebook. */
 function newId(tx: Transaction, { owner, name, session }: SessionRow, path: string): string {
   const wanted = session.shared ? nameOf(`shared.${name.slice(0, 20)}.${nameOf(path)}`) : nameOf(path)
-  return unique(`${owner}/${wanted}`, (id) => !!resourceOf(tx.state, 'notebook', id))
+  return unique(
+    `${owner}/${wanted}`,
+    (id) => !!resourceOf(tx.state, 'notebook', resolveId(tx.state, 'notebook', id, owner)),
+  )
 }
 
 /** Guests must not use up the owner's limit of notebooks. */

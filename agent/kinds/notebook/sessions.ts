@@ -13,6 +13,7 @@ import { findResource } from '../../api/resources.ts'
 import { newId } from '../../api/workloads/submit.ts'
 import { sessionSpec } from './session-spec.ts'
 import { conflictsOf, notebooksIn, type SessionRow, sessionsOf } from './state.ts'
+import { resolveId } from '../../state/ownership.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
@@ -92,8 +93,9 @@ export class SessionService {
     await this.#audit.note(actor, { action: 'session.open', object: { kind: 'session', id }, text })
     if (sessionView(cluster.state(), row).editor !== 'jupyterlab') return { row, page: '' }
     const [path] =
-      [...notebooksIn(cluster.state(), row)].find(([, one]) => one.id === `${owner}/${notebook ?? name}`) ??
-      []
+      [...notebooksIn(cluster.state(), row)].find(
+        ([, one]) => one.id === resolveId(cluster.state(), 'notebook', `${owner}/${notebook ?? name}`),
+      ) ?? []
     return {
       row,
       page: path ? `lab/tree/${path.toWellFormed().split('/').map(encodeURIComponent).join('/')}` : 'lab',

@@ -2,6 +2,8 @@ import { ProblemError } from '../../../contract/index.ts'
 import { allProjects, type ProjectRow, titleOf } from '../../state/projects.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 import { mayHaveNewRuns } from '../../state/rules/tracking.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
+import { isNamedBy } from '../../state/ownership.ts'
 
 export const projectTable: KindTable<'project'> = {
   deletion: 'trash',
@@ -30,11 +32,9 @@ export const projectTable: KindTable<'project'> = {
   // MLflow's clients find a project by its title, so a new name replaces the title too.
   restored(tx, given, entry) {
     const { title: _, ...untitled } = (given as ProjectRow).spec
-    const row = (
-      given.id === `${entry.owner}/${entry.name}` ? given : { ...given, spec: untitled }
-    ) as ProjectRow
+    const row = (resourceName(given.id) === entry.name ? given : { ...given, spec: untitled }) as ProjectRow
     const other = allProjects(tx.state).find(
-      (one) => one.owner === row.owner && titleOf(one) === titleOf(row),
+      (one) => [one, row].every((each) => isNamedBy(each, row.owner)) && titleOf(one) === titleOf(row),
     )
     if (!other) return row
     throw new ProblemError(

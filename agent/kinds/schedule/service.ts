@@ -22,7 +22,7 @@ export class ScheduleService extends ResourceService<'schedule'> {
     const next = nextRun(spec, this.#now())
     if (!next) throw invalidField('/cron', 'this date never occurs')
     const differs = (field: keyof typeof spec) => !isDeepStrictEqual(spec[field], before?.spec[field])
-    const isOwner = actor.kind === 'user' && id.startsWith(`${actor.name}/`)
+    const isOwner = actor.kind === 'user' && (!before || before.owner === actor.name)
     if (!isOwner && differs('experiment'))
       throw new ProblemError('forbidden', `Only the owner can change what the schedule ${id} runs.`, {
         hint: 'Create a schedule of your own.',

@@ -14,6 +14,7 @@ import { findVersion, type PutRequest, ResourceService } from '../../api/resourc
 import { shippedFiles } from '../../daemon/shipped-files.ts'
 import { resourceOf } from '../../state/references.ts'
 import type { State } from '../../state/state.ts'
+import { checkNotByAlias } from '../../state/ownership.ts'
 
 /** A template that can be run. A built-in one has no owner, and may have a directory with its code. */
 export type FoundTemplate = SpecOf<'template'> & {
@@ -44,12 +45,11 @@ export function findTemplate(actor: Actor, state: State, ref: string, user = use
   const builtin = builtinTemplates().find(({ id, name }) => id === ref || (name === ref && !own))
   if (builtin) return builtin
   authorizeOwn(actor, 'template:read')
-  const { id, owner, version, spec, updated_by } = findVersion(
-    actor,
-    state,
-    'template',
-    user === userOf(actor) ? ref : resourceId(user, ref),
-  )
+  const row = findVersion(actor, state, 'template', user === userOf(actor) ? ref : resourceId(user, ref))
+  checkNotByAlias(row, resourceId(user, ref))
+  const { id, version, spec, updated_by } = row
+  // Bare names in a template keep their meaning until its new owner saves it.
+  const { owner } = row.handed_over_from?.[0] ?? row
   return { id, owner, version, editor: updated_by.replace(/^user:/, ''), ...spec }
 }
 

@@ -4,6 +4,7 @@ import { StartFailure } from '../attempt/runtime.ts'
 import { isAdminOrAmong } from '../../state/image-builds.ts'
 import { type State, theCluster } from '../../state/state.ts'
 import { labels as taskLabels } from '../runtimes/docker/spec.ts'
+import { imageToRun } from '../../state/images.ts'
 
 export type Labels = Readonly<Record<string, string>> | null | undefined
 
@@ -21,8 +22,17 @@ export const labelInstruction = (state: State, owner: string, readers?: string):
   // The empty label keeps a base image from passing its steps off as tasks.
   `LABEL ${taskLabels.cluster}="" ${builderLabel}="${owner}"${readers ? ` ${readersLabel(state)}="${readers}"` : ''}`
 
-/** Throws StartFailure `image_private` unless the user may run the image, or build on it. */
-export function checkReader(state: State, user: string, image: string, labels: Labels): void {
-  if (!isAdminOrAmong(state, [labels?.[readersLabel(state)] ?? '*'], user))
+/** Throws StartFailure `image_private` unless the user may run the image, or build on it. `formerTeams` also count. */
+export function checkReader(
+  state: State,
+  user: string,
+  image: string,
+  labels: Labels,
+  formerTeams: readonly string[] = [],
+): void {
+  const readers = labels?.[readersLabel(state)] ?? '*'
+  const receiver = imageToRun(state, image)?.handed_over?.[readers]
+  const subjects = receiver ? [readers, `user:${receiver.owner}`, `team:${receiver.team ?? ''}`] : [readers]
+  if (!isAdminOrAmong(state, subjects, user) && !formerTeams.some((team) => readers === `team:${team}`))
     throw new StartFailure('image_private', message('image_build.private', { image }))
 }

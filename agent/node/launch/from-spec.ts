@@ -9,7 +9,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { checkReader } from '../image-build/labels.ts'
 import { digestToRun } from '../../state/image-builds.ts'
 import type { State } from '../../state/state.ts'
-import { uidOf } from '../../state/user-ids.ts'
+import { uidOf, hostUserOf } from '../../state/user-ids.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { type Launch, StartFailure } from '../attempt/runtime.ts'
 import { type Attempt, graceOf } from '../attempt/attempt.ts'
@@ -60,7 +60,8 @@ export function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     attempt: task.attempt,
     workload: task.workload,
     image: imageOf(cluster.state(), role),
-    checkImage: (labels) => checkReader(cluster.state(), workload.owner, role?.image ?? '', labels),
+    checkImage: (labels) =>
+      checkReader(cluster.state(), hostUserOf(workload), role?.image ?? '', labels, workload.runs_as?.teams),
     command: role?.command ?? [],
     entrypoint: role?.entrypoint,
     workdir: role?.workdir ?? workload.spec.code?.directory,
@@ -71,7 +72,7 @@ export function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     limitSeconds: attempt.limitSeconds(),
     resources: task.resources,
     gpus: task.gpus,
-    person: { name: workload.owner, uid: uidOf(cluster.state(), workload.owner) },
+    person: { name: hostUserOf(workload), uid: uidOf(cluster.state(), hostUserOf(workload)) },
     clusterHosts: clusterHosts(cluster.state(), api.url),
     mirrors: mirrorsOf(cluster.state(), attempt, { url: api.url, token: record.token }),
     gang: worksTogether(workload.spec),

@@ -83,10 +83,11 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
 
 /** A cache can hold tokens, so workloads that run other users' code get none. */
 function cacheOf(
-  { workload: { owner, spec, build, session } }: Attempt,
+  { workload: { owner, spec, build, session, runs_as } }: Attempt,
   { cluster, runtime }: RunnerContext,
 ) {
-  if (runtime.name === 'remote' || build || session?.shared || session?.tensorboard) return undefined
+  if (runtime.name === 'remote' || build || runs_as || session?.shared || session?.tensorboard)
+    return undefined
   const uid = spec.user === 'root' ? 0 : uidOf(cluster.state(), owner)
   return cacheName(owner, runtime.name === 'process' ? 'process' : uid)
 }

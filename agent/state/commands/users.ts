@@ -23,7 +23,8 @@ export type UserCommand =
   | { type: 'user.delete'; name: string }
   /** Creates or updates a team. Omitted fields are unchanged. */
   | { type: 'team.put'; name: string; change: TeamChange; if_version?: number }
-  | { type: 'team.delete'; name: string }
+  /** `force` stops the team's work, and needs level 3. */
+  | { type: 'team.delete'; name: string; force?: true }
   /** A `role` of null removes the member. */
   | { type: 'team.member'; team: string; user: string; role: TeamRole | null }
   | {

@@ -1,4 +1,4 @@
-import type { StoredReason, WorkloadSpec } from '../../../contract/index.ts'
+import type { PolicySubject, StoredReason, WorkloadSpec } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServingProtocol } from '../../../contract/serving/protocols.ts'
 import type { ModelTask } from '../../../contract/serving/tasks.ts'
@@ -7,6 +7,8 @@ import type { ModelTask } from '../../../contract/serving/tasks.ts'
 export interface Template {
   /** The fields of the request, which a rollback restores. */
   readonly source: Deployment
+  /** The former owner who deployed it. Its replicas have that user's UID, and none of the current owner's access. */
+  readonly runs_as?: PolicySubject
   readonly runtime: string
   readonly protocols: readonly ServingProtocol[]
   readonly task?: ModelTask

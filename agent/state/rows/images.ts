@@ -1,5 +1,6 @@
 import type { ImagePolicy, StoredReason } from '../../../contract/index.ts'
 import type { Versioned } from './versioned.ts'
+import type { Ownership } from './resources.ts'
 
 /** Content named by its digest, as manifests write it. */
 export interface BlobReference {
@@ -34,6 +35,8 @@ export interface ImageRow extends Versioned {
   readonly imported_by: string
   /** The actor who added each name that the importer did not add. */
   readonly named_by?: Readonly<Record<string, string>>
+  /** The receivers who have taken the place of a `user:NAME` or `team:NAME` for this image. */
+  readonly handed_over?: Readonly<Record<string, Ownership>>
   readonly last_used_at: string | null
 }
 

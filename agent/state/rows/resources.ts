@@ -15,6 +15,11 @@ export interface ResourceVersion<Spec = object> {
   readonly updated_by: string
 }
 
+export interface Ownership {
+  readonly owner: string
+  readonly team: string | null
+}
+
 /** A resource of any kind, at its current version. The key is its `Ref`. */
 export interface ResourceRow<Spec = object> extends ResourceVersion<Spec>, Versioned {
   readonly kind: KindName
@@ -23,6 +28,10 @@ export interface ResourceRow<Spec = object> extends ResourceVersion<Spec>, Versi
   readonly owner: string
   readonly team: string | null
   readonly sharing: Sharing
+  /** Its other IDs, which handovers have added. */
+  readonly aliases?: readonly string[]
+  /** Its earlier owners, oldest first, until the current owner saves it. */
+  readonly handed_over_from?: readonly Ownership[]
   readonly created_at: string
   /** For a kind that runs work: the IDs of the tokens that saved or started it, and of their creators. */
   readonly via?: readonly string[]

@@ -3,6 +3,7 @@ import type {
   WorkloadKind,
   WorkloadSpec,
   GpuNeed,
+  PolicySubject,
   StoredReason,
   Resources,
   RuntimeName,
@@ -28,6 +29,10 @@ export interface WorkloadRow extends Versioned {
   readonly awaits?: string | null
   readonly name: string
   readonly owner: string
+  /** The user who submitted an experiment that now has another owner. */
+  readonly handed_over_from?: string
+  /** For a replica: see `Template.runs_as`. */
+  readonly runs_as?: PolicySubject
   /** The IDs of the token that started it, and of that token's creators. Absent for work from before version 0.3. */
   readonly via?: readonly string[]
   readonly spec: WorkloadSpec

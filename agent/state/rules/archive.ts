@@ -59,9 +59,13 @@ export function rewriteArchived(
   records: readonly Archived[],
   readAt: number,
   change: (task: TaskRow) => TaskRow,
+  changeWorkload = (workload: Archived['workload']) => workload,
 ): void {
   if (readAt < archiveOf(tx.state).recalled_at) throw new ProblemError('busy', 'The archive has changed.')
-  const changed = records.map(({ workload, tasks }) => ({ workload, tasks: tasks.map(change) }))
+  const changed = records.map(({ workload, tasks }) => ({
+    workload: changeWorkload(workload),
+    tasks: tasks.map(change),
+  }))
   for (const record of changed) tx.archive({ record, kept: true })
   count(tx, records, -1)
   count(tx, changed, 1)

@@ -19,18 +19,36 @@ import { settleDependants } from './dependants.ts'
 import { putInTrash, takeFromTrash } from './trash.ts'
 import { supportsLevel } from './upgrade.ts'
 import { purgeExperiment } from './workload-deletion.ts'
+import { resolveId } from '../ownership.ts'
 
 /** Creates a resource or adds a version. A PUT that changes nothing adds no version. */
 export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
   const { kind, id, data } = command
   if (replayOf(tx, command.idempotency, id) !== undefined) return
   putSpec(tx, command)
+  adopt(tx, tx.getOrThrow('resources', resourceKey(command), kind))
   const row = tx.getOrThrow('resources', resourceKey(command), kind)
   // The owner's PUT replaces all that the resource runs. Another user's may leave it as it was.
   const via = workOf(row) && trailOf(tx, tx.who === row.owner ? [] : row.via).via
   if (via && via.join() !== row.via?.join()) tx.restore('resources', resourceKey(row), { ...row, via })
   if (data) tableOf(kind).afterPut?.(tx, tx.getOrThrow('resources', resourceKey(command), kind), data)
 }
+
+/** The new owner takes responsibility for a resource by saving it. Until then, nobody can make it run as that user. */
+function adopt(tx: Transaction, { handed_over_from, ...row }: ResourceRow): void {
+  if (!handed_over_from) return
+  if (tx.actor === `user:${row.owner}`) tx.put('resources', resourceKey(row), row)
+  else if (workOf(row)) throw notAdopted(row)
+}
+
+export const notAdopted = ({ kind, id, owner }: ResourceRow) =>
+  new ProblemError(
+    'forbidden',
+    `The ${kind} ${id} was handed over, so only ${owner} can make the next change.`,
+    {
+      hint: `Ask ${owner} to review and save it.`,
+    },
+  )
 
 /** Returns how to find out whether a resource runs work, and how to stop it. Undefined for kinds that run none. */
 export const workOf = ({ kind }: ResourceRow) => tableOf(kind).work
@@ -82,7 +100,7 @@ function created(tx: Transaction, { kind, id, team }: CommandOf<'resource.put'>)
   return { kind, id, owner, team, sharing, created_at: tx.at, ...(status && { status }) }
 }
 
-function checkCount(tx: Transaction, kind: KindName, owner: string): void {
+export function checkCount(tx: Transaction, kind: KindName, owner: string): void {
   if (ownedBy(tx, owner).filter((row) => row.kind === kind).length >= resourcesPerUser)
     throw new ProblemError(
       'limit_exceeded',
@@ -113,7 +131,7 @@ function checkExists(tx: Transaction, ref: Ref): void {
 export function share(tx: Transaction, command: CommandOf<'resource.share'>): void {
   const { sharing } = command
   const row = current(tx, command)
-  checkSharing(tx, sharing, row.team ?? undefined)
+  checkSharing(tx, sharing, row.team ?? undefined, row.sharing)
   tableOf(row.kind).checkChange?.(tx, row, { sharing })
   tx.put('resources', resourceKey(row), { ...row, sharing })
   record(tx, row, 'shared')
@@ -146,7 +164,8 @@ export function restore(tx: Transaction, { entry, id }: CommandOf<'resource.rest
 export function putBack(tx: Transaction, entry: TrashRow<ResourceRow>, id: string): void {
   const { content, owner, team } = entry
   const row = { ...(team === null ? withoutTeam(content) : content), id, owner, team }
-  if (tx.get('resources', resourceKey(row)))
+  const named = resolveId(tx.state, row.kind, id, owner)
+  if (tx.get('resources', resourceKey({ ...row, id: named })))
     throw new ProblemError(
       'already_exists',
       `Cannot restore the ${row.kind} ${id}, because that name is taken.`,

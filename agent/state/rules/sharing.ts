@@ -16,6 +16,7 @@ import { userActorOf } from '../user-ids.ts'
 import { sharingOf } from '../visibility.ts'
 import { checkVersion } from './versions.ts'
 import { wholeFamily } from '../flows.ts'
+import { supportsLevel } from './upgrade.ts'
 
 /** Whether a share has ever let another user open a shell in the workload's tasks. */
 export const hasHadGuests = ({ had_guests, sharing }: WorkloadRow): boolean =>
@@ -36,7 +37,7 @@ export function shareWorkload(
     throw new ProblemError('conflict', `Session ${row.name} has your home volume, so it cannot be shared.`, {
       hint: 'Start a shared one with `submarine notebook start NAME --shared`.',
     })
-  checkSharing(tx, sharing, row.spec.team)
+  checkSharing(tx, sharing, row.spec.team, sharingOf(row))
   if (JSON.stringify(row.sharing) === JSON.stringify(sharing)) return
   for (const one of row.flow ? wholeFamily(tx.state, row) : [row])
     if (one.spec.team === row.spec.team)
@@ -54,6 +55,7 @@ export function checkSharing(
   tx: Transaction,
   { visibility, shares }: Sharing,
   team: string | undefined,
+  before: Sharing,
 ): void {
   if (visibility === 'team' && team === undefined)
     throw refusal('/visibility', 'expected private or everyone, because there is no team')
@@ -63,7 +65,9 @@ export function checkSharing(
     if (seen.has(whom)) throw refusal(`/shares/${at}/with`, `${whom} is listed twice`)
     seen.add(whom)
     const row = kind === 'team' ? tx.get('teams', name) : tx.get('users', name)
-    if (!row) throw refusal(`/shares/${at}/with`, invalid('notFound', { kind, name }))
+    // Clients send the whole list back, including the shares of deleted users and teams.
+    const isOld = before.shares.some((one) => one.with === whom) && supportsLevel(tx.state, 3)
+    if (!row && !isOld) throw refusal(`/shares/${at}/with`, invalid('notFound', { kind, name }))
   }
 }
 

@@ -33,11 +33,11 @@ export function put(tx: Transaction, { name, change, if_version }: CommandOf<'te
   )
 }
 
-/** Deletes a team. Throws ProblemError `conflict` if it has active workloads. */
-export function remove(tx: Transaction, { name }: CommandOf<'team.delete'>): void {
+/** Deletes a team. Throws ProblemError `conflict` if it has active workloads, unless they are stopping and `force` is set. */
+export function remove(tx: Transaction, { name, force }: CommandOf<'team.delete'>): void {
   const { members } = tx.getOrThrow('teams', name, 'team')
   const open = [...tx.state.workloads.values()].filter(
-    ({ spec, state }) => spec.team === name && !isFinal(state),
+    ({ spec, state, stop_requested }) => spec.team === name && !isFinal(state) && !(force && stop_requested),
   )
   if (open.length)
     throw new ProblemError(

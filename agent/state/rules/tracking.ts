@@ -2,10 +2,9 @@ import { holdsResources, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import {
-  allProjects,
+  ownProject,
   projectByNumber,
   retainedProject,
-  titleOf,
   trashedProject,
   unusedProjectName,
 } from '../projects.ts'
@@ -98,7 +97,7 @@ function outOfDeletedProject(tx: Transaction, write: TrackingWrite): TrackingWri
 
 /** Returns the number of a user's project for recovered runs, and creates the project if needed. */
 function recoveredProject(tx: Transaction, owner: string): number {
-  const known = allProjects(tx.state).find((row) => row.owner === owner && titleOf(row) === recoveredTitle)
+  const known = ownProject(tx.state, owner, recoveredTitle)
   let number = known?.status.number ?? firstRecoveredNumber + tx.index * 1024
   if (!known) {
     while (projectByNumber(tx.state, number)) number++
@@ -130,8 +129,7 @@ function putProject(tx: Transaction, { number, create, tags }: ProjectWrite): vo
     return void tx.put('trash', trashed.id, { ...trashed, content: { ...content, spec } })
   }
   const known = projectByNumber(tx.state, number)
-  const row =
-    known ?? allProjects(tx.state).find((one) => one.owner === create?.owner && titleOf(one) === create.title)
+  const row = known ?? (create && ownProject(tx.state, create.owner, create.title))
   const updated = { updated_at: tx.at, updated_by: tx.actor }
   if (row) {
     const spec = { ...row.spec, tags: { ...row.spec.tags, ...tags } }

@@ -27,6 +27,7 @@ import {
   trashedRuns,
 } from './trash.ts'
 import { applyBatches } from './writes.ts'
+import { runGroups } from './handover.ts'
 
 /** Lets an operation take a run's ID instead of its row number. It fails if the run has lost what it `needs`. */
 const byId =
@@ -115,6 +116,7 @@ const operations = {
   countWorkloadRuns,
   taskRuns,
   projectsAfterMove,
+  runGroups,
 
   keys(db: Connection, project: number) {
     const keysIn = (table: string, order: string) =>

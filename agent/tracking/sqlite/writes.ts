@@ -17,6 +17,7 @@ import { headerOf, type RunHeader } from './runs.ts'
 import { appendPoints, dropHistory, replacePoints, rewindSeries } from './series.ts'
 import { reopen, reportStatus, sharedKeys } from './shared-runs.ts'
 import { deletedByKey, isLiveRoot } from './trash.ts'
+import { handOver } from './handover.ts'
 
 type Of<T extends TrackingWrite['type']> = Extract<TrackingWrite, { type: T }>
 
@@ -176,6 +177,8 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
   put_file: (db, { id, file }) => putFile(db, active(db, id), file),
 
   delete_files: (db, write, time) => deleteFiles(db, existing(db, write.id), write, time),
+
+  hand_over: handOver,
 
   copied(db, { sha256, holders }) {
     db.run('UPDATE files SET holders = ? WHERE sha256 = ?', holders.join(), sha256)

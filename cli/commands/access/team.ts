@@ -6,7 +6,8 @@ import { type Column, plain, properties, table } from '../../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../../tool.ts'
 import { describeArguments } from '../help/help.ts'
 import { repeated } from '../options.ts'
-import { deleteVerb, listVerb } from '../standard.ts'
+import { listVerb } from '../standard.ts'
+import { deleteAccountVerb } from './handover.ts'
 
 interface TeamOptions extends CommonOptions {
   description?: string
@@ -34,12 +35,12 @@ export function teamVerbs(program: Command, tool: Tool): void {
       }),
     )
   memberVerbs(team, tool)
-  deleteVerb(team, tool, {
-    names: 'Teams that have no pending or running experiments',
-    requiresYes: true,
-    find: (client, name) => client.call('teams.get', { params: { team: name } }),
-    remove: (client, name) => client.call('teams.delete', { params: { team: name } }),
-  })
+  deleteAccountVerb(
+    team,
+    tool,
+    'team',
+    'Their work goes back to the members who created it, unless you hand it over. A team with active work needs --force, which stops that work.',
+  )
   describeArguments(team, { name: 'Team name', team: 'Team name', user: 'User name' })
 }
 

@@ -9,8 +9,9 @@ import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb
 import { describeArguments } from '../help/help.ts'
 import { offerHostAccount } from '../account/host-account.ts'
 import { integerOption } from '../options.ts'
-import { deleteVerb, listVerb } from '../standard.ts'
+import { listVerb } from '../standard.ts'
 import { definedFields } from '../partial-update.ts'
+import { deleteAccountVerb } from './handover.ts'
 
 interface Profile {
   role?: User['role']
@@ -120,11 +121,12 @@ function disableAndDelete(user: Command, tool: Tool): void {
   verb(user, 'enable <name>', 'Enable a disabled user').action((name: string, options: CommonOptions) =>
     edit(tool, name, { disabled: false }, options),
   )
-  deleteVerb(user, tool, {
-    note: 'Their tokens, personal secrets and notifications are deleted. Their sessions, schedules and personal endpoints stop. Their work stays, and their jobs continue. A user name cannot be reused.',
-    requiresYes: true,
-    remove: (client, name) => client.call('users.delete', { params: { user: name } }),
-  })
+  deleteAccountVerb(
+    user,
+    tool,
+    'user',
+    'Their tokens, personal secrets and notifications are deleted. Their sessions, schedules and personal endpoints stop. Their work stays unless you hand it over, and their jobs continue. A user name cannot be reused.',
+  )
 }
 
 const edit = (tool: Tool, name: string, body: UserPatch, options: CommonOptions): Promise<void> =>

@@ -14,6 +14,7 @@ import { bytesOption } from '../options.ts'
 import { cpuOption } from '../schema-options.ts'
 import { definedFields } from '../partial-update.ts'
 import { taskFieldsOf, type TaskOptions } from './task-options.ts'
+import { checkNotHandedOver } from '../../../contract/workload/own-name.ts'
 
 interface RerunOptions extends CommonOptions, SchedulingOptions, Pick<TaskOptions, 'cpu' | 'memory'> {
   timeout?: string
@@ -37,6 +38,7 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
     .action((id: string, options: RerunOptions) =>
       connected(tool, options, async (connection) => {
         const found = await findToChange(connection.client, id)
+        checkNotHandedOver(found)
         const input = options.failed
           ? specToInput(failedPart(found))
           : await documentOf(connection.client, found)

@@ -4,13 +4,13 @@ import { downloadsOf } from '../../api/downloads.ts'
 import type { Console } from '../../app/context.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/experiments.ts'
+import { checkNotHandedOver } from '../../../contract/workload/own-name.ts'
 
 /** Resubmits an experiment with the same spec and name, and opens the new experiment. */
-export async function rerun(
-  { api, notices, router }: Console,
-  { id, name, spec, progress }: Experiment,
-): Promise<void> {
+export async function rerun({ api, notices, router }: Console, experiment: Experiment): Promise<void> {
+  const { id, name, spec, progress } = experiment
   try {
+    checkNotHandedOver(experiment)
     // As in the CLI, the code stays pinned and `localize_artifacts` are fetched again.
     const localize_artifacts = spec.localize_artifacts?.map(({ url, target }) => ({ url, target }))
     const body = progress

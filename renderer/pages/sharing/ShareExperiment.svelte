@@ -44,6 +44,7 @@
     name={experiment.name}
     sharing={experiment.sharing ?? { visibility: 'private', shares: [] }}
     team={experiment.spec.team ?? null}
+    handover={{ kind: 'experiment', ref: id }}
     {levels}
     visible
     {save}

@@ -8,10 +8,14 @@
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import { withoutShare, withShare } from './sharing.ts'
+  import HandoverButton from '../users/HandoverButton.svelte'
+  import type { HandoverRequest } from '../../../contract/data/handover.ts'
 
   interface Props {
     /** The shared object. */
     name: string
+    /** Lets an admin hand over the object. */
+    handover?: Pick<HandoverRequest, 'kind' | 'ref'>
     sharing: Sharing
     team?: string | null
     /** The access levels to offer. */
@@ -22,7 +26,7 @@
     save: (sharing: Sharing) => Promise<string | undefined>
     close: () => void
   }
-  const { name, sharing, team = null, levels, visible = false, save, close }: Props = $props()
+  const { name, handover, sharing, team = null, levels, visible = false, save, close }: Props = $props()
   let visibility = $state<Visibility>(untrack(() => sharing.visibility))
   let shares = $state.raw(untrack(() => sharing.shares))
   let kind = $state<'user' | 'team'>('user')
@@ -75,6 +79,7 @@
     </select>
     <Button disabled={!added.trim()} onclick={add}>{words.add}</Button>
   </div>
+  {#snippet more()}{#if handover}<HandoverButton {...handover} closed={close} />{/if}{/snippet}
 </FormDialog>
 
 <style>

@@ -11,6 +11,7 @@
   import { canManageTeam } from './users.ts'
   import TeamDialog from './TeamDialog.svelte'
   import TeamGpus from './TeamGpus.svelte'
+  import DeleteAccountDialog from './DeleteAccountDialog.svelte'
 
   const { api, login } = getConsole()
   type Row = Team & { readonly quota: QuotaUse | undefined }
@@ -25,7 +26,6 @@
       quota: quotas?.items.find(({ subject }) => subject === `team:${team.name}`),
     }))
   })
-  const remove = (team: Team) => api.call('teams.delete', { params: { team: team.name } })
   const columns: Column<Row>[] = [
     { key: 'name', title: words.team, text: (team) => team.name, by: (team) => team.name },
     { key: 'members', title: t.members, cell: members, grow: true },
@@ -39,6 +39,9 @@
     t.noMembers}
 {/snippet}
 {#snippet gpus({ quota }: Row)}<TeamGpus {quota} />{/snippet}
+{#snippet deleteDialog(row: Team, close: () => void)}
+  <DeleteAccountDialog kind="team" name={row.name} {close} />
+{/snippet}
 
 <List
   label={t.teams}
@@ -52,7 +55,7 @@
   follows="team"
   create={login.isAdmin ? t.newTeam : undefined}
   editable={(team) => canManageTeam(login.me, team)}
-  deletion={{ effect: t.deleteTeamEffect, run: remove, allowed: () => login.isAdmin }}
+  deletion={{ dialog: deleteDialog, allowed: () => login.isAdmin }}
 >
   {#snippet form(close, edited)}
     {@const team = reading.value?.find(({ name }) => name === edited?.name)}

@@ -10,10 +10,12 @@
   import { Reading } from '../../ui/read.svelte.ts'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
+  import HandoverButton from './HandoverButton.svelte'
   import OneTimeDialog from './OneTimeDialog.svelte'
   import { accountState } from './users.ts'
   import UserActions from './UserActions.svelte'
   import UserDialog from './UserDialog.svelte'
+  import DeleteAccountDialog from './DeleteAccountDialog.svelte'
 
   const { api, login } = getConsole()
   const reading = new Reading(
@@ -27,8 +29,6 @@
     { key: 'state', title: t.account, cell: account },
     ...(login.isAdmin ? [{ key: 'seen', title: t.lastLogin, cell: seen, wideOnly: true }] : []),
   ])
-
-  const remove = (user: User) => api.call('users.delete', { params: { user: user.name } })
 </script>
 
 {#snippet name(user: User)}
@@ -49,6 +49,9 @@
     changed={() => void reading.refresh()}
   />
 {/snippet}
+{#snippet deleteDialog(row: User, close: () => void)}
+  <DeleteAccountDialog kind="user" name={row.name} {close} />
+{/snippet}
 
 <List
   label={t.users}
@@ -62,13 +65,14 @@
   readonly={!login.isAdmin}
   create={t.newUser}
   editable
-  deletion={{ effect: t.deleteEffect, run: remove, allowed: (user) => user.name !== login.user }}
+  deletion={{ dialog: deleteDialog, allowed: (user) => user.name !== login.user }}
   {actions}
 >
   {#snippet form(close, user)}
     <UserDialog {user} made={(name, password) => (once = { name, password })} {close} />
   {/snippet}
 </List>
+<HandoverButton kind="user" />
 {#if once}
   <OneTimeDialog
     title={t.passwordOf(once.name)}

@@ -186,6 +186,15 @@ class Client:
         # Without a digest, a retry after a lost response would delete the next experiment of the same name.
         return dict(send(digest=send(dry_run=True)["digest"] if digest is None else digest))
 
+    def hand_over(self, kind: str, name: str, to: str, **options: Any) -> Json:
+        """Gives a resource, an "experiment", or all work of a "user" or "team" to `user:NAME` or `team:NAME`.
+
+        Only admins may call this. The options are `dry_run`, `digest`, `owner` and `force`. Returns the plan, with
+        `objects`, `charged` (in bytes), `digest`, and the `commands` to run on the file server. Raises SubmarineError
+        with the code "already_exists", "storage_quota_exceeded" or "precondition_failed", and then changes nothing.
+        """
+        return dict(self.call("handovers.create", kind=kind, ref=name, to=to, **options))
+
     def _request(self, operation: str, names: tuple[str | int, ...], fields: Json) -> Request:
         if not (route := self._operations.get(operation)):
             similar = ", ".join(get_close_matches(operation, self._operations, cutoff=0))

@@ -279,6 +279,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'users.create': '401 401 403 403 403 403 403 +   403 403',
   'users.get': '401 401 +   +   +   +   +   +   403 403',
   'users.edit': '401 401 403 403 403 403 403 +   403 403',
+  'handovers.create': '401 401 403 403 403 403 403 +   403 403',
   'users.delete': '401 401 403 403 403 403 403 +   403 403',
   'users.host_account': '401 401 403 403 403 403 403 +   403 403',
   'users.reset_password': '401 401 403 403 403 403 403 +   403 403',

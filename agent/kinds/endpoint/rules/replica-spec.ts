@@ -30,7 +30,8 @@ export function replicaSpec(endpoint: EndpointRow, { template, model }: Revision
     model_dir: model ? directoryOf('model') : '',
     ...(base && { base_model: pathOf('base-model', base.file) }),
     name: spec.name,
-    owner: endpoint.owner,
+    // Clients name the model by the endpoint's ID, which a handover does not change.
+    owner: endpoint.id.replace(/\/.*/, ''),
     script: template.source.script ?? '',
     cpus: String(Math.max(1, Math.floor(role.resources.cpu))),
     gpus: String(role.resources.gpu),

@@ -57,6 +57,7 @@ export function addReplica(
   tx.put('workloads', replica, {
     ...tx.getOrThrow('workloads', replica, 'workload'),
     replica: { endpoint: id, revision },
+    ...(wanted.template.runs_as && { runs_as: wanted.template.runs_as }),
     sharing: replicaSharing(row.sharing),
   })
   setStatus(tx, row, { created: created + 1 })

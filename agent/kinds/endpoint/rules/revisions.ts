@@ -98,6 +98,9 @@ export function follow(tx: Transaction, { id, inspected }: CommandOf<'endpoint.f
   if (!target || !model) return
   if (!inspected) return deploy(tx, row, { template: target.template, model })
   if (inspected.from !== target.revision || inspected.version !== model.version) return
+  // The template may have been read before a handover.
+  if ('template' in inspected && target.template.runs_as)
+    return deploy(tx, row, { template: target.template, model: { ...model, file: inspected.file } })
   if ('template' in inspected)
     return deploy(tx, row, { template: inspected.template, model: { ...model, file: inspected.file } })
   rollOut(tx, row, newRevision(tx, row, { template: target.template, model, refused: inspected.refused }))

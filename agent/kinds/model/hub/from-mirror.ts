@@ -53,5 +53,6 @@ export async function contentFromMirror(
   return {
     tree: { sha256, holders, stored: Math.max(stored, size) + bytes },
     source: { kind: 'hub', repository: name, commit, path: pattern || null, from_mirror: true },
+    is_ungated: content.snapshots('model', repository).every((one) => !one.private && !one.mayBeGated),
   }
 }

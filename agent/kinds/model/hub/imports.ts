@@ -90,7 +90,7 @@ export class HubImports {
     const dispatcher = new EnvHttpProxyAgent({ connect: guarded({}) })
     signal.addEventListener('abort', () => void dispatcher.destroy())
     const hub = new HubRepository({ url, dispatcher, retryMs }, repository, token, signal)
-    const { commit, files: all } = await hub.list(revision)
+    const { commit, files: all, private: isGated } = await hub.list(revision)
     const { files, prefix } = selectFiles(all, repository, pattern)
     progress.total_bytes = sizeOf(files)
     // Files that are already here are given only to a user who could download them.
@@ -114,7 +114,7 @@ export class HubImports {
         this.#deps,
         actor,
         model,
-        { tree, source: { ...source, ...(revision !== 'main' && { revision }) } },
+        { tree, source: { ...source, ...(revision !== 'main' && { revision }) }, is_ungated: !isGated },
         fields,
       )
     })

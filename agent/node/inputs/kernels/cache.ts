@@ -3,7 +3,7 @@ import path from 'node:path'
 import type { TreeEntry } from '../../../../contract/index.ts'
 import { isBelow } from '../../../../contract/trees/path.ts'
 import { kernelTreeOf } from '../../../state/kernels.ts'
-import { uidOf } from '../../../state/user-ids.ts'
+import { uidOf, hostUserOf } from '../../../state/user-ids.ts'
 import { diffTrees } from '../../../store/trees/diff.ts'
 import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
 import { removeTree } from '../../host/files.ts'
@@ -91,7 +91,8 @@ export async function linkBase(
   const build = workload.build?.base
   const tree = build && kernelTreeOf(state, build)
   // The cached files belong to the agent, and a build that could write to them would change other kernels.
-  if (!tree || workload.spec.user === 'root' || uidOf(state, workload.owner) === process.getuid?.()) return
+  if (!tree || workload.spec.user === 'root' || uidOf(state, hostUserOf(workload)) === process.getuid?.())
+    return
   if (mayReachRoot(state, workload)) return
   const directory = context.trees.kernelPath(build, tree)
   if (

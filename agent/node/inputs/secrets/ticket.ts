@@ -2,7 +2,7 @@ import { chmod, chown, rename, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { realmOf, type StoredReason, ticketFiles } from '../../../../contract/index.ts'
-import { uidOf } from '../../../state/user-ids.ts'
+import { uidOf, hostUserOf } from '../../../state/user-ids.ts'
 import { kerberosOf } from '../../../state/rules/kerberos.ts'
 import { resourceId } from '../../../../contract/kinds/define.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
@@ -88,7 +88,7 @@ async function withTicket(
   const { principal, config } = settingsOf(attempt, context, name)
   const keytab = await openedSecret(attempt, context, name)
   const { kinit: directory } = directoryOf(attempt, context)
-  const uid = uidOf(context.cluster.state(), attempt.workload.owner)
+  const uid = uidOf(context.cluster.state(), hostUserOf(attempt.workload))
   try {
     await rm(directory, { recursive: true, force: true })
     const ticket = await getTicket({ principal, keytab, config, folder: directory, uid })

@@ -1,0 +1,139 @@
+import type { PlannedObject } from '../../../contract/data/deletion.ts'
+import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { tried } from '../../state/apply.ts'
+import { imageOwnerOf } from '../../state/image-storage.ts'
+import { blobsOf } from '../../state/images.ts'
+import { projectByNumber } from '../../state/projects.ts'
+import { contentOfResource } from '../../state/resource-content.ts'
+import { hasPersonalWork, workOf } from '../../state/rules/resources.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { State } from '../../state/state.ts'
+import { storedBytesOf } from '../../state/storage-totals.ts'
+import { allWorkloads } from '../../store/metadata/archive.ts'
+import { authorize } from '../access/authorize.ts'
+import type { ServiceDeps } from '../context.ts'
+import type { DeletionOptions, PlannedDeletion } from '../deletion/plan.ts'
+import { subjectName } from '../../../contract/messages/format.ts'
+
+type AccountKind = 'user' | 'team'
+
+/** Plans the deletion of a user or team and its quota. Throws ProblemError `conflict` if not even `force` would help. */
+export async function planAccountDeletion(
+  deps: ServiceDeps,
+  actor: Actor,
+  kind: AccountKind,
+  name: string,
+  { force }: DeletionOptions,
+): Promise<PlannedDeletion> {
+  const { cluster, now = Date.now } = deps
+  authorize(actor, `${kind}:admin`)
+  await cluster.barrier()
+  const state = cluster.state()
+  checkDeletable(state, kind, name, now())
+  const command = { type: `${kind}.delete`, name } as const
+  const forced =
+    kind === 'team' && supportsLevel(state, 3)
+      ? ({ type: 'team.delete', name, force: true } as const)
+      : command
+  const after = tried(state, forced, now(), actor)
+  const effects = [...effectsOf(state, after)]
+  const kept = await keptWork(deps, after, state, (owner, team) => (kind === 'user' ? owner : team) === name)
+  const active = effects.filter(({ action }) => kind === 'team' && action === 'stop')
+  return {
+    objects: [single(kind, name, null, 'delete'), ...effects, ...kept],
+    dependants: active.map((one) => ({
+      target: `team ${name}`,
+      reason: 'active',
+      kind: one.kind,
+      name: one.name,
+      owner: one.owner,
+      blocks: true,
+      can_force: true,
+    })),
+    fingerprint: '',
+    released: () => ({ items: [] }),
+    async apply() {
+      await cluster.propose(force ? forced : command, actor)
+      const subject = `${kind}:${name}`
+      if (cluster.state().quotas.has(subject)) await cluster.propose({ type: 'quota.delete', subject }, actor)
+      return []
+    },
+  }
+}
+
+function checkDeletable(state: State, kind: AccountKind, name: string, now: number): void {
+  const subject = `${kind}:${name}`
+  const reserved = state.reservations.find(
+    ({ holders, ends_at }) => Date.parse(ends_at) > now && holders.every((one) => one === subject),
+  )
+  if (reserved)
+    throw new ProblemError('conflict', `Reservation ${reserved.name} is only for ${subjectName(subject)}.`, {
+      hint: `Delete it first: \`submarine cluster reservation delete ${reserved.id}\`.`,
+    })
+  if (kind === 'user' && !supportsLevel(state, 3) && hasPersonalWork(state, name))
+    throw new ProblemError(
+      'conflict',
+      `Cannot delete ${name} yet: a node runs an older version, which would delete this user's work.`,
+      {
+        hint: `Finish the upgrade first. To block the account now, run \`submarine user disable ${name}\`.`,
+      },
+    )
+}
+
+function single(
+  kind: string,
+  id: string | null,
+  owner: string | null,
+  action: PlannedObject['action'],
+): PlannedObject {
+  return { kind, id, name: id, owner, count: 1, bytes: 0, action }
+}
+
+/** The plan is the difference that the rule makes, so the two cannot disagree. */
+function* effectsOf(before: State, after: State): Generator<PlannedObject> {
+  const tokens = before.tokens.filter((_, key) => !after.tokens.has(key))
+  if (tokens.size)
+    yield { ...single('token', null, tokens.first()?.user ?? null, 'delete'), count: tokens.size }
+  for (const [key, row] of before.resources) {
+    const next = after.resources.get(key)
+    if (!next || workOf(row)?.isActive(row) !== workOf(next)?.isActive(next))
+      yield single(row.kind, row.id, row.owner, next ? 'stop' : 'delete')
+  }
+  for (const { id, kind, name, owner, parent, replica, stop_requested } of before.workloads.values())
+    if (!parent && !replica && !stop_requested && after.workloads.get(id)?.stop_requested)
+      yield { ...single(kind, id, owner, 'stop'), name }
+}
+
+/** Returns the work that stays, grouped by kind and owner. */
+async function keptWork(
+  { cluster, tracking }: ServiceDeps,
+  after: State,
+  before: State,
+  includes: (owner: string, team?: string | null) => boolean,
+): Promise<PlannedObject[]> {
+  const groups = new Map<string, PlannedObject>()
+  function add(kind: string, owner: string, team: string | null | undefined, bytes: number, count = 1) {
+    if (!includes(owner, team)) return
+    const known = groups.get(`${kind} ${owner}`) ?? { ...single(kind, null, owner, 'keep'), count: 0 }
+    groups.set(`${kind} ${owner}`, { ...known, count: known.count + count, bytes: known.bytes + bytes })
+  }
+  for (const [key, row] of before.resources)
+    if (includes(row.owner, row.team) && after.resources.has(key))
+      add(row.kind, row.owner, row.team, contentOfResource(before, row).bytes)
+  for await (const { workload: row, tasks } of allWorkloads(cluster)) {
+    const bytes = tasks.reduce((sum, task) => sum + storedBytesOf(task), 0)
+    if (row.kind === 'experiment' && !row.trashed)
+      add(row.kind, row.owner, row.spec.team, bytes, Number(!row.parent))
+  }
+  for (const { project, owner, stays, bytes, count } of tracking.isUsed
+    ? await tracking.read('runGroups')
+    : []) {
+    const row = projectByNumber(before, project)
+    if (row && stays !== 'trash') add('run', owner, row.team, bytes, count)
+  }
+  for (const row of before.images.values()) {
+    const bytes = blobsOf(row).reduce((sum, blob) => sum + blob.bytes, 0)
+    add('image', imageOwnerOf(row).replace(/^user:/, ''), null, bytes)
+  }
+  return [...groups.values()]
+}

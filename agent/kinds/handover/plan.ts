@@ -1,0 +1,260 @@
+import type { HandoverObject, HandoverRequest } from '../../../contract/data/handover.ts'
+import { isFinal, ProblemError } from '../../../contract/index.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
+import { defaultProject } from '../../../contract/kinds/project.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message, reasonView } from '../../../contract/messages/cluster.ts'
+import { listed } from '../../../contract/messages/format.ts'
+import { subjectOfName } from '../../api/images/prefixes.ts'
+import { endpointsServing } from '../../state/endpoints.ts'
+import { blobsOf } from '../../state/images.ts'
+import { type ModelRow, treesOfModel } from '../../state/models.ts'
+import { isNamedBy } from '../../state/ownership.ts'
+import { projectByNumber, type ProjectRow, titleOf } from '../../state/projects.ts'
+import { resourceKey, resourceOf, resourceRefs, workloadRefs } from '../../state/references.ts'
+import { contentOfResource, uploadsAmong } from '../../state/resource-content.ts'
+import { usersOfUploads } from '../../state/rules/upload-release.ts'
+import type { Archived, Ownership, ResourceRow, State, WorkloadRow } from '../../state/state.ts'
+import { payersOf, storedBytesOf } from '../../state/storage-totals.ts'
+import { Transaction } from '../../state/transaction.ts'
+import type { RunGroup } from '../../tracking/sqlite/handover.ts'
+import type { Move, ResourceMove } from './commands.ts'
+import { formerTeam, moveResource } from './rules.ts'
+import { kindHandovers } from './rules/kinds.ts'
+import { isMovable } from './rules/workloads.ts'
+import { receiverOf, type Scope } from './scope.ts'
+
+type Described = Pick<HandoverObject, 'kind' | 'name' | 'bytes'> & { count?: number; team?: string | null }
+
+const ownershipOf = ({ owner, spec }: WorkloadRow): Ownership => ({ owner, team: spec.team ?? null })
+const uploadsOf = ({ spec, flow }: WorkloadRow): string[] =>
+  [spec.code?.upload, spec.notebook_content, ...(flow?.uploads ?? [])].filter((one) => one !== undefined)
+
+/** Collects the moves of a handover, and the list of objects that the admin sees. It changes nothing. */
+export class Handover {
+  readonly objects = new Map<string, HandoverObject>()
+  readonly resources: ResourceMove[] = []
+  readonly workloads: { move: Move; record: Archived }[] = []
+  readonly images: Move[] = []
+  readonly runs: (RunGroup & { to: string })[] = []
+  /** The bytes that enter the receiving team. */
+  teamBytes = 0
+  readonly #state: State
+  readonly #request: HandoverRequest
+  readonly #includes: Scope
+  readonly #receiverOf: (object: Ownership) => Ownership
+  readonly #uploads = new Map<string, Move>()
+  readonly #remainingCode: [sha256: string, owner: string][] = []
+
+  constructor(state: State, request: HandoverRequest, scope: Scope) {
+    this.#state = state
+    this.#request = request
+    this.#includes = scope
+    this.#receiverOf = receiverOf(state, request)
+  }
+
+  /** Throws ProblemError `already_exists` for names that a receiver uses, or `limit_exceeded`. */
+  addResources(actor: string, runs: readonly RunGroup[]): void {
+    const state = this.#state
+    const tx = new Transaction(state, 0, '', actor)
+    const clashes: string[] = []
+    // Whether an endpoint can move depends on where its models are by then.
+    const rows = tx
+      .rows('resources')
+      .sort((a, b) => Number(a.kind === 'endpoint') - Number(b.kind === 'endpoint'))
+    const moved: [ResourceRow, ResourceMove][] = []
+    for (const row of rows.filter((one) => this.#includes(one, resourceKey(one)))) {
+      const basic = this.#moveOf(resourceKey(row), row)
+      if (!basic) continue
+      const move = { ...basic, is_in_use: false, is_name_taken: isNameTaken(tx.state, row, basic.owner) }
+      const reason = kindHandovers[row.kind].whyStays?.(row, move, tx.state, state)
+      const isClash = move.is_name_taken && move.owner !== row.owner && !isDefaultProject(row)
+      if (reason ? reason.key === 'handover.same_name' : isClash) clashes.push(`${row.kind} ${row.id}`)
+      if (reason) this.#list(described(state, row), undefined, [reason])
+      else {
+        moveResource(tx, move, state)
+        moved.push([row, move])
+      }
+    }
+    if (clashes.length && !this.#request.force) throw namesTaken(clashes)
+    for (const [row, move] of moved)
+      this.#addResource(row, { ...move, is_in_use: move.owner !== row.owner && isInUse(tx.state, row, runs) })
+  }
+
+  #addResource(row: ResourceRow, move: ResourceMove): void {
+    const team = formerTeam(this.#state, row, move)
+    this.resources.push(move)
+    this.#list(described(this.#state, row), move, [
+      ...(kindHandovers[row.kind].notes?.(row, move, this.#state) ?? []),
+      ...(team ? [message('handover.team_share', { team })] : []),
+      ...(move.is_in_use ? [message('handover.in_use')] : []),
+      ...(move.is_name_taken ? [message('handover.same_name')] : []),
+    ])
+    this.#addUploads(uploadsAmong(contentOfResource(this.#state, row).refs), move)
+    if (row.kind === 'model')
+      this.#addUploads(
+        treesOfModel(row as ModelRow).map(({ sha256 }) => sha256),
+        move,
+      )
+  }
+
+  /** Steps and trials follow their top-level experiment. They move before it, so that a repetition finds the rest. */
+  async addWorkloads(all: () => AsyncIterable<Archived>): Promise<void> {
+    const parents = new Map<string, string>()
+    const roots = new Map<string, WorkloadRow>()
+    for await (const { workload: row } of all())
+      if (row.parent) parents.set(row.id, row.parent)
+      else if (row.kind === 'experiment' && !row.trashed && this.#includes(ownershipOf(row), row.id))
+        roots.set(row.id, row)
+    const rootOf = (id = ''): WorkloadRow | undefined =>
+      parents.has(id) ? rootOf(parents.get(id)) : roots.get(id)
+    for await (const record of all()) {
+      const { workload: row, tasks } = record
+      const root = rootOf(row.id)
+      const move = root && this.#moveOf(row.id, ownershipOf(row))
+      const bytes = tasks.reduce((sum, task) => sum + storedBytesOf(task), 0)
+      const object = { kind: 'experiment', bytes, team: row.spec.team ?? null, count: Number(!row.parent) }
+      if (move && isMovable(this.#state, root)) {
+        this.workloads.push({ move, record })
+        this.#list({ ...object, name: roots.size > 20 ? null : `${root.name} (${root.id})` }, move)
+        this.#addUploads(uploadsOf(row), move)
+        continue
+      }
+      if (move)
+        this.#list({ ...object, name: `${root.name} (${root.id})` }, undefined, [message('handover.active')])
+      for (const sha256 of uploadsOf(row)) this.#remainingCode.push([sha256, row.owner])
+    }
+    this.workloads.sort((a, b) => Number(roots.has(a.move.id)) - Number(roots.has(b.move.id)))
+  }
+
+  /** A project takes its owner's runs along. A user also hands over their runs in the projects of others. */
+  addRuns(groups: readonly RunGroup[]): void {
+    for (const group of groups) {
+      const project = projectByNumber(this.#state, group.project)
+      if (!project) continue
+      const { owner, count, bytes, stays } = group
+      const moved = this.resources.find(({ id }) => id === resourceKey(project))
+      const { team } = moved ?? project
+      if (team && team !== project.team) this.teamBytes += bytes
+      if (moved?.from !== owner && !this.#includes({ owner, team: null })) continue
+      const to = this.#receiverOf({ owner, team }).owner
+      if (to === owner) continue
+      const object = { kind: 'run', name: project.id, count, bytes, team }
+      if (stays) this.#list(object, undefined, [message(`handover.${stays}`)])
+      else {
+        this.runs.push({ ...group, to })
+        this.#list(object, { owner: to, team })
+      }
+    }
+  }
+
+  /** A team's images are those with a name under its prefix. */
+  addImages(): void {
+    for (const row of this.#state.images.values())
+      for (const name of row.names.length ? row.names : [row.digest]) {
+        const namer = row.named_by?.[name] ?? row.imported_by
+        const prefix = subjectOfName(this.#state, name)
+        const team = /^team:(.*)/.exec(prefix)?.[1] ?? null
+        const current = row.handed_over?.[namer] ?? { owner: namer.replace(/^user:/, ''), team }
+        const move = this.#includes(current) && this.#moveOf(row.digest, current)
+        if (!move) continue
+        for (const from of team ? [namer, prefix] : [namer]) this.images.push({ ...move, from })
+        const bytes = blobsOf(row).reduce((sum, blob) => sum + blob.bytes, 0)
+        this.#list({ kind: 'image', name, bytes, team: move.team }, move)
+      }
+  }
+
+  addTrashAndMirror(): void {
+    for (const { bytes, ...row } of this.#state.trash.values())
+      if (this.#includes(row))
+        this.#list({ kind: 'trash', name: null, bytes }, undefined, [message('handover.trash')])
+    for (const { id, owner, bytes } of this.#state.mirrorImports.values())
+      if (this.#includes({ owner, team: null }))
+        this.#list({ kind: 'mirror', name: id, bytes }, undefined, [message('handover.mirror')])
+  }
+
+  /** Returns the uploads whose charge moves. `after` is the state in which all else has moved. */
+  uploads(after: State): (Move & { is_in_use: boolean })[] {
+    const users = usersOfUploads(after, this.#remainingCode)
+    // The mirror trusts the pack of an environment if its owner is among the uploaders.
+    const wouldBeTrusted = ({ id, owner }: Move) =>
+      resourceRefs
+        .find(this.#state.resources, `blob:${id}`)
+        .some((row) => row.kind === 'environment' && row.owner === owner)
+    return [...this.#uploads.values()]
+      .filter((move) => !wouldBeTrusted(move))
+      .map((move) => ({ ...move, is_in_use: !!users.get(move.id)?.has(move.from) }))
+  }
+
+  #addUploads(digests: readonly string[], { from, owner }: Move): void {
+    const { blobs } = this.#state
+    for (const id of digests.flatMap((one) => [one, ...(blobs.get(one)?.tree?.blobs ?? [])])) {
+      const row = blobs.get(id)
+      if (row && from !== owner && payersOf(row).includes(from))
+        this.#uploads.set(`${id} ${from}`, { id, from, owner, team: null })
+    }
+  }
+
+  #moveOf(id: string, current: Ownership): Move | undefined {
+    const to = this.#receiverOf(current)
+    return to.owner === current.owner && to.team === current.team
+      ? undefined
+      : { id, from: current.owner, ...to }
+  }
+
+  #list({ kind, name, bytes, count = 1, team }: Described, move?: Ownership, texts: Message[] = []): void {
+    const to = move ? { owner: move.owner, team: move.team } : null
+    if (to?.team && to.team !== team) this.teamBytes += bytes
+    const key = JSON.stringify([!to, kind, name, to, texts])
+    const known = this.objects.get(key) ?? { count: 0, bytes: 0 }
+    const notes = texts.map((text) => reasonView({ code: text.key.replace('handover.', ''), text }))
+    this.objects.set(key, { kind, name, count: known.count + count, bytes: known.bytes + bytes, to, notes })
+  }
+}
+
+const described = (state: State, row: ResourceRow): Described => ({
+  kind: row.kind,
+  name: row.id,
+  team: row.team,
+  bytes: contentOfResource(state, row).bytes,
+})
+
+/** Every user has this project sooner or later, and their runs must not land in one that others can see. */
+const isDefaultProject = (row: ResourceRow) =>
+  row.kind === 'project' && titleOf(row as ProjectRow) === defaultProject
+
+function isNameTaken(state: State, row: ResourceRow, owner: string): boolean {
+  if (owner === row.owner) return !isNamedBy(row, owner)
+  const exact = resourceOf(state, row.kind, `${owner}/${resourceName(row.id)}`)
+  if (exact) return exact.id !== row.id
+  const isNamesake = (other: ResourceRow) =>
+    resourceName(other.id) === resourceName(row.id) ||
+    (row.kind === 'project' && titleOf(other as ProjectRow) === titleOf(row as ProjectRow))
+  const own = resourceRefs.find(state.resources, `owner:${owner}`)
+  return (
+    isDefaultProject(row) ||
+    own.some((one) => one.kind === row.kind && isNamedBy(one, owner) && isNamesake(one))
+  )
+}
+
+const namesTaken = (names: string[]) =>
+  new ProblemError(
+    'already_exists',
+    `Nothing was handed over, because the receiver already uses the name of ${listed(names, 10)}.`,
+    {
+      hint: 'Choose another receiver, or use `--force`. The receiver then needs the full ID of these resources, and such volumes stay.',
+    },
+  )
+
+/** Whether work that stays with the owner of a resource needs it. */
+function isInUse(after: State, row: ResourceRow, runs: readonly RunGroup[]): boolean {
+  const users = [
+    ...workloadRefs.find(after.workloads, resourceKey(row)).filter(({ state }) => !isFinal(state)),
+    ...(row.kind === 'model' ? endpointsServing(after, row.id) : []),
+    ...runs.filter(
+      ({ project, stays }) =>
+        row.kind === 'project' && stays === 'active' && project === (row as ProjectRow).status.number,
+    ),
+  ]
+  return users.some(({ owner }) => owner === row.owner)
+}

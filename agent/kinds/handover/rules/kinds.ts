@@ -1,0 +1,81 @@
+import { resourceName } from '../../../../contract/kinds/define.ts'
+import type { KindName } from '../../../../contract/kinds/index.ts'
+import { homeVolume } from '../../../../contract/kinds/volume.ts'
+import type { Message } from '../../../../contract/messages/catalog.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
+import type { ModelRow } from '../../../state/models.ts'
+import { workloadRefs } from '../../../state/references.ts'
+import type { ResourceRow, State } from '../../../state/state.ts'
+import type { Transaction } from '../../../state/transaction.ts'
+import { volumeKey, volumeOf, type VolumeRow } from '../../../state/volumes.ts'
+import { environmentTable, isForAllUsers } from '../../environment/state.ts'
+import type { ResourceMove } from '../commands.ts'
+import { endpointNotes, movedEndpoint, whyEndpointStays } from './endpoints.ts'
+
+interface KindHandover {
+  /** Returns why a resource cannot move. `state` has the earlier moves of the same handover, and `before` has none. */
+  readonly whyStays?: (row: ResourceRow, move: ResourceMove, state: State, before: State) => Message | false
+  /** Returns the row to store. `next` already has its new owner, team and sharing. */
+  readonly moved?: (tx: Transaction, next: ResourceRow, before: ResourceRow) => ResourceRow
+  /** Returns the side effects that the plan shows. */
+  readonly notes?: (row: ResourceRow, move: ResourceMove, state: State) => Message[]
+}
+
+const credential = { whyStays: () => message('handover.credential') }
+
+/** How each kind is handed over. The compiler reports a kind that is missing. */
+export const kindHandovers: Readonly<Record<KindName, KindHandover>> = {
+  secret: credential,
+  notification: credential,
+  compute: { whyStays: () => message('handover.compute') },
+  dataset: {},
+  project: {},
+  storage: {},
+  template: {},
+  endpoint: { whyStays: whyEndpointStays, moved: movedEndpoint, notes: endpointNotes },
+  // The file would otherwise appear in the receiver's workspace of the same name.
+  notebook: { moved: (_, next) => ({ ...next, status: { workspace: null, path: null } }) },
+  model: {
+    whyStays: (row) =>
+      (row as ModelRow).status.versions.some(
+        ({ source, is_ungated }) => source.kind === 'hub' && !is_ungated,
+      ) && message('handover.gated'),
+  },
+  environment: {
+    whyStays: ({ id }, { owner }, state) =>
+      isForAllUsers(state, id) &&
+      state.users.get(owner)?.role !== 'admin' &&
+      message('handover.for_all_users'),
+    moved(tx, next) {
+      environmentTable.checkChange?.(tx, next, next)
+      return next
+    },
+  },
+  schedule: {
+    notes: () => [message('handover.paused')],
+    moved: (_, next) => ({
+      ...next,
+      spec: { ...next.spec, paused: true },
+      status: { ...next.status, next_run: null, previous: null, scopes: [] },
+    }),
+  },
+  // Specs mount only their owner's volumes, by bare name. A volume therefore gets a new ID, and keeps its directory.
+  volume: {
+    whyStays(row, move, state) {
+      const name = resourceName(row.id)
+      if (name === homeVolume) return message('handover.home')
+      if (workloadRefs.has(state.workloads, move.id)) return message('handover.active')
+      return (
+        move.owner !== row.owner &&
+        !!volumeOf(state, `${move.owner}/${name}`) &&
+        message('handover.same_name')
+      )
+    },
+    moved: (_, next, before) => ({
+      ...next,
+      id: `${next.owner}/${resourceName(next.id)}`,
+      aliases: [...new Set([...(before.aliases ?? []), before.id])],
+      status: { ...next.status, key: volumeKey(before as VolumeRow) },
+    }),
+  },
+}

@@ -1,0 +1,41 @@
+// After a handover, the owner of a resource is neither the first part of its ID nor the author of its content.
+import { resourceName } from '../../contract/kinds/define.ts'
+import type { KindName } from '../../contract/kinds/index.ts'
+import { ProblemError } from '../../contract/index.ts'
+import { resourceOf, resourceRefs } from './references.ts'
+import type { Ownership, ResourceRow, State } from './state.ts'
+
+/** Returns the ID that `OWNER/NAME` stands for. An alias does not keep `user` from reusing a name that they gave away. */
+export function resolveId(
+  state: Pick<State, 'resources'>,
+  kind: KindName,
+  id: string,
+  user?: string,
+): string {
+  if (resourceOf(state, kind, id)) return id
+  const [prefix] = id.split('/')
+  const rows = resourceRefs.find(state.resources, `alias:${kind}:${id}`)
+  return (rows.find(({ owner }) => owner === prefix) ?? (user === prefix ? undefined : rows[0]))?.id ?? id
+}
+
+/** Whether a user owns a resource, and knows it by its bare name. */
+export const isNamedBy = ({ id, owner, aliases = [] }: ResourceRow, user: string): boolean =>
+  owner === user && [id, ...aliases].includes(`${user}/${resourceName(id)}`)
+
+/** Returns the owners who may have written a resource. Trust in the resource needs trust in all of them. */
+export const ownershipsOf = (row: ResourceRow): Ownership[] => [...(row.handed_over_from ?? []), row]
+
+export const isOwnedByAdmins = ({ users }: Pick<State, 'users'>, row: ResourceRow): boolean =>
+  ownershipsOf(row).every(({ owner }) => users.get(owner)?.role === 'admin')
+
+/** Throws ProblemError `invalid_spec` if an alias would pass off a former owner's code as the new owner's. */
+export function checkNotByAlias({ kind, id, owner, handed_over_from }: ResourceRow, ref: string): void {
+  if (!handed_over_from || ref.replace(/@\d+$/, '') === id) return
+  throw new ProblemError(
+    'invalid_spec',
+    `The ${kind} ${id} was handed over, and ${owner} has not saved it since.`,
+    {
+      hint: `Review it, and save it with \`submarine ${kind} set\`. To run it as another user's ${kind}, write ${id}.`,
+    },
+  )
+}

@@ -1,0 +1,57 @@
+import { templates } from './catalog.ts'
+import { type Args, listed, listedZh } from './format.ts'
+
+export const handover = templates({
+  'user.received_work': [
+    ({ who, owner, names }: Args<'who' | 'owner'> & { names: string[] }) =>
+      `${who} handed over work to ${owner}: ${listed(names)}`,
+    ({ who, owner, names }) => `${who} 向 ${owner} 移交了：${listedZh(names)}`,
+  ],
+  'handover.credential': ['Credentials never move.', '凭据不会移交。'],
+  'handover.home': ['Home volumes never move.', '主目录存储卷不会移交。'],
+  'handover.gated': [
+    'The model may be gated, and gated models never move.',
+    '该模型可能是受限模型，受限模型不会移交。',
+  ],
+  'handover.compute': ['Compute clusters belong to the whole cluster.', '计算集群属于整个集群。'],
+  'handover.for_all_users': [
+    'Only an admin can own an environment for all users.',
+    '面向所有用户的环境只能属于管理员。',
+  ],
+  'handover.active': [
+    'Still active or in use. Repeat the handover later.',
+    '仍在运行或使用中。请稍后再次移交。',
+  ],
+  'handover.trash': ['Restore deleted work first to hand it over.', '已删除的内容须先恢复才能移交。'],
+  'handover.mirror': [
+    'Mirror imports and their approvals stay as they are.',
+    '离线镜像源的导入及其审批保持不变。',
+  ],
+  'handover.same_name': ['The receiver already uses this name.', '接收者已使用此名称。'],
+  'handover.paused': ['Paused until the new owner resumes it.', '已暂停，直到新所有者恢复。'],
+  'handover.in_use': [
+    'The former owner keeps a share, because their remaining work uses it.',
+    '原所有者的其余工作仍在使用它，因此保留共享。',
+  ],
+  'handover.team_share': [
+    ({ team }: Args<'team'>) => `Leaves team ${team}, which keeps a share.`,
+    ({ team }) => `将离开团队 ${team}，该团队保留共享。`,
+  ],
+  'handover.needs': [
+    ({ user, name }: Args<'user' | 'name'>) =>
+      `${user} has no access to ${name}. Share that or hand it over first.`,
+    ({ user, name }) => `${user} 无权访问 ${name}。请先共享或移交它。`,
+  ],
+  'handover.policy': [
+    ({ user }: Args<'user'>) => `The policy does not allow its image or mounts for ${user}.`,
+    ({ user }) => `策略不允许 ${user} 使用它的镜像或挂载。`,
+  ],
+  'handover.secrets': [
+    ({ names }: { names: string[] }) => `New replicas start without these secrets: ${listed(names)}.`,
+    ({ names }) => `新副本启动时不再有这些机密：${listedZh(names)}。`,
+  ],
+  'handover.calls': [
+    'Until its next deployment, it can call only endpoints of the same former owner, of its team, or for everyone.',
+    '在下次部署之前，它只能调用同一原所有者的、其团队的或对所有人开放的端点。',
+  ],
+})
