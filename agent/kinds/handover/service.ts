@@ -185,17 +185,17 @@ async function moveWorkloads(
 function checkedCharges(state: State, after: State, handover: Handover, { to }: HandoverRequest) {
   const receivers = new Set([...handover.objects.values()].flatMap((object) => object.to?.owner ?? []))
   const users = [...receivers].sort().map((user) => {
-    const { used, limit } = storageOf(state, user)
+    const { used, limit, trash } = storageOf(state, user)
     const runs = handover.runs.reduce((sum, group) => sum + (group.to === user ? group.bytes : 0), 0)
-    return { subject: `user:${user}`, used, limit, bytes: storageOf(after, user).used + runs - used }
+    return { subject: `user:${user}`, used, limit, trash, bytes: storageOf(after, user).used + runs - used }
   })
   const team = { subject: to, ...teamStorageOf(state, to.slice('team:'.length)), bytes: handover.teamBytes }
   const charges = [...users, team].filter(({ bytes }) => bytes > 0)
-  for (const { subject, used, limit, bytes } of charges)
+  for (const { subject, used, limit, trash, bytes } of charges)
     if (limit !== null && used + bytes > limit)
       throw new ProblemError(
         'storage_quota_exceeded',
-        `Nothing was handed over: the work takes ${formatBytes(bytes)}, and ${subject} already uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota.`,
+        `Nothing was handed over: the work takes ${formatBytes(bytes)}, and ${subject} already uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota.${trash ? ` Emptying their trash would free ${formatBytes(trash)}.` : ''}`,
         {
           hint: `Raise it with \`submarine cluster quota set ${subject} --storage SIZE\`, or delete some of the work first.`,
         },
