@@ -5,7 +5,7 @@ import { SkipReport } from './test/setup/skips.ts'
 export const extended = [
   'resources/demo/train.system.test.ts',
   'test/{bench,chaos,onboarding}/**/*.test.ts',
-  'test/cluster/{addresses,attempts,certificates,gateway,members,outputs}.test.ts',
+  'test/cluster/{addresses,attempts,certificates,cli,disk,gateway,members,outputs,watchdog}.test.ts',
   'test/cluster/{recovery,refusal,remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
   'test/docker/{abandoned,attach,base-image,engine,exec,failures,image-archives,image-setup,images}.test.ts',
   'test/docker/{logs,models,ports,usual-images,volumes}.test.ts',
@@ -14,7 +14,7 @@ export const extended = [
   'test/e2e/{retention,run-media,serving,tenants,terminal,users}.test.ts',
   'test/e2e/desktop/*.test.ts',
   'test/isolation/{abuse,stalls}.test.ts',
-  'test/packaging/{agent-bundle,mini,upgrade}.test.ts',
+  'test/packaging/{agent-bundle,cli-installer,mini,upgrade}.test.ts',
 ]
 
 /** Agents run their background checks four times as often (agent/time/time-scale.ts). */

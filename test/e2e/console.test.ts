@@ -772,37 +772,41 @@ describe('the console', needs.chromium, () => {
     },
   )
 
-  it('the web console shows an unreachable node, the loss of the leader and the recovery', async () => {
-    const [, second, third] = lab.agents
-    const opened = await at('/nodes', 'Nodes')
-    const nodes = new NodesPage(opened.page)
-    await second?.kill()
-    await expect.poll(async () => (await nodes.states())['host-2'], soon).toBe('Not responding')
-    await expect.poll(async () => (await nodes.states())['host-2'], soon).toBe('Unreachable')
-    expect(await nodes.states()).toMatchObject({ 'host-1': 'Ready', 'host-3': 'Ready' })
-    expect((await nodes.bars('host-2')).widths).toEqual([])
-    expect(await nodes.banner.count()).toBe(0)
+  it(
+    'the web console shows an unreachable node, the loss of the leader and the recovery',
+    needs.fullRun,
+    async () => {
+      const [, second, third] = lab.agents
+      const opened = await at('/nodes', 'Nodes')
+      const nodes = new NodesPage(opened.page)
+      await second?.kill()
+      await expect.poll(async () => (await nodes.states())['host-2'], soon).toBe('Not responding')
+      await expect.poll(async () => (await nodes.states())['host-2'], soon).toBe('Unreachable')
+      expect(await nodes.states()).toMatchObject({ 'host-1': 'Ready', 'host-3': 'Ready' })
+      expect((await nodes.bars('host-2')).widths).toEqual([])
+      expect(await nodes.banner.count()).toBe(0)
 
-    await third?.kill()
-    await nodes.banner.waitFor()
-    expect(await nodes.banner.innerText()).toMatch(/no leader.*may be stale \(last updated \d+s ago/is)
-    await expect
-      .poll(() => nodes.banner.innerText(), soon)
-      .toMatch(/Unreachable voters: host-2 \(last seen \S+ ago\), host-3 \(last seen/)
-    await expect.poll(() => nodes.foot.innerText(), soon).toContain('may be stale')
-    await nodes.go('Experiments')
-    await expect.poll(() => new ExperimentsPage(opened.page).names(), soon).toContain('sleeper')
+      await third?.kill()
+      await nodes.banner.waitFor()
+      expect(await nodes.banner.innerText()).toMatch(/no leader.*may be stale \(last updated \d+s ago/is)
+      await expect
+        .poll(() => nodes.banner.innerText(), soon)
+        .toMatch(/Unreachable voters: host-2 \(last seen \S+ ago\), host-3 \(last seen/)
+      await expect.poll(() => nodes.foot.innerText(), soon).toContain('may be stale')
+      await nodes.go('Experiments')
+      await expect.poll(() => new ExperimentsPage(opened.page).names(), soon).toContain('sleeper')
 
-    await Promise.all([second?.start([], demo.env), third?.start([], demo.env)])
-    await nodes.banner.waitFor({ state: 'detached' })
-    await nodes.go('Nodes')
-    await expect
-      .poll(() => nodes.states(), later)
-      .toEqual({
-        'host-1': 'Ready',
-        'host-2': 'Ready',
-        'host-3': 'Ready',
-      })
-    await expect.poll(() => nodes.foot.innerText(), soon).not.toContain('may be stale')
-  })
+      await Promise.all([second?.start([], demo.env), third?.start([], demo.env)])
+      await nodes.banner.waitFor({ state: 'detached' })
+      await nodes.go('Nodes')
+      await expect
+        .poll(() => nodes.states(), later)
+        .toEqual({
+          'host-1': 'Ready',
+          'host-2': 'Ready',
+          'host-3': 'Ready',
+        })
+      await expect.poll(() => nodes.foot.innerText(), soon).not.toContain('may be stale')
+    },
+  )
 })
