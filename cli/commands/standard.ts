@@ -34,16 +34,14 @@ interface Deletion<Options> {
   note?: string
   /** Whether scripts must pass --yes. Otherwise only a terminal is asked. */
   requiresYes?: boolean
-  /** Throws if an object does not exist. Checked first, so that `volume delete home old.txt` deletes nothing. */
-  find?: (client: Client, name: string) => Promise<unknown>
   /** Deletes one object. If it returns a string, that replaces the standard message. */
   remove: (client: Client, name: string, options: Options) => Promise<unknown>
 }
 
-/** Adds `delete` or `revoke`, which asks once, deletes the objects in order, and stops at the first failure. */
+/** Adds `delete` or `revoke` for objects that have no deletion plan. It asks once, and stops at the first failure. */
 export function deleteVerb<Options>(group: Command, tool: Tool, deletion: Deletion<Options>): Command {
   const { terminal } = tool
-  const { action = 'delete', noun = group.name(), note = '', requiresYes, find, remove } = deletion
+  const { action = 'delete', noun = group.name(), note = '', requiresYes, remove } = deletion
   const plural = `${noun.replace(/ry$/, 'rie')}s`
   const title = action === 'revoke' ? 'Revoke' : 'Delete'
   return verb(group, action, `${title} ${plural}\n\n${note}`.trim())
@@ -53,7 +51,6 @@ export function deleteVerb<Options>(group: Command, tool: Tool, deletion: Deleti
       connected(tool, options, async ({ client }) => {
         if (requiresYes && !options.yes && !terminal.interactive)
           throw confirmationRequired(`${pathOf(group)} ${action}`)
-        if (find && names.length > 1) for (const name of names) await find(client, name)
         const question = `${title} ${names.length > 1 ? plural : noun} ${plain(names.join(', '))}? ${note}`
         await confirmIfInteractive(terminal, question.trim(), options.yes)
         for (const name of names) {

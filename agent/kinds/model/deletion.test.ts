@@ -26,7 +26,7 @@ beforeEach(async () => {
   services = createServices(sim.world.deps())
   for (const digest of ['one', 'two']) {
     const tree = { ...sim.world.keep({ weights: digest }), stored: 3, as_of: '2026-03-01T00:00:00.000Z' }
-    const content = { tree, digest, format: 'custom', file: null, source: { kind: 'upload' } } as const
+    const content = { tree, digest, format: 'other', file: null, source: { kind: 'upload' } } as const
     sim.propose({ type: 'model.register', id, content, fields: { aliases: [digest] } }, admin)
   }
 })
