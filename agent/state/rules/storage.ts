@@ -97,7 +97,11 @@ export function nominalParts(state: State, user: string): StorageParts {
 /** Most entries are experiments, which have no trees here. */
 const trashedTrees = memoize((trash: State['trash']) => {
   const byOwner = Map.groupBy(trash.values(), ({ owner }) => owner)
-  return new Map(byOwner.entries().map(([owner, rows]) => [owner, rows.flatMap(({ trees }) => trees)]))
+  // One tree can be recorded with different sizes, and the order of a table differs between nodes.
+  const bySize = (a: StoredOutput, b: StoredOutput) => (a.stored ?? 0) - (b.stored ?? 0)
+  return new Map(
+    byOwner.entries().map(([owner, rows]) => [owner, rows.flatMap(({ trees }) => trees).sort(bySize)]),
+  )
 })
 
 /** A tree counts once, and not at all while the user is still charged for its upload. */
