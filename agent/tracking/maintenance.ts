@@ -9,6 +9,7 @@ import { nodeIdOf } from '../state/rules/nodes.ts'
 import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
 import { supportsLevel } from '../state/rules/upgrade.ts'
 import { archivedTask } from '../store/metadata/archive.ts'
+import { ClockJumps } from '../store/upkeep/clock-jumps.ts'
 import type { TrackingStore } from './store.ts'
 import { serversOf } from '../state/servers.ts'
 
@@ -25,11 +26,17 @@ export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Lo
       failure: 'run maintenance failed; retrying',
       work: async () => store.isUsed && work(cluster, store),
     })
+  const jumps = new ClockJumps(
+    () => Date.now(),
+    () => performance.now(),
+  )
+  // A clock that was set ahead makes every deleted run look expired.
+  const purgeExpired = () => purgeRuns(cluster, store, jumps.sinceLast() >= 24 * 3600_000 ? Date.now() : 0)
   return [
     repeat(1000, trimBatches),
     repeat(1000, endRuns),
     repeat(5000, publishUsage),
-    repeat(30_000, purgeRuns),
+    repeat(30_000, purgeExpired),
     repeat(60_000, endCrashedRuns),
   ]
 }

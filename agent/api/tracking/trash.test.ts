@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { pino } from 'pino'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type DeletionKind, DeletionRequest } from '../../../contract/data/deletion.ts'
 import type { Actor, UserActor } from '../../../contract/index.ts'
 import { pinnedTag, RunSearch } from '../../../contract/tracking/run.ts'
@@ -7,7 +8,7 @@ import { mlflowRoutes } from '../../compat/mlflow/index.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { NewRun, TrackingWrite, WorkloadRow } from '../../state/state.ts'
-import { publishUsage, purgeRuns } from '../../tracking/maintenance.ts'
+import { publishUsage, purgeRuns, startMaintenance } from '../../tracking/maintenance.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { admin, World } from '../testing/world.ts'
 
@@ -56,6 +57,16 @@ const mlflow = (actor: Actor, path: string, fields: object = { experiment_id }) 
     .handle(fields, { ...api.mlflow, actor, body: Readable.from([]) })
 
 describe('a deleted run', () => {
+  it('does not expire when the clock jumps forward', async () => {
+    await remove(ana, 'run', await finished(ana, 'a'))
+    using clock = vi.spyOn(Date, 'now').mockReturnValue(world.now)
+    const chores = startMaintenance(world.cluster, store, pino({ level: 'silent' }))
+    for (const chore of chores) chore.stop()
+    clock.mockReturnValue(world.now + 31 * day)
+    for (const chore of chores) await chore.reconcile()
+    expect(await trashOf(ana)).toEqual(['a'])
+  })
+
   it('is hidden from other users with its logged models, until it is restored', async () => {
     const id = await finished(ana, 'a')
     await mlflow(ana, 'logged-models', { experiment_id, source_run_id: id })
