@@ -1,4 +1,5 @@
 import { pMapIterable } from 'p-map'
+import { ProblemError } from '../../../contract/index.ts'
 import type { Blobs, TransferOptions } from '../store.ts'
 import { blobsOfTree } from './manifest.ts'
 
@@ -17,11 +18,26 @@ const longestStallMs = 15 * 60_000
 /** This is well below the time for which garbage collection spares a blob after its last use. */
 const recheckAfterMs = 10_000
 
-/** Replicates a tree of this node, and returns the nodes that have all of it: only this one if no other was available. */
+/**
+ * Replicates a tree of this node, and returns the nodes that have all of it: only this one if no other was available.
+ * Throws ProblemError `not_found` if one of its blobs was collected during the save.
+ */
 export async function replicateTree(
   { sha256 }: { sha256: string },
   options: ReplicateOptions,
 ): Promise<string[]> {
+  const { blobs, signal } = options
+  const holders = await sendTree(sha256, options)
+  if (holders.length > 1) return holders
+  for await (const [blob] of blobsOfTree(blobs, { sha256, holders })) {
+    signal.throwIfAborted()
+    if ((await blobs.size(blob)) === undefined)
+      throw new ProblemError('not_found', `File ${blob} not found on this agent.`)
+  }
+  return holders
+}
+
+async function sendTree(sha256: string, options: ReplicateOptions): Promise<string[]> {
   const reported = new Map<string, number>()
   const replicate = (blob: string, preferred = options.preferred) => {
     let arrived = 0

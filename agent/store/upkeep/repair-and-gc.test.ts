@@ -177,6 +177,27 @@ describe('images', () => {
     await cacheGc.collect()
     expect([await blobCount('a'), await blobCount('b')]).toEqual([4, 0])
   })
+
+  test('retains the last copy of an image, on a node that has joined again after a recovery', async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a')
+    cluster.image(await putAll('a'))
+    now += 2 * grace.unknown
+    await repairAndGcOf('a').collect()
+    expect(await Array.fromAsync(rig.agent('a').blobs.local.list())).toHaveLength(4)
+  })
+
+  test('retains the layers of an import in progress when an image that shares them is used', async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a', 'b', 'c')
+    cluster.image(await putAll('a'), 'b', 'c')
+    const gc = repairAndGcOf('a')
+    const changed = new Map([['images', new Set(cluster.state.images.keys())]] as const)
+    for (const listener of cluster.listeners) listener({ index: 1, events: [], changed })
+    now = Date.now() + 2 * grace.deleted
+    await gc.collect()
+    expect(await Array.fromAsync(rig.agent('a').blobs.local.list())).toHaveLength(4)
+  })
 })
 
 describe('garbage collection and repair', () => {
@@ -541,6 +562,24 @@ describe('emptying the trash', () => {
     setTrash()
     await repairAndGcOf('a').collect()
     expect(await sizes()).toEqual([undefined, 6])
+  })
+
+  test('a collection does not read the manifests of trash on a storage', async () => {
+    rig = await Rig.start('a')
+    const open = vi.spyOn(rig.agent('a').blobs, 'open')
+    setTrash({ files: 1, bytes: 1, sha256: 'e'.repeat(64), holders: ['storage:0/t'] })
+    await repairAndGcOf('a').collect()
+    expect(open).not.toHaveBeenCalled()
+  })
+
+  test('a save on a single node fails if one of its blobs was collected meanwhile', async () => {
+    rig = await Rig.start('a')
+    const { blobs } = rig.agent('a')
+    const { output, files } = await collected('a', 'x')
+    const options = { blobs, key: 't', patienceMs: 60_000, signal: new AbortController().signal }
+    expect(await replicateTree(output, options)).toEqual(['a'])
+    blobs.sweep(files[0] ?? '', Infinity)
+    await expect(replicateTree(output, options)).rejects.toMatchObject({ code: 'not_found' })
   })
 
   test('a long replication sends a blob again that was collected meanwhile', async () => {

@@ -172,7 +172,9 @@ export class RepairAndGc {
       }
       const isExpired =
         mayBeSwept(blob, released, now) && (isTrue || released.get(blob.sha256) === blob.touched)
-      if (blob.isLinked || !(isExpired || blob.isOnlyCached || published.maySweep(blob, now))) continue
+      // An import or a repair in progress may need a layer of an image that still exists.
+      const isDeleted = !passing.has(blob.sha256) && published.maySweep(blob, now)
+      if (blob.isLinked || !(isExpired || blob.isOnlyCached || isDeleted)) continue
       published.forget(blob.sha256)
       if (blobs.local.sweep(blob.sha256, blob.touched))
         log.debug({ sha256: blob.sha256 }, 'deleted an unused file')

@@ -5,7 +5,7 @@ import type { HeldBlob } from '../blobs/local-blobs.ts'
 import type { StreamKey } from '../store.ts'
 import type { HeldStream } from '../streams/local-streams.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
-import { isSurplusOn } from '../../state/replication.ts'
+import { isSurplusOn, replicaCount } from '../../state/replication.ts'
 
 const hour = 60 * 60_000
 
@@ -54,7 +54,9 @@ export function namedBlobs(state: State, self: string) {
   for (const item of [...liveItems(state, 'blob'), ...liveItems(state, 'image')])
     for (const sha256 of item.form === 'image' ? item.blobs : [item.sha256]) {
       if (item.holders.includes(self)) held.push([sha256, item.holders])
-      if (item.form === 'image' && !item.holders.includes(self)) passing.add(sha256)
+      // Without a reachable replica, as after a recovery, this node may have the last copy.
+      if (item.form === 'image' && !item.holders.includes(self) && replicaCount(state, item))
+        passing.add(sha256)
       else if (!isSurplusOn(state, self, item)) kept.add(sha256)
     }
   return { kept, held, passing }
@@ -90,11 +92,11 @@ export const outputTreesOf = (task: TaskRow): StoredOutput[] =>
     .flatMap(({ artifacts }) => [artifacts ?? [], artifacts?.previous ?? []].flat())
     .filter((tree) => !isOnStorage(tree))
 
-/** Returns the manifest of each tree among the items, with its replica nodes. Outputs on a storage are left out. */
+/** Returns the manifest of each tree among the items, with its replica nodes. Outputs and trash on a storage are left out. */
 export function manifestsOf(items: Iterable<StoredItem>): Map<string, readonly string[]> {
   const manifests = new Map<string, readonly string[]>()
   for (const item of items)
-    if (item.form === 'tree' && !(item.source === 'task' && isOnStorage(item)))
+    if (item.form === 'tree' && !(['task', 'trash'].includes(item.source) && isOnStorage(item)))
       manifests.set(item.sha256, [...new Set([...item.holders, ...(manifests.get(item.sha256) ?? [])])])
   return manifests
 }
