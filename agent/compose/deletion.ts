@@ -1,8 +1,9 @@
-import { kindNames } from '../../contract/kinds/index.ts'
+import { type KindName, kindNames } from '../../contract/kinds/index.ts'
 import type { ServiceDeps } from '../api/context.ts'
 import { type DeletionPlanners, DeletionService } from '../api/deletion/deletions.ts'
 import { outputsPlanner } from '../api/deletion/outputs/planner.ts'
 import { outputsTrash } from '../api/deletion/outputs/trash.ts'
+import type { DeletionPlanner } from '../api/deletion/plan.ts'
 import { TrashService } from '../api/deletion/trash.ts'
 import type { CoreServices } from '../api/index.ts'
 import type { ResourceServices } from '../api/resources.ts'
@@ -11,6 +12,9 @@ import { splitModelRef } from '../../contract/kinds/model.ts'
 import { modelVersionTrash } from '../kinds/model/deletion.ts'
 import type { ModelService } from '../kinds/model/service.ts'
 import { planAccountDeletion } from '../api/users/deletion.ts'
+
+const forEachKind = <T>(make: (kind: KindName) => T) =>
+  Object.fromEntries(kindNames.map((kind) => [kind, make(kind)])) as Record<KindName, T>
 
 /** Connects every kind to the deletion path and to the trash. */
 export function createDeletion(
@@ -25,11 +29,16 @@ export function createDeletion(
       model_version: modelVersionTrash(deps.cluster),
       outputs: outputsTrash(deps),
       run: core.runs.trash,
-      ...Object.fromEntries(kindNames.map((kind) => [kind, resources(kind).trash])),
+      ...forEachKind((kind) => resources(kind).trash),
     },
     deletedRuns: (actor, filter) => core.runs.trash.entries(actor, filter),
   })
-  const planners: Partial<DeletionPlanners> = {
+  const planners: DeletionPlanners = {
+    ...forEachKind<DeletionPlanner>(
+      (kind) =>
+        (actor, { ref }, options) =>
+          resources(kind).planDeletion(actor, ref, options),
+    ),
     model_version: (actor, { ref }, options) => models.planDeletion(actor, splitModelRef(ref), options),
     experiment: (actor, { ref }, options) => planExperimentDeletion(deps, actor, ref, options),
     image: (actor, { ref }, options) => core.images.planDeletion(actor, ref, options),
@@ -39,10 +48,5 @@ export function createDeletion(
     team: (actor, { ref }, options) => planAccountDeletion(deps, actor, 'team', ref, options),
     trash: (actor, { ref }) => trash.planPurge(actor, ref),
   }
-  for (const kind of kindNames)
-    Object.assign(planners, {
-      [kind]: ((actor, { ref }, options) =>
-        resources(kind).planDeletion(actor, ref, options)) satisfies DeletionPlanners['trash'],
-    })
-  return { trash, deletions: new DeletionService(deps, planners as DeletionPlanners) }
+  return { trash, deletions: new DeletionService(deps, planners) }
 }

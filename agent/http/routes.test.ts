@@ -200,6 +200,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     team: id === 'teams.delete' ? 'old' : 'vision',
     token: 'tok-1',
     conflict: '1',
+    entry: 'trash-1',
     version: id === 'models.delete_version' ? '2' : '1',
     alias: 'champion',
     session: 'lab',
@@ -466,8 +467,11 @@ describe('API routes', () => {
   })
 
   it('deletes a finished experiment only if If-Match matches', async () => {
+    const [task = ''] = served.world.submit('exp-unused')
+    served.world.run('exp-unused')
+    served.world.finish(task)
     const headers = { authorization: `Bearer ${userToken}` }
-    const path = '/api/v2/experiments/exp-done'
+    const path = '/api/v2/experiments/exp-unused'
     const etag = (await served.fetch(path, { headers })).headers.get('etag') ?? ''
     expect(etag).toMatch(/^"\d+"$/)
     expect((await served.fetch(path, { headers: { ...headers, 'if-none-match': etag } })).status).toBe(304)

@@ -402,6 +402,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
       const end = Date.parse((await trashOf('ana'))[0]?.deleted_at ?? '') + 40 * 86_400_000
       const isRetained = () => log.state.blobs.has(sha256) && !unusedUploads(log.state, '2100').length
       await served.services.trash.expire(end - 1)
+      await served.services.trash.expire(end + 2, end + 1)
       expect([log.state.trash.size, isRetained()]).toEqual([1, true])
       await served.services.trash.expire(end)
       expect([log.state.trash.size, isRetained()]).toEqual([0, false])

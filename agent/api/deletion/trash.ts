@@ -102,11 +102,11 @@ export class TrashService {
     }
   }
 
-  /** Purges the entries that expired before `now` (ms). One that fails does not hold up the others. */
-  async expire(now: number): Promise<void> {
+  /** Purges the entries that expired between `since` and `now` (ms). One that fails does not hold up the others. */
+  async expire(now: number, since = 0): Promise<void> {
     const errors: unknown[] = []
     for (const row of this.#deps.cluster.state().trash.values())
-      if (Date.parse(row.expires_at) <= now)
+      if (Date.parse(row.expires_at) <= now && Date.parse(row.expires_at) >= since)
         await this.#expire(row).catch((error: unknown) => errors.push(error))
     if (errors.length) throw errors[0]
   }

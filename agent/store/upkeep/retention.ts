@@ -40,7 +40,7 @@ const itemsPerPass = 1000
 /** Starts the leader's work on retention, the trash and storage quotas. */
 export function startRetention(
   sources: DataSources & ContentSources,
-  trash: { expire(now: number): Promise<void> },
+  trash: { expire(now: number, since: number): Promise<void> },
   log: Logger,
 ): Chore[] {
   const jumps = new ClockJumps(Date.now, () => performance.now())
@@ -63,7 +63,9 @@ export function startRetention(
       if (jumps.sinceLast() >= dayMs) await applyRetention(sources, Date.now())
     }),
     repeat('failed to purge expired entries of the trash; retrying', async () => {
-      if (jumps.sinceLast() >= dayMs) await trash.expire(Date.now())
+      // A host can boot with its clock far ahead, so entries that look long overdue wait until it may have been corrected.
+      const since = performance.now() < dayMs / 2 ? Date.now() - 3600_000 : 0
+      if (jumps.sinceLast() >= dayMs) await trash.expire(Date.now(), since)
     }),
   ]
 }
