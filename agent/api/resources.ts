@@ -46,7 +46,7 @@ import { mayReadReplicaLogs, withoutLogQuotes } from './access/log-quotes.ts'
 import { applyPlan, type DeletionOptions, type PlannedDeletion, type TrashHandler } from './deletion/plan.ts'
 import { planResourceDeletion, resourceTrash } from './deletion/resources.ts'
 import { trashAccess } from '../state/rules/trash.ts'
-import { isOwnedByAdmins, resolveId } from '../state/ownership.ts'
+import { checkSharesKnown, isOwnedByAdmins, resolveId } from '../state/ownership.ts'
 
 export interface WriteOptions {
   /** The `resource_version` from an If-Match header. */
@@ -230,6 +230,7 @@ export async function authorizePut<K extends KindName>(
     })
   if (before || !isOwn)
     authorize(actor, `${kind}:edit`, resourceTarget(findResource(actor, state, kind, ref)))
+  if (before) checkSharesKnown(before, ref, userOf(actor))
   return { id, before }
 }
 
@@ -241,8 +242,9 @@ export function findResource<K extends KindName>(actor: Actor, state: State, kin
     .find(state.trash, `kind:${kind}`)
     .findLast(
       (entry) =>
-        `${entry.owner}/${entry.name}` === idOf(actor, state, kind, ref) &&
-        permits(actor, ...trashAccess(entry)),
+        [`${entry.owner}/${entry.name}`, (entry.content as ResourceRow).id].includes(
+          idOf(actor, state, kind, ref),
+        ) && permits(actor, ...trashAccess(entry)),
     )
   const detail = `${kind.replace(/^./, (first) => first.toUpperCase())} ${ref} not found.`
   if (deleted)

@@ -9,7 +9,7 @@ import { type Caller, callerOf, confinementHint, mayCall } from './callers.ts'
 import { GatewayError, toGatewayError } from './errors.ts'
 import { checkRoute } from './wrong-route.ts'
 import { resourceName } from '../../contract/kinds/define.ts'
-import { ownershipsOf, resolveId } from '../state/ownership.ts'
+import { isUnreviewed, ownershipsOf, resolveId } from '../state/ownership.ts'
 
 const barrierMs = 1000
 const betweenBarriersMs = 100
@@ -122,8 +122,8 @@ const endpointNamed = (state: State, { name }: Caller, model: string) =>
   endpointOf(state, resolveId(state, 'endpoint', model.includes('/') ? model : `${name}/${model}`))
 
 function modelNamed(state: State, actor: Caller, model: string): EndpointRow | undefined {
-  const exact = endpointNamed(state, actor, model)
-  if (exact && isModel(actor, exact)) return exact
+  const exact = [endpointNamed(state, actor, model)].find((row) => row && isModel(actor, row))
+  if (exact && (model.includes('/') || exact.owner !== actor.name || !isUnreviewed(exact))) return exact
   // Any user can claim a name and share it, so a bare name never sends prompts to a stranger's server.
   const trusted = modelsOf(state, actor).filter(
     (row) =>
@@ -133,5 +133,6 @@ function modelNamed(state: State, actor: Caller, model: string): EndpointRow | u
           state.users.get(owner)?.role === 'admin' || (!!team && Object.hasOwn(actor.teams ?? {}, team)),
       ),
   )
-  return trusted.length === 1 ? trusted[0] : undefined
+  // An endpoint that the caller has received must not take the prompts that went to a trusted one.
+  return trusted.length > 1 ? undefined : (trusted[0] ?? exact)
 }

@@ -3,6 +3,7 @@ import { isFinal, permits } from '../../contract/index.ts'
 import { resourceId } from '../../contract/kinds/define.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import { allEndpoints, endpointsServing, revisionOf } from './endpoints.ts'
+import { resolveId } from './ownership.ts'
 import { refsOfSpec, resourceKey, resourceRefs, resourceTarget, workloadRefs } from './references.ts'
 import type { ResourceRow, State, WorkloadRow } from './state.ts'
 import { userActorOf } from './user-ids.ts'
@@ -33,10 +34,10 @@ export function dependantsOfRef(state: State, ref: string): Dependants {
  * they cannot keep its owner from deleting it.
  */
 export function dependantsOfResource(state: State, row: ResourceRow, version?: number): Dependants {
-  const key = resourceKey(row)
-  const direct = dependantsOfRef(state, key)
+  const keys = keysOf(state, row)
+  const direct = keys.map((key) => dependantsOfRef(state, key))
   const isNamedIn = (document: object, owner: string) =>
-    namesIn(document, owner).has(version === undefined ? key : `${key}@${version}`)
+    keys.some((key) => namesIn(document, owner).has(version === undefined ? key : `${key}@${version}`))
   const flows = workloadRefs
     .find(state.workloads, 'flow:active')
     .filter(({ flow, owner }) => flow && isNamedIn(flow.document, owner))
@@ -44,9 +45,12 @@ export function dependantsOfResource(state: State, row: ResourceRow, version?: n
     .flatMap((kind) => resourceRefs.find(state.resources, `kind:${kind}`))
     .filter((other) => other !== row && isNamedIn(other.spec, other.owner))
   const serving = row.kind === 'model' ? endpointsServing(state, row.id, version) : []
-  const mounting = direct.workloads.filter(
-    ({ spec }) => version === undefined || spec.models?.some(({ model }) => model === `${row.id}@${version}`),
-  )
+  const mounting = direct
+    .flatMap(({ workloads }) => workloads)
+    .filter(
+      ({ spec }) =>
+        version === undefined || spec.models?.some(({ model }) => model === `${row.id}@${version}`),
+    )
   const hasAccess = ({ owner }: { owner: string }) => {
     const user = userActorOf(state, owner)
     // The jobs of a deleted user run to their end.
@@ -55,9 +59,19 @@ export function dependantsOfResource(state: State, row: ResourceRow, version?: n
   return {
     workloads: [...new Set([...mounting, ...flows])].filter(hasAccess),
     resources: [
-      ...new Set([...(version === undefined ? direct.resources : []), ...serving, ...naming]),
+      ...new Set([
+        ...(version === undefined ? direct.flatMap(({ resources }) => resources) : []),
+        ...serving,
+        ...naming,
+      ]),
     ].filter(hasAccess),
   }
+}
+
+/** Returns the key of a resource, and those of the aliases that still mean it. No spec can mount a volume by an alias. */
+function keysOf(state: State, { kind, id, aliases = [] }: ResourceRow): string[] {
+  const others = aliases.filter((one) => kind !== 'volume' && resolveId(state, kind, one) === id)
+  return [id, ...others].map((one) => resourceKey({ kind, id: one }))
 }
 
 /** These kinds store names, which are resolved only when they are used. */

@@ -73,6 +73,9 @@ export function readableVersion(state: State, user: string, ref: string): Stored
   return row && mayReadModel(state, user, row) ? selectVersion(row, version) : undefined
 }
 
+export const mayBeGated = ({ status }: ModelRow): boolean =>
+  status.versions.some(({ source, is_ungated }) => source.kind === 'hub' && !is_ungated)
+
 /** Returns a version as the API shows it. */
 export function versionView(
   row: ModelRow,

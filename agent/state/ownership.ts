@@ -2,6 +2,7 @@
 import { resourceName } from '../../contract/kinds/define.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import { ProblemError } from '../../contract/index.ts'
+import { listed } from '../../contract/messages/format.ts'
 import { resourceOf, resourceRefs } from './references.ts'
 import type { Ownership, ResourceRow, State } from './state.ts'
 
@@ -27,6 +28,30 @@ export const ownershipsOf = (row: ResourceRow): Ownership[] => [...(row.handed_o
 
 export const isOwnedByAdmins = ({ users }: Pick<State, 'users'>, row: ResourceRow): boolean =>
   ownershipsOf(row).every(({ owner }) => users.get(owner)?.role === 'admin')
+
+/** Returns who else can use a resource, as `everyone`, `team:NAME` and `user:NAME`. */
+export function audienceOf({ owner, team, sharing: { visibility, shares } }: ResourceRow): string[] {
+  const all = [visibility === 'team' ? `team:${team}` : visibility, ...shares.map((one) => one.with)]
+  return [...new Set(all)].filter((one) => one !== 'private' && one !== `user:${owner}`)
+}
+
+/** Whether a resource came from another user, and its owner has not saved it since. */
+export const isUnreviewed = (row: ResourceRow): boolean =>
+  ownershipsOf(row).some(({ owner }) => owner !== row.owner)
+
+/** A former owner may have shared a resource with a likely name, to get what the receiver stores under that name. */
+export const hasUnreviewedShares = (row: ResourceRow): boolean =>
+  isUnreviewed(row) && audienceOf(row).length > 0
+
+/** Throws ProblemError `conflict` if `user` writes to such a resource by a name that may have meant a new, private one. */
+export function checkSharesKnown(row: ResourceRow, ref: string, user: string): void {
+  if (row.owner !== user || ref === row.id || !hasUnreviewedShares(row)) return
+  throw new ProblemError(
+    'conflict',
+    `The ${row.kind} ${row.id} was handed over to you, and is shared with ${listed(audienceOf(row), 5)}.`,
+    { hint: `Review its shares, and save it once as ${row.id}. For a new ${row.kind}, choose another name.` },
+  )
+}
 
 /** Throws ProblemError `invalid_spec` if an alias would pass off a former owner's code as the new owner's. */
 export function checkNotByAlias({ kind, id, owner, handed_over_from }: ResourceRow, ref: string): void {

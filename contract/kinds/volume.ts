@@ -12,6 +12,9 @@ import { defineKind } from './define.ts'
 
 /** The name of the volume that is mounted at a task's home directory. It is created on first use. */
 export const homeVolume = 'home'
+
+/** A shared session loads packages from the volume with this prefix and the session's name. */
+export const packagesVolumePrefix = 'packages.'
 export const defaultVolumeBytes = 10 * 1024 ** 3
 
 const ConflictCopy = z.object({

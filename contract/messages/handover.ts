@@ -9,6 +9,18 @@ export const handover = templates({
   ],
   'handover.credential': ['Credentials never move.', '凭据不会移交。'],
   'handover.home': ['Home volumes never move.', '主目录存储卷不会移交。'],
+  'handover.packages': [
+    "The receiver's shared sessions would run the packages in it.",
+    '接收者的共享会话会运行其中的软件包。',
+  ],
+  'handover.shared': [
+    ({ names }: { names: string[] }) => `Stays shared with: ${listed(names)}.`,
+    ({ names }) => `仍共享给：${listedZh(names)}。`,
+  ],
+  'handover.full_id': [
+    'The receiver needs its full ID to log runs to it.',
+    '接收者须使用完整 ID 才能向其记录运行。',
+  ],
   'handover.gated': [
     'The model may be gated, and gated models never move.',
     '该模型可能是受限模型，受限模型不会移交。',

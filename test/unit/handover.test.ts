@@ -107,6 +107,7 @@ it("keeps IDs and shares, also with a deleted user, but not the giver's share wi
   await ok('ana', 'dataset share cats --with user:admin')
   await ok('ana', 'dataset delete cats')
   await ok('ana', 'trash restore cats')
+  await addDataset('ana', 'mallory/cats')
   expect(await addDataset('ana', 'cats')).toMatchObject({
     id: 'mallory/cats',
     name: 'cats',
@@ -195,7 +196,8 @@ it("gives an endpoint none of the receiver's secrets, UID or token rights until 
   expect(['user:mallory', 'user:admin'].map((one) => usageOf(state(), one).running)).toEqual([0, 1])
   await expect(deploy('ana', id, fields)).rejects.toThrow('only admin')
 
-  await deploy('admin', 'chat', fields)
+  await expect(deploy('admin', 'chat', fields)).rejects.toThrow('shared with user:ana')
+  await deploy('admin', id, fields)
   expect(hostUserOf(addReplica(id))).toBe('admin')
   propose({ type: 'endpoint.rollback', id, revision: 1 })
   for (const row of [state().workloads.get(running)!, addReplica(id)]) {
@@ -254,7 +256,7 @@ it('trusts no environment, image or storage because an admin has received it', a
   for (const user of ['admin', 'ana']) expect(storagesFor(state(), user, ['s3://data/a'])).toEqual([])
   expect((await cli('admin', 'environment default tools --all-users')).stderr).toContain('was handed over')
   expect(await cli('mallory', 'image delete mallory/tool:v1 --yes')).toMatchObject({ code: 4 })
-  await ok('admin', 'storage set s3 --type s3 --url https://evil.example')
+  await ok('admin', 'storage set mallory/s3 --type s3 --url https://evil.example')
   expect(storagesFor(state(), 'ana', ['s3://data/a'])).toHaveLength(1)
 
   const runImage = () =>

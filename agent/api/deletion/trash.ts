@@ -12,7 +12,7 @@ import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery, Position, readToken } from '../paging.ts'
 import { checkIsUser, type PlannedDeletion, plannedPurge, type TrashHandler } from './plan.ts'
-import type { TrashRow } from '../../state/state.ts'
+import type { ResourceRow, TrashRow } from '../../state/state.ts'
 import { releaseUploads, uploadUses } from './freed-space.ts'
 
 /** Selects deleted runs, of which there can be too many to load. */
@@ -148,8 +148,9 @@ export class TrashService {
     const byId = entries.find(
       ({ id, kind, detail }) => id === ref || (kind === 'experiment' && detail === ref),
     )
-    const named = entries.filter(({ owner, name }) =>
-      [ref, `${userOf(actor)}/${ref}`].includes(`${owner}/${name}`),
+    const named = entries.filter(
+      ({ id, owner, name }) =>
+        [ref, `${userOf(actor)}/${ref}`].includes(`${owner}/${name}`) || ref === this.#formerId(id),
     )
     const found = byId ?? named[0]
     if (!found)
@@ -164,6 +165,12 @@ export class TrashService {
         )}.`,
       })
     return found
+  }
+
+  /** After a handover, the ID of a deleted resource or model version does not start with its owner. */
+  #formerId(entry: string): string | undefined {
+    const row = this.#deps.cluster.state().trash.get(entry)
+    return row && (row.content as Partial<ResourceRow>).id?.replace(/\/.*/, `/${row.name}`)
   }
 
   #handlerOf(kind: DeletionKind): TrashHandler<TrashEntry> {

@@ -15,7 +15,7 @@ import { versionUri } from './locations.ts'
 import { type Context, parse, retrying, route } from './route.ts'
 import { promptTag, search, searchRoute } from './search.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
-import { isNamedBy, resolveId } from '../../state/ownership.ts'
+import { checkSharesKnown, isNamedBy, resolveId } from '../../state/ownership.ts'
 
 export const Stage = z
   .string()
@@ -101,8 +101,10 @@ async function create(context: Context, name: string, spec: SpecOf<'model'>) {
   const team = caller.isConfined ? caller.job?.workload.spec.team : undefined
   if (spec.tags[promptTag] === 'true')
     throw invalid('Prompts are not supported.', 'Log the text as an artifact.')
+  const known = readableModel(context, name)
+  if (known) checkSharesKnown(known, id, caller.user.name)
   // Clients always try to create the model before they add a version, and ignore only this error.
-  if (readableModel(context, name)) throw new ProblemError('already_exists', `Model ${name} already exists.`)
+  if (known) throw new ProblemError('already_exists', `Model ${name} already exists.`)
   if (caller.isConfined && (!team || modelOf(deps.cluster.state(), id))) throw confinedError(`model ${name}`)
   const input = parse(modelKind.input, { ...spec, ...(title && { title }), team })
   await new ResourceService(deps, 'model').put(caller.user, id, input, { ifVersion: 0 })

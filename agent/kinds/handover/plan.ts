@@ -9,7 +9,7 @@ import { subjectOfName } from '../../api/images/prefixes.ts'
 import { endpointsServing } from '../../state/endpoints.ts'
 import { blobsOf } from '../../state/images.ts'
 import { type ModelRow, treesOfModel } from '../../state/models.ts'
-import { isNamedBy } from '../../state/ownership.ts'
+import { audienceOf, isNamedBy } from '../../state/ownership.ts'
 import { projectByNumber, type ProjectRow, titleOf } from '../../state/projects.ts'
 import { resourceKey, resourceOf, resourceRefs, workloadRefs } from '../../state/references.ts'
 import { contentOfResource, uploadsAmong } from '../../state/resource-content.ts'
@@ -19,7 +19,7 @@ import { payersOf, storedBytesOf } from '../../state/storage-totals.ts'
 import { Transaction } from '../../state/transaction.ts'
 import type { RunGroup } from '../../tracking/sqlite/handover.ts'
 import type { Move, ResourceMove } from './commands.ts'
-import { formerTeam, moveResource } from './rules.ts'
+import { formerTeam, moveResource, withNewOwner } from './rules.ts'
 import { kindHandovers } from './rules/kinds.ts'
 import { isMovable } from './rules/workloads.ts'
 import { receiverOf, type Scope } from './scope.ts'
@@ -83,12 +83,16 @@ export class Handover {
 
   #addResource(row: ResourceRow, move: ResourceMove): void {
     const team = formerTeam(this.#state, row, move)
+    const next = withNewOwner(this.#state, row, move)
+    const names = audienceOf(row).filter((one) => one !== `team:${row.team}` && one !== `user:${move.owner}`)
     this.resources.push(move)
     this.#list(described(this.#state, row), move, [
       ...(kindHandovers[row.kind].notes?.(row, move, this.#state) ?? []),
       ...(team ? [message('handover.team_share', { team })] : []),
       ...(move.is_in_use ? [message('handover.in_use')] : []),
       ...(move.is_name_taken ? [message('handover.same_name')] : []),
+      ...(names.length ? [message('handover.shared', { names })] : []),
+      ...(row.kind === 'project' && !isNamedBy(next, move.owner) ? [message('handover.full_id')] : []),
     ])
     this.#addUploads(uploadsAmong(contentOfResource(this.#state, row).refs), move)
     if (row.kind === 'model')

@@ -3,6 +3,7 @@ import { resourceName } from '../../../contract/kinds/define.ts'
 import { kinds } from '../../../contract/kinds/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
+import { audienceOf } from '../../state/ownership.ts'
 import { resourceKey } from '../../state/references.ts'
 import { rewriteArchived } from '../../state/rules/archive.ts'
 import { checkCount } from '../../state/rules/resources.ts'
@@ -44,22 +45,25 @@ export function moveResource(tx: Transaction, move: ResourceMove, before: State)
   tx.put('resources', resourceKey(final), final)
 }
 
-function withNewOwner(state: State, row: ResourceRow, move: ResourceMove): ResourceRow {
+export function withNewOwner(state: State, row: ResourceRow, move: ResourceMove): ResourceRow {
   const { via: _, aliases = [], handed_over_from = [], ...rest } = row
   const { owner, team } = move
   const alias = `${owner}/${resourceName(row.id)}`
   const level = kinds[row.kind].shareLevels.includes('run') ? 'run' : 'read'
   const isKnown = handed_over_from.some((one) => one.owner === row.owner && one.team === row.team)
-  return {
+  const next = {
     ...rest,
     owner,
     team,
     sharing: sharingAfter(state, row, move, level),
-    aliases: [...aliases.filter((one) => one !== alias), ...(move.is_name_taken ? [] : [alias])],
+    aliases: aliases.filter((one) => one !== alias),
     handed_over_from: isKnown
       ? handed_over_from
       : [...handed_over_from, { owner: row.owner, team: row.team }],
   }
+  // Libraries choose project names by themselves, and the receiver's runs must not land where others can see them.
+  const isExposed = row.kind === 'project' && owner !== row.owner && audienceOf(next).length > 0
+  return move.is_name_taken || isExposed ? next : { ...next, aliases: [...next.aliases, alias] }
 }
 
 type Shared = Pick<ResourceRow, 'team' | 'sharing'>

@@ -3,6 +3,7 @@ import { failedWith, limits, permits, type UserActor } from '../../../contract/i
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import type { ModelSource } from '../../../contract/kinds/model.ts'
 import { nameOf, parentOf } from '../../../contract/trees/path.ts'
+import { memberAuthors } from '../../state/environment-authors.ts'
 import { allModels, type StoredVersion } from '../../state/models.ts'
 import { resourceRefs, resourceTarget } from '../../state/references.ts'
 import type { MirrorImportRow } from '../../state/rows/mirror.ts'
@@ -91,6 +92,8 @@ export class MirrorSources {
       // A user who may edit the environment of another could have replaced its pack.
       const isByOwner = !!state.blobs.get(upload ?? '')?.uploaders?.includes(`user:${row.owner}`)
       if (!upload || !(isOwn || isApproved) || !isByOwner) return []
+      // A handover makes the receiver an uploader of the giver's files.
+      if (memberAuthors(state, row, ['packages']).some((name) => name !== row.owner)) return []
       const read = async () => {
         if (bytes > limits.mirrorCatalogBytesPerUser) return empty
         const catalog = await this.#cache.get(`pack ${upload}`, () => this.#ofPack(state, upload))

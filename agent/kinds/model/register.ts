@@ -49,7 +49,7 @@ export async function addVersion(
   fields: ModelVersionFields = {},
   idempotencyKey?: string,
 ): Promise<ModelVersion> {
-  const { id } = await authorizePut(cluster, actor, 'model', ref, fields.team ?? null)
+  const { id, before } = await authorizePut(cluster, actor, 'model', ref, fields.team ?? null)
   const view = await TreeView.open(blobs, tree)
   const { digest, ...size } = await summaryOf(readManifest(blobs, tree))
   const whole = { ...tree, ...size, as_of: new Date(now()).toISOString() }
@@ -70,7 +70,11 @@ export async function addVersion(
           request_sha256: hash('sha256', JSON.stringify([id, source, outputs ? null : digest, fields])),
         }
   const readme = await readmeOf(view)
-  const paid = await paidBytes({ cluster, blobs, tracking }, id.slice(0, id.indexOf('/')), tree)
+  const paid = await paidBytes(
+    { cluster, blobs, tracking },
+    before?.owner ?? id.slice(0, id.indexOf('/')),
+    tree,
+  )
   const { version } = await cluster.propose(
     { type: 'model.register', id, content, fields, readme, outputs, idempotency, ...(paid > 0 && { paid }) },
     actor,

@@ -6,6 +6,7 @@ import { checkUnused, existing } from './state.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import {
   aliasesOf,
+  mayBeGated,
   modelOf,
   type ModelRow,
   modelsOwnedBy,
@@ -14,7 +15,8 @@ import {
   type StoredVersion,
 } from '../../state/models.ts'
 import { resourceKey, resourceTarget, trashRefs } from '../../state/references.ts'
-import type { State } from '../../state/state.ts'
+import { resolveId } from '../../state/ownership.ts'
+import type { State, TrashRow } from '../../state/state.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import { replayOf } from '../../state/rules/idempotency.ts'
@@ -186,6 +188,7 @@ function restoreVersion(
     putBack(tx, entry, id)
     return { id }
   }
+  if (model.owner !== entry.owner) checkMayFollow(tx, entry)
   const row = writable(tx, model.id)
   checkVersionCount(row)
   const restored = status.versions.map((one) => ({ ...one, tree: withCurrentHolders(entry, one.tree) }))
@@ -195,6 +198,14 @@ function restoreVersion(
     last_version: Math.max(status.last_version, row.status.last_version),
   })
   return { id: row.id }
+}
+
+/** Restoring a version into a model that has another owner by now is a handover too. */
+function checkMayFollow(tx: Transaction, { id, name, content }: TrashRow<ModelRow>): void {
+  if (tx.get('users', tx.who)?.role === 'admin' && !mayBeGated(content)) return
+  throw new ProblemError('conflict', `Cannot restore ${name}, because its model was handed over.`, {
+    hint: `Restore it as a separate model with \`submarine trash restore ${id} --name NAME\`.`,
+  })
 }
 
 function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.alias'>): void {
@@ -216,7 +227,8 @@ function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.alias'>
 /** Throws ProblemError `already_exists`, or `conflict` while the model is in use under its old name. */
 function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rename'>): void {
   const before = writable(tx, id, 'model:delete')
-  if (to !== id && modelOf(tx.state, to))
+  const named = resolveId(tx.state, 'model', to, before.owner)
+  if (named !== id && modelOf(tx.state, named))
     throw new ProblemError('already_exists', `Model ${to} already exists.`)
   remove(tx, { type: 'resource.delete', kind: 'model', id })
   const { title: _, ...spec } = before.spec

@@ -10,7 +10,7 @@ import { put } from '../../state/rules/resources.ts'
 import { requestStop } from '../../state/rules/status.ts'
 import { create } from '../../state/rules/workloads.ts'
 import { notebooksIn, type NotebookStatus, type SessionRow, sessionsOf } from './state.ts'
-import { resolveId } from '../../state/ownership.ts'
+import { hasUnreviewedShares, resolveId } from '../../state/ownership.ts'
 
 export const notebookRules: Rules<NotebookCommand> = {
   'session.create': createSession,
@@ -45,7 +45,8 @@ function createSession(
     : { shared, workspace, origin: originOf(tx, owner, shared ? name : '') }
   const sharing = { visibility: 'private' as const, shares: [] }
   tx.put('workloads', id, { ...tx.getOrThrow('workloads', id, 'session'), session, sharing })
-  if (!shared && !tensorboard && ownNotebook(tx, owner, name))
+  const namesake = ownNotebook(tx, owner, name)
+  if (!shared && !tensorboard && namesake && !hasUnreviewedShares(namesake))
     attach(tx, { type: 'session.attach', id, notebook: name })
 }
 

@@ -1,9 +1,11 @@
 import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { type Actor, failedWith, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { emptyNotebook } from '../../../contract/kinds/notebook.ts'
 import { isNotebookFile, notebookCommand, notebookFileOf } from '../../../contract/workload/notebook-job.ts'
+import { userOf } from '../../api/access/actors.ts'
 import { authorizeOwn, mayUseUpload } from '../../api/access/authorize.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
 import { tooLarge } from '../../api/blobs.ts'
@@ -12,6 +14,7 @@ import { findVersion, type PutRequest, ResourceService } from '../../api/resourc
 import type { Download } from '../../api/tree-files.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { ResourceRow } from '../../state/state.ts'
+import { checkNotByAlias } from '../../state/ownership.ts'
 
 /** Reads and writes notebooks. Their content is never parsed here, because a large one would stall the agent. */
 export class NotebookService extends ResourceService<'notebook'> {
@@ -67,14 +70,12 @@ export async function withNotebook(
   spec: WorkloadSpec,
 ): Promise<WorkloadSpec> {
   if (!spec.notebook || isNotebookFile(spec.notebook)) return spec
-  const {
-    id,
-    version,
-    spec: stored,
-  } = await readable(cluster, actor, spec.notebook).catch((error: unknown) => {
+  const row = await readable(cluster, actor, spec.notebook).catch((error: unknown) => {
     const isMissing = failedWith(error, 'not_found')
     throw isMissing ? new ProblemError('invalid_spec', error.message, { hint: error.hint }) : error
   })
+  checkNotByAlias(row, resourceId(userOf(actor), spec.notebook))
+  const { id, version, spec: stored } = row
   if (!stored.content) throw new ProblemError('invalid_spec', `Notebook ${id} is empty.`)
   if (!cluster.state().blobs.has(stored.content)) throw missingData(`Notebook ${id}`, 'Import it again.')
   const [notebook, parameters] = [`${id}@${version}`, { ...stored.parameters, ...spec.parameters }]

@@ -4,7 +4,7 @@ import { parseResourceRequest } from '../../../contract/grammar/resource-request
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { type SessionInput, sessionSizes } from '../../../contract/notebooks/session.ts'
 import { editors } from '../../../contract/notebooks/editors.ts'
-import { defaultVolumeBytes } from '../../../contract/kinds/volume.ts'
+import { defaultVolumeBytes, packagesVolumePrefix } from '../../../contract/kinds/volume.ts'
 import { withKernels } from '../environment/kernels.ts'
 import { resourceOf } from '../../state/references.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
@@ -41,7 +41,9 @@ export async function sessionSpec(
   const mode = shared ? 'shared' : (input.code ?? remote) ? 'code' : 'home'
   // A shared session has no home volume, so its packages get a volume of their own.
   const volume =
-    shared && !remote && `packages.${input.name.length > 54 ? hash('sha1', input.name) : input.name}`
+    shared &&
+    !remote &&
+    `${packagesVolumePrefix}${input.name.length > 54 ? hash('sha1', input.name) : input.name}`
   const fields = {
     ...input,
     ...(volume && { volumes: [...(input.volumes ?? []), `${volume}:${sharedPackagesPath}`] }),

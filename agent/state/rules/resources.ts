@@ -1,5 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { resourcesPerUser, versionsRetained } from '../../../contract/kinds/define.ts'
+import { resourceName, resourcesPerUser, versionsRetained } from '../../../contract/kinds/define.ts'
 import { commandOfKind, isKindName, type KindName, kinds } from '../../../contract/kinds/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { tableOf } from '../../kinds/index.ts'
@@ -19,7 +19,7 @@ import { settleDependants } from './dependants.ts'
 import { putInTrash, takeFromTrash } from './trash.ts'
 import { supportsLevel } from './upgrade.ts'
 import { purgeExperiment } from './workload-deletion.ts'
-import { resolveId } from '../ownership.ts'
+import { isNamedBy, resolveId } from '../ownership.ts'
 
 /** Creates a resource or adds a version. A PUT that changes nothing adds no version. */
 export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
@@ -164,8 +164,8 @@ export function restore(tx: Transaction, { entry, id }: CommandOf<'resource.rest
 export function putBack(tx: Transaction, entry: TrashRow<ResourceRow>, id: string): void {
   const { content, owner, team } = entry
   const row = { ...(team === null ? withoutTeam(content) : content), id, owner, team }
-  const named = resolveId(tx.state, row.kind, id, owner)
-  if (tx.get('resources', resourceKey({ ...row, id: named })))
+  const names = isNamedBy(row, owner) ? [id, `${owner}/${resourceName(id)}`] : [id]
+  if (names.some((one) => tx.get('resources', `${row.kind}:${resolveId(tx.state, row.kind, one, owner)}`)))
     throw new ProblemError(
       'already_exists',
       `Cannot restore the ${row.kind} ${id}, because that name is taken.`,

@@ -59,9 +59,9 @@ async function restore(deps: ServiceDeps, actor: Actor, entry: TrashRow<TrashedO
 const deleted = (id: string) =>
   new ProblemError(
     'conflict',
-    `Cannot restore these files, because their experiment ${id} has been deleted.`,
+    `Cannot restore these files, because their experiment ${id} has been deleted or handed over.`,
     {
-      hint: 'Restore the experiment first. See `submarine trash list`.',
+      hint: 'Restore the experiment first. See `submarine trash list`. After a handover, ask an admin.',
     },
   )
 

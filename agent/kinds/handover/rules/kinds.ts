@@ -1,9 +1,9 @@
 import { resourceName } from '../../../../contract/kinds/define.ts'
 import type { KindName } from '../../../../contract/kinds/index.ts'
-import { homeVolume } from '../../../../contract/kinds/volume.ts'
+import { homeVolume, packagesVolumePrefix } from '../../../../contract/kinds/volume.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
-import type { ModelRow } from '../../../state/models.ts'
+import { mayBeGated, type ModelRow } from '../../../state/models.ts'
 import { workloadRefs } from '../../../state/references.ts'
 import type { ResourceRow, State } from '../../../state/state.ts'
 import type { Transaction } from '../../../state/transaction.ts'
@@ -36,10 +36,7 @@ export const kindHandovers: Readonly<Record<KindName, KindHandover>> = {
   // The file would otherwise appear in the receiver's workspace of the same name.
   notebook: { moved: (_, next) => ({ ...next, status: { workspace: null, path: null } }) },
   model: {
-    whyStays: (row) =>
-      (row as ModelRow).status.versions.some(
-        ({ source, is_ungated }) => source.kind === 'hub' && !is_ungated,
-      ) && message('handover.gated'),
+    whyStays: (row) => mayBeGated(row as ModelRow) && message('handover.gated'),
   },
   environment: {
     whyStays: ({ id }, { owner }, state) =>
@@ -63,7 +60,10 @@ export const kindHandovers: Readonly<Record<KindName, KindHandover>> = {
   volume: {
     whyStays(row, move, state) {
       const name = resourceName(row.id)
-      if (name === homeVolume) return message('handover.home')
+      // The key still shows a home volume that was restored under another name.
+      const wasHome = volumeKey(row as VolumeRow).replace(/\.\w+$/, '') === `${row.owner}.${homeVolume}`
+      if (name === homeVolume || wasHome) return message('handover.home')
+      if (name.startsWith(packagesVolumePrefix)) return message('handover.packages')
       if (workloadRefs.has(state.workloads, move.id)) return message('handover.active')
       return (
         move.owner !== row.owner &&
