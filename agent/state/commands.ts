@@ -95,8 +95,8 @@ export type Command =
       type: 'workload.delete'
       id: string
       if_version?: number
-      /** Set for a user's deletion, which respects pins and dependants. Needs level 3. */
-      plan?: { trash: boolean; force: boolean }
+      /** Set for a user's deletion, which respects pins and dependants. Needs level 3. `force` also fails the `flows`. */
+      plan?: { trash: boolean; force: boolean; flows?: readonly string[] }
     }
   /** Takes a workload and its descendants out of the trash. */
   | { type: 'workload.restore'; id: string; entry: string }

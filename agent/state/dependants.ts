@@ -1,8 +1,11 @@
 // Finds the work that would break if an object were deleted.
+import { type Document, isDocument } from '../../contract/flows/document.ts'
 import { isFinal, permits } from '../../contract/index.ts'
-import { resourceId } from '../../contract/kinds/define.ts'
+import { resourceId, resourceName } from '../../contract/kinds/define.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import { allEndpoints, endpointsServing, revisionOf } from './endpoints.ts'
+import { isSubmitted, listOf, maxNamesPerDocument } from './future-work.ts'
+import { memoize } from './memoize.ts'
 import { resolveId } from './ownership.ts'
 import { refsOfSpec, resourceKey, resourceRefs, resourceTarget, workloadRefs } from './references.ts'
 import type { ResourceRow, State, WorkloadRow } from './state.ts'
@@ -34,16 +37,24 @@ export function dependantsOfRef(state: State, ref: string): Dependants {
  * they cannot keep its owner from deleting it.
  */
 export function dependantsOfResource(state: State, row: ResourceRow, version?: number): Dependants {
-  const keys = keysOf(state, row)
-  const direct = keys.map((key) => dependantsOfRef(state, key))
-  const isNamedIn = (document: object, owner: string) =>
-    keys.some((key) => namesIn(document, owner).has(version === undefined ? key : `${key}@${version}`))
+  const ids = idsOf(state, row)
+  const direct = ids.map((id) => dependantsOfRef(state, resourceKey({ kind: row.kind, id })))
+  const isNamedIn = (document: object, user: WorkloadRow | ResourceRow) => {
+    const names = [...ids, resourceName(row.id)].filter((name) => ids.includes(resourceId(user.owner, name)))
+    return mentionsIn(document).some(
+      (one) =>
+        one.kind === row.kind &&
+        names.includes(one.name) &&
+        (version === undefined || one.version === String(version)) &&
+        !isSubmitted(state, user, one.step),
+    )
+  }
   const flows = workloadRefs
     .find(state.workloads, 'flow:active')
-    .filter(({ flow, owner }) => flow && isNamedIn(flow.document, owner))
+    .filter((one) => one.flow && isNamedIn(one.flow.document, one))
   const naming = kindsWithNames
     .flatMap((kind) => resourceRefs.find(state.resources, `kind:${kind}`))
-    .filter((other) => other !== row && isNamedIn(other.spec, other.owner))
+    .filter((other) => other !== row && isNamedIn(other.spec, other))
   const serving = row.kind === 'model' ? endpointsServing(state, row.id, version) : []
   const mounting = direct
     .flatMap(({ workloads }) => workloads)
@@ -68,10 +79,10 @@ export function dependantsOfResource(state: State, row: ResourceRow, version?: n
   }
 }
 
-/** Returns the key of a resource, and those of the aliases that still mean it. No spec can mount a volume by an alias. */
-function keysOf(state: State, { kind, id, aliases = [] }: ResourceRow): string[] {
+/** Returns the ID of a resource, and the aliases that still mean it. No spec can mount a volume by an alias. */
+function idsOf(state: State, { kind, id, aliases = [] }: ResourceRow): string[] {
   const others = aliases.filter((one) => kind !== 'volume' && resolveId(state, kind, one) === id)
-  return [id, ...others].map((one) => resourceKey({ kind, id: one }))
+  return [id, ...others]
 }
 
 /** These kinds store names, which are resolved only when they are used. */
@@ -91,32 +102,38 @@ const kindOfField = new Map<string, KindName>([
 ])
 /** The keys of these fields are the user's own. */
 const freeFields = new Set(['env', 'parameters', 'tags', 'labels'])
-const known = new WeakMap<object, readonly (readonly [KindName, string])[]>()
 
-/** Returns the resources that a document names, as `KIND:OWNER/NAME`, and also with `@VERSION` if it has one. */
-function namesIn(document: object, owner: string): Set<string> {
-  const names = known.get(document) ?? [...fieldsIn(document)]
-  known.set(document, names)
-  return new Set(
-    names.flatMap(([kind, name]) =>
-      [name, name.split('@')[0] ?? ''].map((one) => `${kind}:${resourceId(owner, one)}`),
-    ),
-  )
+interface Mention {
+  readonly kind: KindName
+  readonly name: string
+  readonly version: string | undefined
+  /** The top-level step of a pipeline that has the name. */
+  readonly step: Document | undefined
 }
 
-/** A mount is `NAME:PATH`, or an object with the name in the field `name` or in that of its kind. */
-function* fieldsIn(value: unknown): Generator<[KindName, string]> {
-  if (typeof value !== 'object' || value === null) return
-  for (const [field, inner] of Object.entries(value)) {
-    if (!freeFields.has(field)) yield* fieldsIn(inner)
-    const kind = kindOfField.get(field)
-    if (!kind) continue
-    for (const item of [inner].flat() as (string | Record<string, unknown> | null)[]) {
-      const name = typeof item === 'object' ? (item?.[kind] ?? item?.['name']) : item
-      if (typeof name === 'string') yield [kind, name.split(/[:=]/)[0] ?? '']
+/** Returns the resources that a document names. A mount is `NAME:PATH`, or an object with the field `name` or that of its kind. */
+const mentionsIn = memoize((document: object): Mention[] => {
+  const found: Mention[] = []
+  const add = (kind: KindName, item: unknown, step: Mention['step']) => {
+    const text = isDocument(item) ? (item[kind] ?? item['name']) : item
+    if (typeof text !== 'string' || found.length >= maxNamesPerDocument) return
+    const match = /^([^:=@]*)(?:@([^:=]*))?/.exec(text)
+    found.push({ kind, name: match?.[1] ?? '', version: match?.[2], step })
+  }
+  const visit = (value: unknown, step: Mention['step']): void => {
+    if (Array.isArray(value)) for (const item of value) visit(item, step)
+    if (!isDocument(value)) return
+    for (const field of Object.keys(value)) {
+      const kind = kindOfField.get(field)
+      if (kind) for (const item of listOf(value[field])) add(kind, item, step)
+      if (field === 'steps' && !step)
+        for (const one of listOf(value[field]).filter(isDocument)) visit(one, one)
+      else if (!freeFields.has(field)) visit(value[field], step)
     }
   }
-}
+  visit(document, undefined)
+  return found
+})
 
 /** Whether a dependant would break. Submitted work has its own copy of an environment's fields. */
 export const wouldBreak = (target: ResourceRow, dependant: WorkloadRow | ResourceRow): boolean =>

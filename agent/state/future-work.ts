@@ -5,54 +5,68 @@ import { memoize } from './memoize.ts'
 import { resourceRefs, workloadRefs } from './references.ts'
 import type { ResourceRow, State, WorkloadRow } from './state.ts'
 
-/** An image, or the name or ID of an experiment. */
-type Need = { readonly field: 'inputs' | 'image'; readonly name: string }
+/** An image, or the name or ID of an experiment. `step` is the top-level step that needs it. */
+type Need = { readonly field: 'inputs' | 'image'; readonly name: string; readonly step: Document | undefined }
 type FutureUse = { readonly row: WorkloadRow | ResourceRow; readonly name: string }
 
-const stepsOf = ({ steps }: Document) => [steps].flat().filter(isDocument)
+/** Every deletion reads the documents of all users, so the rest of a larger document is ignored. */
+export const maxNamesPerDocument = 2000
 
-const ownNeeds = memoize(({ inputs, image, environment }: Document): Need[] => [
-  ...[inputs].flat().flatMap((input) => {
-    const text = isDocument(input) ? input.experiment : input
-    return typeof text === 'string' ? ({ field: 'inputs', name: text.split(/[/:]/)[0] ?? '' } as const) : []
-  }),
-  ...[image, isDocument(environment) && environment.image].flatMap((name) =>
-    typeof name === 'string' ? ({ field: 'image', name } as const) : [],
-  ),
-])
+export const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [value])
 
-function needsOf(document: Document, steps = stepsOf(document)): Need[] {
-  const stepNames = new Set(stepsOf(document).map(({ name }) => name))
-  const roles = isDocument(document.roles) ? Object.values(document.roles).filter(isDocument) : []
-  const ofSteps = steps
-    .flatMap(allNeeds)
-    .filter(({ field, name }) => field !== 'inputs' || !stepNames.has(name))
-  return [...[document, ...roles].flatMap(ownNeeds), ...ofSteps]
-}
-const allNeeds: (document: Document) => Need[] = memoize((document: Document) => needsOf(document))
+const needsOf = memoize((document: Document): Need[] => {
+  const needs: Need[] = []
+  let left = maxNamesPerDocument
+  const visit = (part: unknown, step: Need['step'], stepNames: readonly Set<unknown>[]): void => {
+    if (!isDocument(part) || left-- <= 0) return
+    const { inputs = [], image, environment, roles } = part
+    for (const input of listOf(inputs)) {
+      if (left-- <= 0) return
+      const text = isDocument(input) ? input.experiment : input
+      const name = typeof text === 'string' && /^[^/:]+/.exec(text)?.[0]
+      if (name && !stepNames.some((names) => names.has(name))) needs.push({ field: 'inputs', name, step })
+    }
+    for (const name of [image, isDocument(environment) && environment.image])
+      if (typeof name === 'string') needs.push({ field: 'image', name, step })
+    if (isDocument(roles)) for (const role of Object.values(roles)) visit(role, step, stepNames)
+    if (!part.steps) return
+    const steps = listOf(part.steps).filter(isDocument)
+    const inner = [...stepNames, new Set(steps.map(({ name }) => name))]
+    for (const one of steps) visit(one, step ?? one, inner)
+  }
+  visit(document, undefined, [])
+  return needs
+})
 
-/** A step that has been submitted is a workload of its own. */
-function remainingNeeds({ workloads }: State, { id, flow }: WorkloadRow): Need[] {
-  const isPending = ({ name }: Document) => !workloadRefs.has(workloads, `child:${id}/${String(name)}`)
-  return flow ? needsOf(flow.document, stepsOf(flow.document).filter(isPending)) : []
-}
+/** Whether a pipeline has submitted a step, which is then a workload of its own. */
+export const isSubmitted = ({ workloads }: State, row: FutureUse['row'], step: Need['step']): boolean =>
+  'tasks' in row &&
+  typeof step?.name === 'string' &&
+  workloadRefs.has(workloads, `child:${row.id}/${step.name}`)
 
-/** Returns each name in this field of an active pipeline or sweep, a schedule or a template, with that row. */
-export function futureUses(state: State, field: Need['field']): FutureUse[] {
+/** Returns each matching name in this field of an active pipeline or sweep, a schedule or a template, with that row. */
+export function futureUses(
+  state: State,
+  field: Need['field'],
+  matches: (name: string) => boolean,
+): FutureUse[] {
   const rows = [
     ...workloadRefs.find(state.workloads, 'flow:active'),
     ...['schedule', 'template'].flatMap((kind) => resourceRefs.find(state.resources, `kind:${kind}`)),
   ]
   return rows.flatMap((row) => {
-    const needs =
-      'tasks' in row
-        ? remainingNeeds(state, row)
-        : allNeeds((row.spec as { experiment: Document }).experiment)
-    return needs.filter((need) => need.field === field).map(({ name }) => ({ row, name }))
+    const document = 'tasks' in row ? row.flow?.document : (row.spec as { experiment: Document }).experiment
+    const names = needsOf(document ?? {})
+      .filter((need) => need.field === field && matches(need.name) && !isSubmitted(state, row, need.step))
+      .map(({ name }) => name)
+    return Array.from(new Set(names), (name) => ({ row, name }))
   })
 }
 
-export const usersOf = (uses: readonly FutureUse[]): Dependants => ({
-  workloads: uses.flatMap(({ row }) => ('tasks' in row ? row : [])),
-  resources: uses.flatMap(({ row }) => ('tasks' in row ? [] : row)),
-})
+export function usersOf(uses: readonly FutureUse[]): Dependants {
+  const rows = [...new Set(uses.map(({ row }) => row))]
+  return {
+    workloads: rows.flatMap((row) => ('tasks' in row ? row : [])),
+    resources: rows.flatMap((row) => ('tasks' in row ? [] : row)),
+  }
+}

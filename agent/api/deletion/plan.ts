@@ -44,6 +44,8 @@ export interface PlannedDeletion {
   readonly restorableFor?: number
   /** Whether the plan can be applied at the same time as others, so that they share entries of the log. */
   readonly isIndependent?: boolean
+  /** The IDs of the tasks whose outputs it replaces. A request can replace those of a task only once. */
+  readonly tasks?: readonly string[]
   /** Deletes the objects, and returns the IDs of the new trash entries. The rules check the dependants again. */
   apply(): Promise<readonly string[]>
 }

@@ -85,7 +85,7 @@ function imageDependants(state: State, actor: Actor, removal: ImageRemoval, targ
 
 /** Returns the objects that will need the image when they next start a task. */
 function laterUsers(state: State, removal: ImageRemoval): Dependants {
-  const future = usersOf(futureUses(state, 'image').filter(({ name }) => isRemoved(removal, name)))
+  const future = usersOf(futureUses(state, 'image', (name) => isRemoved(removal, name)))
   const needs = (spec: WorkloadSpec | undefined) => !!spec && needsRemoved(state, removal, spec)
   const endpoints = allEndpoints(state).filter((row) =>
     [row.status.stable, row.status.target].some((number) => needs(revisionOf(row, number)?.template.spec)),

@@ -22,7 +22,7 @@ import {
   type ReleasedData,
   type TrashHandler,
 } from '../deletion/plan.ts'
-import { experimentDependants } from './dependants.ts'
+import { experimentDependants, flowsReading } from './dependants.ts'
 
 /** A purge takes no further entries once it has this many tasks and workloads, so that applying it is quick. */
 const rowsPerPurge = 200
@@ -56,7 +56,12 @@ export async function planExperimentDeletion(
     fingerprint: `${root.id} ${root.finished_at}`,
     released: () => releasedBy(records, outputs),
     async apply() {
-      const plan = { trash, force: !!force && mayForce(actor, workloadTarget(root)) }
+      const isForced = !!force && mayForce(actor, workloadTarget(root))
+      const plan = {
+        trash,
+        force: isForced,
+        flows: isForced ? await flowsReading(cluster, root, family) : [],
+      }
       const command = { type: 'workload.delete', id: root.id, if_version: ifVersion } as const
       const entry = await proposeLive(cluster, actor, family, { ...command, ...(hasTrash && { plan }) })
       return entry ? [entry] : []

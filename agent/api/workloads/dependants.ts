@@ -2,6 +2,7 @@ import type { Dependant } from '../../../contract/data/deletion.ts'
 import type { Actor } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { system } from '../../state/commands.ts'
+import type { Dependants } from '../../state/dependants.ts'
 import { futureUses, usersOf } from '../../state/future-work.ts'
 import { readersOf } from '../../state/rules/workload-deletion.ts'
 import type { WorkloadRow } from '../../state/state.ts'
@@ -17,22 +18,9 @@ export async function experimentDependants(
   family: readonly WorkloadRow[],
 ): Promise<Dependant[]> {
   const state = cluster.state()
-  const byId = new Map(family.map((row) => [row.id, row]))
-  const uses = futureUses(state, 'inputs')
-  const used = new Set(uses.map(({ name }) => name))
-  const names = await namesMeaning(
-    cluster,
-    family.filter(({ name }) => used.has(name)),
-  )
-  const future = usersOf(
-    uses.filter(({ name, row: { owner } }) => {
-      const row = byId.get(name)
-      const user = row && userActorOf(state, owner)
-      // A user who cannot read an experiment must not keep its owner from deleting it.
-      return row && user ? mayRead(user, row) : owner === root.owner && names.has(name)
-    }),
-  )
-  const workloads = [...readersOf(state, family), ...future.workloads].filter(({ id }) => !byId.has(id))
+  const future = await laterReaders(cluster, root, family)
+  const ids = new Set(family.map(({ id }) => id))
+  const workloads = [...readersOf(state, family).filter(({ id }) => !ids.has(id)), ...future.workloads]
   const access = workloadTarget(root)
   const pin = {
     target: root.name,
@@ -44,6 +32,37 @@ export async function experimentDependants(
     ...family.filter(({ pinned }) => pinned).map(({ kind, name, owner }) => ({ ...pin, kind, name, owner })),
     ...dependantViews(actor, state, { ...future, workloads }, { name: root.name, access }),
   ]
+}
+
+/** Returns the IDs of the pipelines and sweeps that a forced deletion fails. Rules cannot resolve archived names. */
+export const flowsReading = async (
+  cluster: Cluster,
+  root: WorkloadRow,
+  family: readonly WorkloadRow[],
+): Promise<string[]> => (await laterReaders(cluster, root, family)).workloads.map(({ id }) => id)
+
+async function laterReaders(
+  cluster: Cluster,
+  root: WorkloadRow,
+  family: readonly WorkloadRow[],
+): Promise<Dependants> {
+  const state = cluster.state()
+  const byId = new Map(family.map((row) => [row.id, row]))
+  const refs = new Set(family.flatMap(({ id, name }) => [id, name]))
+  const uses = futureUses(state, 'inputs', (name) => refs.has(name)).filter(({ row }) => !byId.has(row.id))
+  const used = new Set(uses.map(({ name }) => name))
+  const names = await namesMeaning(
+    cluster,
+    family.filter(({ name }) => used.has(name)),
+  )
+  return usersOf(
+    uses.filter(({ name, row: { owner } }) => {
+      const row = byId.get(name)
+      const user = row && userActorOf(state, owner)
+      // A user who cannot read an experiment must not keep its owner from deleting it.
+      return row && user ? mayRead(user, row) : owner === root.owner && names.has(name)
+    }),
+  )
 }
 
 /** Returns the names that mean these experiments in their owner's inputs. A name means the newest experiment. */

@@ -7,7 +7,7 @@ import {
   type UserActor,
   type WorkloadSpec,
 } from '../../../contract/index.ts'
-import type { Progress } from '../../../contract/flows/children.ts'
+import { type Progress, samplerName } from '../../../contract/flows/children.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Controller } from '../../controllers/controller.ts'
 import { system } from '../../state/commands.ts'
@@ -18,7 +18,7 @@ import type { ChildOf, Ending } from '../../state/state.ts'
 import { delegateOf } from '../../state/user-ids.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { newId } from '../../api/workloads/submit.ts'
-import type { Driver, Flow } from './driver.ts'
+import type { Decision, Driver, Flow } from './driver.ts'
 import { submitPrepared } from './submit.ts'
 
 /** Runs pipelines and sweeps. It submits their children as their owner, with the same checks as any submission. */
@@ -51,7 +51,7 @@ async function advance(deps: ServiceDeps, driver: Driver, flow: Flow, now: numbe
     deps.cluster.propose({ type: 'workload.stop', id, reason }, system)
   const changes = await driver.observe(flow)
   if (changes.length) return update(deps, row, { changes })
-  const decision = driver.decide(flow, now)
+  const decision = unlessBlocked(flow, driver.decide(flow, now))
   const progress = { total: row.flow.progress.total, counts: countsOf(flow), ...decision.progress }
   const ending: Ending | undefined = row.stop_requested
     ? { state: 'Stopped', reason: row.reason }
@@ -63,6 +63,22 @@ async function advance(deps: ServiceDeps, driver: Driver, flow: Flow, now: numbe
   const actor = delegateOf(flow.state, row.owner, row.flow.scopes, row.via)
   if (!actor) return void (await stop(row.id, { code: 'stopped', text: message('flow.no_owner') }))
   await pMap(decision.start ?? [], (child) => start(deps, driver, flow, child, actor), { concurrency: 4 })
+}
+
+/** Active steps and trials run to their end. A sampler has no end of its own. */
+function unlessBlocked({ row, children }: Flow, decision: Decision): Decision {
+  const reason = row.flow.blocked
+  if (!reason || !decision.start?.length) return decision
+  const samplers = children
+    .filter(
+      (one) => row.spec.sweep && one.child.name === samplerName && !isFinal(one.state) && !one.stop_requested,
+    )
+    .map(({ id }) => ({ id, reason }))
+  return {
+    progress: decision.progress,
+    stop: [...(decision.stop ?? []), ...samplers],
+    end: { state: 'Failed', reason },
+  }
 }
 
 async function update(

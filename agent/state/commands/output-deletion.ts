@@ -29,6 +29,8 @@ export type OutputDeletionCommand =
       /** The patterns, shortened for display. */
       paths: string
       force: boolean
+      /** The other pipelines and sweeps that would read these outputs later. They fail. */
+      flows?: readonly string[]
     }
   | {
       type: 'workload.restore_outputs'

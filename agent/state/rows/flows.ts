@@ -16,6 +16,8 @@ export interface FlowOf {
   readonly progress: Progress
   /** The sampler's parameters for the next trial. */
   readonly suggestion?: { readonly number: number; readonly parameters: TrialValues }
+  /** Set when an object that it needs is deleted by force. It then fails instead of starting another child. */
+  readonly blocked?: StoredReason
 }
 
 /** Marks a step, a trial or a sampler. */

@@ -13,6 +13,8 @@ export function activeFlow(tx: Transaction, id: string): FlowRow {
 /** Counts a new child, and returns the fields of its row. This check makes every step and trial run only once. */
 export function addChild(tx: Transaction, parent: string, child: ChildOf, team: string | undefined) {
   const row = activeFlow(tx, parent)
+  if (row.flow.blocked)
+    throw new ProblemError('conflict', `${row.name} needs an object that has been deleted.`)
   if (workloadRefs.has(tx.state.workloads, `child:${parent}/${child.name}`))
     throw new ProblemError('already_exists', `${row.name} already has the child ${child.name}.`)
   tx.put('workloads', parent, {

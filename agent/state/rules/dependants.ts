@@ -11,7 +11,7 @@ import { failGang, taskEvent, tasksOf } from './status.ts'
 
 /**
  * Fails the work that needs a deleted object. Running tasks get their grace period, and their files are saved. A
- * pipeline fails only when it reaches a step that needs the object.
+ * pipeline or sweep starts nothing more, because the object's name could now mean another one.
  */
 export function failDependants(
   tx: Transaction,
@@ -24,6 +24,8 @@ export function failDependants(
   }
   for (const workload of workloads) {
     if (isFinal(workload.state) || workload.stop_requested) continue
+    const { flow } = workload
+    if (flow) tx.put('workloads', workload.id, { ...workload, flow: { blocked: reason, ...flow } })
     for (const task of tasksOf(tx, workload)) {
       if (holdsCompute(task)) {
         const { grace_seconds } = workloadFor(tx, task)

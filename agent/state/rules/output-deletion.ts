@@ -60,7 +60,7 @@ export const isActivePipeline = ({ flow, spec, state }: WorkloadRow): boolean =>
 
 function remove(
   tx: Transaction,
-  { id, changes, lineage, paths, force }: CommandOf<'workload.delete_outputs'>,
+  { id, changes, lineage, paths, force, flows = [] }: CommandOf<'workload.delete_outputs'>,
 ): string[] {
   const row = authorized(tx, id)
   const family = lineage.map((one) => tx.getOrThrow('workloads', one, 'experiment'))
@@ -75,7 +75,8 @@ function remove(
     )
   for (const change of changes) replace(tx, change)
   workloadEvent(tx, row, 'edited', message('outputs.deleted', { who: tx.who, name: row.name, paths }))
-  failDependants(tx, [...readers], { kind: 'outputs', id })
+  const later = flows.flatMap((flow) => tx.get('workloads', flow) ?? [])
+  failDependants(tx, [...readers, ...later], { kind: 'outputs', id })
   const trees = changes.flatMap(({ removed }) => removed ?? [])
   if (!trees.length) return []
   const { name, owner, spec } = row

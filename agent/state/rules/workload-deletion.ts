@@ -57,7 +57,7 @@ export function remove(
   checkDeletable(tx.state, root)
   const family = wholeFamily(tx.state, root)
   checkEnded(family)
-  if (plan) enforcePlan(tx, root, family, plan.force)
+  if (plan) enforcePlan(tx, root, family, plan)
   for (const row of plan ? [root] : family)
     workloadEvent(tx, row, 'deleted', message('workload.deleted', { who: tx.who, name: row.name }))
   if (plan?.trash) return moveToTrash(tx, root, family)
@@ -69,12 +69,13 @@ function enforcePlan(
   tx: Transaction,
   root: WorkloadRow,
   family: readonly WorkloadRow[],
-  force: boolean,
+  { force, flows = [] }: NonNullable<CommandOf<'workload.delete'>['plan']>,
 ): void {
   const { id, name, owner, spec } = root
   recheckAccess(tx, 'experiment:delete', { owner, team: spec.team ?? null, sharing: sharingOf(root) })
   const readers = readersOf(tx.state, family)
-  if (force) failDependants(tx, readers, { kind: 'experiment', id })
+  const later = flows.flatMap((flow) => tx.get('workloads', flow) ?? [])
+  if (force) failDependants(tx, [...readers, ...later], { kind: 'experiment', id })
   else if (readers.length || family.some(({ pinned }) => pinned))
     throw new ProblemError('conflict', `Cannot delete ${name}: it has just been pinned or come into use.`, {
       hint: 'Try again to see the new plan.',

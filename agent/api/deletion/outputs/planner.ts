@@ -16,7 +16,7 @@ import { workloadTarget } from '../../access/authorize.ts'
 import { UserSlots } from '../../access/user-slots.ts'
 import type { ServiceDeps } from '../../context.ts'
 import { proposeLive } from '../../workloads/deletion.ts'
-import { experimentDependants } from '../../workloads/dependants.ts'
+import { experimentDependants, flowsReading } from '../../workloads/dependants.ts'
 import { dependantViews, mayForce } from '../dependants.ts'
 import type { DeletionOptions, DeletionPlanner, ReleasedData } from '../plan.ts'
 import { holdersOf, storeManifest } from './manifests.ts'
@@ -77,6 +77,7 @@ export function outputsPlanner(deps: ServiceDeps): DeletionPlanner {
           trees.filter(({ slot }) => isShown(slot)).map(({ task, tree }) => [task.id, tree.sha256]),
         ]),
       ),
+      tasks: trees.map(({ task }) => task.id),
       released: () => releasedBy(trees),
       apply: () => slots.run(actor, () => apply(deps, actor, selection, options)),
     }
@@ -220,7 +221,16 @@ async function apply(
     const changes = all.slice(at, at + treesPerCommand)
     const rows = affectedBy({ state, trees: trees.slice(at, at + treesPerCommand) })
     const lineage = rows.map(({ id }) => id)
-    const command = { type: 'workload.delete_outputs', id: root.id, changes, lineage, paths, force } as const
+    const flows = force ? await flowsReading(cluster, root, rows) : []
+    const command = {
+      type: 'workload.delete_outputs',
+      id: root.id,
+      changes,
+      lineage,
+      paths,
+      force,
+      flows,
+    } as const
     try {
       entries.push(...(await proposeLive(cluster, actor, rows, command)))
     } catch (error) {
