@@ -146,3 +146,10 @@ export function volumeBytesOf({ resources }: Resources, owner: string): number {
   }
   return sum
 }
+
+/** Returns the bytes of a deleted volume that are in none of its trees: on shared storage, or not synced. Otherwise 0. */
+export function unsyncedBytesOf({ kind, content }: Pick<TrashRow, 'kind' | 'content'>): number {
+  if (kind !== 'volume') return 0
+  const { status } = content as VolumeRow
+  return chargedBytes(status) - (status.tree?.bytes ?? 0)
+}

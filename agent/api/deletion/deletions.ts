@@ -68,13 +68,21 @@ export class DeletionService {
     checkIsUser(actor)
     await this.#deps.cluster.barrier()
     const plans = new Map<string, PlannedDeletion>()
+    const tasks = new Set<string>()
     for (const [at, target] of targets.entries()) {
       // Ignoring these would delete the whole object instead of some of its files.
       if (target.kind !== 'outputs' && (target.paths ?? target.task ?? target.keep_best) !== undefined)
         throw invalidField(`/targets/${at}/kind`, 'expected outputs, because paths, task or keep_best is set')
       const plan = await this.#planners[target.kind](actor, target, { force, permanent })
       // A name and an ID can mean the same object.
-      plans.set(digestOf([plan]), plan)
+      const digest = digestOf([plan])
+      if (!plans.has(digest) && plan.tasks?.some((task) => tasks.has(task)))
+        throw invalidField(
+          `/targets/${at}`,
+          'an earlier target has outputs of the same task; list all paths in one target',
+        )
+      for (const task of plan.tasks ?? []) tasks.add(task)
+      plans.set(digest, plan)
       await setImmediate()
     }
     return [...plans.values()]

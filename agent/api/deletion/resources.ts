@@ -12,6 +12,7 @@ import { itemsOfTrash, replicatedContent } from '../../state/replicated-content.
 import { contentOfResource, uploadsAmong } from '../../state/resource-content.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { ResourceRow, State, TrashRow } from '../../state/state.ts'
+import { unsyncedBytesOf } from '../../state/volumes.ts'
 import { userOf } from '../access/actors.ts'
 import { dependantViews, mayForce } from './dependants.ts'
 import type { DeletionOptions, PlannedDeletion, TrashHandler } from './plan.ts'
@@ -33,7 +34,7 @@ export function planResourceDeletion(
     ...(mode && { ...mode, ...ofRuns, planned_at: row.updated_at }),
   }
   tried(state, { ...command, force: !!mode, runs_checked: undefined }, Date.now(), actor)
-  const { bytes, refs } = contentOfResource(state, row)
+  const { bytes, refs, trees } = contentOfResource(state, row)
   const target = { name: `${kind} ${id}`, access: resourceTarget(row) }
   return {
     objects: [{ kind, id, name: id, owner, count: 1, bytes, action: mode?.trash ? 'trash' : 'delete' }],
@@ -45,7 +46,12 @@ export function planResourceDeletion(
       (one) => deletion !== 'credential' && wouldBreak(row, one),
     ),
     fingerprint: [row.created_at, row.updated_at, row.version].join(),
-    released: () => ({ items: itemsOfResource(state, row), uploads: uploadsOf({ refs, owner }) }),
+    released: () => ({
+      items: itemsOfResource(state, row),
+      uploads: uploadsOf({ refs, owner }),
+      // The tree of a live volume is charged for all its files.
+      unsaved: trees.length ? [] : unsyncedOf({ kind, owner, content: row }),
+    }),
     apply: () => proposeDeletion(cluster, actor, command),
   }
 }
@@ -88,6 +94,9 @@ export const itemsOfResource = (state: State, { kind, id }: ResourceRow) =>
 const uploadsOf = ({ refs, owner }: Pick<TrashRow, 'refs' | 'owner'>) =>
   uploadsAmong(refs).map((sha256) => ({ sha256, owner }))
 
+const unsyncedOf = (entry: Pick<TrashRow, 'kind' | 'owner' | 'content'>) =>
+  entry.kind === 'volume' ? [{ owner: entry.owner, bytes: 0, quota: unsyncedBytesOf(entry) }] : []
+
 /** Each purged entry has an event, and one command can have at most 1,000. */
 const entriesPerCommand = 200
 
@@ -99,7 +108,11 @@ export const resourceTrash = (cluster: Cluster): TrashHandler => ({
     await cluster.propose({ type: 'resource.restore', kind, id, entry: entry.id }, actor)
     return { kind, id, name: id }
   },
-  released: (entries) => ({ items: entries.flatMap(itemsOfTrash), uploads: entries.flatMap(uploadsOf) }),
+  released: (entries) => ({
+    items: entries.flatMap(itemsOfTrash),
+    uploads: entries.flatMap(uploadsOf),
+    unsaved: entries.flatMap(unsyncedOf),
+  }),
   async purge(actor, entries) {
     const ids = entries.map(({ id }) => id)
     for (let at = 0; at < ids.length; at += entriesPerCommand)

@@ -1,8 +1,8 @@
-import { formatBytes, invalidField, limits, ProblemError } from '../../../contract/index.ts'
+import { invalidField, limits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { jsonBytes } from '../../../contract/workload/spec.ts'
 import type { ModelCommand } from './commands.ts'
-import { checkUnused, existing } from './state.ts'
+import { checkMetadataSize, checkUnused, existing } from './state.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import {
   aliasesOf,
@@ -256,13 +256,7 @@ function save(tx: Transaction, row: ModelRow, change: Partial<ModelStatus>): voi
   const status = { ...row.status, ...change }
   tx.put('resources', resourceKey(row), { ...row, status, updated_at: tx.at, updated_by: tx.actor })
   if (jsonBytes(status.versions) <= jsonBytes(row.status.versions)) return
-  const all = modelsOwnedBy(tx.state, row.owner).map((one) => one.status.versions)
-  if (jsonBytes(all) > limits.modelMetadataBytes)
-    throw new ProblemError(
-      'limit_exceeded',
-      `The descriptions, tags and lineage of a user's model versions can take at most ${formatBytes(limits.modelMetadataBytes)}.`,
-      { hint: 'Delete old versions with `submarine model delete NAME@VERSION`.' },
-    )
+  checkMetadataSize(modelsOwnedBy(tx.state, row.owner))
 }
 
 const subjectOf = ({ id }: ModelRow) => ({ kind: 'model', id }) as const

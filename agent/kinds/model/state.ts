@@ -1,8 +1,9 @@
-import { ProblemError } from '../../../contract/index.ts'
+import { formatBytes, jsonBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { endpointsServing } from '../../state/endpoints.ts'
 import {
   mayReadModel,
   type ModelRow,
+  modelsOwnedBy,
   type ModelStatus,
   selectVersion,
   type StoredVersion,
@@ -21,7 +22,8 @@ export const modelTable: KindTable<'model'> = {
   checkDelete(tx, row, { force }) {
     if (!force) checkUnused(tx, row)
   },
-  restored(_, row, entry) {
+  restored(tx, row, entry) {
+    checkMetadataSize([...modelsOwnedBy(tx.state, row.owner), row as ModelRow])
     const { spec, status } = row as ModelRow
     const { title: __, ...untitled } = spec
     const versions = status.versions.map((one) => ({ ...one, tree: withCurrentHolders(entry, one.tree) }))
@@ -56,6 +58,17 @@ export function checkUnused({ state, who }: Transaction, row: ResourceRow, versi
   throw new ProblemError('conflict', `Model ${what} is in use by: ${shown.join(', ')}.`, {
     hint: 'Delete or update the endpoints and stop the experiments first, or stop sharing the model with their owners.',
   })
+}
+
+/** Throws ProblemError `limit_exceeded` if the versions of one user's models take too much memory. */
+export function checkMetadataSize(models: readonly ModelRow[]): void {
+  const all = models.map((one) => one.status.versions)
+  if (jsonBytes(all) > limits.modelMetadataBytes)
+    throw new ProblemError(
+      'limit_exceeded',
+      `The descriptions, tags and lineage of a user's model versions can take at most ${formatBytes(limits.modelMetadataBytes)}.`,
+      { hint: 'Delete old versions with `submarine model delete NAME@VERSION`.' },
+    )
 }
 
 /** Returns a version by its number, an alias or `latest`. Throws ProblemError `not_found`. */

@@ -40,6 +40,11 @@ function contentsOf(before: State, index: number, entry: Entry, result: Result):
   const { command } = entry
   // Only audited commands have an origin.
   const own = entry.origin ? [contentOf(before, index, entry, result)] : []
+  // One command can purge the work of many users.
+  if (command.type === 'trash.purge' && result.events.length)
+    return own.flatMap((one) =>
+      result.events.map(({ subject: { kind, id }, text }) => ({ ...one, object: { kind, id }, text })),
+    )
   if (command.type !== 'audit.note') return own
   return [
     ...own,

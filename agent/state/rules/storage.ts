@@ -11,10 +11,10 @@ import { sharedKernelBytes } from '../kernel-storage.ts'
 import { modelsOwnedBy, treesOfModel } from '../models.ts'
 import type { CommandOf } from '../commands.ts'
 import { memoize } from '../memoize.ts'
-import { type State, type StorageParts, type StoredOutput, theCluster } from '../state.ts'
+import { type State, type StorageParts, type StoredOutput, theCluster, type TrashRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { outputsByUser, payersOf, uploadsByUser } from '../storage-totals.ts'
-import { volumeBytesOf } from '../volumes.ts'
+import { unsyncedBytesOf, volumeBytesOf } from '../volumes.ts'
 import { supportsLevel } from './upgrade.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { trashAdvice } from '../../../contract/messages/format.ts'
@@ -83,6 +83,7 @@ export function discount(tx: Transaction, user: string, part: keyof StorageParts
 export function nominalParts(state: State, user: string): StorageParts {
   const archived = state.archive.first()?.stored.find(([owner]) => owner === user)?.[1] ?? 0
   const runs = state.tracking.first()?.usage.find(([owner]) => owner === user)?.[1] ?? 0
+  const { trees = [], unsynced = 0 } = trashedData(state.trash).get(user) ?? {}
   return {
     uploads: uploadsByUser(state).get(user, 0),
     outputs: outputsByUser(state).get(user, 0) - sharedKernelBytes(state, user) + archived + runs,
@@ -90,18 +91,20 @@ export function nominalParts(state: State, user: string): StorageParts {
     models: treeBytesOf(state, user, modelsOwnedBy(state, user).flatMap(treesOfModel)),
     // Rules check the quota, and must agree with the nodes of version 0.2, which do not count images.
     images: supportsLevel(state, 2) ? imageBytesOf(state, user) : 0,
-    trash: treeBytesOf(state, user, trashedTrees(state.trash).get(user) ?? []),
+    trash: treeBytesOf(state, user, trees) + unsynced,
   }
 }
 
 /** Most entries are experiments, which have no trees here. */
-const trashedTrees = memoize((trash: State['trash']) => {
+const trashedData = memoize((trash: State['trash']) => {
   const byOwner = Map.groupBy(trash.values(), ({ owner }) => owner)
   // One tree can be recorded with different sizes, and the order of a table differs between nodes.
   const bySize = (a: StoredOutput, b: StoredOutput) => (a.stored ?? 0) - (b.stored ?? 0)
-  return new Map(
-    byOwner.entries().map(([owner, rows]) => [owner, rows.flatMap(({ trees }) => trees).sort(bySize)]),
-  )
+  const dataOf = (rows: TrashRow[]) => ({
+    trees: rows.flatMap(({ trees }) => trees).sort(bySize),
+    unsynced: rows.reduce((sum, row) => sum + unsyncedBytesOf(row), 0),
+  })
+  return new Map(byOwner.entries().map(([owner, rows]) => [owner, dataOf(rows)]))
 })
 
 /** A tree counts once, and not at all while the user is still charged for its upload. */

@@ -2,9 +2,11 @@ import { largestPackedFile } from '../../../contract/trees/entry.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Applied } from '../../state/commands.ts'
 import { projectByNumber } from '../../state/projects.ts'
+import { trashRefs } from '../../state/references.ts'
 import { itemsOfTask, liveItems, type StoredItem } from '../../state/replicated-content.ts'
 import type { Archived, State } from '../../state/state.ts'
 import { quotaBytesOf, unsavedOf } from '../../state/unsaved.ts'
+import { unsyncedBytesOf } from '../../state/volumes.ts'
 import type { RunContent } from '../../tracking/sqlite/content.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { Lane } from '../disk.ts'
@@ -97,6 +99,8 @@ export class ContentIndex {
     for (const { owner, tasks } of trashed)
       for (const files of tasks.flatMap((id) => unsavedOf(state.tasks.get(id))))
         holdings.push(unshared(owner, quotaBytesOf(files), true))
+    for (const row of trashRefs.find(state.trash, 'kind:volume'))
+      holdings.push({ ...unshared(row.owner, unsyncedBytesOf(row), true), source: 'trash' })
     this.lists.prune(holdings)
     const trashedCode = [...trashed.map(uploadsOfWorkload), ...this.#archivedTrashedCode.values()].flat()
     return { state, applied, holdings, trashedCode }

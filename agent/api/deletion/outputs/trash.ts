@@ -1,7 +1,6 @@
 import pMap from 'p-map'
 import { type Actor, failedWith, ProblemError } from '../../../../contract/index.ts'
 import type { OutputChange, OutputSlot } from '../../../state/commands/output-deletion.ts'
-import { itemsOfTrash } from '../../../state/replicated-content.ts'
 import { replicaCount } from '../../../state/replication.ts'
 import { isShown, mayStillWrite, type TrashedOutputs, treeAt } from '../../../state/rules/output-deletion.ts'
 import { checkNotExpired } from '../../../state/rules/retention.ts'
@@ -14,19 +13,17 @@ import type { ServiceDeps } from '../../context.ts'
 import { stateWith } from '../../workloads/archive.ts'
 import { proposeLive } from '../../workloads/deletion.ts'
 import type { TrashHandler } from '../plan.ts'
+import { resourceTrash } from '../resources.ts'
 import { holdersOf, storeManifest } from './manifests.ts'
 
 export function outputsTrash(deps: ServiceDeps): TrashHandler {
   const slots = new UserSlots(1, 'restores of outputs in progress on one agent', 32)
   return {
+    ...resourceTrash(deps.cluster),
     async restore(actor, entry, { name }) {
       if (name !== undefined)
         throw new ProblemError('invalid_request', 'Outputs can only be restored under their former paths.')
       return slots.run(actor, () => restore(deps, actor, entry as TrashRow<TrashedOutputs>))
-    },
-    released: (entries) => ({ items: entries.flatMap(itemsOfTrash) }),
-    async purge(actor, entries) {
-      await deps.cluster.propose({ type: 'trash.purge', ids: entries.map(({ id }) => id) }, actor)
     },
   }
 }
