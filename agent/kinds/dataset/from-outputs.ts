@@ -9,6 +9,7 @@ import { storeTree } from '../../api/data/store-tree.ts'
 import type { findOutput } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster/recall.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
+import { isCheapCopy } from '../../state/rules/storage.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { Provisional } from '../../store/blobs/provisional.ts'
 import { sizeOf, subtree } from '../model/register.ts'
@@ -40,7 +41,8 @@ export async function treeFromOutputs(deps: ServiceDeps, actor: Actor, output: O
     actor.kind === 'user' ? await paidBytes(deps, actor.name, { sha256, holders, stored: charged }) : 0
   try {
     checkTreeSize(0, bytes, maxTreeBytes(deps, actor))
-    checkQuota(deps, actor, { sha256, bytes: charged - paid })
+    if (actor.kind === 'user' && !isCheapCopy(cluster.state(), actor.name, charged - paid, paid))
+      checkQuota(deps, actor, { sha256, bytes: charged - paid })
   } catch (error) {
     added.undo()
     throw error

@@ -181,13 +181,17 @@ async function moveWorkloads(
   }
 }
 
-/** Returns the storage that each receiver gains. Throws ProblemError `storage_quota_exceeded`. */
-function checkedCharges(state: State, after: State, handover: Handover, { to }: HandoverRequest) {
+/** Returns the most storage that each receiver gains. Throws ProblemError `storage_quota_exceeded`. */
+function checkedCharges(state: State, after: State, handover: Handover, { kind, ref, to }: HandoverRequest) {
+  // The totals of `after` count shared content twice, but a user cannot give more than they store.
+  const giver = kind === 'user' ? storageOf(state, ref) : undefined
+  const most = giver ? giver.used - giver.trash : Infinity
   const receivers = new Set([...handover.objects.values()].flatMap((object) => object.to?.owner ?? []))
   const users = [...receivers].sort().map((user) => {
     const { used, limit, trash } = storageOf(state, user)
     const runs = handover.runs.reduce((sum, group) => sum + (group.to === user ? group.bytes : 0), 0)
-    return { subject: `user:${user}`, used, limit, trash, bytes: storageOf(after, user).used + runs - used }
+    const bytes = Math.min(most, storageOf(after, user).used + runs - used)
+    return { subject: `user:${user}`, used, limit, trash, bytes }
   })
   const team = { subject: to, ...teamStorageOf(state, to.slice('team:'.length)), bytes: handover.teamBytes }
   const charges = [...users, team].filter(({ bytes }) => bytes > 0)

@@ -99,7 +99,7 @@ function addVersion(
   save(tx, row, { versions: [...versions, added], last_version: version })
   const growth = nominalParts(tx.state, row.owner).models - nominalParts(before, row.owner).models
   discount(tx, row.owner, 'models', Math.min(paid, growth))
-  checkAddedStorage(before, tx.state, row.owner)
+  checkAddedStorage(before, tx.state, row.owner, paid)
   checkTeamStorage(before, row.team)
   tx.record('model.version_added', subjectOf(row), about(tx, row, version))
 }

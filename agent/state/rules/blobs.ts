@@ -5,7 +5,7 @@ import { isReferenced } from '../references.ts'
 import type { BlobRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { withFiles } from './attempts.ts'
-import { checkStorage, discount } from './storage.ts'
+import { checkStorage, discount, isCheapCopy } from './storage.ts'
 import { manifestOf } from './upgrade.ts'
 
 /** Registers an upload, or adds replicas to a known one. */
@@ -23,7 +23,7 @@ export function create(
   if (outputs) checkOnNodes(tx, outputs)
   if (by?.startsWith('user:') && !row?.uploaders?.includes(by)) {
     const user = by.slice('user:'.length)
-    checkStorage(tx.state, user, bytes - paid)
+    if (!isCheapCopy(tx.state, user, bytes - paid, paid)) checkStorage(tx.state, user, bytes - paid)
     discount(tx, user, 'uploads', paid)
   }
   const known = row?.holders ?? []

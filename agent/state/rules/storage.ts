@@ -118,9 +118,19 @@ function treeBytesOf(state: State, user: string, trees: readonly StoredOutput[])
 }
 
 /** Throws ProblemError `storage_quota_exceeded` if a change adds more than the user's quota has left. */
-export function checkAddedStorage(before: State, after: State, user: string): void {
+export function checkAddedStorage(before: State, after: State, user: string, paid = 0): void {
   const added = storageOf(after, user).used - storageOf(before, user).used
-  if (added > 0) checkStorage(before, user, added)
+  if (added > 0 && !isCheapCopy(before, user, added, paid)) checkStorage(before, user, added)
+}
+
+/**
+ * Whether a tree adds little more than its manifest to `paid` bytes that the user already stores. That is allowed up to
+ * twice the quota, so that a user can keep the best checkpoint as a model before deleting its experiment.
+ */
+export function isCheapCopy(state: State, user: string, added: number, paid: number): boolean {
+  if (added >= paid / 100) return false
+  const { used, limit } = storageOf(state, user)
+  return used + added <= 2 * limit
 }
 
 /** Throws ProblemError `storage_quota_exceeded` if the user is at the quota, or `added` bytes of `what` would exceed it. */
