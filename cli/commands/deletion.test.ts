@@ -107,7 +107,11 @@ describe('the trash in the CLI', () => {
     expect((await cli('ana', 'trash list')).stdout).toMatch(/^ID.*\n\S+ +volume +data +ana .* by admin .*\n$/)
     expect(await cli('admin', 'trash empty')).toMatchObject({ code: 2 })
     expect((await cli('admin', 'trash empty -y')).stdout).toBe('Deleted 1 entry from the trash.\n')
-    expect(await cli('admin', 'trash empty -y')).toMatchObject({ code: 0, stdout: 'Nothing to delete.\n' })
+    expect(await cli('admin', 'trash empty -y')).toMatchObject({
+      code: 0,
+      stdout: 'Nothing to delete.\n',
+      stderr: expect.stringContaining('add --all'),
+    })
     expect(trashOwners()).toEqual(['ana'])
     await cli('admin', 'trash empty --all', 'y')
     expect(trashOwners()).toEqual([])

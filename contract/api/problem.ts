@@ -30,7 +30,7 @@ export const problems = {
   storage_quota_exceeded: [
     403,
     'Storage quota exceeded',
-    'Delete experiments, volumes or images and run `submarine trash empty` and `submarine storage prune`, or ask an admin to raise the quota. `submarine storage usage` shows what takes the space.',
+    'Delete output files (`submarine experiment delete NAME --path PATH`) or other work and run `submarine trash empty` and `submarine storage prune`, or ask an admin to raise the quota. `submarine storage usage` shows what takes the space.',
   ],
   not_found: [404, 'Not found', 'Check the name or ID. The object may have been deleted.'],
   data_expired: [

@@ -18,8 +18,8 @@ export const t = texts({
   ],
   nothing: ['There is nothing to hand over.', '没有可移交的内容。'],
   charged: [
-    (size: string, subject: string) => `Adds ${size} to the storage of ${subject}.`,
-    (size, subject) => `${subject} 的存储用量将增加 ${size}。`,
+    (size: string, subject: string) => `Adds up to ${size} to the storage of ${subject}.`,
+    (size, subject) => `${subject} 的存储用量最多增加 ${size}。`,
   ],
   done: [(receiver: string) => `Handed over to ${receiver}`, (receiver) => `已移交给 ${receiver}`],
   chown: [

@@ -5,8 +5,8 @@ export const t = texts({
   filesOf: [(name: string) => `files of ${name}`, (name) => `${name} 的文件`],
   patterns: ['Paths or patterns', '路径或通配模式'],
   patternsHint: [
-    'One per line, for all finished tasks. * matches within a name, and **/ matches any directories.',
-    '每行一个，适用于所有已结束的任务。* 匹配名称中的任意字符，**/ 匹配任意层级的目录。',
+    'One per line, from the top directory of all finished tasks. * matches within a name, and **/ matches any directories.',
+    '每行一个，从所有已结束任务的顶层目录算起。* 匹配名称中的任意字符，**/ 匹配任意层级的目录。',
   ],
   keepBest: ['Best trials to keep', '保留的最佳试验数'],
   keepBestHint: [

@@ -35,7 +35,7 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
   never_fits: ['无法调度', '请减少所需资源；“节点”页面列出了每个节点的资源。'],
   storage_quota_exceeded: [
     '已超出存储配额',
-    '请在“队列”页面的“存储”标签页查看可删除的内容，或请管理员提高配额。',
+    '请在“用量”页面的“存储”标签页查看可删除的内容，删除后清空回收站，或请管理员提高配额。',
   ],
   data_expired: ['数据已过期', '请重新运行实验。今后如需保留结果，请固定实验。'],
   limit_exceeded: ['已达到每用户上限', '请等待先前的工作完成，或删除不再需要的内容。'],

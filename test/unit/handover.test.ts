@@ -92,7 +92,7 @@ it("moves a deleted user's experiments, runs and quota charge, also after an int
   })
   expect(await all.ana.call('runs.create', { body: {} })).toMatchObject({ project: 'ana/default' })
   expect((await cli('ana', 'experiment rerun exp-live')).stderr).toContain('the code of mallory')
-  expect((await cli('ana', 'experiment delete train')).stderr).toContain('use its ID')
+  expect((await cli('ana', 'experiment delete train')).stderr).toContain('was handed over')
   expect((await handOver()).objects).toEqual([])
 })
 
@@ -264,7 +264,7 @@ it('trusts no environment, image or storage because an admin has received it', a
   expect(runImage).toThrow()
   await handOver({ ref: 'admin' })
   runImage()
-  await ok('ana', 'image delete mallory/tool:v1')
+  expect(await ok('ana', 'image delete mallory/tool:v1')).toContain('--engines')
 })
 
 it("hands over a team's work, and deletes a team with active work only by force", async () => {

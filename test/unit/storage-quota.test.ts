@@ -274,6 +274,34 @@ describe('shared content and the trash', () => {
     expect([used('ana'), state().blobs.size]).toEqual([0, 0])
   })
 
+  it.each(['model register', 'dataset set'])(
+    'allows `%s` from outputs up to twice the quota',
+    async (verb) => {
+      train('job')
+      const keep = () => cli('ana', ...verb.split(' '), 'best', '--from', 'job/best')
+      setQuota('user:ana', mib)
+      expect((await keep()).stderr).toMatch(/storage quota.*--path/s)
+      setQuota('user:ana', 1.5 * mib)
+      expect(await keep()).toMatchObject({ code: 0 })
+    },
+  )
+
+  it("counts shared content once against the quota of a handover's receiver", async () => {
+    train('job')
+    await cli('ana', 'model', 'register', 'net', '--from', 'job/best')
+    setQuota('user:ben', 3 * mib)
+    const { stderr } = await cli('admin', 'admin', 'hand-over', 'user', 'ana', '--to', 'ben', '--yes')
+    expect(stderr).toContain('Adds up to 2 MiB')
+    await measure()
+    expect([usedMib(), usedMib('ben')]).toEqual([0, 2])
+  })
+
+  it('names the files of deleted outputs before it purges them', async () => {
+    train('job')
+    await remove({ kind: 'outputs', ref: 'job', paths: ['best'] })
+    expect((await remove(trash, { dry_run: true })).objects[0]?.name).toMatch(/: best$/)
+  })
+
   it('counts the same file once in runs, outputs and uploads', async () => {
     train('job')
     await upload(ana, weights)

@@ -69,10 +69,10 @@ export interface TrashHandler<Entry extends TrashEntry = TrashRow> {
   purge(actor: Actor, entries: readonly Entry[]): Promise<void>
 }
 
-export const plannedPurge = ({ kind, id, name, owner, bytes }: TrashEntry): PlannedObject => ({
+export const plannedPurge = ({ kind, id, name, detail, owner, bytes }: TrashEntry): PlannedObject => ({
   kind,
   id,
-  name,
+  name: kind === 'outputs' && detail ? `${name}: ${detail}` : name,
   owner,
   count: 1,
   bytes,

@@ -54,7 +54,9 @@ export async function findOutput(
   // Any member can share an experiment with a name that you use, and your job would then load their files.
   if (isOthersName(actor, input.experiment, newest))
     throw refuse(
-      `you have no experiment named ${newest.name}; for that of ${newest.owner}, use its ID ${newest.id}`,
+      newest.handed_over_from
+        ? `the experiment ${newest.name} was handed over, so use its ID ${newest.id}`
+        : `you have no experiment named ${newest.name}; for that of ${newest.owner}, use its ID ${newest.id}`,
     )
   // The outputs of a sweep are those of its best trial, and a pipeline's are those of its last step.
   const result = newest.flow?.progress.result

@@ -71,7 +71,7 @@ const columns: Column<HandoverObject>[] = [
 const planText = ({ objects, charged }: HandoverPlan): string =>
   (objects.length ? table(columns, objects) : '') +
   charged
-    .map(({ subject, bytes }) => `Adds ${formatBytes(bytes)} to the storage of ${plain(subject)}.\n`)
+    .map(({ subject, bytes }) => `Adds up to ${formatBytes(bytes)} to the storage of ${plain(subject)}.\n`)
     .join('')
 
 const commandsText = ({ commands }: HandoverPlan): string =>
@@ -101,7 +101,7 @@ export function deleteAccountVerb(parent: Command, tool: Tool, kind: AccountKind
         )
           to = await askText(
             terminal,
-            'Hand over their work first? Enter user:NAME or team:NAME, or nothing to skip: ',
+            'Who should get their work? Enter user:NAME or team:NAME, or nothing to skip: ',
           )
         if (names.some((name) => to === `${kind}:${name}` || (kind === 'user' && to === name)))
           throw new UsageError(`Cannot hand over work to ${to}, because this command deletes that ${kind}.`)

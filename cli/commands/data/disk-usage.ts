@@ -147,7 +147,7 @@ function largestTable({ largest = [], resources = [], used }: Partial<StorageRep
     resources,
   )
   const advice =
-    '\nAdd `--of ID` to see the largest directories.\nTo free up space, delete what you do not need, then run `submarine trash empty` and `submarine storage prune`.\n'
+    '\nAdd `--of ID` to see the largest directories.\nTo delete only some outputs, run `submarine experiment delete ID --path PATH`.\nTo free up space, delete what you do not need, then run `submarine trash empty` and `submarine storage prune`.\n'
   return (
     (largest.length ? `\nLargest experiments:\n${experiments}` : '') +
     (resources.length ? `\nLargest models, datasets, volumes and trash entries:\n${others}` : '') +

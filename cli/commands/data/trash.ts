@@ -81,6 +81,11 @@ function emptyVerb(trash: Command, tool: Tool): void {
     return connected(tool, options, async ({ client }) => {
       const refs = entries.length ? entries : [`user:${owner ?? (await client.call('me.get', {})).name}`]
       const targets = refs.map((ref) => ({ kind: 'trash' as const, ref }))
+      if (!entries.length && owner === undefined) {
+        const { items } = await client.call('trash.list', {}).catch(explainOldAgent)
+        if (items.some((entry) => !refs.includes(`user:${entry.owner}`)))
+          terminal.err("Other users' entries stay. To include them, add --all.\n")
+      }
       await deleteWithPlan(terminal, client, targets, options, { describe: entriesText })
     })
   })

@@ -141,7 +141,7 @@ async function saveArchive(
 
 const noFiles = ({ id, state }: Experiment): string =>
   isFinal(state)
-    ? `${id} has no artifacts. Everything under /output ($SUBMARINE_OUTPUT) is saved, and every file that a task creates or changes in /code, beside it or in its home.`
+    ? `${id} has no artifacts. Everything under /output ($SUBMARINE_OUTPUT) is saved, and every file that a task creates or changes in /code, beside it or in its home. For deleted files, see \`submarine trash list\`.`
     : `${id} has no artifacts yet. Files are saved at an interval while a task runs, and when it finishes.`
 
 const artifactTable = (taskNames: ReadonlyMap<string, string>, items: readonly Artifact[]): string =>

@@ -28,7 +28,10 @@ export function deleteVerb(group: Command, tool: Tool): void {
         const find = (image: string) => client.call('images.get', { params: { image } })
         const remove = (image: string) => client.call('images.remove', { params: { image } })
         const targets = names.map((ref) => ({ kind: 'image' as const, ref }))
-        await deleteWithPlan(tool.terminal, client, targets, options, { legacy: { find, remove } })
+        if (await deleteWithPlan(tool.terminal, client, targets, options, { legacy: { find, remove } }))
+          tool.terminal.err(
+            'Any copies in Docker on the nodes stay. An admin can remove them with --engines.\n',
+          )
       }),
     )
 }

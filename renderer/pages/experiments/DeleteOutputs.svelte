@@ -8,10 +8,11 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
   import { asked } from './actions.ts'
+  import { literalPattern } from './artifacts.ts'
 
   /** A button that deletes outputs by pattern, in all tasks, steps or trials of an experiment. */
   const { experiment }: { experiment: Experiment } = $props()
-  const { login } = getConsole()
+  const { login, router } = getConsole()
   let isEditing = $state(false)
   let isPlanning = $state(false)
   let text = $state('')
@@ -20,6 +21,13 @@
   const paths = $derived(text.split('\n').flatMap((line) => line.trim() || []))
   const kept = $derived(hasBest && Number(keepBest) > 0 ? { keep_best: Number(keepBest) } : {})
 
+  /** The storage page leads into a large directory, which has no row there to delete it. */
+  function edit() {
+    const path = router.query('path')
+    if (path && !experiment.progress && experiment.tasks.length === 1) text = literalPattern(path)
+    isEditing = true
+  }
+
   function showPlan() {
     isPlanning = true
     return Promise.resolve(undefined)
@@ -27,7 +35,7 @@
 </script>
 
 {#if login.may('experiments.delete', asked(experiment))}
-  <Button small icon={Trash2} onclick={() => (isEditing = true)}>{t.deleteFiles}</Button>
+  <Button small icon={Trash2} onclick={edit}>{t.deleteFiles}</Button>
 {/if}
 {#if isEditing}
   <FormDialog

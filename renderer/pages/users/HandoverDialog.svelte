@@ -37,10 +37,12 @@
   )
   void accounts.refresh()
   const teams = $derived(accounts.value?.[1].items ?? [])
-  const receivers = $derived([
-    ...(accounts.value?.[0].items ?? []).map(({ name }) => `user:${name}`),
-    ...teams.map(({ name }) => `team:${name}`),
-  ])
+  const receivers = $derived(
+    [
+      ...(accounts.value?.[0].items ?? []).map(({ name }) => `user:${name}`),
+      ...teams.map(({ name }) => `team:${name}`),
+    ].filter((one) => kind !== 'user' || one !== `user:${ref ?? ''}`),
+  )
   const members = $derived(teams.find(({ name }) => to === `team:${name}`)?.members.map(({ user }) => user))
   const optionsOf = (first: string, names: string[]) =>
     ['', ...names].map((one) => [one, one || first] as const)
@@ -60,6 +62,8 @@
     if (reading) untrack(() => void reading.refresh())
   })
   const plan = $derived(reading?.problem ? undefined : reading?.value)
+  // A long list scrolls, and must not hide the work that stays.
+  const rows = $derived(plan?.objects.toSorted((a, b) => Number(!!a.to) - Number(!!b.to)) ?? [])
   const isReady = $derived(!!plan?.objects.some((object) => object.to))
   const columns: Column<HandoverObject>[] = [
     { key: 'kind', title: deletion.kind, text: (row) => kindLabels[row.kind] ?? row.kind },
@@ -119,7 +123,7 @@
       {#if failure && plan}<ProblemView problem={failure} />{/if}
       {#if plan}
         <div class="plan">
-          <Table label={deletion.objects} rows={plan.objects} {columns} key={(row) => JSON.stringify(row)} />
+          <Table label={deletion.objects} {rows} {columns} key={(row) => JSON.stringify(row)} />
         </div>
         {#each plan.charged as one (one.subject)}<p>{t.charged(bytes(one.bytes), one.subject)}</p>{/each}
         {#if !isReady}<p>{t.nothing}</p>{/if}
