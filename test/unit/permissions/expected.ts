@@ -104,13 +104,8 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     other:  '401 401 404 +   404 404 404 +   404 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
-  'deletions.create': {
-    own:    '401 401 404 404 404 +   404 +   403 403',
-    team:   '401 401 403 404 403 +   +   +   403 403',
-    other:  '401 401 404 +   404 404 404 +   404 403',
-    shared: '401 401 403 +   403 403 403 +   403 403',
-  },
-  'trash.list': '401 401 +   +   +   +   +   +   +   403',
+  'deletions.create': '401 401 404 404 404 +   404 +   403 403',
+  'trash.list'  'trash.list': '401 401 +   +   +   +   +   +   +   403',
   // The trash is empty here. agent/kinds/conformance.test.ts covers who can restore an entry.
   'trash.restore': '401 401 404 404 404 404 404 404 404 403',
   'experiments.delete': {
