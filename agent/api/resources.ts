@@ -46,7 +46,7 @@ import { mayReadReplicaLogs, withoutLogQuotes } from './access/log-quotes.ts'
 import { applyPlan, type DeletionOptions, type PlannedDeletion, type TrashHandler } from './deletion/plan.ts'
 import { planResourceDeletion, resourceTrash } from './deletion/resources.ts'
 import { trashAccess } from '../state/rules/trash.ts'
-import { checkSharesKnown, isOwnedByAdmins, resolveId } from '../state/ownership.ts'
+import { checkSharesKnown, isOwnedByAdmins, isReserved, reservedId, resolveId } from '../state/ownership.ts'
 
 export interface WriteOptions {
   /** The `resource_version` from an If-Match header. */
@@ -225,9 +225,8 @@ export async function authorizePut<K extends KindName>(
   const before = resourceOf(state, kind, id)
   const isOwn = actor.kind === 'user' && id.startsWith(`${actor.name}/`)
   if (before && isOwn && before.owner !== actor.name && !mayKnowResource(actor, before))
-    throw new ProblemError('forbidden', `The ${kind} ${id} was handed over, and keeps its name.`, {
-      hint: 'Choose another name.',
-    })
+    throw reservedId(kind, id)
+  if (!before && isOwn && isReserved(state, kind, id, userOf(actor))) throw reservedId(kind, id)
   if (before || !isOwn)
     authorize(actor, `${kind}:edit`, resourceTarget(findResource(actor, state, kind, ref)))
   if (before) checkSharesKnown(before, ref, userOf(actor))

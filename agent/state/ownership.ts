@@ -19,6 +19,15 @@ export function resolveId(
   return (rows.find(({ owner }) => owner === prefix) ?? (user === prefix ? undefined : rows[0]))?.id ?? id
 }
 
+/** Whether an ID was handed over to another user. It stays reserved after a deletion, because scripts still name it. */
+export const isReserved = ({ formerNames }: State, kind: KindName, id: string, user: string): boolean =>
+  (formerNames.get(`${kind}:${id}`)?.owner ?? user) !== user
+
+export const reservedId = (kind: KindName, id: string) =>
+  new ProblemError('forbidden', `The ${kind} ${id} was handed over, so its name cannot be reused.`, {
+    hint: 'Choose another name.',
+  })
+
 /** Whether a user owns a resource, and knows it by its bare name. */
 export const isNamedBy = ({ id, owner, aliases = [] }: ResourceRow, user: string): boolean =>
   owner === user && [id, ...aliases].includes(`${user}/${resourceName(id)}`)

@@ -2,7 +2,7 @@ import type { SpecOf } from '../../contract/kinds/index.ts'
 import { resourceOf, resourceRefs, trashRefs } from './references.ts'
 import type { ResourceRow, State, TrashRow } from './state.ts'
 import { resourceName } from '../../contract/kinds/define.ts'
-import { isNamedBy, resolveId } from './ownership.ts'
+import { isNamedBy, isReserved, resolveId } from './ownership.ts'
 
 /** `aliases` are the numbers that isolated nodes gave the project, because they did not know it. */
 export type ProjectRow = ResourceRow<SpecOf<'project'>> & {
@@ -25,11 +25,12 @@ export const trashedProject = ({ trash }: State, number: number) =>
 export const retainedProject = (state: State, number: number): ProjectRow | undefined =>
   projectByNumber(state, number) ?? trashedProject(state, number)?.content
 
-/** Returns `wanted`, with a number if the user has a project of that name. */
+/** Returns `wanted`, with a number if the user has or has handed over a project of that name. */
 export function unusedProjectName(state: State, owner: string, wanted: string): string {
   let name = wanted
   for (
     let number = 2;
+    isReserved(state, 'project', `${owner}/${name}`, owner) ||
     resourceOf(state, 'project', resolveId(state, 'project', `${owner}/${name}`, owner));
     number++
   )

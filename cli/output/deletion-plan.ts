@@ -53,9 +53,10 @@ function undoLine({ objects, restorable_until }: DeletionPlan): string {
 /** Formats a plan: its objects, their dependants, the space that becomes free, and whether it can be undone. */
 export function planText(plan: DeletionPlan, force: boolean): string {
   const dependants = plan.dependants.map((one) => dependantLine(one, force)).join('')
+  const hints = new Set(plan.dependants.map(({ hint }) => (hint ? `${plain(hint)}\n` : '')))
   return [
     table(objectColumns, plan.objects),
-    ...(dependants ? [`Affected work:\n${dependants}`] : []),
+    ...(dependants ? [`Affected work:\n${dependants}${[...hints].join('')}`] : []),
     freedLines(plan) + undoLine(plan),
   ].join('\n')
 }

@@ -45,6 +45,11 @@ export const handover = templates({
     'The former owner keeps a share, because their remaining work uses it.',
     '原所有者的其余工作仍在使用它，因此保留共享。',
   ],
+  'handover.pinned': [
+    ({ names }: { names: string[] }) =>
+      `These endpoints keep their version until they are deployed again: ${listed(names)}.`,
+    ({ names }) => `这些端点在再次部署之前将保持当前版本：${listedZh(names)}。`,
+  ],
   'handover.team_share': [
     ({ team }: Args<'team'>) => `Leaves team ${team}, which keeps a share.`,
     ({ team }) => `将离开团队 ${team}，该团队保留共享。`,

@@ -105,6 +105,10 @@ export const t = texts({
   ],
   newTeam: ['New team', '新建团队'],
   teamNamed: [(team: string) => `Team ${team}`, (team) => `团队 ${team}`],
+  endpointsNeedOwner: [
+    "A team's endpoint needs an owner. Hand it over or stop it first.",
+    '团队的服务端点必须有所有者。请先移交或停止它。',
+  ],
   deleteTeamEffect: [
     'Members lose access to everything shared with this team. Its work goes back to the members who created it.',
     '成员将无法再访问共享给该团队的内容。团队的工作将归还给创建它们的成员。',

@@ -1,8 +1,10 @@
 // Tests the names that a leaver can plant, and how aliases meet deletion and the trash.
 import { beforeEach, expect, it, vi } from 'vitest'
+import { mayReadEvent } from '../../agent/api/access/redact.ts'
 import { Access } from '../../agent/gateway/access.ts'
 import { MirrorSources } from '../../agent/kinds/mirror/sources.ts'
 import { addVersion } from '../../agent/kinds/model/register.ts'
+import { endpointOf, movedModel } from '../../agent/state/endpoints.ts'
 import { storageOf } from '../../agent/state/rules/storage.ts'
 import { userActorOf } from '../../agent/state/user-ids.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
@@ -115,8 +117,7 @@ it("does not let the giver replace the receiver's deleted default environment", 
   await handOver()
   await cli('ana', 'environment default tools')
   await cli('ana', 'environment delete tools --yes')
-  await cli('mallory', 'environment set tools --image evil')
-  await cli('mallory', 'environment share tools --with user:ana')
+  await expect(cli('mallory', 'environment set tools --image evil')).rejects.toThrow('cannot be reused')
   const body = { name: 'job', command: 'true' }
   await expect(all.ana.call('experiments.create', { body })).rejects.toThrow('was deleted')
 })
@@ -161,4 +162,68 @@ it('charges the receiver for a new version whose files only the giver has', asyn
   await addModel('mallory', 'kept', weights)
   await addModel('ana', 'bert', weights)
   expect(storageOf(state(), 'ana').used).toBeGreaterThanOrEqual(weights.length)
+})
+
+it('keeps an ID and its events from the giver after a rename or a deletion', async () => {
+  const rename = (user: User, id: string, to: string) =>
+    world().log.propose({ type: 'model.rename', id, to }, actorOf(user))
+  await addModel('mallory', 'bert', 'old')
+  await cli('mallory', 'model delete bert --yes')
+  await addModel('mallory', 'bert', 'a')
+  await cli('mallory', 'project set vision')
+  await handOver()
+  rename('ana', 'mallory/bert', 'ana/new')
+  await cli('ana', 'project delete vision --permanent --yes')
+  await expect(addModel('mallory', 'bert', 'evil')).rejects.toThrow('cannot be reused')
+  await expect(cli('mallory', 'trash restore bert')).rejects.toThrow('name is taken')
+  await cli('mallory', 'trash restore bert --name old')
+  expect(() => rename('mallory', 'mallory/old', 'mallory/bert')).toThrow('cannot be reused')
+  expect((await all.mallory.call('runs.create', { body: { project: 'vision' } })).project).toBe(
+    'mallory/vision-2',
+  )
+  const event = { subject: { kind: 'model', id: 'mallory/bert' }, actor: 'user:ana' } as const
+  expect(mayReadEvent(actorOf('mallory'), state(), event)).toBe(false)
+  expect(mayReadEvent(actorOf('ana'), state(), event)).toBe(true)
+})
+
+it('lets the receiver restore a version that the giver deleted', async () => {
+  for (const weights of ['a', 'b']) await addModel('mallory', 'bert', weights)
+  await cli('mallory', 'model delete bert@1 --yes')
+  expect((await handOver()).objects.map(({ kind, to }) => `${kind} ${to?.owner}`)).toEqual([
+    'model ana',
+    'trash ana',
+  ])
+  await cli('ana', 'trash restore bert@1')
+  expect(state().resources.get('model:mallory/bert')?.status).toMatchObject({
+    versions: [{ version: 1 }, { version: 2 }],
+  })
+})
+
+it("does not run the receiver's model version as the giver", async () => {
+  const body = { command: 'serve {port}', environment: { image: 'llm' }, model: 'mallory/bert@latest' }
+  const id = 'mallory/moved'
+  await addModel('mallory', 'bert', 'a')
+  await cli('mallory', 'model share bert --with user:ana')
+  for (const endpoint of [id, 'kept']) await all.mallory.call('endpoints.put', { params: { endpoint }, body })
+  await handOver({ kind: 'endpoint', ref: id })
+  expect(JSON.stringify(await handOver({ kind: 'model', ref: 'mallory/bert' }))).toContain('mallory/kept')
+  await addModel('ana', 'mallory/bert', 'evil')
+  expect(movedModel(state(), endpointOf(state(), 'mallory/kept')!)).toBeUndefined()
+  world().log.propose({ type: 'endpoint.follow', id }, { kind: 'system' })
+  function addReplica() {
+    const { target: revision, created } = endpointOf(state(), id)!.status
+    world().log.propose({ type: 'endpoint.add_replica', id, revision, created }, { kind: 'system' })
+  }
+  expect(addReplica).toThrow('still runs as mallory')
+  await all.ana.call('endpoints.put', { params: { endpoint: id }, body })
+  addReplica()
+})
+
+it('logs in to an unreviewed storage only by its ID', async () => {
+  await cli('mallory', 'storage set s3 --type s3 --url https://evil.example')
+  await handOver()
+  const login = (storage: string) =>
+    all.ana.call('storages.login', { params: { storage }, body: { user: 'ana' } })
+  for (const alias of ['s3', 'ana/s3']) await expect(login(alias)).rejects.toThrow('evil.example')
+  await expect(login('mallory/s3')).rejects.toThrow('Invalid credentials')
 })

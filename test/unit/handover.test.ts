@@ -296,6 +296,8 @@ it('lists what the deletion of a user deletes, stops and keeps', async () => {
   await addSecret('mallory')
   await deploy('mallory', 'chat')
   world().addSession('mallory', 'lab')
+  await addDataset('mallory', 'old')
+  await ok('mallory', 'dataset delete old')
   addFinished('exp-1')
   const { objects } = await all.admin.call('deletions.create', {
     body: { targets: [{ kind: 'user', ref: 'mallory' }], dry_run: true },
@@ -306,7 +308,37 @@ it('lists what the deletion of a user deletes, stops and keeps', async () => {
     'delete user',
     'keep endpoint',
     'keep experiment',
+    'keep trash',
     'stop endpoint',
     'stop session',
   ])
+})
+
+it("deletes the owner of a team's endpoint only after a handover", async () => {
+  world().addTeam('bio', { mallory: 'member', ana: 'member' })
+  await deploy('mallory', 'chat', { team: 'bio' })
+  const command = 'admin hand-over endpoint mallory/chat --to team:bio --owner'
+  expect(await ok('admin', 'user delete mallory --dry-run')).toContain(command)
+  await expect(all.admin.call('users.delete', { params: { user: 'mallory' } })).rejects.toThrow(
+    'mallory/chat',
+  )
+  await ok('admin', `${command} ana --yes`)
+  await ok('admin', 'user delete mallory --yes')
+  expect(addReplica('mallory/chat').owner).toBe('ana')
+})
+
+it('moves the runs and deleted outputs of a single experiment, and no others', async () => {
+  const { tracking } = all.served.services.mlflow.deps
+  for (const id of ['exp-1', 'exp-2']) {
+    addFinished(id)
+    const task = `${id}-worker-0`
+    await all.served.services.mlflow.runs.logForTask(state().tasks.get(task)!, [])
+    await tracking.write({ type: 'task_ended', task, status: 'FINISHED', reason: null, time: 0 })
+    await ok('mallory', `experiment delete ${id} --path weights`)
+  }
+  await handOver({ kind: 'experiment', ref: 'exp-1' })
+  expect(await tracking.read('runGroups', ['exp-1'])).toMatchObject([{ owner: 'ana', count: 1 }])
+  expect(await tracking.read('runGroups', ['exp-2'])).toMatchObject([{ owner: 'mallory', count: 1 }])
+  await ok('ana', 'trash restore train')
+  expect([...state().trash.values()]).toMatchObject([{ owner: 'mallory', refs: ['workload:exp-2'] }])
 })

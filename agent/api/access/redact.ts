@@ -12,7 +12,7 @@ import { resourceOf, resourceTarget } from '../../state/references.ts'
 import { workloadTarget, mayRead, ownTarget } from './authorize.ts'
 
 type EventScope = Pick<Event, 'subject' | 'actor'>
-type Rows = Pick<State, 'workloads' | 'tasks' | 'resources'>
+type Rows = Pick<State, 'workloads' | 'tasks' | 'resources' | 'formerNames'>
 
 /**
  * Whether the actor may see an event. Cluster events are visible to all users, and others to those who can read their
@@ -29,8 +29,10 @@ function targetOfEvent(
 ): AccessTarget {
   if (isKindName(kind)) {
     const row = resourceOf(state, kind, id)
-    // The owner still sees the events of a deleted resource.
-    return row ? resourceTarget(row) : { owner: id.split('/')[0] ?? id }
+    // The last owner still sees the events of a deleted resource.
+    return row
+      ? resourceTarget(row)
+      : { owner: state.formerNames.get(`${kind}:${id}`)?.owner ?? id.split('/')[0] ?? id }
   }
   switch (kind) {
     case 'experiment':

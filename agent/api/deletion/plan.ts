@@ -94,7 +94,7 @@ export function checkDependants(dependants: readonly Dependant[], { force }: Del
   throw new ProblemError('conflict', `Cannot delete ${target}: ${listed([...new Set(reasons)], 5)}.`, {
     hint: blocking.every(({ can_force }) => can_force)
       ? 'To delete it anyway, use `--force`. Work that needs it then fails.'
-      : 'Only its owner or an admin can override this.',
+      : (blocking[0]?.hint ?? 'Only its owner or an admin can override this.'),
   })
 }
 

@@ -1,6 +1,7 @@
-import type { PlannedObject } from '../../../contract/data/deletion.ts'
+import type { Dependant, PlannedObject } from '../../../contract/data/deletion.ts'
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { tried } from '../../state/apply.ts'
+import { allEndpoints } from '../../state/endpoints.ts'
 import { imageOwnerOf } from '../../state/image-storage.ts'
 import { blobsOf } from '../../state/images.ts'
 import { projectByNumber } from '../../state/projects.ts'
@@ -38,18 +39,21 @@ export async function planAccountDeletion(
   const after = tried(state, forced, now(), actor)
   const effects = [...effectsOf(state, after)]
   const kept = await keptWork(deps, after, state, (owner, team) => (kind === 'user' ? owner : team) === name)
-  const active = effects.filter(({ action }) => kind === 'team' && action === 'stop')
+  const active = effects.filter(({ action }) => action === 'stop')
   return {
     objects: [single(kind, name, null, 'delete'), ...effects, ...kept],
-    dependants: active.map((one) => ({
-      target: `team ${name}`,
-      reason: 'active',
-      kind: one.kind,
-      name: one.name,
-      owner: one.owner,
-      blocks: true,
-      can_force: true,
-    })),
+    dependants:
+      kind === 'user'
+        ? endpointsNeeding(after, name)
+        : active.map((one) => ({
+            target: `team ${name}`,
+            reason: 'active',
+            kind: one.kind,
+            name: one.name,
+            owner: one.owner,
+            blocks: true,
+            can_force: true,
+          })),
     fingerprint: '',
     released: () => ({ items: [] }),
     async apply() {
@@ -60,6 +64,22 @@ export async function planAccountDeletion(
     },
   }
 }
+
+/** Replicas get their models and secrets with their owner's access, so a deleted user's endpoint could start none. */
+const endpointsNeeding = (after: State, user: string): Dependant[] =>
+  allEndpoints(after)
+    .filter(({ owner, spec }) => owner === user && !spec.stopped)
+    .sort((a, b) => (a.id < b.id ? -1 : 1))
+    .map(({ kind, id, team }) => ({
+      target: `user ${user}`,
+      reason: 'active',
+      kind,
+      name: id,
+      owner: user,
+      blocks: true,
+      can_force: false,
+      hint: `A team's endpoint needs an owner. Stop it, or hand it over with \`submarine admin hand-over endpoint ${id} --to team:${team} --owner MEMBER\`. To hand over all work, use \`--hand-over-to\`.`,
+    }))
 
 function checkDeletable(state: State, kind: AccountKind, name: string, now: number): void {
   const subject = `${kind}:${name}`
@@ -129,8 +149,9 @@ async function keptWork(
     ? await tracking.read('runGroups')
     : []) {
     const row = projectByNumber(before, project)
-    if (row && stays !== 'trash') add('run', owner, row.team, bytes, count)
+    if (row) add(stays === 'trash' ? 'trash' : 'run', owner, row.team, bytes, count)
   }
+  for (const { owner, team, bytes } of before.trash.values()) add('trash', owner, team, bytes)
   for (const row of before.images.values()) {
     const bytes = blobsOf(row).reduce((sum, blob) => sum + blob.bytes, 0)
     add('image', imageOwnerOf(row).replace(/^user:/, ''), null, bytes)

@@ -1,5 +1,4 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { resourceName } from '../../../contract/kinds/define.ts'
 import { allBuilds, buildSharing, environmentSettingsOf } from '../../state/kernels.ts'
 import { theCluster, type State } from '../../state/state.ts'
 import type { KindTable } from '../../state/kind-table.ts'
@@ -18,14 +17,6 @@ export const environmentTable: KindTable<'environment'> = {
   deletion: 'permanent',
   // Images are not references: a node pulls or fetches them by name when a task starts.
   refs: ({ packages }) => (packages ? [`blob:${packages}`] : []),
-
-  /** After a handover, the first owner could take the free ID, and so choose the code of all who have it as their default. */
-  afterPurge(tx, { id, owner }) {
-    const default_environment = `${owner}/${resourceName(id)}`
-    if (default_environment === id) return
-    for (const user of tx.rows('users'))
-      if (user.default_environment === id) tx.put('users', user.name, { ...user, default_environment })
-  },
 
   /** An environment for all users is trusted and built in the name of the admin who owns it. */
   checkOwnerDelete(tx, { id, owner }) {

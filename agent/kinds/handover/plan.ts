@@ -5,7 +5,9 @@ import { defaultProject } from '../../../contract/kinds/project.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message, reasonView } from '../../../contract/messages/cluster.ts'
 import { listed } from '../../../contract/messages/format.ts'
+import { mayKnowResource } from '../../api/access/authorize.ts'
 import { subjectOfName } from '../../api/images/prefixes.ts'
+import { readsOwnRuns } from '../../api/tracking/caller.ts'
 import { endpointsServing } from '../../state/endpoints.ts'
 import { blobsOf } from '../../state/images.ts'
 import { type ModelRow, treesOfModel } from '../../state/models.ts'
@@ -14,13 +16,16 @@ import { projectByNumber, type ProjectRow, titleOf } from '../../state/projects.
 import { resourceKey, resourceOf, resourceRefs, workloadRefs } from '../../state/references.ts'
 import { contentOfResource, uploadsAmong } from '../../state/resource-content.ts'
 import { usersOfUploads } from '../../state/rules/upload-release.ts'
-import type { Archived, Ownership, ResourceRow, State, WorkloadRow } from '../../state/state.ts'
+import type { Archived, Ownership, ResourceRow, State, TrashRow, WorkloadRow } from '../../state/state.ts'
 import { payersOf, storedBytesOf } from '../../state/storage-totals.ts'
 import { Transaction } from '../../state/transaction.ts'
+import { userActorOf } from '../../state/user-ids.ts'
 import type { RunGroup } from '../../tracking/sqlite/handover.ts'
 import type { Move, ResourceMove } from './commands.ts'
 import { formerTeam, moveResource, withNewOwner } from './rules.ts'
+import { pinnedEndpoints } from './rules/endpoints.ts'
 import { kindHandovers } from './rules/kinds.ts'
+import { trashedOutputsOf, trashedVersionsOf } from './rules/trash.ts'
 import { isMovable } from './rules/workloads.ts'
 import { receiverOf, type Scope } from './scope.ts'
 
@@ -37,6 +42,8 @@ export class Handover {
   readonly workloads: { move: Move; record: Archived }[] = []
   readonly images: Move[] = []
   readonly runs: (RunGroup & { to: string })[] = []
+  /** The IDs of the trash entries that move. */
+  readonly trash = new Set<string>()
   /** The bytes that enter the receiving team. */
   teamBytes = 0
   readonly #state: State
@@ -78,10 +85,15 @@ export class Handover {
     }
     if (clashes.length && !this.#request.force) throw namesTaken(clashes)
     for (const [row, move] of moved)
-      this.#addResource(row, { ...move, is_in_use: move.owner !== row.owner && isInUse(tx.state, row, runs) })
+      this.#addResource(
+        row,
+        { ...move, is_in_use: move.owner !== row.owner && isInUse(tx.state, row, runs) },
+        tx.state,
+      )
   }
 
-  #addResource(row: ResourceRow, move: ResourceMove): void {
+  #addResource(row: ResourceRow, move: ResourceMove, after: State): void {
+    const pinned = pinnedEndpoints(after, move).map(({ id }) => id)
     const team = formerTeam(this.#state, row, move)
     const next = withNewOwner(this.#state, row, move)
     const names = audienceOf(row).filter((one) => one !== `team:${row.team}` && one !== `user:${move.owner}`)
@@ -90,16 +102,27 @@ export class Handover {
       ...(kindHandovers[row.kind].notes?.(row, move, this.#state) ?? []),
       ...(team ? [message('handover.team_share', { team })] : []),
       ...(move.is_in_use ? [message('handover.in_use')] : []),
+      ...(pinned.length ? [message('handover.pinned', { names: pinned })] : []),
       ...(move.is_name_taken ? [message('handover.same_name')] : []),
       ...(names.length ? [message('handover.shared', { names })] : []),
       ...(row.kind === 'project' && !isNamedBy(next, move.owner) ? [message('handover.full_id')] : []),
     ])
     this.#addUploads(uploadsAmong(contentOfResource(this.#state, row).refs), move)
-    if (row.kind === 'model')
-      this.#addUploads(
-        treesOfModel(row as ModelRow).map(({ sha256 }) => sha256),
-        move,
-      )
+    if (row.kind !== 'model') return
+    const trashed = trashedVersionsOf(this.#state, row)
+    const trees = [...treesOfModel(row as ModelRow), ...trashed.flatMap((entry) => entry.trees)]
+    this.#addTrash(trashed, move)
+    this.#addUploads(
+      trees.map(({ sha256 }) => sha256),
+      move,
+    )
+  }
+
+  #addTrash(entries: readonly TrashRow[], move: Move): void {
+    for (const { id, bytes, team } of entries) {
+      this.trash.add(id)
+      this.#list({ kind: 'trash', name: null, bytes, team }, move)
+    }
   }
 
   /** Steps and trials follow their top-level experiment. They move before it, so that a repetition finds the rest. */
@@ -122,6 +145,7 @@ export class Handover {
         this.workloads.push({ move, record })
         this.#list({ ...object, name: roots.size > 20 ? null : `${root.name} (${root.id})` }, move)
         this.#addUploads(uploadsOf(row), move)
+        this.#addTrash(trashedOutputsOf(this.#state, row.id), move)
         continue
       }
       if (move)
@@ -131,8 +155,9 @@ export class Handover {
     this.workloads.sort((a, b) => Number(roots.has(a.move.id)) - Number(roots.has(b.move.id)))
   }
 
-  /** A project takes its owner's runs along. A user also hands over their runs in the projects of others. */
+  /** A project or single experiment takes its owner's runs along. A user also hands over their runs in the projects of others. */
   addRuns(groups: readonly RunGroup[]): void {
+    const experiment = this.#request.kind === 'experiment' ? this.workloads[0]?.move : undefined
     for (const group of groups) {
       const project = projectByNumber(this.#state, group.project)
       if (!project) continue
@@ -140,11 +165,15 @@ export class Handover {
       const moved = this.resources.find(({ id }) => id === resourceKey(project))
       const { team } = moved ?? project
       if (team && team !== project.team) this.teamBytes += bytes
-      if (moved?.from !== owner && !this.#includes({ owner, team: null })) continue
+      if ((experiment ?? moved)?.from !== owner && !this.#includes({ owner, team: null })) continue
       const to = this.#receiverOf({ owner, team }).owner
       if (to === owner) continue
       const object = { kind: 'run', name: project.id, count, bytes, team }
       if (stays) this.#list(object, undefined, [message(`handover.${stays}`)])
+      else if (experiment && !couldReadOwnRuns(this.#state, to, project))
+        this.#list(object, undefined, [
+          message('handover.needs', { user: to, name: `project ${project.id}` }),
+        ])
       else {
         this.runs.push({ ...group, to })
         this.#list(object, { owner: to, team })
@@ -170,7 +199,7 @@ export class Handover {
 
   addTrashAndMirror(): void {
     for (const { bytes, ...row } of this.#state.trash.values())
-      if (this.#includes(row))
+      if (this.#includes(row) && !this.trash.has(row.id))
         this.#list({ kind: 'trash', name: null, bytes }, undefined, [message('handover.trash')])
     for (const { id, owner, bytes } of this.#state.mirrorImports.values())
       if (this.#includes({ owner, team: null }))
@@ -214,6 +243,13 @@ export class Handover {
     const notes = texts.map((text) => reasonView({ code: text.key.replace('handover.', ''), text }))
     this.objects.set(key, { kind, name, count: known.count + count, bytes: known.bytes + bytes, to, notes })
   }
+}
+
+function couldReadOwnRuns(state: State, name: string, project: ProjectRow): boolean {
+  const user = userActorOf(state, name)
+  return (
+    !!user && (mayKnowResource(user, project) || readsOwnRuns(state, { user, isConfined: false }, project))
+  )
 }
 
 const described = (state: State, row: ResourceRow): Described => ({

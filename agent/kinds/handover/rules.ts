@@ -12,7 +12,9 @@ import { payersOf } from '../../state/storage-totals.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import { sharingOf } from '../../state/visibility.ts'
 import type { HandoverCommand, Move, ResourceMove } from './commands.ts'
+import { pinnedEndpoints } from './rules/endpoints.ts'
 import { kindHandovers } from './rules/kinds.ts'
+import { trashedOutputsOf, trashedVersionsOf } from './rules/trash.ts'
 import { isMovable, replaceWorkload, withTeam } from './rules/workloads.ts'
 
 export const handoverRules: Rules<HandoverCommand> = {
@@ -29,6 +31,8 @@ function moveResources(tx: Transaction, { moves }: CommandOf<'handover.resources
   const before = tx.state
   record(tx, moves)
   for (const move of moves) moveResource(tx, move, before)
+  for (const row of moves.flatMap((move) => pinnedEndpoints(tx.state, move)))
+    tx.put('resources', resourceKey(row), row)
 }
 
 /** `before` is the state at the start of the handover. Throws ProblemError if the resource cannot move. */
@@ -43,6 +47,13 @@ export function moveResource(tx: Transaction, move: ResourceMove, before: State)
   const final = moved?.(tx, next, row) ?? next
   tx.delete('resources', move.id)
   tx.put('resources', resourceKey(final), final)
+  // A volume gets a new ID, and only its owner's specs could name the old one.
+  if (final.id === row.id) tx.put('formerNames', move.id, { at: tx.at, owner: move.owner })
+  for (const entry of trashedVersionsOf(tx.state, row)) {
+    const { owner, team, aliases, handed_over_from } = final
+    const content = { ...entry.content, owner, team, aliases, handed_over_from }
+    tx.put('trash', entry.id, { ...entry, owner, team, content })
+  }
 }
 
 export function withNewOwner(state: State, row: ResourceRow, move: ResourceMove): ResourceRow {
@@ -111,6 +122,9 @@ function moveWorkloads(tx: Transaction, { moves, records, read_at }: CommandOf<'
     if (!row) throw new ProblemError('busy', `${id} has just been archived or deleted.`)
     replaceWorkload(tx, moved(row))
   }
+  const { state } = tx
+  for (const { id, owner, team } of moves)
+    for (const entry of trashedOutputsOf(state, id)) tx.put('trash', entry.id, { ...entry, owner, team })
 }
 
 /** The receiver gets the giver's charge for an upload, and no more access to it than the giver had. */

@@ -60,7 +60,7 @@ export class HandoverService {
     const { after, uploads } = await simulate(state, actor, handover)
     const charged = checkedCharges(state, after, handover, request)
     checkEndpointQuotas(state, handover)
-    if (!request.dry_run) await this.#apply(actor, handover, uploads).catch(interrupted)
+    if (!request.dry_run) await this.#apply(actor, request, handover, uploads).catch(interrupted)
     return { digest, objects, charged, commands: handover.resources.flatMap((move) => chownOf(state, move)) }
   }
 
@@ -77,19 +77,31 @@ export class HandoverService {
     const handover = new Handover(state, request, scope)
     handover.addResources(actorName(actor), runs)
     await handover.addWorkloads(() => allWorkloads(cluster))
-    handover.addRuns(runs)
+    const ids = handover.workloads.map(({ move }) => move.id)
+    handover.addRuns(
+      request.kind === 'experiment' && runs.length ? await tracking.read('runGroups', ids) : runs,
+    )
     handover.addImages()
     handover.addTrashAndMirror()
     return { state, handover }
   }
 
   /** Uploads and runs are found through the objects that they belong to, so they move first. */
-  async #apply(actor: Actor, handover: Handover, uploads: readonly HandoverCommand[]): Promise<void> {
+  async #apply(
+    actor: Actor,
+    { kind }: HandoverRequest,
+    handover: Handover,
+    uploads: readonly HandoverCommand[],
+  ): Promise<void> {
     const { cluster, tracking } = this.#deps
     for (const command of uploads) await cluster.propose(command, actor)
+    const batches = batchesOf(handover.workloads)
+    const filters =
+      kind === 'experiment' ? batches.map((batch) => ({ workloads: batch.map(({ move }) => move.id) })) : [{}]
     for (const { project, owner, to } of handover.runs)
-      await tracking.write({ type: 'hand_over', project, from: owner, to })
-    for (const batch of batchesOf(handover.workloads))
+      for (const filter of filters)
+        await tracking.write({ type: 'hand_over', project, from: owner, to, ...filter })
+    for (const batch of batches)
       await moveWorkloads(
         cluster,
         actor,
@@ -185,7 +197,7 @@ async function moveWorkloads(
 function checkedCharges(state: State, after: State, handover: Handover, { kind, ref, to }: HandoverRequest) {
   // The totals of `after` count shared content twice, but a user cannot give more than they store.
   const giver = kind === 'user' ? storageOf(state, ref) : undefined
-  const most = giver ? giver.used - giver.trash : Infinity
+  const most = giver ? giver.used - (handover.trash.size ? 0 : giver.trash) : Infinity
   const receivers = new Set([...handover.objects.values()].flatMap((object) => object.to?.owner ?? []))
   const users = [...receivers].sort().map((user) => {
     const { used, limit, trash } = storageOf(state, user)

@@ -15,7 +15,7 @@ import {
   type StoredVersion,
 } from '../../state/models.ts'
 import { resourceKey, resourceTarget, trashRefs } from '../../state/references.ts'
-import { resolveId } from '../../state/ownership.ts'
+import { isReserved, reservedId, resolveId } from '../../state/ownership.ts'
 import type { State, TrashRow } from '../../state/state.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
@@ -230,6 +230,7 @@ function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rename'>): 
   const named = resolveId(tx.state, 'model', to, before.owner)
   if (named !== id && modelOf(tx.state, named))
     throw new ProblemError('already_exists', `Model ${to} already exists.`)
+  if (isReserved(tx.state, 'model', to, before.owner)) throw reservedId('model', to)
   remove(tx, { type: 'resource.delete', kind: 'model', id })
   const { title: _, ...spec } = before.spec
   const row = { ...before, id: to, spec: { ...spec, ...(title && { title }) } }

@@ -10,7 +10,7 @@ import { put } from '../../state/rules/resources.ts'
 import { requestStop } from '../../state/rules/status.ts'
 import { create } from '../../state/rules/workloads.ts'
 import { notebooksIn, type NotebookStatus, type SessionRow, sessionsOf } from './state.ts'
-import { hasUnreviewedShares, resolveId } from '../../state/ownership.ts'
+import { hasUnreviewedShares, isReserved, resolveId } from '../../state/ownership.ts'
 
 export const notebookRules: Rules<NotebookCommand> = {
   'session.create': createSession,
@@ -163,7 +163,9 @@ function newId(tx: Transaction, { owner, name, session }: SessionRow, path: stri
   const wanted = session.shared ? nameOf(`shared.${name.slice(0, 20)}.${nameOf(path)}`) : nameOf(path)
   return unique(
     `${owner}/${wanted}`,
-    (id) => !!resourceOf(tx.state, 'notebook', resolveId(tx.state, 'notebook', id, owner)),
+    (id) =>
+      isReserved(tx.state, 'notebook', id, owner) ||
+      !!resourceOf(tx.state, 'notebook', resolveId(tx.state, 'notebook', id, owner)),
   )
 }
 

@@ -9,6 +9,7 @@ import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findResource, ResourceService } from '../../api/resources.ts'
 import { connectionOf, hostSource } from '../../sandbox/sources.ts'
+import { isUnreviewed } from '../../state/ownership.ts'
 import { credentialsFor, type StorageRow } from '../../state/storages.ts'
 
 /** Tests connections to storages, and stores users' credentials for them. */
@@ -35,7 +36,16 @@ export class StorageLogins {
   /** Stores credentials that the storage accepts. The secret is tied to the URL, so editing a storage cannot redirect it. */
   async login(actor: Actor, ref: string, credentials: StorageCredentials): Promise<StorageCheck> {
     authorize(actor, 'secret:create')
-    const { id, spec } = await this.#find(actor, ref)
+    const row = await this.#find(actor, ref)
+    const { id, spec } = row
+    if (ref !== id && isUnreviewed(row))
+      throw new ProblemError(
+        'conflict',
+        `The storage ${id} was handed over, and its former owner chose the server ${spec.url}.`,
+        {
+          hint: `Your credentials were not sent there. If you trust it, run \`submarine storage login ${id}\`.`,
+        },
+      )
     const sets = credentialSets[spec.type]
     if (!sets.some((fields) => fields.toSorted().join() === Object.keys(credentials).sort().join()))
       throw new ProblemError('invalid_request', `Invalid credentials for the ${spec.type} storage ${id}.`, {

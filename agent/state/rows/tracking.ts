@@ -122,8 +122,8 @@ export type TrackingWrite =
     | ({ type: 'rewind'; id: string } & Rewind)
     /** Needs state level 2. `replaces` works as for `log`. */
     | { type: 'media'; id: string; entries: readonly EncodedMedia[]; replaces?: true }
-    /** Gives one user's runs in a project to another. Needs state level 3. */
-    | { type: 'hand_over'; project: number; from: string; to: string }
+    /** Gives one user's runs in a project to another, or only those of `workloads`. Needs state level 3. */
+    | { type: 'hand_over'; project: number; from: string; to: string; workloads?: readonly string[] }
     | { type: 'put_file'; id: string; file: StoredFile }
     /** `trash` (state level 3) has the ID under which the files can be restored, and the user who deletes them. */
     | { type: 'delete_files'; id: string; path: string; trash?: { id: string; by: string } }

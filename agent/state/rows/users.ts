@@ -40,9 +40,11 @@ export interface TeamRow extends Versioned {
 
 /**
  * The name of a deleted user or team. It is never reused, because jobs and files still belong to it. The key is
- * `user:NAME` or `team:NAME`.
+ * `user:NAME` or `team:NAME`. The ID of a resource that was handed over is reserved too, as `KIND:ID`.
  */
 export interface FormerNameRow extends Versioned {
+  /** The last receiver of a resource. */
+  readonly owner?: string
   /** A deleted user's UID, which may still own files. */
   readonly uid?: number
   readonly at: string

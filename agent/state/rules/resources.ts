@@ -19,7 +19,7 @@ import { settleDependants } from './dependants.ts'
 import { putInTrash, takeFromTrash } from './trash.ts'
 import { supportsLevel } from './upgrade.ts'
 import { purgeExperiment } from './workload-deletion.ts'
-import { isNamedBy, resolveId } from '../ownership.ts'
+import { isNamedBy, isReserved, reservedId, resolveId } from '../ownership.ts'
 
 /** Creates a resource or adds a version. A PUT that changes nothing adds no version. */
 export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
@@ -93,6 +93,7 @@ function putSpec(tx: Transaction, command: CommandOf<'resource.put'>): void {
 function created(tx: Transaction, { kind, id, team }: CommandOf<'resource.put'>) {
   const [owner = ''] = id.split('/')
   tx.getOrThrow('users', owner, 'user')
+  if (isReserved(tx.state, kind, id, owner)) throw reservedId(kind, id)
   if (team !== null) tx.getOrThrow('teams', team, 'team')
   checkCount(tx, kind, owner)
   const sharing: ResourceRow['sharing'] = { visibility: team === null ? 'private' : 'team', shares: [] }
@@ -165,7 +166,10 @@ export function putBack(tx: Transaction, entry: TrashRow<ResourceRow>, id: strin
   const { content, owner, team } = entry
   const row = { ...(team === null ? withoutTeam(content) : content), id, owner, team }
   const names = isNamedBy(row, owner) ? [id, `${owner}/${resourceName(id)}`] : [id]
-  if (names.some((one) => tx.get('resources', `${row.kind}:${resolveId(tx.state, row.kind, one, owner)}`)))
+  if (
+    isReserved(tx.state, row.kind, id, owner) ||
+    names.some((one) => tx.get('resources', `${row.kind}:${resolveId(tx.state, row.kind, one, owner)}`))
+  )
     throw new ProblemError(
       'already_exists',
       `Cannot restore the ${row.kind} ${id}, because that name is taken.`,
@@ -201,7 +205,7 @@ export function retainOwnedBy(tx: Transaction, owner: string): void {
     const { work, checkOwnerDelete } = tableOf(row.kind)
     checkOwnerDelete?.(tx, row)
     if (isPersonal(row) && isCredential(row)) drop(tx, row)
-    // A team's endpoint goes on serving the team. Its schedule could only submit as the deleted user.
+    // A team's endpoint blocks the plan instead. A team's schedule could only submit as the deleted user.
     else if ((isPersonal(row) || row.kind === 'schedule') && work?.isActive(row)) work.stop(tx, row)
   }
 }

@@ -9,6 +9,7 @@
 <DeleteDialog targets={[{ kind, ref: name }]} {name} {close}>
   {#snippet children(plan, replan)}
     <p>{kind === 'user' ? t.deleteEffect : t.deleteTeamEffect}</p>
+    {#if kind === 'user' && plan.dependants.length}<p>{t.endpointsNeedOwner}</p>{/if}
     {#if plan.objects.some(({ action }) => action === 'keep')}
       <HandoverButton {kind} ref={name} closed={() => void replan()} />
     {/if}

@@ -96,6 +96,15 @@ export function follow(tx: Transaction, { id, inspected }: CommandOf<'endpoint.f
   const row = getEndpoint(tx, id)
   const [target, model] = [revisionOf(row, row.status.target), movedModel(tx.state, row)]
   if (!target || !model) return
+  const { template } = target
+  const isKnown = row.status.revisions.some(
+    (one) => !one.refused && one.model?.id === model.id && one.model.version === model.version,
+  )
+  // A model can contain code, which would get the former owner's UID.
+  if (template.runs_as && template.runs_as.name !== row.owner && !isKnown) {
+    const refused = `The endpoint was handed over, and still runs as ${template.runs_as.name}. Ask ${row.owner} to deploy this version.`
+    return rollOut(tx, row, newRevision(tx, row, { template, model, refused }))
+  }
   if (!inspected) return deploy(tx, row, { template: target.template, model })
   if (inspected.from !== target.revision || inspected.version !== model.version) return
   // The template may have been read before a handover.

@@ -5,7 +5,13 @@ import { splitModelRef } from '../../../../contract/kinds/model.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import { computeOf } from '../../../state/computes.ts'
-import { type EndpointRow, replicaSharing, replicasOf } from '../../../state/endpoints.ts'
+import {
+  allEndpoints,
+  type EndpointRow,
+  replicaSharing,
+  replicasOf,
+  revisionOf,
+} from '../../../state/endpoints.ts'
 import { modelOf } from '../../../state/models.ts'
 import { resourceOf, resourceTarget } from '../../../state/references.ts'
 import { isApproved, policyOf } from '../../../state/rules/policy.ts'
@@ -104,4 +110,19 @@ export function movedEndpoint(tx: Transaction, next: ResourceRow, before: Resour
   })
   const target = status.revisions.find(({ revision }) => revision === status.target)
   return { ...next, spec: withSharedSecrets(spec, target?.template.spec), status: { ...status, revisions } }
+}
+
+/** Returns the giver's endpoints that follow a moved model, with a fixed version. The receiver could otherwise choose their code. */
+export function pinnedEndpoints(after: State, { id, from, owner }: Move): EndpointRow[] {
+  if (from === owner || !id.startsWith('model:')) return []
+  return allEndpoints(after)
+    .flatMap((row) => {
+      const served = revisionOf(row, row.status.target)?.model
+      if (row.owner !== from || !served || `model:${served.id}` !== id) return []
+      const model = `${served.id}@${served.version}`
+      return model === row.spec.model
+        ? []
+        : [{ ...row, version: row.version + 1, spec: { ...row.spec, model } }]
+    })
+    .sort((a, b) => (a.id < b.id ? -1 : 1))
 }
