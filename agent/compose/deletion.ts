@@ -8,8 +8,7 @@ import { TrashService } from '../api/deletion/trash.ts'
 import type { CoreServices } from '../api/index.ts'
 import type { ResourceServices } from '../api/resources.ts'
 import { experimentTrash, planExperimentDeletion } from '../api/workloads/deletion.ts'
-import { splitModelRef } from '../../contract/kinds/model.ts'
-import { modelVersionTrash } from '../kinds/model/deletion.ts'
+import { modelVersionTrash, namedVersion } from '../kinds/model/deletion.ts'
 import type { ModelService } from '../kinds/model/service.ts'
 import { planAccountDeletion } from '../api/users/deletion.ts'
 
@@ -39,7 +38,7 @@ export function createDeletion(
         (actor, { ref }, options) =>
           resources(kind).planDeletion(actor, ref, options),
     ),
-    model_version: (actor, { ref }, options) => models.planDeletion(actor, splitModelRef(ref), options),
+    model_version: (actor, { ref }, options) => models.planDeletion(actor, namedVersion(ref), options),
     experiment: (actor, { ref }, options) => planExperimentDeletion(deps, actor, ref, options),
     image: (actor, { ref }, options) => core.images.planDeletion(actor, ref, options),
     outputs: outputsPlanner(deps),

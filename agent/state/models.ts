@@ -107,4 +107,14 @@ export interface VersionContent {
   readonly source: ModelSource
   readonly is_ungated?: boolean
   readonly outputs?: { readonly task: string; readonly sha256: string }
+  /** The tree is that of an upload or of another version. */
+  readonly reuses_tree?: boolean
+  /** For the files of a run. Throws ProblemError `conflict` if it no longer has them. */
+  readonly recheckRun?: () => Promise<RunCheck>
+}
+
+/** A run had its files after the log entry `index`. `ids` also has the run that it would be purged with. */
+export interface RunCheck {
+  readonly ids: readonly string[]
+  readonly index: number
 }

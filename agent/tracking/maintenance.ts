@@ -114,6 +114,10 @@ export async function purgeRuns(cluster: Cluster, store: TrackingStore, now = Da
   const gone = projects.filter((number) => !retainedProject(cluster.state(), number))
   const hasTrash = supportsLevel(cluster.state(), 3)
   if (hasTrash) for (const project of gone) await deleteOrphans(store, project)
-  for (let ids; (ids = await store.read('expired', now - deletedRunMs, hasTrash ? [] : gone)).length;)
-    await Promise.all(ids.map((id) => store.write({ type: 'purge', id })))
+  for (let runs; (runs = await store.read('expired', now - deletedRunMs, hasTrash ? [] : gone)).length;)
+    await Promise.all(
+      runs.map(({ id, project }) =>
+        store.write({ type: 'purge', id, ...(hasTrash && { only_if: { project, deleted: true } }) }),
+      ),
+    )
 }

@@ -48,8 +48,8 @@ export const t = texts({
   pullTo: [(node: string) => `Pull to ${node}`, (node) => `拉取到 ${node}`],
   pull: ['Pull', '拉取'],
   removeEffect: [
-    'Nodes that already have the image in Docker keep it, but other nodes can no longer pull it from the cluster.',
-    'Docker 中已有该镜像的节点会保留它，但其他节点无法再从集群拉取。',
+    'Nodes that already have the image in Docker keep it, but other nodes can no longer pull it from the cluster. The copies in Docker use disk space until an admin removes them from each node.',
+    'Docker 中已有该镜像的节点会保留它，但其他节点无法再从集群拉取。Docker 中的副本会继续占用磁盘空间，直到管理员将其从各节点移除。',
   ],
   removeFromCluster: ['Delete from cluster', '从集群删除'],
   pullToAll: ['Pull to all nodes', '拉取到所有节点'],

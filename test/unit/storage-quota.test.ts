@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { admin } from '../../agent/api/testing/world.ts'
+import { addVersion, contentOf } from '../../agent/kinds/model/register.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
 import {
   checkTeamStorage,
@@ -328,6 +329,22 @@ describe('shared content and the trash', () => {
     expect(usedMib()).toBe(2)
     await served.services.trash.expire(Infinity)
     expect(state().blobs.keySeq().sort().toArray()).toEqual(needed)
+  })
+
+  it('refuses a model whose upload is released during the registration', async () => {
+    const deps = served.world.deps()
+    const content = await contentOf(deps, ana, { upload: await uploadTree(ana, { 'w.pt': 'w' }) })
+    await served.services.storage.prune(ana, 'ana')
+    await expect(addVersion(deps, ana, 'net', content)).rejects.toThrow('have just been deleted')
+  })
+
+  it('announces the quota of a mounted dataset that is deleted by force', async () => {
+    const { datasets, experiments } = served.services
+    await datasets.put(ana, 'data', { upload: await uploadTree(ana, { a: weights }) })
+    await experiments.create(ana, { name: 'x', command: 'true', datasets: ['data:/data'] }, { dryRun: false })
+    const { freed } = await remove({ kind: 'dataset', ref: 'data' }, { force: true })
+    expect(freed.quota).toEqual([{ user: 'ana', bytes: used('ana') }])
+    expect((await empty())[0]).toBe(2)
   })
 
   it('says in quota errors and pending reasons how much the trash holds', async () => {

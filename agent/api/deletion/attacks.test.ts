@@ -56,6 +56,16 @@ it('charges a deleted volume on shared storage until the trash is emptied', asyn
   expect(storageOf(state(), 'eve').used).toBe(used - GiB)
 })
 
+it.each([
+  [{ node: 'node-1' }, GiB],
+  [{ shared_root: '/nfs' }, 0],
+])("counts a volume's directory as disk space only on a node: %o", async (place, disk) => {
+  const row = volumeOf(state(), volume.ref)!
+  setRow({ ...row, status: { ...row.status, ...place, bytes: GiB } })
+  for (const target of [volume, trash])
+    expect((await remove([target], {}, admin)).freed).toEqual({ quota: [{ user: 'eve', bytes: GiB }], disk })
+})
+
 it('limits the metadata in the trash, which every node has in memory', async () => {
   const model = { kind: 'model', ref: 'eve/net' } as const
   registerLarge(model.ref)

@@ -5,6 +5,7 @@ import type { KindName } from '../../../contract/kinds/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { tried } from '../../state/apply.ts'
 import type { Command } from '../../state/commands.ts'
+import { dataUploadsOf } from '../../state/datasets.ts'
 import { dependantsOfResource, wouldBreak } from '../../state/dependants.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 import { resourceTarget } from '../../state/references.ts'
@@ -12,7 +13,7 @@ import { itemsOfTrash, replicatedContent } from '../../state/replicated-content.
 import { contentOfResource, uploadsAmong } from '../../state/resource-content.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { ResourceRow, State, TrashRow } from '../../state/state.ts'
-import { unsyncedBytesOf } from '../../state/volumes.ts'
+import { unsyncedBytesOf, type VolumeRow } from '../../state/volumes.ts'
 import { userOf } from '../access/actors.ts'
 import { dependantViews, mayForce } from './dependants.ts'
 import type { DeletionOptions, PlannedDeletion, TrashHandler } from './plan.ts'
@@ -48,9 +49,11 @@ export function planResourceDeletion(
     fingerprint: [row.created_at, row.updated_at, row.version].join(),
     released: () => ({
       items: itemsOfResource(state, row),
-      uploads: uploadsOf({ refs, owner }),
+      uploads: [...uploadsOf({ refs, owner }), ...mountedUploads(state, row, uploadsAmong(refs))],
       // The tree of a live volume is charged for all its files.
-      unsaved: trees.length ? [] : unsyncedOf({ kind, owner, content: row }),
+      unsaved: workingCopyOf(state, { kind, owner, content: row }).map((one) =>
+        trees.length ? { ...one, quota: 0 } : one,
+      ),
     }),
     apply: () => proposeDeletion(cluster, actor, command),
   }
@@ -94,8 +97,20 @@ export const itemsOfResource = (state: State, { kind, id }: ResourceRow) =>
 const uploadsOf = ({ refs, owner }: Pick<TrashRow, 'refs' | 'owner'>) =>
   uploadsAmong(refs).map((sha256) => ({ sha256, owner }))
 
-const unsyncedOf = (entry: Pick<TrashRow, 'kind' | 'owner' | 'content'>) =>
-  entry.kind === 'volume' ? [{ owner: entry.owner, bytes: 0, quota: unsyncedBytesOf(entry) }] : []
+/** The jobs that mount a dataset end with it, and so do their references to its uploads. */
+const mountedUploads = (state: State, row: ResourceRow, uploads: readonly string[]) =>
+  dependantsOfResource(state, row)
+    .workloads.filter(({ owner }) => owner === row.owner)
+    .flatMap(({ owner, spec }) =>
+      uploads.filter((one) => dataUploadsOf(spec).includes(one)).map((sha256) => ({ sha256, owner })),
+    )
+
+/** Returns the size of a volume's directory. On shared storage, it takes no space on any node. */
+function workingCopyOf({ nodes }: State, entry: Pick<TrashRow, 'kind' | 'owner' | 'content'>) {
+  if (entry.kind !== 'volume') return []
+  const { node, bytes } = (entry.content as VolumeRow).status
+  return [{ owner: entry.owner, bytes: nodes.has(node ?? '') ? bytes : 0, quota: unsyncedBytesOf(entry) }]
+}
 
 /** Each purged entry has an event, and one command can have at most 1,000. */
 const entriesPerCommand = 200
@@ -111,7 +126,7 @@ export const resourceTrash = (cluster: Cluster): TrashHandler => ({
   released: (entries) => ({
     items: entries.flatMap(itemsOfTrash),
     uploads: entries.flatMap(uploadsOf),
-    unsaved: entries.flatMap(unsyncedOf),
+    unsaved: entries.flatMap((entry) => workingCopyOf(cluster.state(), entry)),
   }),
   async purge(actor, entries) {
     const ids = entries.map(({ id }) => id)

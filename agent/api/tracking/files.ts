@@ -156,16 +156,13 @@ export class RunFiles {
 
   /** Returns a run's file, directory or logged model as the content of a model version. No file is copied. */
   async asVersion(actor: Actor, ref: string, path = ''): Promise<VersionContent> {
-    const { tracking, blobs, cluster } = this.#deps
+    const { blobs, cluster } = this.#deps
     const run = await this.#runs.load(await this.#runs.reader(actor), ref)
     const model = run.models.findLast(
       ({ name, labels }) => !path || [name, ...labels.map((label) => `${name}:${label}`)].includes(path),
     )
     if (model) return this.asVersion(actor, model.id)
-    const one = await tracking.read('file', run.id, path)
-    const files = one
-      ? [one]
-      : await this.#queries.read(actor, 'files', run.id, path, limits.modelEntries + 1)
+    const files = await this.#filesAt(actor, run.id, path)
     if (!files.length)
       throw (
         (await this.#expiry(run.id)) ??
@@ -173,7 +170,8 @@ export class RunFiles {
           hint: `Run \`submarine runs get ${run.id}\` to see its models, or \`submarine runs files ${run.id}\`.`,
         })
       )
-    const manifest = await blobs.put(Readable.from([manifestOf(files, one ? parentOf(path) : path)]))
+    const root = files[0]?.path === path ? parentOf(path) : path
+    const manifest = await blobs.put(Readable.from([manifestOf(files, root)]))
     await copied(this.#deps, manifest.sha256, manifest.bytes)
     const common = [...cluster.state().nodes.keys()].filter((node) =>
       files.every(({ holders }) => holders.includes(node)),
@@ -190,7 +188,26 @@ export class RunFiles {
         stored: files.reduce((sum, { bytes }) => sum + bytes, manifest.bytes),
       },
       source: { kind: 'run', ...ids, name: run.name, path: path || null, ...(run.job && lineageOf(run.job)) },
+      recheckRun: async () => ({
+        ids: run.source_run ? [run.id, run.source_run] : [run.id],
+        index: await this.#recheck(actor, run.id, path, files),
+      }),
     }
+  }
+
+  async #filesAt(actor: Actor, id: string, path: string): Promise<readonly StoredFile[]> {
+    const one = await this.#deps.tracking.read('file', id, path)
+    return one ? [one] : this.#queries.read(actor, 'files', id, path, limits.modelEntries + 1)
+  }
+
+  /** Returns a log index after which a run still had these files. Throws ProblemError `conflict`. */
+  async #recheck(actor: Actor, id: string, path: string, files: readonly StoredFile[]): Promise<number> {
+    const { last } = trackingOf(this.#deps.cluster.state())
+    const current = new Set((await this.#filesAt(actor, id, path)).map(({ sha256 }) => sha256))
+    if (files.every(({ sha256 }) => current.has(sha256))) return last
+    throw new ProblemError('conflict', `The files of ${id} have just been replaced or deleted.`, {
+      hint: 'Try again.',
+    })
   }
 
   /** Returns the error for a missing file, if a retention rule has deleted the run's files. */

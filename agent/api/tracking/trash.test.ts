@@ -105,6 +105,27 @@ describe('a deleted run', () => {
     expect(await names(ana)).toEqual(['a'])
   })
 
+  it('survives if it is restored just as it expires', async () => {
+    await remove(ana, 'run', await finished(ana, 'a'))
+    vi.spyOn(store, 'write').mockImplementationOnce(async (write) => {
+      await api.trash.restore(ana, 'a', {})
+      return store.write(write)
+    })
+    await purgeRuns(world.cluster, store, world.now + 31 * day)
+    expect(await names(ana)).toEqual(['a'])
+  })
+
+  it('does not become a model if it is purged before or after the last check', async () => {
+    const id = await finished(ana, 'a')
+    const content = await api.runFiles.asVersion(ana, id)
+    const checked = await content.recheckRun?.()
+    await remove(ana, 'run', id, { permanent: true })
+    for (const one of [content, { ...content, recheckRun: () => Promise.resolve(checked!) }])
+      await expect(api.models.add(ana, 'net', () => Promise.resolve(one), {})).rejects.toThrow(
+        'have just been',
+      )
+  })
+
   it('appears once in the pages of the trash', async () => {
     for (const name of 'abc') await remove(ana, 'run', await finished(ana, name))
     await remove(ana, 'project', 'vision')

@@ -16,10 +16,11 @@ export async function experimentDependants(
   actor: Actor,
   root: WorkloadRow,
   family: readonly WorkloadRow[],
+  unaffected: readonly string[] = [],
 ): Promise<Dependant[]> {
   const state = cluster.state()
   const future = await laterReaders(cluster, root, family)
-  const ids = new Set(family.map(({ id }) => id))
+  const ids = new Set([...family.map(({ id }) => id), ...unaffected])
   const workloads = [...readersOf(state, family).filter(({ id }) => !ids.has(id)), ...future.workloads]
   const access = workloadTarget(root)
   const pin = {

@@ -37,11 +37,15 @@ async function contentOf(context: Context, uri: string): Promise<VersionContent>
   const at = locateSource(uri)
   if ('model' in at && at.path)
     throw invalid('A part of a version cannot be registered.', 'Leave out the path.')
-  const { tree, source } =
+  const { tree, source, recheckRun }: VersionContent =
     'run' in at
       ? await context.runFiles.asVersion(context.actor, at.run, at.path)
       : existing(findModel(context, at.model), at.version)
-  return { tree, source: source.kind === 'run' ? { ...source, uri } : source }
+  return {
+    tree,
+    source: source.kind === 'run' ? { ...source, uri } : source,
+    ...(recheckRun ? { recheckRun } : { reuses_tree: true }),
+  }
 }
 
 export const modelVersionRoutes = {

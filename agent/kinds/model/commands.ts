@@ -1,5 +1,5 @@
 import type { ModelVersionFields, ModelVersionPatch } from '../../../contract/kinds/model.ts'
-import type { StoredVersion } from '../../state/models.ts'
+import type { RunCheck, StoredVersion } from '../../state/models.ts'
 import type { Idempotency } from '../../state/commands/resources.ts'
 
 /** `id` is the model's `OWNER/NAME`. */
@@ -13,6 +13,9 @@ export type ModelCommand =
       readme?: string | undefined
       /** The task outputs that the content is part of. They keep it from being collected until the version exists. */
       outputs?: { readonly task: string; readonly sha256: string } | undefined
+      /** These do the same for the other sources of `VersionContent`. They need state level 3. */
+      reuses_tree?: boolean | undefined
+      run?: RunCheck | undefined
       /** The bytes of the content that the model's owner already pays for. It needs state level 3. */
       paid?: number
       idempotency?: Idempotency | undefined

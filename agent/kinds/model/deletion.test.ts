@@ -78,3 +78,25 @@ test('refuses to delete a model that a schedule names', async () => {
   for (const ref of ['net', 'net@2']) await expect(remove(ref)).rejects.toThrow('schedule admin/nightly')
   expect((await remove('net@1', { dry_run: true })).dependants).toMatchObject([{ kind: 'alias' }])
 })
+
+test("renames a model that a reader's schedule names, but not one that the owner's does", async () => {
+  sim.world.addUser('bob')
+  await services.resources('model').share(admin, id, { visibility: 'everyone', shares: [] })
+  const naming = (model: string) =>
+    scheduleKind.input.parse({
+      cron: '@daily',
+      experiment: { name: 'score', command: 'true', models: [`${model}:/model`] },
+    })
+  const to = 'admin/renamed'
+  await services
+    .resources('schedule')
+    .put({ kind: 'user', name: 'bob', role: 'member' }, 'nightly', naming(id))
+  sim.propose({ type: 'model.rename', id, to }, admin)
+  await services.resources('schedule').put(admin, 'nightly', naming(to))
+  expect(() => sim.propose({ type: 'model.rename', id: to, to: id }, admin)).toThrow('schedule admin/nightly')
+})
+
+test('refuses to guess the version to delete', async () => {
+  const targets = [{ kind: 'model_version', ref: 'net' }]
+  await expect(remove('net', { targets, force: true })).rejects.toThrow('names no version')
+})

@@ -1,5 +1,6 @@
 import type { Dependant } from '../../../contract/data/deletion.ts'
-import type { Actor } from '../../../contract/index.ts'
+import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { splitModelRef } from '../../../contract/kinds/model.ts'
 import { dependantViews, mayForce } from '../../api/deletion/dependants.ts'
 import type { DeletionOptions, PlannedDeletion, TrashHandler } from '../../api/deletion/plan.ts'
 import {
@@ -16,6 +17,18 @@ import { resourceTarget } from '../../state/references.ts'
 
 /** An alias blocks the deletion of its version, unless `withAliases` is set, as MLflow's clients expect. */
 export type VersionDeletionOptions = DeletionOptions & { readonly withAliases?: boolean }
+
+/** Splits `MODEL@VERSION`. Throws ProblemError `invalid_request` for a bare name, which elsewhere means the latest version. */
+export function namedVersion(ref: string): ReturnType<typeof splitModelRef> {
+  if (ref.includes('@')) return splitModelRef(ref)
+  throw new ProblemError(
+    'invalid_request',
+    `Nothing was deleted, because ${ref.slice(0, 200)} names no version.`,
+    {
+      hint: 'Use MODEL@VERSION, or the kind `model` to delete all versions.',
+    },
+  )
+}
 
 /** Plans the deletion of a version of a model that the actor may delete. */
 export function planVersionDeletion(

@@ -27,6 +27,7 @@ import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster/recall.ts'
 import { type ModelRow, type VersionContent, versionView } from '../../state/models.ts'
 import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { TreeView } from '../../store/trees/view.ts'
@@ -45,7 +46,7 @@ export async function addVersion(
   { cluster, blobs, tracking, now = Date.now }: Pick<ServiceDeps, 'cluster' | 'blobs' | 'tracking' | 'now'>,
   actor: Actor,
   ref: string,
-  { tree, source, outputs, is_ungated }: VersionContent,
+  { tree, source, outputs, is_ungated, reuses_tree, recheckRun }: VersionContent,
   fields: ModelVersionFields = {},
   idempotencyKey?: string,
 ): Promise<ModelVersion> {
@@ -75,8 +76,19 @@ export async function addVersion(
     before?.owner ?? id.slice(0, id.indexOf('/')),
     tree,
   )
+  const run = await recheckRun?.()
+  const checks = { outputs, ...(supportsLevel(cluster.state(), 3) && { reuses_tree, run }) }
   const { version } = await cluster.propose(
-    { type: 'model.register', id, content, fields, readme, outputs, idempotency, ...(paid > 0 && { paid }) },
+    {
+      type: 'model.register',
+      id,
+      content,
+      fields,
+      readme,
+      ...checks,
+      idempotency,
+      ...(paid > 0 && { paid }),
+    },
     actor,
   )
   const row = findResource(actor, cluster.state(), 'model', id) as ModelRow
@@ -97,6 +109,7 @@ async function uploaded({ cluster }: ServiceDeps, actor: Actor, sha256: string) 
   return {
     tree: { sha256, ...storageOf(cluster, [sha256, ...tree.blobs]) },
     source: { kind: 'upload' as const },
+    reuses_tree: true,
   }
 }
 

@@ -6,6 +6,7 @@ import { checkMetadataSize, checkUnused, existing } from './state.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import {
   aliasesOf,
+  allModels,
   mayBeGated,
   modelOf,
   type ModelRow,
@@ -13,6 +14,7 @@ import {
   type ModelStatus,
   selectVersion,
   type StoredVersion,
+  treesOfModel,
 } from '../../state/models.ts'
 import { resourceKey, resourceTarget, trashRefs } from '../../state/references.ts'
 import { isReserved, reservedId, resolveId } from '../../state/ownership.ts'
@@ -24,7 +26,9 @@ import { put, putBack, remove } from '../../state/rules/resources.ts'
 import { recheckAccess } from '../../state/rules/sharing.ts'
 import { checkAddedStorage, checkTeamStorage, discount, nominalParts } from '../../state/rules/storage.ts'
 import { trashEntryOf } from '../../state/resource-content.ts'
-import { settleDependants } from '../../state/rules/dependants.ts'
+import { dependantsOfResource } from '../../state/dependants.ts'
+import { batchesAfter } from '../../state/rules/tracking.ts'
+import { checkNoDependants, settleDependants } from '../../state/rules/dependants.ts'
 import { putInTrash, takeFromTrash, withCurrentHolders } from '../../state/rules/trash.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 
@@ -79,11 +83,8 @@ function ensureModel(tx: Transaction, { id, fields, readme = '' }: CommandOf<'mo
   return writable(tx, id)
 }
 
-function addVersion(
-  tx: Transaction,
-  row: ModelRow,
-  { content, fields, outputs, paid = 0 }: CommandOf<'model.register'>,
-): void {
+function addVersion(tx: Transaction, row: ModelRow, command: CommandOf<'model.register'>): void {
+  const { content, fields, outputs, paid = 0 } = command
   const { versions, last_version } = row.status
   checkVersionCount(row)
   const task = outputs && tx.get('tasks', outputs.task)
@@ -91,6 +92,10 @@ function addVersion(
   if (outputs && saved?.sha256 !== outputs.sha256 && saved?.previous?.sha256 !== outputs.sha256)
     throw new ProblemError('conflict', "The experiment's outputs have just been replaced or deleted.", {
       hint: 'Try again.',
+    })
+  if (isSourceGone(tx.state, command))
+    throw new ProblemError('conflict', 'The files for this version have just been deleted.', {
+      hint: 'Restore or upload them, and try again.',
     })
   const { description = '', tags = {}, stage = 'None' } = fields
   const version = last_version + 1
@@ -102,6 +107,23 @@ function addVersion(
   checkAddedStorage(before, tx.state, row.owner, paid)
   checkTeamStorage(before, row.team)
   tx.record('model.version_added', subjectOf(row), about(tx, row, version))
+}
+
+/** Nothing else keeps the files from being collected before the version exists. */
+function isSourceGone(state: State, { content, reuses_tree, run }: CommandOf<'model.register'>): boolean {
+  if (run)
+    return batchesAfter(state, run.index)
+      .flatMap(({ writes }) => writes)
+      .some(
+        (one) =>
+          (one.type === 'purge' || one.type === 'delete_files' || one.type === 'expire_files') &&
+          run.ids.includes(one.id),
+      )
+  const { sha256 } = content.tree
+  if (!reuses_tree || state.blobs.get(sha256)?.tree) return false
+  return !allModels(state)
+    .flatMap(treesOfModel)
+    .some((tree) => tree.sha256 === sha256)
 }
 
 function checkVersionCount(row: ModelRow): void {
@@ -231,7 +253,14 @@ function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rename'>): 
   if (named !== id && modelOf(tx.state, named))
     throw new ProblemError('already_exists', `Model ${to} already exists.`)
   if (isReserved(tx.state, 'model', to, before.owner)) throw reservedId('model', to)
-  remove(tx, { type: 'resource.delete', kind: 'model', id })
+  checkUnused(tx, before)
+  if (supportsLevel(tx.state, 3)) {
+    const { workloads, resources } = dependantsOfResource(tx.state, before)
+    // A rename has no override, and the owner cannot change the templates and schedules of readers.
+    const blocking = resources.filter(({ kind, owner }) => kind === 'endpoint' || owner === before.owner)
+    checkNoDependants(tx, before, [...blocking, ...workloads])
+  }
+  remove(tx, { type: 'resource.delete', kind: 'model', id, force: true })
   const { title: _, ...spec } = before.spec
   const row = { ...before, id: to, spec: { ...spec, ...(title && { title }) } }
   save(tx, row, {})

@@ -31,6 +31,8 @@ export type OutputDeletionCommand =
       force: boolean
       /** The other pipelines and sweeps that would read these outputs later. They fail. */
       flows?: readonly string[]
+      /** The jobs that read only files that stay. They neither block nor fail. */
+      unaffected?: readonly string[]
     }
   | {
       type: 'workload.restore_outputs'

@@ -49,7 +49,17 @@ export function settleDependants(tx: Transaction, row: ResourceRow, force = fals
       workloads.filter((one) => wouldBreak(row, one)),
       { kind: row.kind, id },
     )
-  const names = [...resources, ...workloads]
+  checkNoDependants(tx, row, [...resources, ...workloads], id)
+}
+
+/** Throws ProblemError `conflict` if one of `dependants` would break without the resource. */
+export function checkNoDependants(
+  tx: Transaction,
+  row: ResourceRow,
+  dependants: readonly (ResourceRow | WorkloadRow)[],
+  id = row.id,
+): void {
+  const names = dependants
     .filter((one) => wouldBreak(row, one))
     .map((one) => (one.owner === tx.who ? `${one.kind} ${one.id}` : `${one.kind} of ${one.owner}`))
   if (names.length)

@@ -1,5 +1,5 @@
 // Deletes and restores some outputs of a workload. See docs/decisions/0094-deleting-outputs.md.
-import { isFinal, ProblemError } from '../../../contract/index.ts'
+import { holdsResources, isFinal, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { OutputChange, OutputDeletionCommand, OutputSlot } from '../commands/output-deletion.ts'
@@ -58,13 +58,24 @@ export const mayStillWrite = (workload: WorkloadRow, task: TaskRow): boolean =>
 export const isActivePipeline = ({ flow, spec, state }: WorkloadRow): boolean =>
   !!flow && !spec.sweep && !isFinal(state)
 
+/** Whether a node may be downloading a workload's inputs. A running task has them, and a pending one looks them up later. */
+export const mayBeFetching = ({ tasks }: State, row: WorkloadRow): boolean =>
+  row.tasks
+    .flatMap((id) => tasks.get(id) ?? [])
+    .some(({ state }) => holdsResources(state) && state !== 'Running')
+
 function remove(
   tx: Transaction,
-  { id, changes, lineage, paths, force, flows = [] }: CommandOf<'workload.delete_outputs'>,
+  { id, changes, lineage, paths, force, flows = [], unaffected = [] }: CommandOf<'workload.delete_outputs'>,
 ): string[] {
   const row = authorized(tx, id)
   const family = lineage.map((one) => tx.getOrThrow('workloads', one, 'experiment'))
   const readers = new Set(lineage.flatMap((one) => dependantsOfRef(tx.state, `outputs:${one}`).workloads))
+  for (const one of unaffected.flatMap((reader) => tx.get('workloads', reader) ?? []))
+    if (readers.delete(one) && mayBeFetching(tx.state, one))
+      throw new ProblemError('conflict', `A job that reads the outputs of ${row.name} is starting.`, {
+        hint: 'Try again in a moment.',
+      })
   if (!force && (readers.size || family.some((one) => !!one.pinned || isActivePipeline(one))))
     throw new ProblemError(
       'conflict',

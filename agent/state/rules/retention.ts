@@ -6,7 +6,7 @@ import type {
 } from '../../../contract/cluster/retention.ts'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import type { CommandOf } from '../commands.ts'
-import { workloadRefs } from '../references.ts'
+import { trashRefs, workloadRefs } from '../references.ts'
 import { type State, theCluster, type WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { hasUnsaved } from '../unsaved.ts'
@@ -48,7 +48,7 @@ export const isRetained = (row: WorkloadRow): boolean => !!row.pinned || !!row.b
 
 /** Whether the live tables protect the data of a workload. `lineage` has its ID and those of its ancestors. */
 export function isProtected(
-  { workloads, tasks }: State,
+  { workloads, tasks, trash }: State,
   lineage: readonly string[],
   kind: RetentionKind,
 ): boolean {
@@ -56,7 +56,9 @@ export function isProtected(
     const row = workloads.get(id)
     return (
       (!!row && (isRetained(row) || hasUnsaved({ tasks }, row))) ||
-      (kind === 'outputs' && workloadRefs.has(workloads, `outputs:${id}`))
+      (kind === 'outputs' && workloadRefs.has(workloads, `outputs:${id}`)) ||
+      // Deleted files are restored into the remaining outputs.
+      (kind === 'outputs' && trashRefs.has(trash, `workload:${id}`))
     )
   })
 }

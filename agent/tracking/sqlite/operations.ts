@@ -173,9 +173,9 @@ const operations = {
   projects: (db: Connection) => db.column<number>('SELECT DISTINCT project FROM runs'),
   /** Returns some of the runs that were deleted before a time, or whose project is one of these. */
   expired: (db: Connection, time: number, projects: readonly number[]) =>
-    db.column<string>(
-      `SELECT id FROM runs WHERE deleted_at < ? AND ${intact.runs} UNION ALL
-       SELECT id FROM runs WHERE project IN (SELECT value FROM json_each(?)) AND ${intact.runs} LIMIT 100`,
+    db.all<{ id: string; project: number }>(
+      `SELECT id, project FROM runs WHERE deleted_at < ? AND ${intact.runs} UNION ALL
+       SELECT id, project FROM runs WHERE project IN (SELECT value FROM json_each(?)) AND ${intact.runs} LIMIT 100`,
       ...[time, JSON.stringify(projects)],
     ),
   blobs: blobsAfter,

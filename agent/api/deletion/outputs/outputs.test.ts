@@ -166,6 +166,50 @@ it('needs force for outputs that are pinned or in use, and then fails the reader
   expect(state().workloads.get(id)).toMatchObject({ state: 'Failed', reason: { code: 'dependency_deleted' } })
 })
 
+const reading = (path: string) =>
+  submit({ name: 'eval', command: 'true', inputs: [{ experiment: 'job', path, target: '/in' }] })
+
+it('leaves a pending or running job alone that reads other files, but not a starting one', async () => {
+  finished(world.keep({ ...trainer, 'final/model.pt': 'final' }))
+  const { id } = await reading('final')
+  await remove('checkpoint-1')
+  world.run(id)
+  expect((await remove('*/config.json', { force: true })).dependants).toEqual([])
+  const reader = state().tasks.get(`${id}-worker-0`)!
+  expect(reader.state).toBe('Running')
+  vi.spyOn(world.blobs, 'put').mockImplementationOnce((body) => {
+    world.log.state = { ...state(), tasks: state().tasks.set(reader.id, { ...reader, state: 'Starting' }) }
+    return world.blobs.put(body)
+  })
+  await expect(remove('checkpoint-2')).rejects.toThrow('is starting')
+  await expect(remove('checkpoint-2')).rejects.toThrow('in use by experiment eval')
+})
+
+it.each(['a', 'a/b', 'a/b/c', 'last', 'last/c', 'final'])(
+  'protects a/b while a job reads %s',
+  async (input) => {
+    finished(world.keep({ 'a/b/c': '1', last: '-> a/b', 'final/c': '-> ../a/b/c' }))
+    await reading(input)
+    await expect(remove('a/b')).rejects.toThrow('in use by experiment eval')
+  },
+)
+
+it('lets the remaining outputs expire only when the trash has none of their files', async () => {
+  const { sha256 } = finished()
+  const expire = () => propose({ type: 'workload.expire', id: 'job', kind: 'outputs', lineage: [] })
+  const done = await remove('checkpoint-1')
+  expire()
+  await restore(done)
+  expect(treeNow().sha256).toBe(sha256)
+  expire()
+  expect(treeNow()).toBeNull()
+})
+
+it('lists checkpoints in the order of their numbers', async () => {
+  finished(world.keep({ 'step-3000': '', 'step-500': '' }))
+  expect((await remove('*')).objects.map(({ name }) => name)).toEqual(['job/step-500', 'job/step-3000'])
+})
+
 it.each<[string, () => unknown]>([
   ['another deletion', () => remove('checkpoint-2')],
   ['a pin', () => services.experiments.edit(ana, 'job', { pinned: true })],

@@ -11,7 +11,13 @@ import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { StoredOutput, TaskRow, WorkloadRow } from '../../../state/state.ts'
 import { hasUnsaved } from '../../../state/unsaved.ts'
 import { Glob, namesOf } from '../../../store/trees/glob.ts'
-import { existingOutputs, manifestOfSide, type Split, Splitter } from '../../../store/trees/split.ts'
+import {
+  existingOutputs,
+  manifestOfSide,
+  type Match,
+  type Split,
+  Splitter,
+} from '../../../store/trees/split.ts'
 import { workloadTarget } from '../../access/authorize.ts'
 import { UserSlots } from '../../access/user-slots.ts'
 import type { ServiceDeps } from '../../context.ts'
@@ -20,6 +26,7 @@ import { experimentDependants, flowsReading } from '../../workloads/dependants.t
 import { dependantViews, mayForce } from '../dependants.ts'
 import type { DeletionOptions, DeletionPlanner, ReleasedData } from '../plan.ts'
 import { holdersOf, storeManifest } from './manifests.ts'
+import { unaffectedReaders } from './readers.ts'
 import { lineageOf, type Scope, scopeOf } from './scope.ts'
 
 interface MatchedTree {
@@ -33,6 +40,8 @@ interface MatchedTree {
 interface Selection extends Scope {
   readonly patterns: readonly string[]
   readonly trees: readonly MatchedTree[]
+  /** The IDs of the jobs that read only files that stay. */
+  readonly unaffected: readonly string[]
 }
 
 /** This many changes fit in one entry of the Raft log. */
@@ -62,7 +71,9 @@ export function outputsPlanner(deps: ServiceDeps): DeletionPlanner {
         },
       )
     const trees = await slots.run(actor, () => matchingTrees(deps, scope, patterns))
-    const selection = { ...scope, patterns, trees }
+    const rows = affectedBy({ ...scope, trees })
+    const unaffected = await slots.run(actor, () => unaffectedReaders(deps, scope.state, rows, trees))
+    const selection = { ...scope, patterns, trees, unaffected }
     checkMatched(selection)
     return {
       objects: objectsOf(selection, options),
@@ -133,10 +144,16 @@ function checkMatched({ root, state, skipped, patterns, trees }: Selection): voi
 const outputName = (row: WorkloadRow, task: TaskRow, path: string) =>
   [row.name, ...(row.tasks.length > 1 ? [taskName(task)] : []), path].join('/')
 
+let collator: Intl.Collator | undefined
+
+/** Puts checkpoint-500 before checkpoint-3000, and the unnamed rest last. */
+const byPath = ({ path: a }: Match, { path: b }: Match): number =>
+  a && b ? (collator ??= new Intl.Collator('en', { numeric: true })).compare(a, b) : Number(!a) - Number(!b)
+
 function objectsOf({ trees, skipped }: Selection, { permanent }: DeletionOptions): PlannedObject[] {
   const objects = new Map<string, PlannedObject>()
   for (const { row, task, split } of trees)
-    for (const { path, files, bytes } of split.matches) {
+    for (const { path, files, bytes } of split.matches.toSorted(byPath)) {
       const key = `${task.id}/${path ?? ''}`
       const name = path && outputName(row, task, path)
       const action = permanent ? 'delete' : 'trash'
@@ -173,12 +190,15 @@ async function dependantsIn(
   actor: Actor,
   selection: Selection,
 ): Promise<Dependant[]> {
-  const { root, state } = selection
+  const { root, state, unaffected } = selection
   const rows = affectedBy(selection)
   const target = `the outputs of ${root.name}`
   const pipelines = { workloads: rows.filter(isActivePipeline), resources: [] }
   return [
-    ...(await experimentDependants(cluster, actor, root, rows)).map((one) => ({ ...one, target })),
+    ...(await experimentDependants(cluster, actor, root, rows, unaffected)).map((one) => ({
+      ...one,
+      target,
+    })),
     ...dependantViews(actor, state, pipelines, { name: target, access: workloadTarget(root) }),
   ]
 }
@@ -212,7 +232,7 @@ async function apply(
   options: DeletionOptions,
 ): Promise<string[]> {
   const { cluster } = deps
-  const { root, state, trees, patterns } = selection
+  const { root, state, trees, patterns, unaffected } = selection
   const all = await pMap(trees, (one) => changeOf(deps, one, options), { concurrency: 4 })
   const force = !!options.force && affectedBy(selection).every((row) => mayForce(actor, workloadTarget(row)))
   const paths = patterns.join(', ').replace(/(?<=^.{200}).+/su, '…')
@@ -230,6 +250,7 @@ async function apply(
       paths,
       force,
       flows,
+      unaffected,
     } as const
     try {
       entries.push(...(await proposeLive(cluster, actor, rows, command)))

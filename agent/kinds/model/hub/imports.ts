@@ -114,7 +114,12 @@ export class HubImports {
         this.#deps,
         actor,
         model,
-        { tree, source: { ...source, ...(revision !== 'main' && { revision }) }, is_ungated: !isGated },
+        {
+          tree,
+          source: { ...source, ...(revision !== 'main' && { revision }) },
+          is_ungated: !isGated,
+          reuses_tree: true,
+        },
         fields,
       )
     })
