@@ -105,7 +105,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'deletions.create': '401 401 404 404 404 +   404 +   403 403',
-  'trash.list'  'trash.list': '401 401 +   +   +   +   +   +   +   403',
+  'trash.list': '401 401 +   +   +   +   +   +   +   403',
   // The trash is empty here. agent/kinds/conformance.test.ts covers who can restore an entry.
   'trash.restore': '401 401 404 404 404 404 404 404 404 403',
   'experiments.delete': {
