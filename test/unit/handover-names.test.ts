@@ -219,11 +219,13 @@ it("does not run the receiver's model version as the giver", async () => {
   addReplica()
 })
 
-it('logs in to an unreviewed storage only by its ID', async () => {
+it('connects to an unreviewed storage only by its ID', async () => {
   await cli('mallory', 'storage set s3 --type s3 --url https://evil.example')
   await handOver()
   const login = (storage: string) =>
     all.ana.call('storages.login', { params: { storage }, body: { user: 'ana' } })
   for (const alias of ['s3', 'ana/s3']) await expect(login(alias)).rejects.toThrow('evil.example')
+  const body = { name: 'train', command: 'true', environment: { image: 'busybox' }, storages: ['s3'] }
+  await expect(all.ana.call('experiments.create', { body })).rejects.toThrow('evil.example')
   await expect(login('mallory/s3')).rejects.toThrow('Invalid credentials')
 })

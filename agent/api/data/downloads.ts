@@ -19,6 +19,7 @@ import { PolledJobs } from '../polled-jobs.ts'
 import { findResource } from '../resources.ts'
 import { storeDirectory } from './store-tree.ts'
 import { localizedName } from '../../sandbox/protocol.ts'
+import { namedStorage } from './named-storage.ts'
 
 interface Download {
   readonly deps: ServiceDeps
@@ -169,7 +170,7 @@ async function localize(download: Download, url: string): Promise<string> {
 
 function locate({ deps, actor, storages }: Download, url: string, secret?: Parameters<typeof sourceOf>[3]) {
   const reader = deps.sandboxes.readerFor(actor)
-  const named = storages.map((ref) => findResource(actor, reader.state, 'storage', ref))
+  const named = storages.map((ref) => namedStorage(actor, reader.state, ref))
   const isDirect = ['http', 'path'].includes(locationOf(url).type)
   return sourceOf(
     reader,

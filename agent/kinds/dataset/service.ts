@@ -23,7 +23,7 @@ import { authorize, authorizeOwn, mayRead, workloadTarget } from '../../api/acce
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { isOwnTree } from '../../api/data/downloads.ts'
-import { findResource, findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
+import { findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
 import { type Download, fileDownload, pageOfTree } from '../../api/tree-files.ts'
 import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
 import { copyForPreview } from '../../sandbox/preview-copy.ts'
@@ -36,6 +36,7 @@ import { readableStorage, storageFor } from '../../state/storages.ts'
 import { uploadedTree } from '../../state/uploads.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { treeFromOutputs } from './from-outputs.ts'
+import { namedStorage } from '../../api/data/named-storage.ts'
 
 type Spec = SpecOf<'dataset'>
 const mostExperiments = 200
@@ -160,7 +161,7 @@ export class DatasetService extends ResourceService<'dataset'> {
   #onStorage(actor: Actor, url: string, storage: string | undefined): Partial<Spec> {
     const state = this.#deps.cluster.state()
     if (['http', 'path'].includes(locationOf(url).type)) return { url }
-    const named = storage ? [findResource(actor, state, 'storage', storage)] : []
+    const named = storage ? [namedStorage(actor, state, storage)] : []
     return { url, storage: storageFor(state, userOf(actor), url, named).id }
   }
 

@@ -27,7 +27,8 @@ import {
 } from '../../state/storages.ts'
 import { authorizeOwn } from '../../api/access/authorize.ts'
 import { present } from '../../api/present.ts'
-import { findResource, findVersion } from '../../api/resources.ts'
+import { findVersion } from '../../api/resources.ts'
+import { namedStorage } from '../../api/data/named-storage.ts'
 
 const storageUrls = /\b(?:s3a?|hdfs|abfss?|wasbs?):\/\/[\w.@:-]*/g
 
@@ -48,7 +49,7 @@ export async function withData(
     inField(`/datasets/${at}`, () => pinDataset(state, actor, mount)),
   )
   const named = (spec.storages ?? []).map(({ storage }, at) =>
-    inField(`/storages/${at}`, () => findResource(actor, state, 'storage', storage)),
+    inField(`/storages/${at}`, () => namedStorage(actor, state, storage)),
   )
   const storages = withMentioned(state, userOf(actor), named, urls).map((row) => useOf(state, actor, row))
   const mounts: Mount[] = [

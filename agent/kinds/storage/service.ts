@@ -7,10 +7,10 @@ import {
 } from '../../../contract/kinds/storage.ts'
 import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { findResource, ResourceService } from '../../api/resources.ts'
+import { ResourceService } from '../../api/resources.ts'
 import { connectionOf, hostSource } from '../../sandbox/sources.ts'
-import { isUnreviewed } from '../../state/ownership.ts'
 import { credentialsFor, type StorageRow } from '../../state/storages.ts'
+import { namedStorage } from '../../api/data/named-storage.ts'
 
 /** Tests connections to storages, and stores users' credentials for them. */
 export class StorageLogins {
@@ -36,16 +36,7 @@ export class StorageLogins {
   /** Stores credentials that the storage accepts. The secret is tied to the URL, so editing a storage cannot redirect it. */
   async login(actor: Actor, ref: string, credentials: StorageCredentials): Promise<StorageCheck> {
     authorize(actor, 'secret:create')
-    const row = await this.#find(actor, ref)
-    const { id, spec } = row
-    if (ref !== id && isUnreviewed(row))
-      throw new ProblemError(
-        'conflict',
-        `The storage ${id} was handed over, and its former owner chose the server ${spec.url}.`,
-        {
-          hint: `Your credentials were not sent there. If you trust it, run \`submarine storage login ${id}\`.`,
-        },
-      )
+    const { id, spec } = await this.#find(actor, ref)
     const sets = credentialSets[spec.type]
     if (!sets.some((fields) => fields.toSorted().join() === Object.keys(credentials).sort().join()))
       throw new ProblemError('invalid_request', `Invalid credentials for the ${spec.type} storage ${id}.`, {
@@ -64,6 +55,6 @@ export class StorageLogins {
   async #find(actor: Actor, ref: string): Promise<StorageRow> {
     authorizeOwn(actor, 'storage:read')
     await this.#deps.cluster.barrier()
-    return findResource(actor, this.#deps.cluster.state(), 'storage', ref)
+    return namedStorage(actor, this.#deps.cluster.state(), ref)
   }
 }
