@@ -467,9 +467,8 @@ describe('API routes', () => {
   })
 
   it('deletes a finished experiment only if If-Match matches', async () => {
-    const [task = ''] = served.world.submit('exp-unused')
-    served.world.run('exp-unused')
-    served.world.finish(task)
+    served.world.submit('exp-unused')
+    served.world.log.propose({ type: 'workload.stop', id: 'exp-unused' }, { kind: 'system' })
     const headers = { authorization: `Bearer ${userToken}` }
     const path = '/api/v2/experiments/exp-unused'
     const etag = (await served.fetch(path, { headers })).headers.get('etag') ?? ''

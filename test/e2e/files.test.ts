@@ -203,7 +203,9 @@ describe('files in the console', needs.chromium, () => {
     await main.getByRole('button', { name: 'Restore iris' }).click()
     await dialog.getByLabel('New name').fill('old')
     await dialog.getByRole('button', { name: 'Restore' }).click()
-    await main.getByText('The trash is empty').waitFor()
+    await main
+      .getByRole('button', { name: 'Restore iris', includeHidden: true })
+      .waitFor({ state: 'detached' })
     expect(await client.call('datasets.get', { params: { dataset: 'old' } })).toMatchObject({
       url: 'https://data.example/2.csv',
     })

@@ -170,7 +170,7 @@ export class TrashService {
   /** After a handover, the ID of a deleted resource or model version does not start with its owner. */
   #formerId(entry: string): string | undefined {
     const row = this.#deps.cluster.state().trash.get(entry)
-    return (row?.content as Partial<ResourceRow> | null | undefined)?.id?.replace(/\/.*/, `/${row.name}`)
+    return row && (row.content as Partial<ResourceRow> | null)?.id?.replace(/\/.*/, `/${row.name}`)
   }
 
   #handlerOf(kind: DeletionKind): TrashHandler<TrashEntry> {
