@@ -1,6 +1,5 @@
 // Pipelines, sweeps, schedules and templates name inputs and images that are resolved only when they submit a job.
 import { type Document, isDocument } from '../../contract/flows/document.ts'
-import type { Dependants } from './dependants.ts'
 import { memoize } from './memoize.ts'
 import { resourceRefs, workloadRefs } from './references.ts'
 import type { ResourceRow, State, WorkloadRow } from './state.ts'
@@ -63,7 +62,7 @@ export function futureUses(
   })
 }
 
-export function usersOf(uses: readonly FutureUse[]): Dependants {
+export function usersOf(uses: readonly FutureUse[]): { workloads: WorkloadRow[]; resources: ResourceRow[] } {
   const rows = [...new Set(uses.map(({ row }) => row))]
   return {
     workloads: rows.flatMap((row) => ('tasks' in row ? row : [])),

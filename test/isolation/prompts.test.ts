@@ -9,6 +9,12 @@ import { withMembers } from '../unit/isolation/members.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
 
 const lab = withMembers()
+const plan = [
+  'KIND  NAME    OWNER  SIZE  ACTION',
+  'team  vision  -      -     delete permanently',
+  '',
+  'This cannot be undone.',
+]
 
 test.for([
   [
@@ -33,7 +39,11 @@ test.for([
       promisify(execFile)('tmux', ['-S', path.join(directory, 'socket'), ...args], { env })
     const shows = (wanted: readonly string[]) =>
       vi.waitFor(
-        async () => expect((await tmux('capture-pane', '-p')).stdout.trimEnd().split('\n')).toEqual(wanted),
+        async () =>
+          expect((await tmux('capture-pane', '-p')).stdout.trimEnd().split('\n')).toEqual([
+            ...plan,
+            ...wanted,
+          ]),
         20_000,
       )
     onTestFinished(async () => {
