@@ -86,7 +86,7 @@ describe('a deleted run', () => {
     expect(await api.runs.get(bob, id)).toEqual(before)
   })
 
-  it('needs an override while it is running or pinned, but MLflow can delete a running one', async () => {
+  it('refuses to delete a running or pinned run, except a running one through MLflow', async () => {
     const { id } = await api.runs.create(ana, { project: 'vision', name: 'a' })
     await expect(remove(ana, 'run', id)).rejects.toThrow('run a is still active')
     await refused(remove(bob, 'run', id, { force: true }), 'conflict')
@@ -161,7 +161,7 @@ it('restores the deleted files of a run, but never over newer ones', async () =>
 })
 
 describe('a deleted project', () => {
-  it('hides its runs, and comes back with them under another name', async () => {
+  it('hides the runs of a deleted project, and restores them under a new project name', async () => {
     await finished(ana, 'a')
     await remove(ana, 'run', await finished(ana, 'x'))
     await remove(ana, 'project', 'vision')

@@ -431,7 +431,7 @@ describe('a volume in the trash', () => {
     return replica.state.trash.first()?.id ?? ''
   }
 
-  test('fails its users if forced, and still gets the last sync of their files', () => {
+  test('fails the jobs that mount a force-deleted volume, and still syncs their files', () => {
     create()
     start('first', { ...writes, ...on(1), retries: { limit: 3, backoff_seconds: 1, max_backoff_seconds: 1 } })
     replica.submit('second', writes)

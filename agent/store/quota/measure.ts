@@ -73,7 +73,7 @@ async function correctionsOf(
   )
   const corrections = { ...noStorage }
   const distinct = new DistinctBytes()
-  // These parts are counted anew, because their totals already leave out some shared content.
+  // These parts are counted again, because their totals already leave out some shared content.
   const recounted: (keyof StorageParts)[] = ['models', 'trash']
   const nominal = nominalParts(state, user)
   for (const part of recounted) corrections[part] -= nominal[part]
