@@ -126,6 +126,7 @@ export const t = texts({
     (role: string, image: string) => `Each ${role} task runs in the image ${image}.`,
     (role, image) => `每个 ${role} 任务在镜像 ${image} 中运行。`,
   ],
+  changedRole: ['Role whose resources change', '要修改资源的角色'],
   gpus: ['GPUs', 'GPU'],
   gpusHint: ['Number of GPUs', 'GPU 数量'],
   gpuModel: ['GPU model', 'GPU 型号'],

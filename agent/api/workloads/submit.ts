@@ -87,7 +87,7 @@ export async function create(
   }
   await waitForSpace(space, spacePatienceMs)
   checkRunnable(cluster.state(), spec, owner)
-  const exact = await runSteps(deps.features.provisionSteps, deps, actor, spec)
+  const exact = await provisionSpec(deps, actor, spec)
   const id = newId((deps.now ?? Date.now)())
   const created = await cluster.propose(
     {
@@ -107,6 +107,10 @@ export async function create(
 /** Authorizes what a spec names, and pins it to its current version. Throws ProblemError `invalid_spec` or `forbidden`. */
 export const resolveSpec = (deps: ServiceDeps, actor: Actor, requested: ExperimentSpec) =>
   runSteps(deps.features.resolveSteps, deps, actor, requested)
+
+/** Downloads the code of a resolved spec, and starts its package builds. */
+export const provisionSpec = (deps: ServiceDeps, actor: Actor, resolved: ExperimentSpec) =>
+  runSteps(deps.features.provisionSteps, deps, actor, resolved)
 
 async function runSteps(
   steps: readonly SpecStep[],

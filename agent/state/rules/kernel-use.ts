@@ -3,6 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { isBuilt } from '../kernels.ts'
 import { buildsOf } from '../references.ts'
 import type { Transaction } from '../transaction.ts'
+import { waits } from './gangs.ts'
 import { tasksOf, updateStatus } from './status.ts'
 
 /** Marks the kernels of a spec as used. Throws ProblemError `conflict` if one was deleted. */
@@ -32,7 +33,7 @@ export function awaitKernels(tx: Transaction, { id }: { id: string }): void {
   const change = hasFailed
     ? ({ state: 'Failed', finished_at: tx.at } as const)
     : ({ state: 'Queued' } as const)
-  for (const task of tasksOf(tx, row)) tx.put('tasks', task.id, { ...task, ...change, reason })
+  for (const task of tasksOf(tx, row).filter(waits)) tx.put('tasks', task.id, { ...task, ...change, reason })
   tx.put('workloads', id, { ...row, reason, awaits: missing ?? null })
   updateStatus(tx, id)
 }

@@ -50,18 +50,8 @@ export function create(
     checkActive(tx.state, owner, { ...sizeOfSpec(spec), bytes: bytesOfRow({ spec, ...(flow && { flow }) }) })
     checkSubmission(tx.state, owner, spec)
   }
-  checkOwnTeam(tx, owner, spec.team)
-  checkContainer(tx.state, spec, owner)
-  checkSecrets(tx.state, spec.secrets, owner)
-  if (spec.code?.upload) useUpload(tx, spec.code.upload)
-  for (const sha256 of dataUploadsOf(spec)) useUpload(tx, sha256)
-  checkVolumes(tx.state, spec, owner)
-  checkModels(tx.state, spec, owner)
-  useKernels(tx, spec)
-  ensureHome(tx, spec, owner)
+  useSpec(tx, spec, owner)
   const tasks = tasksOfSpec(spec).map((task) => addTask(tx, id, task))
-  const usual = queueOf(tx.state, spec.queue ?? defaultQueue).default_runtime_seconds
-  const isGpuJob = kind === 'experiment' && Object.values(spec.roles).some(({ resources }) => resources.gpu)
   tx.put('workloads', id, {
     id,
     kind,
@@ -81,15 +71,40 @@ export function create(
     ...(parent && child && addChild(tx, parent, child, spec.team)),
     ...(flow && { flow, state: 'Running', started_at: tx.at }),
     ...(spec.description ? { description: spec.description } : {}),
+    ...defaultsOf(tx, { kind, spec, ...(flow && { flow }) }),
+  })
+  workloadEvent(tx, { kind, id }, 'accepted', message('workload.accepted', { who: owner, name: spec.name }))
+  awaitKernels(tx, { id })
+  return { id, made: true }
+}
+
+/** Checks that the owner may use everything that a spec names, and marks it as used. */
+export function useSpec(tx: Transaction, spec: WorkloadRow['spec'], owner: string): void {
+  checkOwnTeam(tx, owner, spec.team)
+  checkContainer(tx.state, spec, owner)
+  checkSecrets(tx.state, spec.secrets, owner)
+  if (spec.code?.upload) useUpload(tx, spec.code.upload)
+  for (const sha256 of dataUploadsOf(spec)) useUpload(tx, sha256)
+  checkVolumes(tx.state, spec, owner)
+  checkModels(tx.state, spec, owner)
+  useKernels(tx, spec)
+  ensureHome(tx, spec, owner)
+}
+
+/** Returns the time limit and the grace period that apply if the spec has none. */
+export function defaultsOf(
+  tx: Transaction,
+  { kind, spec, flow }: Pick<WorkloadRow, 'kind' | 'spec' | 'flow'>,
+) {
+  const usual = queueOf(tx.state, spec.queue ?? defaultQueue).default_runtime_seconds
+  const isGpuJob = kind === 'experiment' && Object.values(spec.roles).some(({ resources }) => resources.gpu)
+  return {
     // A server is not a job that ends, so only the queue's maximum applies to it.
     ...(usual === null || flow !== undefined || kind === 'replica' || kind === 'session'
       ? {}
       : { usual_limit_seconds: usual }),
     ...(isGpuJob && supportsLevel(tx.state, 3) && { default_grace_seconds: gpuGraceSeconds }),
-  })
-  workloadEvent(tx, { kind, id }, 'accepted', message('workload.accepted', { who: owner, name: spec.name }))
-  awaitKernels(tx, { id })
-  return { id, made: true }
+  }
 }
 
 /** A child that is created after its parent was stopped would never be stopped itself. */

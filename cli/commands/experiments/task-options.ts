@@ -77,7 +77,7 @@ export function taskFieldsOf(terminal: Terminal, options: TaskOptions) {
   }
 }
 
-function resourcesOf({ cpu, memory, disk, gpu, ...of }: TaskOptions) {
+export function resourcesOf({ cpu, memory, disk, gpu, ...of }: TaskOptions) {
   return definedFields({
     cpu,
     memory,

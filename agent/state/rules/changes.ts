@@ -1,0 +1,29 @@
+import { ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import type { Transaction } from '../transaction.ts'
+import { userActorOf } from '../user-ids.ts'
+import { checkQueue } from './admission.ts'
+import { waits } from './gangs.ts'
+import { awaitKernels } from './kernel-use.ts'
+import { tasksOf } from './status.ts'
+import { checkSubmission } from './storage.ts'
+import { defaultsOf, useSpec } from './workloads.ts'
+
+/**
+ * Gives an active job the spec that `changedSpec` has returned, and its pending tasks their new resources. Throws the
+ * ProblemError that would refuse a new submission of the owner.
+ */
+export function changeSpec(tx: Transaction, id: string, spec: WorkloadSpec): void {
+  const before = tx.getOrThrow('workloads', id, 'experiment')
+  const { usual_limit_seconds: _, default_grace_seconds: __, awaits: ___, ...row } = before
+  if (!userActorOf(tx.state, row.owner))
+    throw new ProblemError('forbidden', `${row.name} cannot run: its owner is disabled or deleted.`)
+  checkQueue(tx.state, spec)
+  checkSubmission(tx.state, row.owner, spec)
+  useSpec(tx, spec, row.owner)
+  tx.put('workloads', id, { ...row, spec, ...defaultsOf(tx, { ...row, spec }) })
+  for (const { gpu: _, ...task } of tasksOf(tx, row).filter(waits)) {
+    const { resources = task.resources, gpu } = spec.roles[task.role] ?? {}
+    tx.put('tasks', task.id, { ...task, resources, ...(gpu && { gpu }) })
+  }
+  awaitKernels(tx, { id })
+}
