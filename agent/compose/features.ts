@@ -1,5 +1,6 @@
 import type { Features } from '../api/context.ts'
 import { withDownloads } from '../api/data/downloads.ts'
+import { withAfter } from '../api/workloads/after.ts'
 import { withCluster } from '../api/workloads/compute.ts'
 import { withDefaultResources } from '../api/workloads/default-resources.ts'
 import { withInputs } from '../api/workloads/inputs.ts'
@@ -27,6 +28,7 @@ export const features: Features = {
     checkRemoteProject,
     withDefaultImage,
     withImportedImages,
+    withAfter,
     withInputs,
     withModels,
     withData,

@@ -9,6 +9,7 @@ import { createServingRuntimes } from '../kinds/endpoint/runtimes.ts'
 import { EndpointService } from '../kinds/endpoint/service.ts'
 import { BuildService } from '../kinds/environment/builds.ts'
 import { createEnvironmentDefaults } from '../kinds/environment/service.ts'
+import { afterController } from '../api/workloads/after.ts'
 import { flowController } from '../kinds/flow/controller.ts'
 import { PipelineDriver } from '../kinds/flow/pipeline.ts'
 import { FlowService } from '../kinds/flow/service.ts'
@@ -69,6 +70,7 @@ export function createServices(given: ServiceDeps) {
     environmentDefaults: createEnvironmentDefaults(deps),
     builds: new BuildService(deps),
     flows: new FlowService(deps),
+    afterController: afterController(deps),
     flowController: flowController(deps, {
       pipeline: new PipelineDriver(deps, models, specialized.endpoint),
       sweep: sweepDriver(deps),

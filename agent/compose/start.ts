@@ -153,6 +153,7 @@ function startServerWork(
     drainController,
     checkController(),
     remoteController(cluster),
+    services.afterController,
     services.flowController,
     services.backups.controller,
     volumeController,

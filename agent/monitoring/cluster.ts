@@ -81,15 +81,19 @@ function oldestWaits(
 ): { labels: Labels; value: number }[] {
   const since = new Map<string, number>(queuesOf(state).map((queue) => [queue, now]))
   for (const workload of all)
-    if (!isFinal(workload.state) && !holdsResources(workload.state))
+    if (
+      !isFinal(workload.state) &&
+      !holdsResources(workload.state) &&
+      !state.workloads.get(workload.id)?.awaits_jobs
+    )
       since.set(workload.queue, Math.min(since.get(workload.queue) ?? now, waitsSince(state, workload)))
   return [...since].map(([queue, at]) => ({ labels: { queue }, value: Math.max(0, now - at) / 1000 }))
 }
 
 /** A workload that has run before is pending only since its last attempt ended. */
-function waitsSince(state: State, { created_at, tasks }: Workload): number {
-  const ends = tasks.map((id) => state.tasks.get(id)?.past?.at(-1)?.finished_at ?? created_at)
-  return Math.max(...ends.map((end) => Date.parse(end)))
+function waitsSince(state: State, { queued_at, tasks }: Workload): number {
+  const ends = tasks.map((id) => state.tasks.get(id)?.past?.at(-1)?.finished_at ?? queued_at)
+  return Math.max(Date.parse(queued_at), ...ends.map((end) => Date.parse(end)))
 }
 
 function nodeFamilies(cluster: Cluster, state: State): Family[] {

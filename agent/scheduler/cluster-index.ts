@@ -2,7 +2,7 @@ import { holdsResources } from '../../contract/index.ts'
 import type { Applied } from '../state/commands.ts'
 import { workloadRefs } from '../state/references.ts'
 import type { State, TaskRow } from '../state/state.ts'
-import { type Workload, workloadOf } from '../state/workloads.ts'
+import { isHeldBack, type Workload, workloadOf } from '../state/workloads.ts'
 import { CapacityView } from './capacity-view.ts'
 import { endOf, waitingGangs } from './gang.ts'
 import { overdueAt } from './overdue.ts'
@@ -101,7 +101,7 @@ export class ClusterIndex {
     )
     this.lanes.set(
       id,
-      row?.awaits ? undefined : workload && this.#entryOf(workload, tasks, row?.nominated?.exclusive),
+      isHeldBack(row) ? undefined : workload && this.#entryOf(workload, tasks, row?.nominated?.exclusive),
     )
     if (row?.nominated) this.nominated.add(id)
     else this.nominated.delete(id)
@@ -143,7 +143,7 @@ export class ClusterIndex {
     const gangs = waitingGangs(workload, tasks, this.shapes)
     const first = gangs[0]?.tasks[0]
     if (!first) return undefined
-    const createdAt = Date.parse(workload.created_at)
+    const createdAt = Date.parse(workload.queued_at)
     return {
       workload,
       gangs,

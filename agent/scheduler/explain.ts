@@ -2,7 +2,7 @@ import { type Explanation, holdsResources, isFinal, type StoredReason } from '..
 import { reasonView, render } from '../../contract/messages/cluster.ts'
 import { wholeGpusAsked } from '../state/rules/prices.ts'
 import type { State, TaskRow } from '../state/state.ts'
-import { type Workload, workloadOf } from '../state/workloads.ts'
+import { isHeldBack, type Workload, workloadOf } from '../state/workloads.ts'
 import type { Take } from './capacity-view.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import { estimate } from './estimate.ts'
@@ -111,14 +111,14 @@ function* explainRemote(
   return { ...base, reason: base.reason ?? reasonView(starting?.reason) }
 }
 
-/** Explains a workload that is not in the queue: it runs, has ended, or waits for its kernel. */
+/** Explains a workload that is not in the queue: it runs, has ended, or waits for a build or another job. */
 function settled(state: State, { id, tasks }: Workload): Explanation {
   const rows = tasks.flatMap((task) => state.tasks.get(task) ?? [])
   const placements = rows
     .filter((task) => holdsResources(task.state))
     .flatMap(({ id: task, node, gpus }) => (node === null ? [] : [{ task, node, gpus: [...gpus] }]))
   const reason =
-    state.workloads.get(id)?.awaits || rows.every((task) => isFinal(task.state))
+    isHeldBack(state.workloads.get(id)) || rows.every((task) => isFinal(task.state))
       ? reasonView(state.workloads.get(id)?.reason)
       : null
   const nodes = [...new Set(placements.map(({ node }) => node))].map((node) => ({

@@ -72,7 +72,7 @@ function activeInOrder(state: State, now: number): Workload[] {
     .map((workload) => ({
       workload,
       share: shares(`user:${workload.owner}`),
-      at: Date.parse(workload.created_at),
+      at: Date.parse(workload.queued_at),
     }))
     .sort((a, b) => priorityOf(b.workload) - priorityOf(a.workload) || a.share - b.share || a.at - b.at)
     .map(({ workload }) => workload)

@@ -132,7 +132,7 @@ function groupsOf(members: readonly Member[]): Member[][] {
   const byKey = new Map<string, Member[]>()
   const inOrder = members.toSorted(
     ({ workload: a }, { workload: b }) =>
-      priorityOf(b.priority) - priorityOf(a.priority) || Date.parse(a.created_at) - Date.parse(b.created_at),
+      priorityOf(b.priority) - priorityOf(a.priority) || Date.parse(a.queued_at) - Date.parse(b.queued_at),
   )
   for (const member of inOrder) {
     const group = [...new Set(keysOf(member).flatMap((key) => byKey.get(key) ?? [])), member]

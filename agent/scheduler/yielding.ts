@@ -110,9 +110,9 @@ function waitersOf(state: State, now: number): Waiter[] {
   return [...state.workloads.values()].flatMap((row) => {
     if (isFinal(row.state) || row.stop_requested || Date.parse(row.nominated?.until ?? '') > now) return []
     const tasks = row.tasks.flatMap((id) => state.tasks.get(id) ?? [])
-    if (row.spec.cluster || !tasks.some(waits)) return []
+    if (row.spec.cluster || row.awaits_jobs || !tasks.some(waits)) return []
     const served = tasks.map(
-      ({ started_at, past }) => started_at ?? past?.at(-1)?.finished_at ?? row.created_at,
+      ({ started_at, past }) => started_at ?? past?.at(-1)?.finished_at ?? row.queued_at ?? row.created_at,
     )
     const since = Math.max(...served.map((time) => Date.parse(time)))
     const endpoint = row.replica && endpointOf(state, row.replica.endpoint)

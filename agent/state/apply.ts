@@ -3,6 +3,7 @@ import { kindRules } from '../kinds/rules.ts'
 import { type Audited, audited } from './audit/record.ts'
 import type { Command, Entry } from './commands.ts'
 import { setUpcoming } from './prefetch.ts'
+import { awaitJobs, endWait } from './rules/after.ts'
 import * as archive from './rules/archive.ts'
 import * as authority from './rules/ca.ts'
 import * as blobs from './rules/blobs.ts'
@@ -110,6 +111,8 @@ const rules: Rules<Command> = {
   'workload.restore': workloadDeletion.restore,
   'workloads.archive': archive.archive,
   'workload.recall': archive.recall,
+  'workload.await_jobs': awaitJobs,
+  'workload.end_wait': endWait,
   'workload.wait': workloads.queue,
   'workload.place': placement.place,
   'workload.preempt': preemption.preempt,

@@ -112,6 +112,15 @@ export type Command =
       more?: readonly Archived[]
       read_at: number
     }
+  /** Updates the pending reason of a workload that waits for other jobs. Needs level 3. */
+  | { type: 'workload.await_jobs'; id: string }
+  /** Ends that wait, unless one of the jobs no longer has the version that was `seen`. Needs level 3. */
+  | {
+      type: 'workload.end_wait'
+      id: string
+      seen: readonly (readonly [id: string, version: number])[]
+      result: { failure: StoredReason } | { pinned: Partial<WorkloadSpec> }
+    }
   /** Records the pending reason of a workload that the planner could not place. */
   | { type: 'workload.wait'; id: string; reason: StoredReason }
   | Place

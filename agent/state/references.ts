@@ -6,6 +6,7 @@ import { volumeUses } from '../../contract/kinds/volume.ts'
 import type { Ref, ResourceRow, State, TrashRow, WorkloadRow } from './state.ts'
 import { TableIndex } from './table-index.ts'
 import { datasetsOf, dataUploadsOf } from './datasets.ts'
+import { awaitedBy } from './awaited.ts'
 
 /** Returns the IDs of the image and kernel builds that a spec needs. */
 export const buildsOf = ({ roles }: WorkloadRow['spec']): string[] =>
@@ -15,7 +16,7 @@ export const buildsOf = ({ roles }: WorkloadRow['spec']): string[] =>
 
 /** Indexes workloads by what they refer to. Resources count only while the workload is active. */
 export const workloadRefs = new TableIndex<WorkloadRow>(
-  ({ parent, flow, child, replica, build, session, owner, state, spec }) => {
+  ({ parent, flow, child, replica, build, session, owner, state, spec, awaits_jobs }) => {
     const refs: string[] = []
     if (build) refs.push('kind:build', `build-key:${build.key}`)
     if (parent) refs.push(`workload:${parent}`)
@@ -26,6 +27,7 @@ export const workloadRefs = new TableIndex<WorkloadRow>(
     if (spec.code?.upload) refs.push(`blob:${spec.code.upload}`)
     if (session) refs.push(isFinal(state) ? 'session:ended' : 'session:active')
     if (isFinal(state)) return refs
+    if (awaits_jobs) refs.push('awaits:any', ...awaitedBy(spec).map(({ id }) => `awaits:${id}`))
     for (const id of session?.tensorboard ?? []) refs.push(`outputs:${id}`)
     return [...refs, ...refsOfSpec(spec, owner)]
   },

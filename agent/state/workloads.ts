@@ -43,6 +43,8 @@ export interface Workload {
   readonly priority: PriorityClass
   readonly preemptible: boolean
   readonly created_at: string
+  /** The time that decides its queue position. */
+  readonly queued_at: string
   readonly state: RunState
   readonly stop_requested: boolean
   /** The time limit of each attempt, or null if there is none. */
@@ -128,6 +130,9 @@ function withVolumes(workload: Workload, all: readonly VolumeRow[]): Workload {
   return { ...workload, volumes, constraints: [...constraints, ...pins] }
 }
 
+/** Whether a workload is not in the queue yet, because it waits for a build or for other jobs. */
+export const isHeldBack = (row: WorkloadRow | undefined): boolean => !!row?.awaits || !!row?.awaits_jobs
+
 /** Returns the time limit of each task in seconds, or null if there is none. */
 export const limitOf = (state: State, row: WorkloadRow): number | null => fromRow(state, row).limit_seconds
 
@@ -151,6 +156,7 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
     priority,
     preemptible: spec.preemptible ?? priority === 'low',
     created_at: row.created_at,
+    queued_at: row.queued_at ?? row.created_at,
     state: row.state,
     stop_requested: row.stop_requested,
     limit_seconds: spec.timeout_seconds ?? row.usual_limit_seconds ?? null,

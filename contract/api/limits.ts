@@ -56,6 +56,8 @@ export const limits = {
   treeBlobs: 32_768,
   /** Inputs of one experiment. */
   inputs: 256,
+  /** The experiments that one experiment waits for. */
+  awaitedJobs: 64,
   /** The steps of a pipeline and the trials of a sweep. */
   pipelineSteps: 256,
   sweepTrials: 2000,

@@ -68,7 +68,8 @@ export const pickFields = (document: Document, fields: readonly string[]): Docum
 export const omitFields = (document: Document, fields: readonly string[]): Document =>
   Object.fromEntries(Object.entries(document).filter(([field]) => !fields.includes(field)))
 
-const lists = 'tags inputs datasets models mounts volumes secrets storages localize_artifacts constraints'
+const lists =
+  'tags after inputs datasets models mounts volumes secrets storages localize_artifacts constraints'
 /** Setting a field removes its alias from the base. */
 const replaced = new Map([
   ['command', 'parameter'],

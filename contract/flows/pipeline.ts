@@ -67,6 +67,8 @@ export function parseSteps({ steps: input }: Document): { steps: Step[] } | { er
     const refuse = (field: string, message: string) =>
       errors.push({ pointer: `/steps/${at}/${field}`, message })
     if (byName.get(step.name) !== step) refuse('name', `another step is also named ${step.name}`)
+    if ([step.after].flat().some((name) => byName.has(name as string)))
+      refuse('after', 'names a step of this pipeline; use "needs" for that')
     const references = referencesOf(step).filter(
       ({ field, experiment }) =>
         byName.has(experiment) || !(field.startsWith('inputs') && experiment.startsWith('exp-')),

@@ -1,4 +1,5 @@
 import type { Reason, StoredReason } from '../api/reason.ts'
+import { after } from './after.ts'
 import { catalog } from './catalog.ts'
 import { data } from './data.ts'
 import { devices } from './devices.ts'
@@ -30,6 +31,7 @@ export const { message, render } = catalog({
   ...reasons,
   ...failures,
   ...scheduler,
+  ...after,
   ...devices,
   ...transfers,
   ...unsaved,

@@ -15,6 +15,7 @@ const Input = z.strictObject({
     'With several tasks, it may start with a task name such as worker-1.',
   ),
   target: z.string(),
+  named: Name.optional().describe('The name that was given, until the awaited experiment has ended.'),
 })
 export type Input = z.infer<typeof Input>
 

@@ -32,6 +32,7 @@ import { faultsOfInputs, outputsFields, outputsInput } from './inputs.ts'
 import { notebookCommand, notebookInput } from './notebook-job.ts'
 import { parsedBy, schedulingInput, schedulingWords } from './scheduling-input.ts'
 import { CallEndpoints } from '../serving/call-endpoints.ts'
+import { After } from './after.ts'
 import { Server } from './server.ts'
 import { ModelMount, ModelMountsInput } from '../kinds/model.ts'
 import { GpuNeed, schedulingFields } from './scheduling.ts'
@@ -199,6 +200,7 @@ const SpecInput = z.strictObject({
     .literal(['enabled', 'disabled', true, false], 'expected enabled or disabled')
     .optional()
     .describe('Start TensorBoard when the experiment starts to run.'),
+  after: After,
   call_endpoints: CallEndpoints,
   ...notebookInput,
   ...schedulingInput,
@@ -269,6 +271,7 @@ export const ExperimentSpec = z
     timeout_seconds: z.int().optional(),
     interactive: z.literal(true).optional(),
     tensorboard: z.literal('enabled').optional(),
+    after: z.array(Name).optional().describe('Names are replaced by IDs at submission.'),
     call_endpoints: z.literal(true).optional(),
     ...notebookInput,
     notebook_content: Sha256.optional().describe('The content of a stored notebook at submission.'),
@@ -390,6 +393,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       ...(timeout ? { timeout_seconds: timeout } : {}),
       ...(input.interactive ? { interactive: true } : {}),
       ...(input.tensorboard && input.tensorboard !== 'disabled' ? { tensorboard: 'enabled' } : {}),
+      ...(input.after?.length ? { after: input.after } : {}),
       ...(input.call_endpoints ? { call_endpoints: true } : {}),
       ...scheduling(input),
       ...containerAsks(hasPeers({ type, roles }) ? { ...input, network: 'host' } : input),

@@ -111,6 +111,7 @@ const specRules = (spec: WorkloadSpec): Rule[] => [
     `host paths such as ${spec.mounts?.[0]?.path}`,
     'Upload the files as a dataset',
   ],
+  ['/after', spec.after, 'waiting for another job', 'Use a pipeline'],
   ['/devices', spec.devices?.length, 'host devices'],
   ['/capabilities', spec.capabilities?.length, 'added capabilities'],
   ['/user', spec.user, 'running as root', 'Install system packages in the image'],

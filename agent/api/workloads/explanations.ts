@@ -11,6 +11,7 @@ import { prefetchesOf, surroundingsOf } from '../../scheduler/surroundings.ts'
 import { experimentFor } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { explanationFor } from '../access/redact.ts'
+import { firstActive } from '../../state/awaited.ts'
 
 export function createExplanations(deps: ServiceDeps) {
   return {
@@ -47,7 +48,8 @@ export async function explainSpec(
 ): Promise<Explanation> {
   const now = (deps.now ?? Date.now)()
   const state = assumePaths(deps.cluster.state(), pathKeysOf({ spec, owner }))
-  return explanationFor(actor, state, await explain(deps, withSubmission(state, id, spec, owner, now), id))
+  const planned = firstActive(state, spec) ? spec : { ...spec, after: [] }
+  return explanationFor(actor, state, await explain(deps, withSubmission(state, id, planned, owner, now), id))
 }
 
 /** Nodes check a host path only after the submission, so a dry run assumes the status of its allowed directory. */

@@ -4,6 +4,7 @@ import {
   failedWith,
   invalidSpecField,
   isFinal,
+  ProblemError,
 } from '../../../contract/index.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
 import { expiredOf } from '../../state/rules/retention.ts'
@@ -22,17 +23,62 @@ export async function withInputs(
   await deps.cluster.barrier()
   const inputs: Input[] = []
   for (const [at, input] of spec.inputs.entries()) {
-    const refuse = (message: string) => invalidSpecField(`/inputs/${at}`, message, outputsHint)
-    const { row } = await findOutput(deps, actor, input, refuse)
-    inputs.push({ ...input, experiment: row.id })
+    const refuse = (message: string) =>
+      invalidSpecField(`/inputs/${at}`, message, `${outputsHint} To wait for an active job, add --after.`)
+    const job = spec.after && (await findNamed(deps, actor, 'artifact:read', input.experiment, refuse)).row
+    if (job && spec.after?.includes(job.id) && !isFinal(job.state))
+      inputs.push({ ...input, experiment: job.id, ...(job.id !== input.experiment && { named: job.name }) })
+    else inputs.push({ ...input, experiment: (await findOutput(deps, actor, input, refuse)).row.id })
   }
   return { ...spec, inputs }
+}
+
+/** Resolves the inputs from the jobs in `after`, which have succeeded. Throws ProblemError `conflict` for a missing one. */
+export async function finalInputs(
+  deps: ServiceDeps,
+  actor: Actor,
+  { inputs = [], after = [] }: ExperimentSpec,
+): Promise<Input[]> {
+  const final: Input[] = []
+  for (const { named, ...input } of inputs) {
+    const { experiment: id, path = 'files' } = input
+    // The readers of the waiting job may not know the other job's name.
+    const refuse = () =>
+      new ProblemError('conflict', `${id} has saved no ${path}. See \`submarine experiment files ${id}\`.`)
+    const found = after.includes(id) && (await findOutput(deps, actor, { ...input, named }, refuse))
+    final.push(found ? { ...input, experiment: found.row.id } : input)
+  }
+  return final
 }
 
 export const outputsHint =
   'A name means your newest experiment with that name. For an earlier one, use its ID from `submarine ps -a`. To list the saved files, run `submarine experiment files ID`.'
 
-type Output = Pick<Input, 'experiment' | 'path'>
+type Output = Pick<Input, 'experiment' | 'path' | 'named'>
+
+/** Finds an experiment that a spec names. If it does not exist or the actor may not see it, throws the result of `refuse`. */
+export async function findNamed(
+  deps: ServiceDeps,
+  actor: Actor,
+  action: 'experiment:read' | 'artifact:read',
+  ref: string,
+  refuse: (message: string) => Error,
+): Promise<{ row: WorkloadRow; state: State }> {
+  const { row, state } = await findExperiment(deps.cluster, actor, action, ref, 'local').catch(
+    (error: unknown) => {
+      const isMissing = failedWith(error, 'not_found')
+      throw isMissing ? refuse(`experiment ${ref} not found`) : error
+    },
+  )
+  // Any member can share an experiment with a name that you use, and your job would then load their files.
+  if (isOthersName(actor, ref, row))
+    throw refuse(
+      row.handed_over_from
+        ? `the experiment ${row.name} was handed over, so use its ID ${row.id}`
+        : `you have no experiment named ${row.name}; for that of ${row.owner}, use its ID ${row.id}`,
+    )
+  return { row, state }
+}
 
 /** Finds `EXPERIMENT[/PATH]`. If it does not exist or the actor may not see it, throws the result of `refuse`. */
 export async function findOutput(
@@ -41,23 +87,7 @@ export async function findOutput(
   input: Output,
   refuse: (message: string) => Error,
 ): Promise<NonNullable<Awaited<ReturnType<typeof sourceOf>>>> {
-  const { row: newest, state } = await findExperiment(
-    deps.cluster,
-    actor,
-    'artifact:read',
-    input.experiment,
-    'local',
-  ).catch((error: unknown) => {
-    const isMissing = failedWith(error, 'not_found')
-    throw isMissing ? refuse(`experiment ${input.experiment} not found`) : error
-  })
-  // Any member can share an experiment with a name that you use, and your job would then load their files.
-  if (isOthersName(actor, input.experiment, newest))
-    throw refuse(
-      newest.handed_over_from
-        ? `the experiment ${newest.name} was handed over, so use its ID ${newest.id}`
-        : `you have no experiment named ${newest.name}; for that of ${newest.owner}, use its ID ${newest.id}`,
-    )
+  const { row: newest, state } = await findNamed(deps, actor, 'artifact:read', input.experiment, refuse)
   // The outputs of a sweep are those of its best trial, and a pipeline's are those of its last step.
   const result = newest.flow?.progress.result
   if (result) return findOutput(deps, actor, { ...input, experiment: result }, refuse)
@@ -76,7 +106,7 @@ export async function findOutput(
 async function sourceOf(deps: ServiceDeps, actor: Actor, newest: WorkloadRow, state: State, input: Output) {
   const own = await locateInput(deps.blobs, tasksOf(state, newest), input)
   if (own) return { row: newest, ...own }
-  const named = await experimentsNamed(deps.cluster, actor, input.experiment)
+  const named = await experimentsNamed(deps.cluster, actor, input.named ?? input.experiment)
   for (const row of named.rows.filter(({ id }) =>
     newest.spec.inputs?.some(({ experiment }) => experiment === id),
   )) {

@@ -36,6 +36,7 @@ export function flowController(deps: ServiceDeps, drivers: Record<'pipeline' | '
     reconcile(state, id, now) {
       const row = state.workloads.get(id)
       if (!isFlow(row) || isFinal(row.state)) return {}
+      if (row.awaits_jobs && !row.stop_requested && !row.flow.blocked) return {}
       const { sweep } = row.spec
       const flow = { state, row, children: childrenOf(state, id) }
       const effect = () => advance(deps, drivers[sweep ? 'sweep' : 'pipeline'], flow, now)

@@ -39,6 +39,7 @@ import { graphFields, inheritedBy, readSweep, samplerDocument, trialDocument } f
 import { extremesOf } from './search.ts'
 import { checkRunnable } from '../../api/workloads/compute.ts'
 import { resolveId } from '../../state/ownership.ts'
+import { pinAfter } from './after.ts'
 
 /** Runs `work`, and passes the pointer of each of its errors through `move`. */
 export async function located<T>(move: (pointer: string) => string, work: () => T | Promise<T>): Promise<T> {
@@ -218,6 +219,7 @@ export class Preparation {
     let pinned = isSweep
       ? { ...document, sweep: { seed: randomInt(2 ** 31), ...(document.sweep as Document) } }
       : document
+    pinned = await pinAfter(deps, actor, pinned)
     if (fields.length) {
       const requested = await readSpec(deps.cluster, actor, {
         name: 'files',

@@ -104,7 +104,14 @@ export async function submitPrepared(
   return viewOf(cluster.state(), id)
 }
 
-const Head = ExperimentInput.pick({ name: true, description: true, tags: true, team: true, project: true })
+const Head = ExperimentInput.pick({
+  name: true,
+  description: true,
+  tags: true,
+  team: true,
+  project: true,
+  after: true,
+})
 
 /** Splits a document into the small spec that the API shows, and the rest. */
 export function flowOf(actor: Actor, document: Document): { spec: WorkloadSpec; flow: FlowOf } {

@@ -27,6 +27,8 @@ export interface WorkloadRow extends Versioned {
   readonly session?: SessionOf
   /** ID of a kernel build that must finish before this workload is scheduled. */
   readonly awaits?: string | null
+  /** True while it waits for other jobs, and also if it has ended during that wait. False after the wait. */
+  readonly awaits_jobs?: boolean
   readonly name: string
   readonly owner: string
   /** The user who submitted an experiment that now has another owner. */
@@ -51,6 +53,8 @@ export interface WorkloadRow extends Versioned {
   /** Its tasks are killed without a grace period. */
   readonly kill_requested?: boolean
   readonly created_at: string
+  /** The time that decides its queue position, if that is later than its submission. */
+  readonly queued_at?: string
   readonly started_at: string | null
   readonly finished_at: string | null
   /** The queue's default time limit at submission. It applies if the spec has no limit. */

@@ -48,7 +48,8 @@ export function chargeShares(tx: Transaction, subjects: readonly string[], gpuSe
 }
 
 /** Records that a workload has started because it was overdue. */
-export function noteOverdueStart(tx: Transaction, { owner, created_at }: WorkloadRow): void {
+export function noteOverdueStart(tx: Transaction, row: WorkloadRow): void {
+  const { owner, queued_at: created_at = row.created_at } = row
   const before = tx.get('shares', `user:${owner}`) ?? { gpu_seconds: 0, at: tx.at }
   tx.put('shares', `user:${owner}`, { ...before, overdue: { created_at, started_at: tx.at } })
 }

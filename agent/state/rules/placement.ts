@@ -3,7 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf, Placement } from '../commands.ts'
 import type { NodeRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
+import { gangsOf, isHeldBack, type Workload, workloadOf } from '../workloads.ts'
 import { asked, devicesFor, type Free, freeOf, lacking, without } from './capacity.ts'
 import { tasksFor, waits } from './gangs.ts'
 import { meets, usableGpu } from './constraints.ts'
@@ -23,7 +23,7 @@ import { addsToBacklog, backloggedNodes } from './saving.ts'
 export function place(tx: Transaction, { id, placements }: CommandOf<'workload.place'>): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
-  if (!workload || row.awaits || workload.stop_requested || isFinal(workload.state))
+  if (!workload || isHeldBack(row) || workload.stop_requested || isFinal(workload.state))
     throw new ProblemError('conflict', `${id} is not pending.`)
   const placed = new Map(placements.map((placement) => [placement.task, placement]))
   const tasks = namedTasks(tx, workload, placed)

@@ -35,9 +35,13 @@ export function checkEnded(family: readonly WorkloadRow[]): void {
     throw new ProblemError('conflict', `${active.name} is still ${active.state}.`, { hint: 'Stop it first.' })
 }
 
-/** Returns the active workloads that mount or show the outputs of these workloads. */
+/** Returns the active workloads that mount or show the outputs of these workloads, or wait for them. */
 export const readersOf = ({ workloads }: State, family: readonly WorkloadRow[]): WorkloadRow[] => [
-  ...new Set(family.flatMap(({ id }) => workloadRefs.find(workloads, `outputs:${id}`))),
+  ...new Set(
+    family
+      .flatMap(({ id }) => [`outputs:${id}`, `awaits:${id}`])
+      .flatMap((ref) => workloadRefs.find(workloads, ref)),
+  ),
 ]
 
 /** Returns the trash entries with files of these workloads. They cannot be restored without them. */

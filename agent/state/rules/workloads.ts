@@ -14,6 +14,7 @@ import { tasksOfSpec } from '../spec-tasks.ts'
 import { descendantsOf } from '../references.ts'
 import type { WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { awaitJobs } from './after.ts'
 import { use as useUpload } from './blobs.ts'
 import { addChild } from './children.ts'
 import { boundedPause } from './end-attempt.ts'
@@ -74,6 +75,7 @@ export function create(
     ...defaultsOf(tx, { kind, spec, ...(flow && { flow }) }),
   })
   workloadEvent(tx, { kind, id }, 'accepted', message('workload.accepted', { who: owner, name: spec.name }))
+  awaitJobs(tx, { id })
   awaitKernels(tx, { id })
   return { id, made: true }
 }
