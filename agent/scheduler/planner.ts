@@ -35,6 +35,12 @@ export interface PlannerParts {
 const changedNothing = ({ changed, restored }: Applied): boolean =>
   !restored && changed.size === (changed.has('auditHead') ? 1 : 0)
 
+/** Lets `apply` reject a command if its workload has been edited since `state`. */
+const withEdits = (command: Command, { workloads }: State): Command =>
+  command.type === 'workload.place' || command.type === 'workload.preempt'
+    ? { ...command, edits: workloads.get(command.id)?.edits ?? 0 }
+    : command
+
 /** Runs the pure planner on the leader whenever something changed, and proposes what it finds. */
 export class Planner {
   readonly #cluster: Cluster
@@ -147,7 +153,7 @@ export class Planner {
 
   /** Proposes a plan. `apply` validates each command again, and a rejected one does not block the others. */
   async #propose({ commands, wait }: Plan, state: State): Promise<void> {
-    await this.#inTurn(commands)
+    await this.#inTurn(commands.map((command) => withEdits(command, state)))
     const isNew = ({ workload, reason }: { workload: string; reason: StoredReason }) =>
       state.workloads.get(workload)?.reason?.code !== reason.code
     const { fresh = [], known = [] } = Object.groupBy(wait, (one) => (isNew(one) ? 'fresh' : 'known'))

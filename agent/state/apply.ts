@@ -28,6 +28,7 @@ import * as operations from './rules/node-operations.ts'
 import { serverReport } from './rules/readiness.ts'
 import { outputDeletionRules } from './rules/output-deletion.ts'
 import { synced } from './rules/outputs.ts'
+import { editWorkload } from './rules/pending-edit.ts'
 import * as placement from './rules/placement.ts'
 import * as preemption from './rules/preemption.ts'
 import * as backups from './rules/backups.ts'
@@ -104,7 +105,7 @@ const rules: Rules<Command> = {
   'reservation.create': reservations.create,
   'reservation.delete': reservations.remove,
   'workload.create': workloads.create,
-  'workload.edit': workloads.edit,
+  'workload.edit': editWorkload,
   'workload.extend': extend,
   'workload.stop': workloads.stop,
   'workload.delete': workloadDeletion.remove,

@@ -87,9 +87,17 @@ export type Command =
       idempotency?: Idempotency
     }
   /** `if_version` is the version that the workload is shown with. */
-  | { type: 'workload.edit'; id: string; patch: ExperimentPatch; if_version?: number }
-  /** Sets the new total time limit, in seconds. */
-  | { type: 'workload.extend'; id: string; timeout_seconds: number }
+  | {
+      type: 'workload.edit'
+      id: string
+      patch: ExperimentPatch
+      if_version?: number
+      /** The new spec of a pending job, and `editBaseOf` the old one. Needs level 3. */
+      request?: { spec: WorkloadSpec; base: string }
+      while_pending?: boolean
+    }
+  /** Sets the new total time limit, in seconds. `while_pending`: no task was running when that was checked. */
+  | { type: 'workload.extend'; id: string; timeout_seconds: number; while_pending?: boolean }
   | { type: 'workload.stop'; id: string; force?: boolean; reason?: StoredReason }
   | {
       type: 'workload.delete'
@@ -188,6 +196,8 @@ interface Place {
   type: 'workload.place'
   id: string
   placements: readonly Placement[]
+  /** The workload's `edits` when this was planned. */
+  edits?: number
 }
 
 export interface Placement {
@@ -252,6 +262,9 @@ export interface Results {
   'node.join': { member: number; node: string }
   /** `made` is an earlier workload's id when the idempotency key was seen before. */
   'workload.create': { id: string; made: boolean }
+  /** The effect on the queue position, if the workload has one. */
+  'workload.edit': 'kept' | 'reset' | null
+  'workload.extend': Results['workload.edit']
   /** The ID of the new trash entry, if there is one. */
   'workload.delete': string | null
   'user.sync': { name: string }

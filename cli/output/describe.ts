@@ -154,6 +154,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ...dataRows(e.spec),
     ...(e.spec.models ?? []).map((mount): [string, string] => ['model', plain(formatModelMount(mount))]),
     ...schedulingOf(e.spec),
+    ...(e.spec.after ? [['after', e.spec.after.join(', ')] as const] : []),
     ['description', plain(e.description) || '-'],
     ['tags', plain(tagsOf(e).join(', ')) || '-'],
     ...(e.pinned ? [['pinned', 'yes'] as const] : []),

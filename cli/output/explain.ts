@@ -38,7 +38,7 @@ function placementLines({ placements, nodes, help }: Explanation, head: string):
 
 function pendingLines(terminal: Terminal, why: Explanation, tasks: number): string[] {
   const prefetch = (why.prefetch ?? []).map(({ message }) => plain(message))
-  // A job that waits for its packages is not in the queue yet.
+  // A job that waits for its packages or for another job is not in the queue yet.
   if (why.position === null && tasks && why.reason && !why.placements.length)
     return [plain(why.reason.message), ...prefetch]
   if (why.position === null)

@@ -14,6 +14,7 @@ import { runStates, workloadKinds } from '../workload/states.ts'
 import { line, Name, ResourceVersion, Sha256, text, Time } from '../grammar/text.ts'
 import { Progress } from '../flows/children.ts'
 import { Transfer } from '../workload/transfer.ts'
+import { JobChanges } from '../workload/changes.ts'
 
 const State = z.enum(runStates).meta({ id: 'State' })
 
@@ -326,6 +327,7 @@ export const ExperimentPatch = z
     description: text(8000).nullable().optional(),
     pinned: z.boolean().optional(),
     tags: z.record(TagKey, text(1000).nullable()).nullable().optional(),
+    ...JobChanges.shape,
   })
   .meta({ id: 'ExperimentPatch' })
 export type ExperimentPatch = z.infer<typeof ExperimentPatch>
@@ -405,6 +407,12 @@ export const Experiment = ExperimentSummary.omit({ command: true })
     description: z.string().describe('Starts as the description in the spec, and can be edited.'),
     spec: ExperimentSpec,
     tasks: z.array(Task),
+    queue_position: z
+      .enum(['kept', 'reset'])
+      .optional()
+      .describe(
+        'After an edit or extension of a pending job: whether it has kept its position, or is queued as of now.',
+      ),
     plan: Explanation.optional().describe(
       'For a dry run: where the experiment would be placed, or why it would be pending.',
     ),

@@ -1,12 +1,18 @@
 import { templates } from './catalog.ts'
 import { type Args, detail, detailZh, ended, endedZh } from './format.ts'
 
-/** The reasons of jobs that wait for other jobs. */
+/** The reasons of jobs that wait for other jobs, and the event of an edit. */
 export const after = templates({
   'after.waiting': [
     ({ job, needs }: Args<'job' | 'needs'>) =>
       `Waiting for ${job} to ${needs === 'end' ? 'end' : 'succeed'}.`,
     ({ job, needs }) => `正在等待 ${job} ${needs === 'end' ? '结束' : '成功'}。`,
+  ],
+  'workload.request_edited': [
+    ({ who, name, position }: Args<'who' | 'name'> & { position: string | null }) =>
+      `${who} changed the request of ${name}${position === 'reset' ? ', which is queued as of now' : ''}`,
+    ({ who, name, position }) =>
+      `${who} 更改了 ${name} 的请求${position === 'reset' ? '，该作业从现在起重新排队' : ''}`,
   ],
   'after.checking': ['Checking the jobs that it depends on.', '正在检查它所依赖的作业。'],
   'after.failed': [

@@ -55,6 +55,21 @@ export const t = texts({
   newLimit: [(limit: string) => `New time limit: ${limit}`, (limit) => `新的时限：${limit}`],
   notDuration: ['Enter a duration such as 2h or 30m.', '请输入时长，例如 2h 或 30m。'],
   extended: [(name: string) => `Extended the time limit of ${name}`, (name) => `已延长 ${name} 的时限`],
+  dependencies: ['Dependencies', '依赖的实验'],
+  editRequest: ['Change request', '更改请求'],
+  positionRule: [
+    'A pending job is queued as of now if it asks for more resources, more time, a higher priority or another queue.',
+    '等待中的作业如果请求更多资源、更长时间、更高优先级或其他队列，将从现在起重新排队。',
+  ],
+  requestEdited: [(name: string) => `Updated ${name}`, (name) => `已更新 ${name}`],
+  positionKept: [
+    (name: string) => `Updated ${name}, which keeps its queue position`,
+    (name) => `已更新 ${name}，其排队位置不变`,
+  ],
+  positionReset: [
+    (name: string) => `Updated ${name}, which is queued as of now`,
+    (name) => `已更新 ${name}，它将从现在起重新排队`,
+  ],
   safeCopy: ['last safe copy {when}', '最近的安全副本：{when}'],
   noSafeCopy: ['no safe copy yet', '尚无安全副本'],
   safeCopyWhy: [

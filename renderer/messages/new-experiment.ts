@@ -141,6 +141,11 @@ export const t = texts({
   tensorboard: ['TensorBoard', 'TensorBoard'],
   onDemand: ['Start on demand', '按需启动'],
   withExperiment: ['Start with the job', '随作业启动'],
+  after: ['Dependencies', '依赖的实验'],
+  afterHint: [
+    'Experiments that must succeed first. Separate their names or IDs with commas.',
+    '必须先成功的实验。多个名称或 ID 用逗号分隔。',
+  ],
   more: ['Advanced', '高级'],
   moreHint: [
     'replicas, job array, retries, restart policy, queue, priority, TensorBoard, inputs',

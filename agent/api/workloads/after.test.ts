@@ -113,6 +113,9 @@ it('refuses a dependency that is unknown, unreadable or cannot succeed', async (
   expect(await refusal({ steps: [{ name: 'a' }, { name: 'b', after: 'a' }] })).toContain('use "needs"')
   stop(llama)
   expect(await refusal({})).toBe('llama (exp-llama) was stopped')
+  // Slurm ignores a failed dependency that it has purged from memory (desihub/desispec#1727).
+  world.log.propose({ type: 'workloads.archive', ids: [llama] }, system)
+  expect(await refusal({})).toBe('llama (exp-llama) was stopped')
   world.report('node-2', { state_level: 2 })
   expect(await refusal({})).toContain('version 0.4')
 })

@@ -10,6 +10,8 @@ import type { WorkloadRow } from '../../state/state.ts'
 import { sizeOfSpec } from '../../state/rules/limits.ts'
 import { authorize, authorizeOwn, experimentFor, findExperiment, mayRead } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
+import { hasChanges } from '../../../contract/workload/changes.ts'
+import { edit } from './edit.ts'
 import { extend } from './extension.ts'
 import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from '../paging.ts'
@@ -79,17 +81,15 @@ export function createExperiments(deps: ServiceDeps) {
       return experimentView(state, row, cluster.peers.liveness())
     },
     async edit(actor: Actor, ref: string, patch: ExperimentPatch, ifVersion?: number): Promise<Experiment> {
-      const { id } = await experimentFor(cluster, actor, 'experiment:edit', ref)
-      await cluster.propose({ type: 'workload.edit', id, patch, if_version: ifVersion }, actor)
-      return viewOf(cluster.state(), id)
+      const update = () => edit(deps, actor, ref, patch, ifVersion)
+      return hasChanges(patch) ? costly.run(actor, update) : update()
     },
     /** Adds `seconds` to the time limit. */
     async extend(actor: Actor, ref: string, seconds: number): Promise<Experiment> {
       // The new total is computed from the current limit, so the state must not be stale.
       await cluster.barrier()
       const row = await experimentFor(cluster, actor, 'experiment:edit', ref)
-      await extend(deps, actor, row, seconds)
-      return viewOf(cluster.state(), row.id)
+      return extend(deps, actor, row, seconds)
     },
     async stop(
       actor: Actor,

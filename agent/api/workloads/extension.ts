@@ -1,31 +1,62 @@
-import { type Actor, formatUtc, permits, ProblemError } from '../../../contract/index.ts'
+import {
+  type Actor,
+  type Experiment,
+  failedWith,
+  formatUtc,
+  permits,
+  ProblemError,
+} from '../../../contract/index.ts'
 import { tried } from '../../state/apply.ts'
-import type { WorkloadRow } from '../../state/state.ts'
+import type { CommandOf } from '../../state/commands.ts'
+import { holdsCompute } from '../../state/rules/allocations.ts'
+import type { State, WorkloadRow } from '../../state/state.ts'
 import { limitOf, workloadOf } from '../../state/workloads.ts'
 import { delayedBy } from '../../scheduler/delays.ts'
 import { inSlices } from '../../scheduler/slices.ts'
 import { surroundingsOf } from '../../scheduler/surroundings.ts'
 import type { ServiceDeps } from '../context.ts'
 import { namesFor } from '../access/redact.ts'
+import { tasksOf } from '../access/authorize.ts'
+import { viewOf } from './submit.ts'
 
-/**
- * Adds `seconds` to the time limit. Throws ProblemError `conflict` if that would delay another workload's announced
- * start, unless the actor is an admin.
- */
-export async function extend(
-  { cluster, now = Date.now }: ServiceDeps,
+const isRunning = (state: State, row: WorkloadRow) => tasksOf(state, row).some(holdsCompute)
+
+/** Adds `seconds` to the time limit. Throws like `proposeUnlessDelaying`. */
+export function extend(
+  deps: ServiceDeps,
   actor: Actor,
   row: WorkloadRow,
   seconds: number,
-): Promise<void> {
+): Promise<Experiment> {
+  const timeout_seconds = (limitOf(deps.cluster.state(), row) ?? 0) + seconds
+  const propose = () =>
+    proposeUnlessDelaying(deps, actor, row, { type: 'workload.extend', id: row.id, timeout_seconds })
+  const wasRunning = isRunning(deps.cluster.state(), row)
+  return propose().catch((error: unknown) => {
+    // A job that has started meanwhile needs the checks of a running one.
+    if (failedWith(error, 'conflict') && !wasRunning) return deps.cluster.barrier().then(propose)
+    throw error
+  })
+}
+
+/**
+ * Proposes a command that may raise the time limit. Throws ProblemError `conflict` if running tasks would then delay
+ * another workload's announced start, unless the actor is an admin.
+ */
+export async function proposeUnlessDelaying(
+  { cluster, now = Date.now }: ServiceDeps,
+  actor: Actor,
+  row: WorkloadRow,
+  command: CommandOf<'workload.extend' | 'workload.edit'>,
+): Promise<Experiment> {
   const state = cluster.state()
-  const timeout_seconds = (limitOf(state, row) ?? 0) + seconds
-  const command = { type: 'workload.extend', id: row.id, timeout_seconds } as const
   const workload = workloadOf(state, row.id)
-  if (workload && !permits(actor, 'queue:admin')) {
+  const isChecked = !permits(actor, 'queue:admin')
+  if (workload && isChecked) {
     const surroundings = surroundingsOf(cluster, now)
     const longer = tried(state, command, surroundings.now)
-    const hold = await inSlices(delayedBy(workload, { state, longer }, surroundings))
+    const isLonger = (workloadOf(longer, row.id)?.limit_seconds ?? 0) > (workload.limit_seconds ?? Infinity)
+    const hold = isLonger && (await inSlices(delayedBy(workload, { state, longer }, surroundings)))
     if (hold) {
       const { name } = namesFor(actor, state)({ workload: hold.owner.id, name: hold.owner.name })
       throw new ProblemError(
@@ -35,5 +66,7 @@ export async function extend(
       )
     }
   }
-  await cluster.propose(command, actor)
+  const while_pending = isChecked && !isRunning(state, row)
+  const queue_position = await cluster.propose({ ...command, while_pending }, actor)
+  return { ...viewOf(cluster.state(), row.id), ...(queue_position && { queue_position }) }
 }

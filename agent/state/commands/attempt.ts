@@ -39,6 +39,8 @@ export interface LostAttempt {
 /** A pending workload preempts others. `nominate` says where it will be placed afterwards. */
 interface Preempt {
   type: 'workload.preempt'
+  /** The workload's `edits` when this was planned. */
+  edits?: number
   id: string
   victims: readonly Victim[]
   reason: StoredReason

@@ -55,6 +55,8 @@ export interface WorkloadRow extends Versioned {
   readonly created_at: string
   /** The time that decides its queue position, if that is later than its submission. */
   readonly queued_at?: string
+  /** How often its request was changed while it was pending. */
+  readonly edits?: number
   readonly started_at: string | null
   readonly finished_at: string | null
   /** The queue's default time limit at submission. It applies if the spec has no limit. */

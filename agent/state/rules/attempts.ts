@@ -56,7 +56,7 @@ function requeueFinishedRanks(tx: Transaction, { rank, workload: id }: TaskRow):
 
 function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past: PastAttempt): void {
   tx.put('tasks', task.id, {
-    ...task,
+    ...withEditedRequest(tx, task),
     state: 'Queued',
     reason,
     node: null,
@@ -76,6 +76,15 @@ function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past: P
     past: remembered([...(task.past ?? []), past]),
   })
   taskEvent(tx, task, 'Queued', reason)
+}
+
+/** An array may have been edited while this task was running. */
+function withEditedRequest(tx: Transaction, task: TaskRow): TaskRow {
+  const { edits, spec } = tx.getOrThrow('workloads', task.workload, 'workload')
+  const role = spec.roles[task.role]
+  if (!edits || !spec.array || !role) return task
+  const { gpu: _, whole_gpus: __, ...rest } = task
+  return { ...rest, resources: role.resources, ...(role.gpu && { gpu: role.gpu }) }
 }
 
 /** Returns the attempt whose output the next one starts with: the newest that started and whose files were saved. */

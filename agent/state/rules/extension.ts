@@ -1,15 +1,19 @@
 import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
-import type { CommandOf } from '../commands.ts'
+import type { CommandOf, Results } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { queueOf, type Workload, workloadOf } from '../workloads.ts'
-import { occupantsOf } from './allocations.ts'
+import { holdsCompute, occupantsOf } from './allocations.ts'
+import { tasksFor, waits } from './gangs.ts'
+import { updatePosition } from './queue-position.ts'
 import { reservedFor } from './reserved.ts'
 import { tasksOf, workloadEvent } from './status.ts'
+import { supportsLevel } from './upgrade.ts'
 
 /** Extends the time limit of an active workload. The command has the new total, so repeating it changes nothing. */
-export function extend(tx: Transaction, { id, timeout_seconds }: CommandOf<'workload.extend'>): void {
+export function extend(tx: Transaction, command: CommandOf<'workload.extend'>): Results['workload.extend'] {
+  const { id, timeout_seconds, while_pending } = command
   const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
   const refuse = (why: string, hint?: string) =>
@@ -18,7 +22,7 @@ export function extend(tx: Transaction, { id, timeout_seconds }: CommandOf<'work
     throw refuse(`has already finished (${row.state})`, 'Submit it again with a longer time limit.')
   if (row.stop_requested) throw refuse('is being stopped')
   if (workload.limit_seconds === null) throw refuse('has no time limit', 'There is nothing to extend.')
-  if (timeout_seconds <= workload.limit_seconds) return
+  if (timeout_seconds <= workload.limit_seconds) return null
   const { name, max_runtime_seconds: most } = queueOf(tx.state, workload.queue)
   if (most !== null && timeout_seconds > most)
     throw refuse(`cannot be extended: queue ${name} allows at most ${formatDuration(most)} in total`)
@@ -30,14 +34,7 @@ export function extend(tx: Transaction, { id, timeout_seconds }: CommandOf<'work
       'has reached its time limit and is being stopped',
       'Submit it again with a longer time limit.',
     )
-  for (const node of new Set(open.map((task) => task.node)))
-    if (node && !workload.cluster)
-      checkReservations(
-        tx,
-        workload,
-        timeout_seconds,
-        open.filter((task) => task.node === node),
-      )
+  checkExtension(tx, workload, timeout_seconds, while_pending)
   tx.put('workloads', id, { ...row, spec: { ...row.spec, timeout_seconds } })
   workloadEvent(
     tx,
@@ -45,6 +42,28 @@ export function extend(tx: Transaction, { id, timeout_seconds }: CommandOf<'work
     'extended',
     message('workload.extended', { who: tx.who, name: row.name, seconds: timeout_seconds }),
   )
+  return open.some(waits) && supportsLevel(tx.state, 3) ? updatePosition(tx, workload) : null
+}
+
+/** Throws ProblemError `conflict` unless the running tasks of a workload may have a longer time limit. */
+export function checkExtension(
+  tx: Transaction,
+  workload: Workload,
+  seconds: number,
+  whilePending = false,
+): void {
+  const open = tasksFor(tx, workload).filter((task) => !isFinal(task.state))
+  // The start may have been a backfill, which relies on the old limit.
+  if (whilePending && supportsLevel(tx.state, 3) && open.some(holdsCompute))
+    throw new ProblemError('conflict', `${workload.name} has just started.`, { hint: 'Try again.' })
+  for (const node of new Set(open.map((task) => task.node)))
+    if (node && !workload.cluster)
+      checkReservations(
+        tx,
+        workload,
+        seconds,
+        open.filter((task) => task.node === node),
+      )
 }
 
 /** Rejects an extension into another user's reservation, which would not evict a task with a time limit. */

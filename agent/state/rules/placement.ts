@@ -18,13 +18,15 @@ import { failGang } from './status.ts'
 import { attachVolumes } from './volume-use.ts'
 import { checkRemotePlacement } from './remote.ts'
 import { addsToBacklog, backloggedNodes } from './saving.ts'
+import { checkPlanned } from './queue-position.ts'
 
 /** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
-export function place(tx: Transaction, { id, placements }: CommandOf<'workload.place'>): void {
+export function place(tx: Transaction, { id, placements, edits }: CommandOf<'workload.place'>): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
   if (!workload || isHeldBack(row) || workload.stop_requested || isFinal(workload.state))
     throw new ProblemError('conflict', `${id} is not pending.`)
+  checkPlanned(row, edits)
   const placed = new Map(placements.map((placement) => [placement.task, placement]))
   const tasks = namedTasks(tx, workload, placed)
   if (!placements.length || placed.size !== placements.length || tasks.length !== placed.size)

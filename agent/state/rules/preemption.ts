@@ -11,6 +11,7 @@ import { priorityOf } from './nominations.ts'
 import { isWithinGuarantee, mayReclaim, mayTakeFrom } from './guarantees.ts'
 import { failGang, workloadEvent } from './status.ts'
 import { holdsCompute } from './allocations.ts'
+import { checkPlanned } from './queue-position.ts'
 
 /**
  * Limits on preemption: a task must have run for `youngestMs`, and is preempted at most `most` times within
@@ -29,12 +30,13 @@ type Nominees = NonNullable<CommandOf<'workload.preempt'>['nominate']>
 /** Evicts the victims and holds their capacity. The checks read `pending`, in which the preemptor's tasks must be pending. */
 export function preempt(
   tx: Transaction,
-  { id, victims, reason, nominate }: CommandOf<'workload.preempt'>,
+  { id, victims, reason, nominate, edits }: CommandOf<'workload.preempt'>,
   pending = tx,
 ): void {
   const preemptor = workloadOf(pending.state, id)
   if (!preemptor || preemptor.stop_requested || isFinal(preemptor.state))
     throw new ProblemError('conflict', `${id} is not pending.`)
+  checkPlanned(tx.getOrThrow('workloads', id, 'workload'), edits)
   const waiting = waitingOf(pending, preemptor, nominate)
   if (!waiting.length || !victims.length)
     throw new ProblemError('conflict', `${id} has no pending tasks, or no jobs to preempt were named.`)

@@ -39,6 +39,8 @@ import { withDownloads } from './data-options.ts'
 import { childrenTable } from '../../output/children.ts'
 import { flowVerbs } from '../automation/flows.ts'
 import { deleteVerb } from './experiment-delete.ts'
+import { type ChangeOptions, changeOptions, changesOf } from './change-options.ts'
+import { hasChanges } from '../../../contract/workload/changes.ts'
 
 export function experimentVerbs(program: Command, tool: Tool): void {
   const experiment = program.command('experiment').description('Submit and manage experiments')
@@ -251,28 +253,37 @@ export function logsVerb(parent: Command, tool: Tool): void {
 
 function editVerb(experiment: Command, tool: Tool): void {
   const { terminal } = tool
-  interface EditOptions extends CommonOptions {
+  interface EditOptions extends CommonOptions, ChangeOptions {
     description?: string
     tag?: [string, string | null][]
   }
-  verb(experiment, 'edit <id>', "Edit an experiment's description and tags")
+  const summary =
+    "Edit an experiment's description and tags, or a pending job's request\n\nA job that asks for more, or changes its queue, is queued as of now. Otherwise it keeps its queue position."
+  changeOptions(verb(experiment, 'edit <id>', summary))
     .option('--description <text>', 'New description ("" removes it)')
     .option('--tag <key=value>', 'Set a tag, or remove it with KEY= (repeatable)', tagOption)
     .action((id: string, options: EditOptions) =>
       connected(tool, options, async ({ client }) => {
         const { description, tag } = options
-        if (description === undefined && tag === undefined)
-          throw new UsageError('Nothing to change.', 'Use --description or --tag.')
+        const changes = changesOf(options)
+        if (description === undefined && tag === undefined && !hasChanges(changes))
+          throw new UsageError('Nothing to change.', 'Use --description, --tag, --timeout or another option.')
         const gone = tag?.flatMap(([key, value]) => (value === null ? [key] : [])) ?? []
         if (gone.length) refuseSubmitted(gone, await findExperiment(client, id))
         const edited = await client.call('experiments.edit', {
           params: { experiment: id },
-          body: { description, tags: tag && Object.fromEntries(tag) },
+          body: { description, tags: tag && Object.fromEntries(tag), ...changes },
         })
-        print(terminal, options.output, edited, () => `${edited.id} updated\n`)
+        print(terminal, options.output, edited, () => `${edited.id} updated\n${positionNote(edited)}`)
       }),
     )
 }
+
+const positionNotes = {
+  kept: 'The job keeps its queue position.\n',
+  reset: 'The job is queued as of now, because it asks for more or has changed its queue.\n',
+}
+const positionNote = ({ queue_position }: Experiment) => (queue_position ? positionNotes[queue_position] : '')
 
 /** Tags in the submitted spec are immutable. Removing one would have no effect, so it is an error. */
 function refuseSubmitted(gone: readonly string[], { name, spec, tags }: Experiment): void {
@@ -295,7 +306,12 @@ function extendVerb(experiment: Command, tool: Tool): void {
         const extended = await client.call('experiments.extend', { params: { experiment: id }, body: { by } })
         const { limit_seconds: limit = null } = extended
         const text = limit === null ? '' : `: the time limit is now ${formatDuration(limit)}`
-        print(terminal, options.output, extended, () => `${extended.id} extended${text}\n`)
+        print(
+          terminal,
+          options.output,
+          extended,
+          () => `${extended.id} extended${text}\n${positionNote(extended)}`,
+        )
       }),
     )
 }

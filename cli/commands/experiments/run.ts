@@ -45,6 +45,7 @@ export interface RunOptions
   volume?: string[]
   home?: boolean
   timeout?: number
+  after?: string[]
   tag?: string[]
   upload: boolean
   forceUpload?: boolean
@@ -136,6 +137,11 @@ export function runOptions(command: Command): Command {
       '--timeout <duration>',
       'Time limit, such as 30m or 12h (default: set by the queue)',
       durationOption,
+    )
+    .option(
+      '--after <experiment>',
+      'Wait for this experiment to succeed, and fail if it does not (repeatable)',
+      repeated,
     )
     .option('--tag <text>', 'Add a tag (repeatable)', repeated)
     .option('--no-upload', 'Do not upload the working directory')
@@ -259,6 +265,7 @@ export function specOf(terminal: Terminal, command: string[], options: RunOption
     ...(options.input ? { inputs: options.input } : {}),
     ...(options.tensorboard ? { tensorboard: true } : {}),
     ...(options.syncInterval ? { sync_interval: options.syncInterval } : {}),
+    ...(options.after ? { after: options.after } : {}),
     ...(options.tag ? { tags: options.tag } : {}),
     ...(options.interactive || options.tty ? { interactive: true } : {}),
     ...schedulingOf(options),

@@ -2,6 +2,7 @@
   import CircleStop from '@lucide/svelte/icons/circle-stop'
   import ClockPlus from '@lucide/svelte/icons/clock-plus'
   import CopyPlus from '@lucide/svelte/icons/copy-plus'
+  import Pencil from '@lucide/svelte/icons/pencil'
   import Pin from '@lucide/svelte/icons/pin'
   import RotateCw from '@lucide/svelte/icons/rotate-cw'
   import Trash2 from '@lucide/svelte/icons/trash-2'
@@ -19,7 +20,8 @@
   import DeleteDialog from '../../ui/DeleteDialog.svelte'
   import TensorBoardButton from '../runs/TensorBoardButton.svelte'
   import ShareExperiment from '../sharing/ShareExperiment.svelte'
-  import { asked, canDelete, canExtend, canStop, stopAll, stopEffect } from './actions.ts'
+  import { asked, canDelete, canEditRequest, canExtend, canStop, stopAll, stopEffect } from './actions.ts'
+  import EditRequest from './EditRequest.svelte'
   import ExtendTime from './ExtendTime.svelte'
   import { rerun } from './run-again.ts'
 
@@ -35,6 +37,7 @@
     delete: () => (asking = canDelete(shell.login, experiment) ? 'delete' : undefined),
   })
 
+  let editing = $state(false)
   let extending = $state(false)
   let again = $state(false)
   async function repeat() {
@@ -54,6 +57,9 @@
   <Button icon={CircleStop} onclick={() => (asking = 'stop')}>{t.stop}</Button>
 {:else if !isFinal(experiment.state) && shell.login.may('experiments.stop', asked(experiment))}
   <Button icon={CircleStop} onclick={() => (asking = 'kill')}>{t.forceStop}</Button>
+{/if}
+{#if isJob && canEditRequest(shell.login, experiment)}
+  <Button icon={Pencil} onclick={() => (editing = true)}>{t.editRequest}</Button>
 {/if}
 {#if canExtend(shell.login, experiment)}
   <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
@@ -78,6 +84,7 @@
   <Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}>{words.delete}</Button>
 {/if}
 
+{#if editing}<EditRequest {experiment} close={() => (editing = false)} />{/if}
 {#if extending}<ExtendTime {experiment} close={() => (extending = false)} />{/if}
 <Confirm
   open={asking === 'stop' || asking === 'kill'}

@@ -26,6 +26,9 @@
   <code>{ref ? `${url}#${ref}` : url}</code>
   {#if sha256}<div>{summary.digest} <code title={sha256}>{short(sha256)}</code></div>{/if}
 {/snippet}
+{#snippet after()}
+  {#each new Set(spec.after) as id (id)}<div><a href={href('experiment', { id })}>{id}</a></div>{/each}
+{/snippet}
 {#snippet storages()}
   {#each spec.storages ?? [] as { storage } (storage)}<div>
       <a href={href('storages')}>{storage}</a>
@@ -39,6 +42,7 @@
     facts={[
       ...(spec.project ? [{ name: t.project, value: project }] : []),
       ...(tasks.length > 1 ? [{ name: t.task, value: taskName(task) }] : []),
+      ...(spec.after ? [{ name: t.dependencies, value: after }] : []),
       ...(spec.storages ? [{ name: kindTitles.storages, value: storages }] : []),
       ...(spec.code?.url ? [{ name: summary.code, value: code }] : []),
     ]}

@@ -16,10 +16,12 @@
 
   async function extend(): Promise<string | undefined> {
     if (typeof by !== 'number') return t.notDuration
-    cluster.show(
-      await api.call('experiments.extend', { params: { experiment: experiment.id }, body: { by } }),
-    )
-    notices.good(t.extended(experiment.name))
+    const extended = await api.call('experiments.extend', {
+      params: { experiment: experiment.id },
+      body: { by },
+    })
+    cluster.show(extended)
+    notices.good((extended.queue_position ? t.positionReset : t.extended)(experiment.name))
     return undefined
   }
 </script>
@@ -32,6 +34,7 @@
   lacking={wrong !== undefined}
 >
   <p>{t.currentLimit(timeSpan(limit))}</p>
+  {#if experiment.task_counts.Queued}<p>{t.positionRule}</p>{/if}
   <TextField
     label={t.additionalTime}
     at="/by"

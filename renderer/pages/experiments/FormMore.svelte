@@ -27,6 +27,7 @@
     'restart',
     'syncInterval',
     'tensorboard',
+    'after',
     'calls',
     'inputs',
     'models',
@@ -138,6 +139,15 @@
         </select>
       {/snippet}
     </Field>
+    <div class="wide">
+      <TextField
+        label={t.after}
+        optional
+        error={fields.after}
+        hint={t.afterHint}
+        bind:value={form.values.after}
+      />
+    </div>
     <div class="wide"><CallEndpointsField bind:value={form.values.calls} /></div>
     <div class="wide"><TextFields bind:form={form.values} fields={{ models: modelsField }} /></div>
     <div class="wide"><TextFields bind:form={form.values} fields={{ downloads: downloadsField }} /></div>

@@ -60,6 +60,7 @@
 <Card title={t.pendingReason} flush>
   {#if why}
     <ul>
+      {#if why.reason && !why.rules.length}<li>{sentence(why.reason)}</li>{/if}
       {#each why.rules as rule, at (at)}<li>{sentence(rule)}</li>{/each}
       {#if why.position}<li>
           {t.position(

@@ -1,4 +1,4 @@
-import type { ExperimentSummary } from '../../../contract/api/objects.ts'
+import type { Experiment, ExperimentSummary } from '../../../contract/api/objects.ts'
 import type { AccessTarget } from '../../../contract/api/permission.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import type { Console } from '../../app/context.ts'
@@ -33,6 +33,15 @@ export const canExtend = (login: Rights, experiment: ExperimentSummary): boolean
   !isFinal(experiment.state) &&
   !experiment.stop_requested &&
   login.may('experiments.extend', asked(experiment))
+
+/** Returns whether the user can change the resources, time limit, priority and queue of a job's pending tasks. */
+export const canEditRequest = (login: Rights, experiment: Experiment): boolean =>
+  experiment.tasks.some(({ state }) => state === 'Accepted' || state === 'Queued') &&
+  !experiment.spec.cluster &&
+  !experiment.stop_requested &&
+  login.may('experiments.create') &&
+  // A share is not enough, because the job runs as its owner.
+  login.may('experiments.edit', { owner: experiment.owner })
 
 /** Returns the confirmation text that describes the effect of stopping the experiment. */
 export const stopEffect = (experiment: ExperimentSummary): string =>

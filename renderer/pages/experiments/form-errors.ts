@@ -39,6 +39,7 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/mounts/, 'mounts'],
   [/^\/inputs/, 'inputs'],
   [/^\/models/, 'models'],
+  [/^\/after/, 'after'],
   [/^\/sync_interval/, 'syncInterval'],
   [/^\/volumes/, 'volumes'],
   [/^\/code/, 'code'],

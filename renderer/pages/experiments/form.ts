@@ -49,6 +49,8 @@ export interface FormValues extends KernelValues {
   inputs: string
   /** One `NAME[@VERSION|@ALIAS][:TARGET]` per line. */
   models: string
+  /** Names or IDs of experiments, separated by commas. */
+  after: string
   syncInterval: string
   /** One `NAME:TARGET[:ro]` per line. */
   volumes: string
@@ -101,6 +103,7 @@ export const emptyForm = (): FormValues => ({
   mounts: '',
   inputs: '',
   models: '',
+  after: '',
   syncInterval: '',
   volumes: '',
   datasets: '',
@@ -228,6 +231,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     ...(mounts ? { mounts } : {}),
     ...given({ inputs: inputs ?? '', sync_interval: values.syncInterval.trim() }),
     ...(volumes ? { volumes } : {}),
+    ...given({ after: values.after.match(/[^\s,]+/g) ?? '' }),
     ...given({ models: values.models.match(/\S(.*\S)?/g) ?? '' }),
     ...(values.type !== 'sql' && kernelOf(values)),
     ...dataOf(values),
@@ -279,6 +283,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   mounts: ['mounts'],
   inputs: ['inputs'],
   models: ['models'],
+  after: ['after'],
   sync_interval: ['syncInterval'],
   volumes: ['volumes'],
   env: ['env'],
@@ -350,6 +355,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     mounts: (spec.mounts ?? []).map(formatMount).join('\n'),
     inputs: (spec.inputs ?? []).map(formatInput).join('\n'),
     models: (spec.models ?? []).map(formatModelMount).join('\n'),
+    after: (spec.after ?? []).join(', '),
     syncInterval: spec.sync_interval_seconds ? secondsText(spec.sync_interval_seconds) : '',
     volumes: (spec.volumes ?? []).map(formatVolumeMount).join('\n'),
     code: spec.code ?? null,

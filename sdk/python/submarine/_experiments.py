@@ -85,6 +85,14 @@ class Experiment:
         """
         return dict(self._client.experiments.get(self.id))
 
+    def edit(self, **changes: Any) -> Json:
+        """Changes `description` or `tags`, or the `resources`, `timeout`, `priority` or `queue` of a pending job.
+
+        For example: `edit(resources={"gpu": 2}, timeout="12h")`. Returns the same fields as `get`. For a job in the
+        queue, `queue_position` is "reset" if it now asks for more or has another queue, and otherwise "kept".
+        """
+        return dict(self._client.experiments.edit(self._id_to_change(), **changes))
+
     def pin(self) -> None:
         """Exempts the logs, outputs and metrics from the retention rules, also those of steps and trials."""
         self._client.experiments.edit(self._id_to_change(), pinned=True)
@@ -322,6 +330,7 @@ def create_experiment(
     the cluster can fetch `git` (URL or URL#REF) or `archive` (the URL or host path of a tar or zip file). `spec` takes the
     other fields of an experiment spec, such as resources="cpu=4, gpu=1", datasets=["imagenet:/data"] or nodes=2.
     steps=[...] defines a pipeline, and sweep={...} a hyperparameter search. cluster="NAME" chooses a compute cluster.
+    after=[NAME or ID, ...] waits for those experiments to succeed.
 
     The cluster installs the project in the code, with its `extras`, its dependency `groups` and the pip packages in
     `with_packages`. `kernel` is the file in the code that defines the packages, False for none, or the spec's field.
