@@ -51,6 +51,7 @@ export function createServices(given: ServiceDeps) {
     project: new ProjectService(deps),
     schedule: new ScheduleService(deps, experiments),
     template: new TemplateService(deps),
+    volume: new VolumeService(deps),
   }
   const byKind: Partial<Record<KindName, unknown>> = specialized
   const models = new ModelService(deps, runFiles)
@@ -91,7 +92,7 @@ export function createServices(given: ServiceDeps) {
     storageLogins: new StorageLogins(deps),
     outputLocation: new OutputLocationService(deps),
     templates: specialized.template,
-    volumes: new VolumeService(deps),
+    volumes: specialized.volume,
     close: (): Promise<void> => {
       hubImports.close()
       return core.close()

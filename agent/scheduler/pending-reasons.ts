@@ -14,6 +14,7 @@ import type { Hold } from './hold.ts'
 import { type Entry, nextInLine } from './lanes.ts'
 import type { Shape } from './shape.ts'
 import type { NodeCapacity } from './node-capacity.ts'
+import { namesTeamVolume } from '../../contract/kinds/volume.ts'
 
 /** The rule that keeps a gang pending. */
 export interface Verdict {
@@ -148,7 +149,11 @@ function noCapacityText(view: CapacityView, gang: Gang): Message {
   const pinned = view.nodeCap(node)
   if (pinned) {
     const causes = reasonsOn(view, part.shape, pinned).map(({ text }) => text)
-    return message('volume.pending', { name, node: pinned.row.name, causes })
+    return message(namesTeamVolume(name) ? 'volume.team.pending' : 'volume.pending', {
+      name,
+      node: pinned.row.name,
+      causes,
+    })
   }
   if (needsOneNode(gang)) return message('volume.pending_gang', { tasks: gang.tasks.length })
   const { total, of } = view.capacity(part.shape)

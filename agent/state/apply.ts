@@ -58,7 +58,7 @@ import { stopTokenWork } from './rules/token-work.ts'
 import { recordBuiltImage } from './image-builds.ts'
 import { unsavedRules } from './rules/unsaved.ts'
 import { setBandwidth } from './rules/bandwidth.ts'
-import { stopTeamWork } from './rules/team-work.ts'
+import { stopFormerMembers, stopTeamWork } from './rules/team-work.ts'
 
 /** These rules check every invariant of the cluster. */
 const rules: Rules<Command> = {
@@ -214,6 +214,8 @@ export function apply(state: State, index: number, entry: Entry): Audited {
   const tx = new Transaction(state, index, at, actorName(actor), actor.kind === 'user' ? actor : {})
   try {
     const value = rule(tx, entry.command) ?? null
+    // Many commands change memberships and roles, among them the sync with an identity provider.
+    if (tx.state.teams !== state.teams || tx.state.users !== state.users) stopFormerMembers(tx)
     const result = audited(state, index, entry, { ...tx.end(), outcome: { value } })
     // Unlike audit records, events are not part of the state's digest, so versions may word them differently.
     return { ...result, events: result.events.map((event) => namedEvent(event, result.state, state)) }

@@ -41,7 +41,7 @@ export function refsOfSpec(spec: WorkloadRow['spec'], owner: string): string[] {
   for (const { experiment } of spec.inputs ?? []) refs.push(`outputs:${experiment}`)
   if (spec.notebook_content) refs.push(`blob:${spec.notebook_content}`)
   for (const { name } of spec.secrets ?? []) refs.push(`secret:${resourceId(owner, name)}`)
-  for (const { name } of volumeUses(spec)) refs.push(`volume:${owner}/${name}`)
+  for (const { name } of volumeUses(spec)) refs.push(`volume:${resourceId(owner, name)}`)
   for (const { model } of spec.models ?? []) refs.push(`model:${splitModelRef(model).model}`)
   for (const id of datasetsOf(spec)) refs.push(`dataset:${id}`)
   for (const sha256 of dataUploadsOf(spec)) refs.push(`blob:${sha256}`)

@@ -24,7 +24,7 @@ import type {
   WorkloadRow,
 } from './state.ts'
 import type { Transaction } from './transaction.ts'
-import { liveVolumes, treesOfVolume, volumeOf } from './volumes.ts'
+import { liveVolumes, payingTeam, treesOfVolume, volumeOf } from './volumes.ts'
 import { imageOwnerOf } from './image-storage.ts'
 
 /** Data that is replicated as a whole. Several items can share blobs, or have the same digest. */
@@ -305,6 +305,10 @@ function* uploads(state: State): Generator<StoredItem> {
 }
 
 const ownedBy = ({ id, owner, team }: ResourceRow | TrashRow) => ({ id, owner, team })
+
+/** Whether an item belongs to a team volume, which may be in the trash. No user pays for it. */
+export const isOfTeamVolume = (state: State, { source, id }: StoredItem): boolean =>
+  (source === 'volume' || source === 'trash') && payingTeam(state, id) !== null
 
 const contentOf = ({ sha256, stored, bytes, holders }: StoredOutput) => ({
   sha256,

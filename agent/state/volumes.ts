@@ -11,8 +11,11 @@ import {
   type VolumeStatus,
   type WorkloadRow,
 } from './state.ts'
+import { resourceId, resourceName } from '../../contract/kinds/define.ts'
 
-export type VolumeRow = ResourceRow<{ size: number }> & { readonly status: VolumeStatus }
+export type VolumeRow = ResourceRow<{ size: number; team_writable?: boolean }> & {
+  readonly status: VolumeStatus
+}
 type Resources = Pick<State, 'resources'>
 
 type Volumes = Pick<State, 'resources' | 'trash'>
@@ -51,12 +54,21 @@ export function volumeIn(entry: TrashRow): VolumeRow {
     fallback: current(row.status.fallback),
     conflicts: row.status.conflicts.map((one) => ({ ...one, tree: current(one.tree) })),
   }
-  const volume = { ...row, id: entry.id, status }
+  const volume = { ...row, id: entry.id, team: entry.team, status }
   deletedVolumes.set(entry, volume)
   return volume
 }
 
-export const volumeName = ({ id, owner }: VolumeRow): string => id.slice(owner.length + 1)
+export const volumeName = ({ id }: VolumeRow): string => resourceName(id)
+
+/** Returns the team of a team volume, and otherwise null. Without a team, such a volume is its owner's alone. */
+export const volumeTeam = ({ spec, team }: VolumeRow): string | null => (spec.team_writable ? team : null)
+
+/** Returns the team that pays for a volume or a trash entry in place of its owner, or null. */
+export function payingTeam(state: Volumes, id: string): string | null {
+  const row = volumeOf(state, id)
+  return row ? volumeTeam(row) : null
+}
 
 /** Returns a file name for a volume. A later volume of the same name gets another one. */
 export const volumeKey = ({ id, created_at, status }: VolumeRow): string =>
@@ -94,7 +106,7 @@ export function volumesOf(
   { owner, spec }: Pick<WorkloadRow, 'owner' | 'spec'>,
 ): (VolumeUse & { row: VolumeRow })[] {
   return volumeUses(spec).flatMap((use) => {
-    const row = resourceOf(state, 'volume', `${owner}/${use.name}`) as VolumeRow | undefined
+    const row = resourceOf(state, 'volume', resourceId(owner, use.name)) as VolumeRow | undefined
     return row ? [{ ...use, row }] : []
   })
 }
@@ -122,7 +134,7 @@ export function isPinned(status: VolumeStatus): boolean {
 export const volumeConstraint = (row: VolumeRow): Constraint => ({
   attribute: 'volume',
   operator: '=',
-  values: [row.status.node ?? '', volumeName(row)],
+  values: [row.status.node ?? '', row.spec.team_writable ? row.id : volumeName(row)],
 })
 
 export const isVolumeConstraint = ({ attribute }: Constraint): boolean => attribute === 'volume'
@@ -142,9 +154,16 @@ export const quotaBytesOfVolume = ({ status }: VolumeRow): number =>
 export function volumeBytesOf({ resources }: Resources, owner: string): number {
   let sum = 0
   for (const row of resourceRefs.find(resources, `owner:${owner}`)) {
-    if (row.kind === 'volume') sum += quotaBytesOfVolume(row as VolumeRow)
+    if (row.kind === 'volume' && !volumeTeam(row as VolumeRow)) sum += quotaBytesOfVolume(row as VolumeRow)
   }
   return sum
+}
+
+/** Returns the bytes of a team's volumes, and how many of them are in the trash. */
+export function teamVolumeBytes(state: Volumes, team: string): { used: number; trash: number } {
+  const total = (rows: VolumeRow[]) => rows.reduce((sum, row) => sum + quotaBytesOfVolume(row), 0)
+  const rows = allVolumes(state).filter((row) => volumeTeam(row) === team)
+  return { used: total(rows), trash: total(rows.filter(({ id }) => state.trash.has(id))) }
 }
 
 /** Returns the bytes of a deleted volume that are in none of its trees: on shared storage, or not synced. Otherwise 0. */

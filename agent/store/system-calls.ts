@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
-import { promisify } from 'node:util'
+import { getSystemErrorName, promisify } from 'node:util'
 import type * as Koffi from 'koffi'
 import { shippedFiles } from '../daemon/shipped-files.ts'
 
@@ -24,6 +24,7 @@ function load() {
       errno: () => koffi.errno(),
       fcntl: libc.func('int fcntl(int, int, ...)') as Call,
       listAttributes: libc.func('long flistxattr(int, void *, size_t)') as Call,
+      syscall: libc.func('long syscall(long, ...)') as Call,
       lock: libc.func('int mlock2(uintptr_t, size_t, unsigned int)') as Call,
       copy: promisify(copy.async) as (...args: unknown[]) => Promise<number>,
     }
@@ -92,4 +93,15 @@ export function lockProgramInMemory(): void {
   const mappings = readFileSync('/proc/self/maps', 'utf8').matchAll(/^(\w+)-(\w+) r..p .* \//gm)
   for (const [, from, to] of mappings)
     calls.lock(BigInt(`0x${from}`), BigInt(`0x${to}`) - BigInt(`0x${from}`), lockOnFault)
+}
+
+/** Makes a system call for which older versions of glibc have no function. Throws an Error with the name of errno. */
+export function systemCall(number: number, ...values: (number | string | BigUint64Array)[]): number {
+  const calls = libc()
+  if (!calls) throw new Error('ENOSYS')
+  const typeOf = (value: unknown) =>
+    typeof value === 'number' ? 'long' : typeof value === 'string' ? 'str' : 'void *'
+  const result = calls.syscall(number, ...values.flatMap((value) => [typeOf(value), value]))
+  if (result < 0) throw new Error(getSystemErrorName(-calls.errno()))
+  return result
 }

@@ -47,6 +47,8 @@ export interface AccessTarget {
   readonly workload?: string
   /** If the object has a team, its owner has no special access after leaving that team. */
   readonly belongsToTeam?: boolean
+  /** The teams whose volumes a workload mounts. A share lets no other user enter it. */
+  readonly volumeTeams?: readonly string[] | undefined
   /** No actor has access to an object in the trash. */
   readonly isTrashed?: boolean
 }
@@ -153,6 +155,7 @@ export function permits(actor: Actor, action: Action, target?: AccessTarget): bo
   if (target?.isTrashed) return false
   switch (actor.kind) {
     case 'user':
+      if (action === 'experiment:exec' && teamExcluding(actor, target)) return false
       return inScope(actor, action) && satisfies(actor, requirementOf(action), target)
     case 'task':
       return byTask.has(action) && (action === 'self:read' || target?.workload === actor.workload)
@@ -165,6 +168,12 @@ export function permits(actor: Actor, action: Action, target?: AccessTarget): bo
       return false
   }
 }
+
+/** Returns a team whose volume keeps a guest from entering a workload. */
+export const teamExcluding = (actor: Actor, { owner, volumeTeams }: AccessTarget = {}): string | undefined =>
+  actor.kind === 'user' && actor.name !== owner
+    ? volumeTeams?.find((team) => !mayActFor(actor, team))
+    : undefined
 
 /** Whether the user's token or login allows the action, whatever their role and the object. */
 export function inScope({ scopes, must_change }: UserActor, action: Action): boolean {

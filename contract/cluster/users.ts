@@ -114,6 +114,7 @@ export const Team = z
     description: z.string(),
     members: z.array(z.object({ user: Name, role: TeamRole })),
     groups: z.array(z.string()).describe('Identity provider groups whose users are members of the team.'),
+    gid: z.int().optional().describe('The file server’s group for the team’s volumes on shared storage.'),
     created_at: Time,
     resource_version: ResourceVersion,
   })
@@ -124,6 +125,12 @@ export const TeamInput = z
   .strictObject({
     description: text(2000).optional(),
     groups: z.array(line(500).min(1)).max(64).optional(),
+    gid: z
+      .int()
+      .min(1000, 'expected a GID of at least 1000')
+      .max(2_147_483_646)
+      .optional()
+      .describe('The file server’s group for new team volumes on shared storage. Only admins can set it.'),
   })
   .meta({ id: 'TeamInput' })
 export type TeamInput = z.infer<typeof TeamInput>

@@ -4,11 +4,11 @@ import type { FieldError } from '../api/problem-schema.ts'
 import { Reason } from '../api/reason.ts'
 import { ContainerPolicy, isWithin, readMount } from '../cluster/policy.ts'
 import { parseSize } from '../grammar/bytes.ts'
-import { line, Name, Time } from '../grammar/text.ts'
+import { line, Time } from '../grammar/text.ts'
 import type { Invalid } from '../messages/validation.ts'
 import { entryFields } from '../trees/entry.ts'
 import { parsedBy } from '../workload/scheduling-input.ts'
-import { defineKind } from './define.ts'
+import { defineKind, refPattern } from './define.ts'
 
 /** The name of the volume that is mounted at a task's home directory. It is created on first use. */
 export const homeVolume = 'home'
@@ -26,15 +26,26 @@ const ConflictCopy = z.object({
   warning: Reason.nullable(),
 })
 
-/** A directory that outlives the tasks that mount it. Only its owner can mount it; sharing lets others read its files. */
+const TeamWritable = z
+  .boolean()
+  .optional()
+  .describe(
+    'A team volume: the members of `team` mount it as OWNER/NAME, and the team’s quota pays. Set only at creation.',
+  )
+
+/** A spec names a team volume as `OWNER/NAME`, and any other by its bare name, so one never stands in for the other. */
+export const namesTeamVolume = (name: string): boolean => name.includes('/')
+
+/** A directory that outlives the tasks that mount it. Only its owner can mount it, unless it is a team volume. */
 export const volumeKind = defineKind({
   kind: 'volume',
   plural: 'volumes',
-  spec: { size: z.int().describe('Size limit in bytes.') },
+  spec: { size: z.int().describe('Size limit in bytes.'), team_writable: TeamWritable },
   input: {
     size: parsedBy(z.union([z.string().max(100), z.number()]), parseSize)
       .optional()
       .describe('Size limit, such as 50Gi. Default: 10Gi, or the current size of an existing volume.'),
+    team_writable: TeamWritable,
   },
   status: {
     state: z
@@ -74,11 +85,16 @@ export const VolumeStorage = z
   .meta({ id: 'VolumeStorage' })
 export type VolumeStorage = z.output<typeof VolumeStorage>
 
-const VolumeMount = z.strictObject({ name: Name, target: z.string(), read_only: z.boolean() })
+const VolumeMount = z.strictObject({
+  name: z.string().regex(refPattern),
+  target: z.string(),
+  read_only: z.boolean(),
+})
 export type VolumeMount = z.output<typeof VolumeMount>
 
 function readVolumeMount(name: string, target: string, read_only: boolean): VolumeMount | Invalid {
-  if (!Name.safeParse(name).success) return { error: 'expected the name of one of your volumes' }
+  if (!refPattern.test(name))
+    return { error: 'expected the name of one of your volumes, or OWNER/NAME of a team volume' }
   const mount = readMount('/', target, read_only)
   return 'error' in mount ? mount : { name, target: mount.target, read_only }
 }
@@ -97,7 +113,10 @@ export const formatVolumeMount = ({ name, target, read_only }: VolumeMount): str
 
 const VolumeMountInput = parsedBy(
   z.union(
-    [line(1100), z.strictObject({ name: Name, target: line(1024), read_only: z.boolean().default(false) })],
+    [
+      line(1100),
+      z.strictObject({ name: line(127), target: line(1024), read_only: z.boolean().default(false) }),
+    ],
     { error: 'expected a volume such as datasets:/data' },
   ),
   (input) =>
@@ -112,7 +131,9 @@ export const volumesInput = {
     .array(VolumeMountInput)
     .max(limits.volumesPerWorkload, `expected at most ${limits.volumesPerWorkload} volumes`)
     .optional()
-    .describe('Your volumes to mount, as NAME:TARGET[:ro]. A relative target is below /code.'),
+    .describe(
+      'Volumes to mount, as NAME:TARGET[:ro]. A team volume is named OWNER/NAME. A relative target is below /code.',
+    ),
   home: z
     .boolean()
     .optional()

@@ -72,13 +72,81 @@ export const volumes = templates({
     ({ tasks }) => `资源不足：${tasks} 个任务共用存储卷，必须全部放在同一节点上。`,
   ],
 
+  'volume.team.bare_name': [
+    ({ id }: Args<'id'>) =>
+      `Other users can read and change the team volume ${id}, so it needs its full name. Mount it as ${id}:TARGET.`,
+    ({ id }) => `其他用户可以读写团队存储卷 ${id}，因此必须使用全名。请以 ${id}:TARGET 挂载。`,
+  ],
+  'volume.team.not_found': [
+    ({ name, user }: Args<'name' | 'user'>) =>
+      `Team volume ${name} not found, or ${user} is not in its team. Run \`submarine volume list\` to see your volumes.`,
+    ({ name, user }) =>
+      `未找到团队存储卷 ${name}，或 ${user} 不在其团队中。可用 \`submarine volume list\` 查看您的存储卷。`,
+  ],
+  'volume.team.personal': [
+    ({ name }: Named) =>
+      `${name} is not a team volume, so only its owner can mount it, by its bare name. Create one with \`submarine volume set NAME --team TEAM --team-writable\`.`,
+    ({ name }) =>
+      `${name} 不是团队存储卷，只有其所有者能以不带前缀的名称挂载。可用 \`submarine volume set NAME --team TEAM --team-writable\` 创建团队存储卷。`,
+  ],
+  'volume.team.no_access': [
+    ({ name, user, team }: Args<'name' | 'user' | 'team'>) =>
+      `Only members of team ${team} can mount volume ${name}, and its viewers only with :ro. Ask a team admin to run \`submarine team add ${team} ${user}\`.`,
+    ({ name, user, team }) =>
+      `只有团队 ${team} 的成员可以挂载存储卷 ${name}，查看者只能以 :ro 挂载。请团队管理员运行 \`submarine team add ${team} ${user}\`。`,
+  ],
+  'volume.team.lost': [
+    ({ name, user }: Args<'name' | 'user'>) =>
+      `Stopped because ${user} has lost access to the team volume ${name}.`,
+    ({ name, user }) => `${user} 已失去团队存储卷 ${name} 的访问权限，任务已被停止。`,
+  ],
+  'volume.team.changed': [
+    ({ name, team }: Args<'name' | 'team'>) =>
+      `Volume ${name} now belongs to another team, ${team}. Submit a new job to use it.`,
+    ({ name, team }) => `存储卷 ${name} 现属于另一个团队 ${team}。请提交新作业以使用它。`,
+  ],
+  'volume.team.host_mounts': [
+    ({ name, user, gid }: Args<'name' | 'user', 'gid'>) =>
+      `Volume ${name} needs group ${gid}, which would also apply to the host mounts. Leave those out, or ask an admin to add the group with \`submarine user edit ${user} --groups\`.`,
+    ({ name, user, gid }) =>
+      `存储卷 ${name} 需要组 ${gid}，而该组也会作用于宿主机挂载。请去掉这些挂载，或请管理员用 \`submarine user edit ${user} --groups\` 添加该组。`,
+  ],
+  'volume.team.group': [
+    ({ uid, gid }: { uid: number; gid: number }) =>
+      `The file server does not accept UID ${uid} as a member of group ${gid}. On the server, an admin must add the account with that UID to the group (\`usermod -aG ${gid} ACCOUNT\`), and run \`exportfs -f\`.`,
+    ({ uid, gid }) =>
+      `文件服务器不认可 UID ${uid} 是组 ${gid} 的成员。管理员须在服务器上将该 UID 的账户加入该组（\`usermod -aG ${gid} ACCOUNT\`），并运行 \`exportfs -f\`。`,
+  ],
+  'volume.team.other_gid': [
+    ({ gid }: { gid: number }) => `Its files belong to group ${gid}, which is not the receiving team's GID.`,
+    ({ gid }) => `其文件属于组 ${gid}，而这不是接收团队的 GID。`,
+  ],
+  'volume.team.not_mapped': [
+    ({ name, cause }: Args<'name' | 'cause'>) =>
+      `Failed to mount the team volume ${name}: ${cause}. The node needs an agent that runs as root, and ID-mapped mounts (Linux 5.15 with ext4, XFS or Btrfs). Choose another node with --constraint.`,
+    ({ name, cause }) =>
+      `无法挂载团队存储卷 ${name}：${cause}。节点的 Agent 须以 root 运行，并支持 ID 映射挂载（Linux 5.15，ext4、XFS 或 Btrfs）。请用 --constraint 选择其他节点。`,
+  ],
+  'volume.team.pending': [
+    ({ name, node, causes }: Args<'name' | 'node'> & { causes: readonly string[] }) =>
+      `Team volume ${name} is on ${node}. The jobs and sessions of all members must run there until it is unused and synced; \`submarine volume get ${name}\` lists them. The job cannot start there: ${causes.join('; ') || 'its tasks do not all fit'}.`,
+    ({ name, node, causes }) =>
+      `团队存储卷 ${name} 位于 ${node}。在其空闲且同步完成前，所有成员的作业和会话都必须在该节点运行，可用 \`submarine volume get ${name}\` 查看。作业无法在该节点上启动：${causes.join('；') || '无法容纳全部任务'}。`,
+  ],
+  'volume.team.over_quota': [
+    ({ name, used, trash }: Args<'name', 'used'> & { trash?: number }) =>
+      `Volume ${name} grew to ${formatBytes(used)}, which exceeds its team's storage quota. Mount it to delete files, or ask an admin to raise the quota.${trashAdvice(trash)}`,
+    ({ name, used, trash }) =>
+      `存储卷 ${name} 增长到 ${formatBytes(used)}，超出了团队的存储配额。请挂载后删除文件，或请管理员提高配额。${trashAdviceZh(trash)}`,
+  ],
+
   'volume.missing': [
     ({ name }: Named) => `Volume ${name} was deleted.`,
     ({ name }) => `存储卷 ${name} 已被删除。`,
   ],
   'volume.needs_container': [
-    'Volumes can only be mounted in containers. Use --image.',
-    '存储卷只能挂载到容器中。请使用 --image。',
+    'Without a container, a volume must be writable and have a relative target, such as NAME:data. Change the mount, or use --image.',
+    '不使用容器时，存储卷必须可写且使用相对目标路径，如 NAME:data。请修改挂载，或使用 --image。',
   ],
   'volume.not_restored': [
     ({ name, cause }: Args<'name' | 'cause'>) => `Failed to copy volume ${name} to this node: ${cause}`,

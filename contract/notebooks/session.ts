@@ -82,7 +82,7 @@ export const Session = z
     conflicts: z
       .array(
         z.object({
-          volume: Name,
+          volume: z.string(),
           id: z.int(),
           node: z.string(),
           saved: z.boolean().describe('false until the node has returned.'),
@@ -98,7 +98,7 @@ export type Session = z.output<typeof Session>
 
 export const RestoreProgress = z
   .object({
-    volume: Name,
+    volume: z.string(),
     conflict: z.int(),
     bytes: z.int().describe('Bytes sent to the session so far.'),
     result: z

@@ -103,6 +103,11 @@ export const t = texts({
     'Team members can see the team’s experiments and share its quota.',
     '团队成员可以查看团队的实验，并共用团队配额。',
   ],
+  teamGid: ['Group ID (GID)', '组 ID（GID）'],
+  teamGidHint: [
+    "The file server's group for new team volumes on shared storage. Only admins can set it.",
+    '共享存储上新建团队存储卷所用的文件服务器组。仅管理员可设置。',
+  ],
   newTeam: ['New team', '新建团队'],
   teamNamed: [(team: string) => `Team ${team}`, (team) => `团队 ${team}`],
   endpointsNeedOwner: [

@@ -12,6 +12,15 @@ export const t = texts({
     'Only the space that is used counts against your storage quota.',
     '只有已用空间计入您的存储配额。',
   ],
+  teamHint: [
+    'All members of this team can mount the volume, and change or delete any file in it.',
+    '该团队的所有成员都可以挂载此存储卷，并修改或删除其中的任何文件。',
+  ],
+  teamSizeHint: [
+    "Only the space that is used counts against the team's storage quota.",
+    '只有已用空间计入团队的存储配额。',
+  ],
+  ofTeam: [(team: string) => `Writable by team ${team}`, (team) => `团队 ${team} 可写`],
   used: ['Used', '已用'],
   state: ['State', '状态'],
   idle: ['Idle', '空闲'],

@@ -24,10 +24,23 @@ import { userOf } from './actors.ts'
 import { serversOf } from '../../state/servers.ts'
 import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
 import { resolveId } from '../../state/ownership.ts'
+import { teamExcluding } from '../../../contract/api/permission.ts'
 
 /** Throws unless the actor may perform the action. Every service method starts with this check. */
 export function authorize(actor: Actor, action: Action, target: AccessTarget = {}): void {
+  if (action === 'experiment:exec') checkGuest(actor, target)
   if (!permits(actor, action, target)) throw refusal(actor, action)
+}
+
+/** Throws ProblemError `forbidden` if a workload mounts the volume of a team that the actor is not in. */
+export function checkGuest(actor: Actor, target: AccessTarget): void {
+  const team = teamExcluding(actor, target)
+  if (team)
+    throw new ProblemError(
+      'forbidden',
+      `Permission denied: ${target.workload} mounts a volume of team ${team}, so only its members can enter.`,
+      { hint: 'Ask a team admin to add you, or the owner to start it without that volume.' },
+    )
 }
 
 /**
@@ -80,6 +93,7 @@ export const workloadTarget = (row: WorkloadRow): AccessTarget => ({
   sharing: sharingOf(row),
   workload: row.id,
   isTrashed: !!row.trashed,
+  volumeTeams: row.volume_teams,
 })
 
 export const mayRead = (actor: Actor, row: WorkloadRow): boolean =>

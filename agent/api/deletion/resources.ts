@@ -13,7 +13,7 @@ import { itemsOfTrash, replicatedContent } from '../../state/replicated-content.
 import { contentOfResource, uploadsAmong } from '../../state/resource-content.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { ResourceRow, State, TrashRow } from '../../state/state.ts'
-import { unsyncedBytesOf, type VolumeRow } from '../../state/volumes.ts'
+import { unsyncedBytesOf, type VolumeRow, volumeTeam } from '../../state/volumes.ts'
 import { userOf } from '../access/actors.ts'
 import { dependantViews, mayForce } from './dependants.ts'
 import type { DeletionOptions, PlannedDeletion, TrashHandler } from './plan.ts'
@@ -109,7 +109,8 @@ const mountedUploads = (state: State, row: ResourceRow, uploads: readonly string
 function workingCopyOf({ nodes }: State, entry: Pick<TrashRow, 'kind' | 'owner' | 'content'>) {
   if (entry.kind !== 'volume') return []
   const { node, bytes } = (entry.content as VolumeRow).status
-  return [{ owner: entry.owner, bytes: nodes.has(node ?? '') ? bytes : 0, quota: unsyncedBytesOf(entry) }]
+  const quota = volumeTeam(entry.content as VolumeRow) ? 0 : unsyncedBytesOf(entry)
+  return [{ owner: entry.owner, bytes: nodes.has(node ?? '') ? bytes : 0, quota }]
 }
 
 /** Each purged entry has an event, and one command can have at most 1,000. */

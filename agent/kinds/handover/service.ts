@@ -240,7 +240,7 @@ function checkEndpointQuotas(state: State, { resources }: Handover): void {
 function chownOf(state: State, { id, from, owner }: Move): string[] {
   const row = state.resources.get(id)
   const path = row?.kind === 'volume' && from !== owner && sharedPathOf(row as VolumeRow)
-  if (!path) return []
+  if (!path || (row as VolumeRow).status.group) return []
   const uid = uidOf(state, owner)
   return [`chown -hR --from=${uidOf(state, from)} ${uid}:${uid} '${path.replaceAll("'", `'\\''`)}'`]
 }

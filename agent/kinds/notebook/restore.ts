@@ -52,7 +52,11 @@ export class ConflictRestores {
         hint: all[0] ? `The copy is saved when ${all[0].node_name} returns.` : 'See `submarine volume list`.',
       })
     for (const copy of saved) {
-      authorize(actor, 'volume:edit', resourceTarget(copy.use.row))
+      authorize(
+        actor,
+        copy.use.row.spec.team_writable ? 'volume:read' : 'volume:edit',
+        resourceTarget(copy.use.row),
+      )
       for await (const data of this.#merge(actor, row, `${kernelPath(editor)}/bin/python`, copy, signal))
         yield { data }
     }

@@ -6,7 +6,7 @@ import type { Session, SessionInput } from '../../../contract/notebooks/session.
 import { userOf } from '../../api/access/actors.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { sharingOf } from '../../state/visibility.ts'
-import { authorize, authorizeOwn, mayRead, workloadTarget } from '../../api/access/authorize.ts'
+import { authorize, authorizeOwn, checkGuest, mayRead, workloadTarget } from '../../api/access/authorize.ts'
 import type { AuditService } from '../../api/cluster/audit.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { findResource } from '../../api/resources.ts'
@@ -70,6 +70,7 @@ export class SessionService {
     const { cluster } = this.#deps
     const row = await this.#find(actor, ref, 'strong')
     const { id, owner, name } = row
+    checkGuest(actor, workloadTarget(row))
     if (!mayOpen(actor, row) || (notebook && owner !== userOf(actor)))
       throw new ProblemError(
         'forbidden',

@@ -100,12 +100,12 @@ function setStorage(tx: Transaction, { shared_path: path }: CommandOf<'volumes.s
 function purged(tx: Transaction, { directories }: CommandOf<'volumes.purged'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   const volume_trash = (cluster.volume_trash ?? []).filter((one) => !directories.includes(one))
-  const owners = Object.entries(cluster.volume_trash_owners ?? {}).filter(
-    ([one]) => !directories.includes(one),
-  )
+  const remaining = <T>(all: Readonly<Record<string, T>>) =>
+    Object.fromEntries(Object.entries(all).filter(([one]) => !directories.includes(one)))
   tx.put('cluster', theCluster, {
     ...cluster,
     volume_trash,
-    ...(cluster.volume_trash_owners && { volume_trash_owners: Object.fromEntries(owners) }),
+    ...(cluster.volume_trash_owners && { volume_trash_owners: remaining(cluster.volume_trash_owners) }),
+    ...(cluster.volume_trash_groups && { volume_trash_groups: remaining(cluster.volume_trash_groups) }),
   })
 }

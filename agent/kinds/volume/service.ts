@@ -1,11 +1,17 @@
-import { type Actor, type ExperimentSpec, permits, ProblemError } from '../../../contract/index.ts'
+import {
+  type Actor,
+  type ExperimentSpec,
+  invalidField,
+  permits,
+  ProblemError,
+} from '../../../contract/index.ts'
 import { type VolumeFile, type VolumeStorage, volumeUses } from '../../../contract/kinds/volume.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { authorize, authorizeOwn, ownTarget } from '../../api/access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
 import type { Page, PageQuery } from '../../api/paging.ts'
-import { findResource } from '../../api/resources.ts'
+import { findResource, type PutRequest, ResourceService } from '../../api/resources.ts'
 import {
   archiveDownload,
   type Download,
@@ -20,18 +26,21 @@ import { uidOf } from '../../state/user-ids.ts'
 import { volumeName, type VolumeRow } from '../../state/volumes.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { StorageCheck } from './storage-check.ts'
+import { checkTeamVolumeName } from './state.ts'
+import { teamStorageFor } from './team-storage.ts'
 
 interface Selection extends TreeQuery {
   /** The ID of a conflict copy. The default is the last sync. */
   readonly conflict?: number | undefined
 }
 
-/** The volume operations that the generic resource service lacks. `ref` is `NAME` or `OWNER/NAME`. */
-export class VolumeService {
+/** Manages volumes, their files and their storage. `ref` is `NAME` or `OWNER/NAME`. */
+export class VolumeService extends ResourceService<'volume'> {
   readonly #deps: ServiceDeps
   readonly #check: StorageCheck
 
   constructor(deps: ServiceDeps) {
+    super(deps, 'volume')
     this.#deps = deps
     this.#check = new StorageCheck(deps.cluster)
   }
@@ -74,6 +83,21 @@ export class VolumeService {
       await this.#check.run(storage.shared_path, uidOf(this.#deps.cluster.state(), userOf(actor)))
     await this.#deps.cluster.propose({ type: 'volumes.storage', ...storage }, actor)
     return storage
+  }
+
+  protected override async prepare(actor: Actor, request: PutRequest<'volume'>) {
+    const { id, team, fields, before } = request
+    const prepared = await super.prepare(actor, request)
+    if (before && fields.team_writable === !before.spec.team_writable)
+      throw new ProblemError(
+        'conflict',
+        `Volume ${id} already exists, and is ${fields.team_writable ? 'not ' : ''}a team volume. That cannot be changed.`,
+        { hint: 'Create a volume with another name, and copy the files in a job that mounts both.' },
+      )
+    if (before || !fields.team_writable) return prepared
+    if (!team) throw invalidField('/team', 'expected the team that shares the volume')
+    checkTeamVolumeName(id)
+    return { ...prepared, data: await teamStorageFor(this.#deps.cluster.state(), team, userOf(actor)) }
   }
 
   /** Opens the selected tree, if the volume has one. Throws ProblemError `not_found` if the path is not in it. */

@@ -1,20 +1,61 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { defaultVolumeBytes, type Volume } from '../../../contract/kinds/volume.ts'
+import {
+  defaultVolumeBytes,
+  homeVolume,
+  packagesVolumePrefix,
+  type Volume,
+} from '../../../contract/kinds/volume.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import { resourceKey, workloadRefs } from '../../state/references.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { type State, theCluster, type VolumeStatus } from '../../state/state.ts'
-import { isDirty, needsNode, sharedPathOf, volumeIn, type VolumeRow } from '../../state/volumes.ts'
+import {
+  isDirty,
+  needsNode,
+  sharedPathOf,
+  volumeIn,
+  type VolumeRow,
+  volumeTeam,
+} from '../../state/volumes.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 import { replicaCount } from '../../state/replication.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
 
 export const volumeTable: KindTable<'volume'> = {
   deletion: 'trash',
   refs: () => [],
-  fromInput: ({ size }, before) => ({ spec: { size: size ?? before?.size ?? defaultVolumeBytes } }),
+  fromInput: ({ size, team_writable }, before) => ({
+    spec: {
+      size: size ?? before?.size ?? defaultVolumeBytes,
+      ...((before ? before.team_writable : team_writable) && { team_writable: true }),
+    },
+  }),
 
-  restored: (_, row, entry) => ({ ...row, status: volumeIn(entry).status }),
+  /** Completes a new team volume. */
+  afterPut(tx, row, { shared_root, group }: Partial<VolumeStatus>) {
+    const { status } = row as VolumeRow
+    if (shared_root !== status.shared_root)
+      throw new ProblemError('conflict', 'The storage of volumes has just changed.', { hint: 'Try again.' })
+    if (group && !status.group)
+      tx.put('resources', resourceKey(row), { ...row, status: { ...status, group } })
+  },
+
+  /** A share would outlast a membership, and could be given to oneself. */
+  checkChange(_, row, after) {
+    const team = volumeTeam(row as VolumeRow)
+    if (team && after && (after.sharing.visibility !== 'team' || after.sharing.shares.length))
+      throw new ProblemError(
+        'conflict',
+        `The members of team ${team} have access to volume ${row.id}, so it has no shares.`,
+        { hint: `To let a user read it, run \`submarine team add ${team} USER --role viewer\`.` },
+      )
+  },
+
+  restored(_, row, entry) {
+    if ((row as VolumeRow).spec.team_writable) checkTeamVolumeName(row.id)
+    return { ...row, status: volumeIn(entry).status }
+  },
 
   checkDelete(tx, row, { force }) {
     const users = workloadRefs.find(tx.state.workloads, resourceKey(row))
@@ -29,8 +70,10 @@ export const volumeTable: KindTable<'volume'> = {
     const directory = sharedPathOf(row as VolumeRow)
     if (directory === null || (row as VolumeRow).status.generation === 0) return
     const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
+    const { group } = (row as VolumeRow).status
     tx.put('cluster', theCluster, {
       ...cluster,
+      ...(group && { volume_trash_groups: { ...cluster.volume_trash_groups, [directory]: group } }),
       volume_trash: [...(cluster.volume_trash ?? []), directory],
       ...(supportsLevel(tx.state, 2) && {
         volume_trash_owners: { ...cluster.volume_trash_owners, [directory]: row.owner },
@@ -56,6 +99,15 @@ export const volumeTable: KindTable<'volume'> = {
     }),
     view: (state, row) => statusView(state, row as VolumeRow),
   },
+}
+
+/** Throws ProblemError `invalid_request` for the names of volumes that the cluster creates and mounts by itself. */
+export function checkTeamVolumeName(id: string): void {
+  const name = resourceName(id)
+  if (name === homeVolume || name.startsWith(packagesVolumePrefix))
+    throw new ProblemError('invalid_request', `The name ${name} is reserved for a personal volume.`, {
+      hint: 'Choose another name for the team volume.',
+    })
 }
 
 const warningView = (text: Message | null) => reasonView(text && { code: 'sync_incomplete', text })

@@ -102,7 +102,7 @@ describe('volumes in a spec', () => {
   test.for([
     [{ volumes: ['data'] }, '/volumes/0'],
     [{ volumes: ['data:ro'] }, '/volumes/0'],
-    [{ volumes: ['ben/data:/data'] }, '/volumes/0'],
+    [{ volumes: ['ben/data/x:/data'] }, '/volumes/0'],
     [{ volumes: ['data:/etc'] }, '/volumes/0'],
     [{ volumes: ['a:/x', 'a:/y'] }, '/volumes/1'],
     [{ mounts: ['/data/x'], volumes: ['a:/data'] }, '/volumes/0'],

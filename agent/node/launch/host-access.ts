@@ -30,7 +30,8 @@ export async function withHostAccess(
   const notes = withheld.map(
     (gid) => `Group ${gid} was not added, because it is a privileged group on this node.`,
   )
-  const launch = { ...given, person: { ...given.person, groups } }
+  const ofVolumes = (given.person.groups ?? []).filter((gid) => !withheld.includes(gid))
+  const launch = { ...given, person: { ...given.person, groups: [...new Set([...groups, ...ofVolumes])] } }
   const binds = [...(launch.binds ?? [])]
   if (context.runtime.name === 'process') notes.push(...(await linkMounts(launch)))
   else if (launch.asks.mounts) binds.push(...(await pinMounts(launch, launch.asks.mounts, context, signal)))

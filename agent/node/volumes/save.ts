@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { failedWith } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { storageOf } from '../../state/rules/storage.ts'
+import { payerStorageOf } from '../../state/rules/storage.ts'
 import type { State, StoredTree } from '../../state/state.ts'
 import { chargedBytes, volumeKey, type VolumeRow } from '../../state/volumes.ts'
 import { Provisional } from '../../store/blobs/provisional.ts'
@@ -30,9 +30,9 @@ export interface SaveRequest {
   readonly signal: AbortSignal
 }
 
-/** Returns the bytes that a volume may hold: its size, or less if the rest of its owner's quota is smaller. */
+/** Returns the bytes that a volume may hold: its size, or less if the rest of its owner's or team's quota is smaller. */
 export function allowedBytes(state: State, row: VolumeRow): number {
-  const { used, limit } = storageOf(state, row.owner)
+  const { used, limit } = payerStorageOf(state, row)
   return Math.min(row.spec.size, Math.max(0, limit - used + chargedBytes(row.status)))
 }
 

@@ -57,6 +57,31 @@ describe('volumes in a sticky directory', needs.root, () => {
     expect(warn).toHaveBeenCalledExactlyOnceWith({ err }, expect.any(String))
   })
 
+  test("opens members' files to the team's group, but no files that links lead to", async () => {
+    const team = new SharedVolume(at('team'), 0, new PathResolver(), () => ({
+      gid: 3000,
+      uids: [1500, 1600],
+    }))
+    const asMember = (uid: number, script: string) =>
+      execFileSync('setpriv', [`--reuid=${uid}`, `--regid=${uid}`, '--groups=3000', 'sh', '-ec', script], {
+        cwd: at('team'),
+        encoding: 'utf8',
+      })
+    expect((await team.open({ uid: 1600, isNew: true }, over.signal)).refusal).toBeUndefined()
+    asMember(
+      1600,
+      'umask 077; mkdir -p a/b ../home; touch a/b/model ../home/key ../home/linked setuid; chmod 4755 setuid',
+    )
+    asMember(1600, 'cp -pr ../home copy; ln -s ../home ../home/key .; ln ../home/linked .')
+    asMember(1700, 'umask 077; touch foreign')
+    await team.measure(over.signal)
+    asMember(1500, 'echo more >> a/b/model; echo more >> copy/key; mv a/b b; rm -r a b copy')
+    expect(asMember(1600, 'stat -Lc %a home key linked foreign setuid')).toBe('700\n600\n600\n600\n775\n')
+    asMember(1600, 'umask 077; mkdir -p late/private')
+    expect(await team.remove(over.signal)).toBe(true)
+    expect(readdirSync(root)).toEqual(['home'])
+  })
+
   test("a user's suspended deletion does not delay those of other users", async () => {
     sh(1600, 'mkdir bo.li.home.3')
     const paths = new PathResolver()

@@ -7,8 +7,9 @@ import type { PathResolver } from '../host/mounts/resolver.ts'
 import type { VolumeRefusal, VolumeRequest } from '../host/mounts/volume-steps.ts'
 import type { PathResult } from '../host/mounts/walker.ts'
 import type { VolumeFiles } from './volume-files.ts'
+import type { VolumeGroup } from '../../state/state.ts'
 
-export type VolumeSteps = Omit<VolumeRequest, 'name' | 'owner'>
+export type VolumeSteps = Omit<VolumeRequest, 'name' | 'owner' | 'group'>
 
 /** Without root's rights, read-only directories such as those of Go's module cache must be made writable first. */
 const removal = `rm -rf --one-file-system -- "$0" && exit; [ "$(id -u)" != 0 ] || exit 1
@@ -29,20 +30,27 @@ export class SharedVolume implements VolumeFiles {
   readonly root: string
   readonly #name: string
   readonly #owner: number
+  readonly #group: () => VolumeGroup | undefined
   readonly #paths: Pick<PathResolver, 'resolve'>
 
-  /** `owner` is the UID that the cluster has for the volume's owner. */
-  constructor(directory: string, owner: number, paths: Pick<PathResolver, 'resolve'>) {
+  /** `owner` is the UID that the cluster has for the volume's owner. `group` returns the current group of a team volume. */
+  constructor(
+    directory: string,
+    owner: number,
+    paths: Pick<PathResolver, 'resolve'>,
+    group: () => VolumeGroup | undefined = () => undefined,
+  ) {
     this.directory = directory
     this.root = path.dirname(directory)
     this.#name = path.basename(directory)
-    this.#owner = owner
+    this.#owner = group()?.uids[0] ?? owner
+    this.#group = group
     this.#paths = paths
   }
 
   /** Prepares the directory, and bind-mounts it on `pin` if that is given. */
   async open(steps: VolumeSteps, signal: AbortSignal, pin?: string): Promise<PathResult> {
-    const volume = { ...steps, name: this.#name, owner: this.#owner }
+    const volume = { ...steps, name: this.#name, owner: this.#owner, group: this.#group() }
     const request = { root: this.root, path: this.root, pin, volume }
     const [result] = await this.#paths.resolve([request], signal)
     return result ?? { status: 'missing' }
@@ -50,7 +58,8 @@ export class SharedVolume implements VolumeFiles {
 
   /** The result is opaque if directories stay unreadable. Throws if the storage fails. */
   async measure(signal: AbortSignal): Promise<DiskUsage> {
-    const command = ['sh', '-c', measurement, this.operand, String(this.#owner)]
+    // One member's new private directory must not stop the tasks of a team. The next measurement counts it.
+    const command = ['sh', '-c', measurement, this.operand, this.#group() ? '' : String(this.#owner)]
     const { output, exitCode } = await this.#run(command, timeLimited(signal, 600_000))
     if (!output?.endsWith('\ttotal\n')) throw new Error(`Failed to measure ${this.#name} in ${this.root}.`)
     return { files: 1024 * totalOf(output), layers: 0, inodes: 0, opaque: exitCode === 1 }
@@ -81,6 +90,7 @@ export class SharedVolume implements VolumeFiles {
     const names = { root: this.root, path: this.directory }
     if (refusal.why === 'owner')
       return message('volume.shared.owner', { ...names, owner: refusal.owner, uid: this.#owner })
+    if (refusal.why === 'group') return message('volume.team.group', { uid: refusal.uid, gid: refusal.gid })
     if (refusal.why === 'failed') return message('volume.shared.failed', { ...names, code: refusal.code })
     return message(`volume.shared.${refusal.why}`, names)
   }

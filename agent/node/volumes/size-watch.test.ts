@@ -13,7 +13,7 @@ import { localFiles, type VolumeFiles } from './volume-files.ts'
 const MiB = 1024 ** 2
 
 /** Watches a volume that holds `old.bin`, on a disk of 100 MiB that holds nothing else and has a floor of 90 MiB. */
-async function watched(size: number, quota?: number, filesOf = localFiles) {
+async function watched(size: number, quota?: number, filesOf = localFiles, team_writable = false) {
   const source = await mkdtemp(path.join(tmpdir(), 'volume-'))
   const over = new AbortController()
   onTestFinished(() => (over.abort(), rm(source, { recursive: true })))
@@ -27,7 +27,7 @@ async function watched(size: number, quota?: number, filesOf = localFiles) {
     version: 1,
     team: null,
     description: '',
-    spec: { size },
+    spec: { size, team_writable },
   })
   const quotas = quota
     ? replica.state.quotas.set('user:admin', { limits: { storage: quota } } as never)
@@ -43,7 +43,7 @@ async function watched(size: number, quota?: number, filesOf = localFiles) {
   await expect.poll(() => Date.now()).toBeGreaterThan(baseline.at + 20)
   const volume = {
     id: 'admin/data',
-    name: 'data',
+    name: team_writable ? 'admin/data' : 'data',
     source,
     target: '/data',
     readOnly: false,
@@ -118,4 +118,14 @@ test('stops a task whose volume hides files, but not when the storage fails', as
     isStopped: true,
     reason: expect.stringContaining('directories that you cannot read'),
   })
+})
+
+test.for([
+  ['before the node refuses new work', 3, 'watch'],
+  ['when the disk is full', 60, 'diskGuard'],
+] as const)('stops the writers of a team volume %s, and deletes nothing', async ([, mib, checker]) => {
+  const all = await watched(1024 * MiB, undefined, localFiles, true)
+  await all.write('new.bin', mib)
+  await all[checker].check()
+  expect([all.task.isStopped, await all.files()]).toEqual([true, ['new.bin', 'old.bin']])
 })

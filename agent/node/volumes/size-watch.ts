@@ -3,13 +3,14 @@ import type { StoredReason } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
+import { volumeKey, volumeOf, type VolumeRow, volumeTeam } from '../../state/volumes.ts'
 import type { DiskGuard, Writer } from '../host/disk/guard.ts'
 import { type Baseline, baselineOf, type DiskUsage } from '../host/disk/usage.ts'
 import type { MountedVolume } from '../attempt/records.ts'
 import { allowedBytes } from './save.ts'
 import type { VolumeFiles } from './volume-files.ts'
-import { storageOf } from '../../state/rules/storage.ts'
+import { payerStorageOf } from '../../state/rules/storage.ts'
+import { namesTeamVolume } from '../../../contract/kinds/volume.ts'
 
 /** A running attempt that may write to a volume. */
 export interface VolumeTask {
@@ -51,7 +52,8 @@ export class SizeWatch implements Writer {
   #next: Promise<number> | undefined
 
   constructor(volume: MountedVolume, files: VolumeFiles, baseline: Baseline, context: SizeContext) {
-    this.owner = volume.id.split('/')[0] ?? ''
+    // The growth of a team volume is not held against its creator.
+    this.owner = namesTeamVolume(volume.name) ? volume.id : (volume.id.split('/')[0] ?? '')
     this.#volume = volume
     this.#files = files
     this.#context = context
@@ -110,12 +112,26 @@ export class SizeWatch implements Writer {
     if (row) this.#report(row, usage.files)
     this.#lowest = Math.min(this.#lowest, usage.files)
     const ceiling = this.#lowest < allowed ? allowed : this.#lowest + slackBytes
+    const grown = usage.files - this.#lowest
+    const headroom = this.#headroom(row, usage.files)
     if (usage.files > ceiling) await this.#stopFull(row, usage.files, allowed)
+    else if (headroom < 0 && grown > slackBytes) await this.evict({ grown, discard: false })
     else if (this.#hasFreeSpace(1.5)) {
       this.#baseline = baselineOf(usage, at, this.#context.diskGuard.levels())
       for (const task of this.#tasks) await task.rememberBaseline(this.#baseline)
     }
-    return Math.max(0, ceiling - usage.files)
+    // On shared storage, a measurement also opens new files to the team.
+    return row?.status.group ? 0 : Math.max(0, Math.min(ceiling - usage.files, headroom))
+  }
+
+  /**
+   * Returns the bytes that the disk has left for a team volume. Its files are never deleted to free space, so its tasks
+   * stop while the node can still sync it, and start a task that cleans up.
+   */
+  #headroom(row: VolumeRow | undefined, used: number): number {
+    if (!row?.spec.team_writable || row.status.shared_root) return Infinity
+    const { free, floor } = this.#context.diskGuard.levels().files
+    return (free - 1.25 * floor - Math.max(0, used - (row.status.tree?.bytes ?? 0))) / 2
   }
 
   async #poll(): Promise<void> {
@@ -141,10 +157,10 @@ export class SizeWatch implements Writer {
     const { name, isOnTaskDisk } = this.#volume
     const text =
       row && allowed < row.spec.size
-        ? message('volume.over_quota', {
+        ? message(volumeTeam(row) ? 'volume.team.over_quota' : 'volume.over_quota', {
             name,
             used,
-            trash: storageOf(this.#context.cluster.state(), row.owner).trash,
+            trash: payerStorageOf(this.#context.cluster.state(), row).trash,
           })
         : message('volume.full', { name, used, size: allowed })
     // Files are normally retained. They go only if one short task after another has filled the disk.
@@ -155,7 +171,8 @@ export class SizeWatch implements Writer {
       most === Infinity ||
       this.#hasFreeSpace(1) ||
       (await this.measure(this.#over.signal)).files <= most
-    await this.#stopAll({ code: 'volume_full', text }, graceSeconds, isSmall)
+    const isRepeated = namesTeamVolume(name) && this.#lowest >= allowed
+    await this.#stopAll({ code: 'volume_full', text }, isRepeated ? 0 : graceSeconds, isSmall)
   }
 
   /** Stops the tasks, and then deletes files that changed since the baseline until `isEnough`. */
@@ -163,7 +180,8 @@ export class SizeWatch implements Writer {
     const tasks = [...this.#tasks]
     const stop = async () => {
       await Promise.all(tasks.map((task) => task.blame(reason).then(() => task.stop(grace))))
-      const deleted = await this.#trim(isEnough)
+      // A new file in a team volume may be another member's.
+      const deleted = namesTeamVolume(this.#volume.name) ? [] : await this.#trim(isEnough)
       const text = message('sentences', { all: [reason.text, ...deleted] })
       if (deleted.length) for (const task of tasks) await task.blame({ ...reason, text })
     }

@@ -53,8 +53,9 @@ export class VolumeTrash {
     const state = cluster.state()
     // Only root's private storage can do without the owner.
     const uid = owner ? uidOf(state, owner) : 0
+    const group = state.cluster.get(theCluster)?.volume_trash_groups?.[directory]
     try {
-      if (await new SharedVolume(directory, uid, paths).remove(signal))
+      if (await new SharedVolume(directory, uid, paths, () => group).remove(signal))
         await cluster.propose({ type: 'volumes.purged', directories: [directory] }, { kind: 'node', node })
     } catch (err) {
       if (signal.aborted) return

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises'
 import { formatBytes, isWithin, ProblemError } from '../../../contract/index.ts'
-import { type VolumeUse, volumeUses } from '../../../contract/kinds/volume.ts'
+import { namesTeamVolume, type VolumeUse, volumeUses } from '../../../contract/kinds/volume.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import { storageKey, whyUnavailable } from '../../state/host-paths.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
@@ -25,6 +25,9 @@ import { type SizeContext, SizeWatch, type VolumeTask } from './size-watch.ts'
 import { isMounted, type SyncContext, VolumeSync } from './sync.ts'
 import { localFiles, type VolumeFiles } from './volume-files.ts'
 import { fetchTree } from '../host/cache/fetch-tree.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
+import { teamFilesId } from './mapped-mount.ts'
+import { checkMountable, mountForMember, withGroup } from './team-mounts.ts'
 
 export interface VolumesOptions
   extends Omit<SyncContext, 'directories' | 'timing'>, Pick<SizeContext, 'diskGuard'> {
@@ -83,10 +86,15 @@ export class Volumes implements AttemptVolumes {
   async open(attempt: VolumeAttempt, runtime: Runtime, signal: AbortSignal): Promise<void> {
     const { owner, spec } = attempt.workload
     for (const use of volumeUses(spec)) {
-      if (runtime.name === 'process' && use.target !== null)
+      // A plain process gets a symlink, which cannot be read-only.
+      if (
+        runtime.name === 'process' &&
+        use.target !== null &&
+        (use.read_only || !use.target.startsWith('/code/'))
+      )
         throw unavailable(message('volume.needs_container'))
       const uid = await this.#uidOf(attempt, runtime)
-      const id = `${owner}/${use.name}`
+      const id = resourceId(owner, use.name)
       const before = this.#openings.get(id)
       const opening = Promise.allSettled([before]).then(() => this.#open(id, { attempt, use, uid, signal }))
       this.#openings.set(id, opening)
@@ -106,35 +114,23 @@ export class Volumes implements AttemptVolumes {
     pins: string,
     signal: AbortSignal,
   ): Promise<Launch> {
-    const { volumes = [], cache } = attempt.record
+    const { volumes = [] } = attempt.record
     if (!volumes.length) return launch
     // Root gets the same home as the user, so that the image's /root stays visible.
     const home = homeOf(launch.person)
+    let next = launch
     const binds: Bind[] = []
-    for (const [at, { name, source, target, readOnly }] of volumes.entries()) {
-      const bind = { source, target: target ?? home, readOnly }
-      await makeMountPoint(launch, bind.target, 'directory').catch((error: Error) => {
-        throw unavailable(message('mount.failed', { path: bind.target, cause: error.message }))
-      })
-      if (!this.#isShared(source) || runtime.name === 'process') {
-        binds.push(bind)
-        continue
-      }
-      const pin = await newPin(pins, `volume-${at}`)
-      const link =
-        cache && bind.target === home && launch.asks.user !== 'root' ? cacheTarget(false) : undefined
-      await this.#openShared(
-        name,
-        this.#shared(source, attempt.workload.owner),
-        { uid: await this.#uidOf(attempt, runtime), cache: link },
-        signal,
-        pin,
+    for (const [at, volume] of volumes.entries()) {
+      const bind = await this.#bind(volume, launch, { attempt, runtime, signal }, () =>
+        newPin(pins, `volume-${at}`),
       )
-      binds.push({ ...bind, source: pin ?? source, isShared: true })
+      const gid = this.#groupOf(volume.id)?.gid
+      if (gid) next = withGroup(next, gid, bind.target)
+      binds.push(bind)
     }
     const source = volumes.find(({ target }) => target === null)?.source
-    const env = source ? { HOME: runtime.name === 'process' ? source : home, ...launch.env } : launch.env
-    return { ...launch, binds: [...binds, ...(launch.binds ?? [])], env }
+    const env = source ? { HOME: runtime.name === 'process' ? source : home, ...next.env } : next.env
+    return { ...next, binds: [...binds, ...(launch.binds ?? [])], env }
   }
 
   watch(attempt: VolumeAttempt, found: Found, runtime: Runtime, signal: AbortSignal): () => Promise<unknown> {
@@ -146,7 +142,7 @@ export class Volumes implements AttemptVolumes {
           ? known
           : new SizeWatch(
               volume,
-              this.#filesOf(volume.source, attempt.workload.owner),
+              this.#filesOf(volume.source, attempt.workload.owner, volume.id),
               volume.baseline,
               this.#options,
             )
@@ -160,17 +156,55 @@ export class Volumes implements AttemptVolumes {
     return () => Promise.all(watches.map((watch) => watch.check()))
   }
 
+  async #bind(
+    { id, name, source, target, readOnly }: MountedVolume,
+    launch: Launch,
+    { attempt, runtime, signal }: Pick<Opening, 'attempt' | 'signal'> & { runtime: Runtime },
+    createPin: () => Promise<string | undefined>,
+  ): Promise<Bind> {
+    const home = homeOf(launch.person)
+    const bind = { source, target: target ?? home, readOnly }
+    const isProcess = runtime.name === 'process'
+    await makeMountPoint(launch, bind.target, isProcess ? { linkTo: source } : 'directory').catch(
+      (error: Error) => {
+        throw unavailable(message('mount.failed', { path: bind.target, cause: error.message }))
+      },
+    )
+    if (isProcess || !(this.#isShared(source) || namesTeamVolume(name))) return bind
+    const uid = await this.#uidOf(attempt, runtime)
+    const pin = await createPin()
+    if (!this.#isShared(source))
+      return {
+        ...bind,
+        source: await mountForMember(launch, name, source, uid === null ? undefined : pin),
+        isShared: true,
+      }
+    const cache =
+      attempt.record.cache && bind.target === home && launch.asks.user !== 'root'
+        ? cacheTarget(false)
+        : undefined
+    await this.#openShared(
+      name,
+      this.#shared(source, attempt.workload.owner, id),
+      { uid, cache },
+      signal,
+      pin,
+    )
+    return { ...bind, source: pin ?? source, isShared: true }
+  }
+
   async #open(id: string, opening: Opening): Promise<void> {
     const { attempt, use, uid, signal } = opening
     const { cluster, tasks } = this.#options
     signal.throwIfAborted()
     const row = volumeOf(cluster.state(), id)
     if (!row) throw unavailable(message('volume.missing', { name: use.name }))
+    checkMountable(cluster.state(), attempt.workload, use, row)
     const shared = sharedPathOf(row)
     const source = shared ?? (await this.#openLocal(row, opening))
     const request = { uid, isNew: row.status.writers === 0, isRoot: attempt.workload.spec.user === 'root' }
     const { dev } = await (shared
-      ? this.#openShared(use.name, this.#shared(shared, row.owner), request, signal)
+      ? this.#openShared(use.name, this.#shared(shared, row.owner, id), request, signal)
       : stat(source))
     const isOnTaskDisk = dev === (await stat(tasks)).dev
     const baseline = use.read_only ? {} : { baseline: await this.#baselineOf(row, source, signal) }
@@ -189,7 +223,7 @@ export class Volumes implements AttemptVolumes {
   async #baselineOf(row: VolumeRow, directory: string, signal: AbortSignal): Promise<Baseline> {
     const watch = this.#watches.get(directory)
     if (watch && !watch.isOver) return watch.baseline()
-    const usage = await this.#filesOf(directory, row.owner)
+    const usage = await this.#filesOf(directory, row.owner, row.id)
       .measure(signal)
       .catch(() => {
         signal.throwIfAborted()
@@ -206,12 +240,18 @@ export class Volumes implements AttemptVolumes {
     return !isWithin(directory, this.#options.tasks)
   }
 
-  #filesOf(directory: string, owner: string): VolumeFiles {
-    return this.#isShared(directory) ? this.#shared(directory, owner) : localFiles(directory)
+  #filesOf(directory: string, owner: string, id: string): VolumeFiles {
+    return this.#isShared(directory) ? this.#shared(directory, owner, id) : localFiles(directory)
   }
 
-  #shared(directory: string, owner: string): SharedVolume {
-    return new SharedVolume(directory, uidOf(this.#options.cluster.state(), owner), this.#options.paths)
+  #groupOf(id: string) {
+    return volumeOf(this.#options.cluster.state(), id)?.status.group
+  }
+
+  #shared(directory: string, owner: string, id: string): SharedVolume {
+    return new SharedVolume(directory, uidOf(this.#options.cluster.state(), owner), this.#options.paths, () =>
+      this.#groupOf(id),
+    )
   }
 
   /** Throws StartFailure. If the storage is unavailable, the task is queued again and waits for it. */
@@ -241,7 +281,8 @@ export class Volumes implements AttemptVolumes {
   }
 
   async #openLocal(row: VolumeRow, opening: Opening): Promise<string> {
-    const { attempt, use, uid } = opening
+    const { attempt, use } = opening
+    const uid = opening.uid !== null && row.spec.team_writable ? teamFilesId : opening.uid
     const [directories, copy] = [this.#directories, copyName(row)]
     // The attempt was given up, and its runner is about to notice.
     if (row.status.node !== this.#options.node) throw new Error(`The volume ${row.id} is on another node.`)
@@ -254,7 +295,8 @@ export class Volumes implements AttemptVolumes {
     if (uid === null && isNew) await openUp(directory, 'a+rwX')
     if (uid !== null && (isNew || (needsOwner && !(await isMounted(this.#options.records, directory, true)))))
       await directories.giveTo(copy, uid)
-    if (attempt.workload.spec.user === 'root' && !use.read_only) await directories.forgetOwner(copy)
+    if ((uid === null || attempt.workload.spec.user === 'root') && !use.read_only)
+      await directories.forgetOwner(copy)
     if (!use.read_only) await directories.beginWriting(copy)
     return directory
   }

@@ -57,6 +57,8 @@ export interface UserChange {
 }
 
 export interface TeamChange {
+  /** Needs level 3. */
+  readonly gid?: number
   readonly description?: string
   readonly groups?: readonly string[]
 }

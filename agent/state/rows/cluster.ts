@@ -4,6 +4,7 @@ import type { EnvironmentSettings } from '../../../contract/kinds/environment.ts
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Versioned } from './versioned.ts'
 import type { StorageSpec } from '../../../contract/kinds/storage.ts'
+import type { VolumeGroup } from './volumes.ts'
 
 export interface ClusterRow extends Versioned {
   readonly id: string
@@ -52,6 +53,8 @@ export interface ClusterRow extends Versioned {
   readonly volume_trash?: readonly string[]
   /** The names of their owners, by directory. They are recorded from state level 2 on. */
   readonly volume_trash_owners?: Readonly<Record<string, string>>
+  /** The groups of the team volumes among them. */
+  readonly volume_trash_groups?: Readonly<Record<string, VolumeGroup>>
   readonly output_targets?: readonly OutputTarget[]
 }
 

@@ -34,6 +34,8 @@ export interface TeamRow extends Versioned {
   /** Groups of identity providers whose users become members when they log in. */
   readonly groups: readonly string[]
   readonly created_at: string
+  /** The file server's group for new team volumes on shared storage. */
+  readonly gid?: number
   /** The members who were added through a group, and are removed when they leave it. */
   readonly synced?: readonly string[]
 }

@@ -7,6 +7,8 @@ export interface VolumeStatus {
   readonly shared_root: string | null
   /** The file name of a volume that no longer has its first ID. */
   readonly key?: string
+  /** Set for a team volume on shared storage. */
+  readonly group?: VolumeGroup
   readonly node: string | null
   /** Increases whenever the volume gets another node. Reports about an earlier generation are refused. */
   readonly generation: number
@@ -27,6 +29,12 @@ export interface VolumeStatus {
   /** Why the last sync was incomplete. */
   readonly warning: Message | null
   readonly conflicts: readonly VolumeConflict[]
+}
+
+export interface VolumeGroup {
+  readonly gid: number
+  /** The UID that owns the directory, and then those that have had write access. Only their files are opened to the group. */
+  readonly uids: readonly [number, ...number[]]
 }
 
 /** The files that a lost node had when the volume moved on without them. */

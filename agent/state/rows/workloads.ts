@@ -71,6 +71,8 @@ export interface WorkloadRow extends Versioned {
   readonly sharing?: Sharing
   /** Set if an earlier sharing let other users open a shell. They may still have the token of a task. */
   readonly had_guests?: true
+  /** The teams whose volumes it mounts. */
+  readonly volume_teams?: readonly string[]
   /** The times at which the workload, or any task of an array, was preempted, oldest first. */
   readonly preempted?: readonly string[]
   /** The index of the entry that restored the workload from the archive. It delays the next archiving. */

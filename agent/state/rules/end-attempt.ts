@@ -10,6 +10,7 @@ import { evictPeers } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { completeGang, withRank } from './ranks.ts'
 import { supportsLevel } from './upgrade.ts'
+import { lostVolumeReason } from '../team-volumes.ts'
 
 /** A retry would fail in the same way. For example, files that filled the disk are restored to /output. */
 const notRetried = new Set([
@@ -28,7 +29,11 @@ const stoppedByNode = new Set(['lease_expired', 'host_shutdown'])
 /** Handles the end of an attempt: the task finishes, or is queued again with its gang. */
 export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
   const workload = workloadFor(tx, task)
-  if (workload.stop_requested) return finish(tx, task, end)
+  if (workload.stop_requested) {
+    // The node does not know why it was asked to stop the task.
+    const reason = lostVolumeReason(tx.state, tx.getOrThrow('workloads', task.workload, 'workload'))
+    return finish(tx, task, reason && end.state === 'Stopped' ? { ...end, reason } : end)
+  }
   const { evict } = task
   if (evict?.cause === 'completed') return finish(tx, task, { state: 'Succeeded', reason: evict.reason })
   if (end.state === 'Succeeded') completeGang(tx, task)

@@ -14,7 +14,14 @@ import { memoize } from '../memoize.ts'
 import { type State, type StorageParts, type StoredOutput, theCluster, type TrashRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { outputsByUser, payersOf, uploadsByUser } from '../storage-totals.ts'
-import { unsyncedBytesOf, volumeBytesOf } from '../volumes.ts'
+import {
+  teamVolumeBytes,
+  unsyncedBytesOf,
+  volumeBytesOf,
+  volumeIn,
+  type VolumeRow,
+  volumeTeam,
+} from '../volumes.ts'
 import { supportsLevel } from './upgrade.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { trashAdvice } from '../../../contract/messages/format.ts'
@@ -97,7 +104,8 @@ export function nominalParts(state: State, user: string): StorageParts {
 
 /** Most entries are experiments, which have no trees here. */
 const trashedData = memoize((trash: State['trash']) => {
-  const byOwner = Map.groupBy(trash.values(), ({ owner }) => owner)
+  const personal = [...trash.values()].filter((row) => row.kind !== 'volume' || !volumeTeam(volumeIn(row)))
+  const byOwner = Map.groupBy(personal, ({ owner }) => owner)
   // One tree can be recorded with different sizes, and the order of a table differs between nodes.
   const bySize = (a: StoredOutput, b: StoredOutput) => (a.stored ?? 0) - (b.stored ?? 0)
   const dataOf = (rows: TrashRow[]) => ({
@@ -171,17 +179,27 @@ export function overStorage(
   }
 }
 
-/** Returns a team's stored bytes as last measured, and its storage quota in bytes if it has one. */
+/** Returns a team's stored bytes as last measured, plus its volumes, and its storage quota in bytes if it has one. */
 export function teamStorageOf(
-  { cluster, quotas }: State,
+  state: State,
   team: string,
 ): { used: number; limit: number | null; trash: number } {
+  const { cluster, quotas } = state
+  const volumes = teamVolumeBytes(state, team)
   const [, used = 0, trash = 0] = cluster.first()?.team_storage?.find(([name]) => name === team) ?? []
   return {
-    used,
-    trash,
+    used: used + volumes.used,
+    trash: trash + volumes.trash,
     limit: quotas.get(`team:${team}`)?.limits.storage ?? quotas.get('team:*')?.limits.storage ?? null,
   }
+}
+
+/** Like `storageOf`, for the user or team that pays for a volume. A team whose quota was removed gets that of a new user. */
+export function payerStorageOf(state: State, row: VolumeRow): ReturnType<typeof storageOf> {
+  const team = volumeTeam(row)
+  if (!team) return storageOf(state, row.owner)
+  const { limit, ...usage } = teamStorageOf(state, team)
+  return { ...usage, limit: limit ?? storageOf(state, '*').limit }
 }
 
 /** Throws ProblemError `storage_quota_exceeded` if the team is at its quota. */
@@ -193,7 +211,7 @@ export function checkTeamStorage(state: State, team: string | null | undefined):
     'storage_quota_exceeded',
     `Team ${team} uses ${formatBytes(used)} of its ${formatBytes(limit)} storage quota.${trashAdvice(trash)}`,
     {
-      hint: 'Delete experiments, models or datasets of the team and empty the trash, or ask an admin to raise the quota. `submarine storage disks` shows what takes the space.',
+      hint: 'Delete experiments, models, datasets or volume files of the team and empty the trash, or ask an admin to raise the quota. `submarine storage disks` shows what takes the space.',
     },
   )
 }

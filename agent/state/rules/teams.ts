@@ -24,7 +24,7 @@ export function put(tx: Transaction, { name, change, if_version }: CommandOf<'te
   }
   const next = { ...before, ...change }
   const same = next.description === before.description && next.groups.join('\n') === before.groups.join('\n')
-  if (same) return
+  if (same && next.gid === before.gid) return
   tx.put('teams', name, next)
   tx.event(
     'team.changed',

@@ -1,7 +1,7 @@
 // How workloads and nodes change a volume. See docs/decisions/0017-volumes.md.
 import { ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import { defaultVolumeBytes, homeVolume, volumeUses } from '../../../contract/kinds/volume.ts'
-import { message } from '../../../contract/messages/cluster.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Placement } from '../commands.ts'
 import { resourceKey } from '../references.ts'
 import type { State, StoredTree, TaskRow, VolumeStatus, WorkloadRow } from '../state.ts'
@@ -18,6 +18,9 @@ import {
 import { occupantsOf } from './allocations.ts'
 import { put } from './resources.ts'
 import { contentOfResource } from '../resource-content.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
+import { whyNotMountable } from '../team-volumes.ts'
+import { uidOf } from '../user-ids.ts'
 
 export function setStatus(tx: Transaction, row: VolumeRow, change: Partial<VolumeStatus>): void {
   const entries = Object.entries(change) as [keyof VolumeStatus, unknown][]
@@ -31,14 +34,21 @@ export function setStatus(tx: Transaction, row: VolumeRow, change: Partial<Volum
 
 export const subjectOf = ({ id }: VolumeRow) => ({ kind: 'volume', id }) as const
 
-/** Throws ProblemError `invalid_spec` if a spec mounts a volume that its owner does not have. */
-export function checkVolumes(state: State, { volumes = [] }: WorkloadSpec, owner: string): void {
-  for (const [at, { name }] of volumes.entries())
-    if (name !== homeVolume && !volumeOf(state, `${owner}/${name}`))
+/** Throws ProblemError `invalid_spec` if a spec mounts a volume that its owner does not have, or may not mount. */
+export function checkVolumes(state: State, spec: WorkloadSpec, owner: string): void {
+  for (const [at, use] of (spec.volumes ?? []).entries()) {
+    const { name } = use
+    const refusal = whyNotMountable(state, { owner, spec }, use)
+    if (refusal)
+      throw new ProblemError('invalid_spec', render(refusal), {
+        errors: [{ pointer: `/volumes/${at}`, message: render(refusal) }],
+      })
+    if (name !== homeVolume && !volumeOf(state, resourceId(owner, name)))
       throw new ProblemError('invalid_spec', `Volume ${name} not found.`, {
         errors: [{ pointer: `/volumes/${at}`, message: `you have no volume named ${name}` }],
-        hint: `Create it with \`submarine volume set ${name} --size 10Gi\`.`,
+        hint: `Create it with \`submarine volume set ${name} --size 10Gi\`. For a team volume, write OWNER/${name}.`,
       })
+  }
 }
 
 /** Creates a user's home volume on first use. */
@@ -101,8 +111,15 @@ const mountedBy = (tx: Transaction, task: TaskRow) =>
 
 /** Records that an attempt may write from now on. Its node announces this through the log before it starts. */
 export function beginWriting(tx: Transaction, task: TaskRow): void {
-  for (const { row, read_only } of mountedBy(tx, task))
-    if (!read_only) setStatus(tx, row, { writers: row.status.writers + 1 })
+  for (const { row, read_only } of mountedBy(tx, task)) {
+    if (read_only) continue
+    const { writers, group } = row.status
+    const uid = uidOf(tx.state, tx.getOrThrow('workloads', task.workload, 'workload').owner)
+    setStatus(tx, row, {
+      writers: writers + 1,
+      ...(group && !group.uids.includes(uid) && { group: { ...group, uids: [...group.uids, uid] } }),
+    })
+  }
 }
 
 /** Called after an attempt has ended. */

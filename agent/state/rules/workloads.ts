@@ -34,6 +34,7 @@ import { checkVolumes, ensureHome } from './volume-use.ts'
 import { dataUploadsOf } from '../datasets.ts'
 import { trailOf } from '../token-trail.ts'
 import { supportsLevel } from './upgrade.ts'
+import { volumeTeamsOf } from '../team-volumes.ts'
 
 /** Ten seconds save no checkpoint of a real model. Sessions and endpoints write none, and should free their GPUs soon. */
 const gpuGraceSeconds = 120
@@ -69,6 +70,7 @@ export function create(
     started_at: null,
     finished_at: null,
     tasks,
+    ...volumeTeamsOf(tx.state, spec, owner),
     ...(parent && child && addChild(tx, parent, child, spec.team)),
     ...(flow && { flow, state: 'Running', started_at: tx.at }),
     ...(spec.description ? { description: spec.description } : {}),

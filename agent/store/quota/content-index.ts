@@ -6,7 +6,7 @@ import { trashRefs } from '../../state/references.ts'
 import { itemsOfTask, liveItems, type StoredItem } from '../../state/replicated-content.ts'
 import type { Archived, State } from '../../state/state.ts'
 import { quotaBytesOf, unsavedOf } from '../../state/unsaved.ts'
-import { unsyncedBytesOf } from '../../state/volumes.ts'
+import { payingTeam, unsyncedBytesOf } from '../../state/volumes.ts'
 import type { RunContent } from '../../tracking/sqlite/content.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { Lane } from '../disk.ts'
@@ -100,7 +100,8 @@ export class ContentIndex {
       for (const files of tasks.flatMap((id) => unsavedOf(state.tasks.get(id))))
         holdings.push(unshared(owner, quotaBytesOf(files), true))
     for (const row of trashRefs.find(state.trash, 'kind:volume'))
-      holdings.push({ ...unshared(row.owner, unsyncedBytesOf(row), true), source: 'trash' })
+      if (!payingTeam(state, row.id))
+        holdings.push({ ...unshared(row.owner, unsyncedBytesOf(row), true), source: 'trash' })
     this.lists.prune(holdings)
     const trashedCode = [...trashed.map(uploadsOfWorkload), ...this.#archivedTrashedCode.values()].flat()
     return { state, applied, holdings, trashedCode }

@@ -1,7 +1,7 @@
 // Describes stored data by who pays for it. See docs/decisions/0095-content-counts-once.md.
 import { imagePayersOf } from '../../state/image-storage.ts'
 import { blobsOf, hexOf } from '../../state/images.ts'
-import type { StoredItem } from '../../state/replicated-content.ts'
+import { isOfTeamVolume, type StoredItem } from '../../state/replicated-content.ts'
 import type { State } from '../../state/state.ts'
 import { payersOf } from '../../state/storage-totals.ts'
 import { chargedBytes, volumeOf } from '../../state/volumes.ts'
@@ -40,7 +40,7 @@ export function holdingsOf(state: State, item: StoredItem): Holding[] {
     bytes,
     holders,
     user: item.owner ?? '',
-    charged: chargeOf(state, item),
+    charged: isOfTeamVolume(state, item) ? 0 : chargeOf(state, item),
     isTrash,
   }
   const image = source === 'image' && state.images.get(id)

@@ -1,7 +1,7 @@
 import type { DiskGroup, DiskShare, DiskUsage } from '../../../contract/cluster/storage.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { retainedProject, trashedProject } from '../../state/projects.ts'
-import type { StoredItem } from '../../state/replicated-content.ts'
+import { isOfTeamVolume, type StoredItem } from '../../state/replicated-content.ts'
 import { teamStorageOf } from '../../state/rules/storage.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { inventory } from './inventory.ts'
@@ -13,7 +13,10 @@ export interface DataSources {
   readonly tracking: TrackingStore
 }
 
-type Item = Pick<StoredItem, 'owner' | 'team' | 'bytes' | 'holders'> & { readonly category: string }
+type Item = Pick<StoredItem, 'owner' | 'team' | 'bytes' | 'holders'> & {
+  readonly category: string
+  readonly isTeamVolume?: boolean
+}
 
 /** Adds up the stored data that `includes` accepts. Files that different trees share count for each tree. */
 export async function diskUsage(sources: DataSources, includes: (item: Item) => boolean): Promise<DiskUsage> {
@@ -40,7 +43,9 @@ export async function diskUsage(sources: DataSources, includes: (item: Item) => 
 }
 
 async function* itemsOf({ cluster, tracking }: DataSources): AsyncGenerator<Item> {
-  for await (const item of inventory({ cluster, tracking })) if (!item.isFallback) yield item
+  for await (const item of inventory({ cluster, tracking }))
+    if (!item.isFallback)
+      yield isOfTeamVolume(cluster.state(), item) ? { ...item, owner: null, isTeamVolume: true } : item
   const holders = [...serversOf(cluster.state()).keys()]
   for (const { project, ...size } of tracking.isUsed ? await tracking.read('sizesByProject') : [])
     yield {
@@ -56,8 +61,9 @@ export async function publishTeamUsage(sources: DataSources): Promise<void> {
   const state = sources.cluster.state()
   const isNeeded = state.teams.some(({ name }) => teamStorageOf(state, name).limit !== null)
   const totals = new Map<string, [bytes: number, trash: number]>()
-  for await (const { team, bytes, category } of isNeeded ? itemsOf(sources) : []) {
-    if (!team || !bytes) continue
+  for await (const { team, bytes, category, isTeamVolume } of isNeeded ? itemsOf(sources) : []) {
+    // The state has the current size of team volumes.
+    if (!team || !bytes || isTeamVolume) continue
     const [used, trash] = totals.get(team) ?? [0, 0]
     totals.set(team, [used + bytes, trash + (category === 'trash' ? bytes : 0)])
   }

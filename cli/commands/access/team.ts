@@ -5,13 +5,14 @@ import { print } from '../../output/print.ts'
 import { type Column, plain, properties, table } from '../../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../../tool.ts'
 import { describeArguments } from '../help/help.ts'
-import { repeated } from '../options.ts'
+import { integerOption, repeated } from '../options.ts'
 import { listVerb } from '../standard.ts'
 import { deleteAccountVerb } from './handover.ts'
 
 interface TeamOptions extends CommonOptions {
   description?: string
   group?: string[]
+  gid?: number
 }
 
 export function teamVerbs(program: Command, tool: Tool): void {
@@ -27,9 +28,14 @@ export function teamVerbs(program: Command, tool: Tool): void {
   verb(team, 'set <name>', 'Create or update a team')
     .option('--description <text>', 'Description of the team')
     .option('--group <name>', 'Identity provider group whose users become members (repeatable)', repeated)
-    .action((name: string, { description, group: groups, ...options }: TeamOptions) =>
+    .option(
+      '--gid <number>',
+      "The file server's group for new team volumes on shared storage",
+      integerOption(1000, 2_147_483_646),
+    )
+    .action((name: string, { description, group: groups, gid, ...options }: TeamOptions) =>
       connected(tool, options, async ({ client }) => {
-        const body = { ...(description === undefined ? {} : { description }), ...(groups ? { groups } : {}) }
+        const body = { description, groups, gid }
         const created = await client.call('teams.put', { params: { team: name }, body })
         print(terminal, options.output, created, () => teamDetails(created))
       }),
@@ -81,12 +87,13 @@ const columns: Column<Team>[] = [
   { title: 'DESCRIPTION', cell: ({ description }) => plain(description) },
 ]
 
-function teamDetails({ name, description, members, groups, created_at }: Team): string {
+function teamDetails({ name, description, members, groups, gid, created_at }: Team): string {
   return properties([
     ['name', plain(name)],
     ['description', plain(description) || '-'],
     ['members', plain(members.map(({ user, role }) => `${user} (${role})`).join(', ')) || '-'],
     ['groups', plain(groups.join(', ')) || '-'],
+    ...(gid === undefined ? [] : [['gid', String(gid)] as const]),
     ['created', created_at],
   ])
 }

@@ -36,8 +36,11 @@ export const volumeCommand: KindCommand<'volume'> = {
     { title: 'SYNCED', cell: ({ synced_at }) => (synced_at ? localTime(synced_at) : '-') },
     { title: 'CONFLICTS', cell: ({ conflicts }) => conflicts.map(({ id }) => id).join(', ') || '-' },
   ],
-  details: ({ shared_path }) =>
-    shared_path ? `\nStored in ${plain(shared_path)} on shared storage. The cluster keeps no copy.\n` : '',
+  details: ({ id, team, team_writable, shared_path }) =>
+    (team && team_writable
+      ? `\nMembers of team ${plain(team)} mount it with --volume ${plain(id)}:TARGET. The team's quota pays.\n`
+      : '') +
+    (shared_path ? `\nStored in ${plain(shared_path)} on shared storage. The cluster keeps no copy.\n` : ''),
   addVerbs(group, tool, show) {
     verb(
       group,
@@ -47,11 +50,21 @@ export const volumeCommand: KindCommand<'volume'> = {
       .argument(...volumeArgument)
       .option('--size <size>', 'Size limit, such as 50Gi (default for a new volume: 10Gi)', bytesOption)
       .option('--team <name>', 'Let the members of a team read the new volume')
+      .option('--team-writable', "Let them also mount and change it; the team's quota pays")
       .option('--description <text>', 'Description')
       .action(
-        (volume: string, options: CommonOptions & { size?: number; team?: string; description?: string }) =>
+        (
+          volume: string,
+          options: CommonOptions & {
+            size?: number
+            team?: string
+            teamWritable?: boolean
+            description?: string
+          },
+        ) =>
           connected(tool, options, async ({ client }) => {
-            const body = { size: options.size, team: options.team, description: options.description }
+            const { size, team, teamWritable, description } = options
+            const body = { size, team, team_writable: teamWritable, description }
             show(await client.call('volumes.put', { params: { volume }, body }), options)
           }),
       )

@@ -114,7 +114,7 @@ export function runOptions(command: Command): Command {
     .addOption(
       new Option('--user <user>', 'Run as root, if the container policy allows it').choices(['root']),
     )
-    .option('--volume <name:target[:ro]>', 'Mount one of your volumes (repeatable)', volumeOption)
+    .option('--volume <name:target[:ro]>', 'Mount a volume (repeatable)', volumeOption)
     .option('--home', 'Mount your home volume at the home directory (default with --interactive)')
     .option('--no-home', 'Use a temporary home directory')
     .option(

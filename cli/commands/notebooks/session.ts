@@ -165,7 +165,7 @@ function startVerb(group: Command, tool: Tool): void {
       durationOption,
     )
     .option('--model <name[@version][:target]>', 'Mount a model read-only (repeatable)', modelOption)
-    .option('--volume <name:target[:ro]>', 'Mount one of your volumes (repeatable)', volumeOption)
+    .option('--volume <name:target[:ro]>', 'Mount a volume (repeatable)', volumeOption)
     .option('--no-browser', 'Only print the link')
     .option('-d, --detach', 'Print the session ID and exit without waiting')
   kernelOptions(

@@ -31,8 +31,9 @@
 </script>
 
 {#snippet used(one: Volume)}{bytes(one.used_bytes)} / {bytes(one.size)}{/snippet}
-{#snippet status({ state, conflicts }: Volume)}
+{#snippet status({ state, conflicts, team, team_writable }: Volume)}
   <Badge tone={tones[state]}>{t[state]}</Badge>
+  {#if team && team_writable}<Badge tone="neutral">{t.ofTeam(team)}</Badge>{/if}
   {#if conflicts.length}<Badge tone="warn">{t.conflicts(conflicts.length)}</Badge>{/if}
 {/snippet}
 {#snippet location(one: Volume)}

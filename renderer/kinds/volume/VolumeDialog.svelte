@@ -16,12 +16,17 @@
   const before = untrack(() => volume)
   let name = $state(before?.id ?? '')
   let size = $state(bytesText(before?.size ?? defaultVolumeBytes))
+  let team = $state('')
   let description = $state(before?.description ?? '')
 
   async function save(): Promise<undefined> {
     const { id } = await api.call('volumes.put', {
       params: { volume: name.trim() },
-      body: { size: size.trim(), description },
+      body: {
+        size: size.trim(),
+        description,
+        ...(team.trim() && { team: team.trim(), team_writable: true }),
+      },
       headers: before ? {} : createOnly,
     })
     notices.good(common.saved(id))
@@ -36,7 +41,13 @@
 >
   {#if !before}
     <TextField label={words.name} at="/path/volume" bind:value={name} />
+    <TextField label={words.team} at="/team" optional hint={t.teamHint} bind:value={team} />
   {/if}
-  <TextField label={t.size} at="/size" hint={t.sizeHint} bind:value={size} />
+  <TextField
+    label={t.size}
+    at="/size"
+    hint={team.trim() || before?.team_writable ? t.teamSizeHint : t.sizeHint}
+    bind:value={size}
+  />
   <TextField label={common.description} at="/description" optional bind:value={description} />
 </FormDialog>

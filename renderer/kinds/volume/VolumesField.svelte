@@ -12,7 +12,9 @@
   void list.refresh()
   const user = $derived(login.actor?.kind === 'user' ? login.actor.name : undefined)
   const names = $derived(
-    (list.value?.items ?? []).filter(({ owner }) => owner === user).map(({ name }) => name),
+    (list.value?.items ?? [])
+      .filter(({ owner, team_writable }) => team_writable || owner === user)
+      .map(({ id, name, team_writable }) => (team_writable ? id : name)),
   )
 </script>
 

@@ -19,9 +19,14 @@
   const before = untrack(() => team)
   let name = $state(before?.name ?? '')
   let description = $state(before?.description ?? '')
+  let gid = $state(String(before?.gid ?? ''))
 
   async function save(): Promise<string | undefined> {
-    await api.call('teams.put', { params: { team: name }, body: { description } })
+    const hasNewGid = Number(gid) !== (before?.gid ?? 0)
+    await api.call('teams.put', {
+      params: { team: name },
+      body: { description, ...(hasNewGid && { gid: Number(gid) }) },
+    })
     notices.good(t.saved(name))
     return undefined
   }
@@ -38,5 +43,6 @@
     <TextField label={words.name} at="/path/team" bind:value={name} />
   {/if}
   <TextField label={t.description} at="/description" optional bind:value={description} />
+  <TextField label={t.teamGid} at="/gid" optional hint={t.teamGidHint} bind:value={gid} />
   {#if team}<Members {team} {changed} />{/if}
 </FormDialog>

@@ -65,17 +65,26 @@ export const kindHandovers: Readonly<Record<KindName, KindHandover>> = {
       if (name === homeVolume || wasHome) return message('handover.home')
       if (name.startsWith(packagesVolumePrefix)) return message('handover.packages')
       if (workloadRefs.has(state.workloads, move.id)) return message('handover.active')
+      const { spec, status } = row as VolumeRow
+      const gid = status.group?.gid
+      if (gid && move.team && state.teams.get(move.team)?.gid !== gid)
+        return message('volume.team.other_gid', { gid })
       return (
+        !spec.team_writable &&
         move.owner !== row.owner &&
         !!volumeOf(state, `${move.owner}/${name}`) &&
         message('handover.same_name')
       )
     },
-    moved: (_, next, before) => ({
-      ...next,
-      id: `${next.owner}/${resourceName(next.id)}`,
-      aliases: [...new Set([...(before.aliases ?? []), before.id])],
-      status: { ...next.status, key: volumeKey(before as VolumeRow) },
-    }),
+    // A team volume keeps the ID that the members' scripts name, and gets no shares for its former owners.
+    moved: (_, next, before) =>
+      (before as VolumeRow).spec.team_writable
+        ? { ...next, aliases: [], sharing: { visibility: next.team ? 'team' : 'private', shares: [] } }
+        : {
+            ...next,
+            id: `${next.owner}/${resourceName(next.id)}`,
+            aliases: [...new Set([...(before.aliases ?? []), before.id])],
+            status: { ...next.status, key: volumeKey(before as VolumeRow) },
+          },
   },
 }

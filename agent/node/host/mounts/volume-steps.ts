@@ -4,6 +4,8 @@ import { once } from 'node:events'
 import fs from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { agentUid, asUser, type Identity } from './as-user.ts'
+import { isInGroup, shareEntry, shareFiles } from './group-steps.ts'
+import type { VolumeGroup } from '../../../state/rows/volumes.ts'
 
 export interface VolumeRequest {
   /** The name of its directory in the storage's directory. */
@@ -12,6 +14,8 @@ export interface VolumeRequest {
   readonly owner: number
   /** Prepares it for tasks of this UID, or of any UID if that is null. Without it, the volume is taken as it is. */
   readonly uid?: number | null
+  /** Makes it a team volume. Its files are given to the group before each command. */
+  readonly group?: VolumeGroup | undefined
   readonly isNew?: boolean
   /** Whether the task runs as root. */
   readonly isRoot?: boolean
@@ -25,6 +29,7 @@ export interface VolumeRequest {
 export type VolumeRefusal =
   | { readonly why: 'mode' | 'needs_root' | 'root_task' | 'gone' }
   | { readonly why: 'owner'; readonly owner: number }
+  | { readonly why: 'group'; readonly uid: number; readonly gid: number }
   | { readonly why: 'failed'; readonly code: string }
 
 export interface VolumeResult {
@@ -54,9 +59,10 @@ export async function openVolume(storage: Storage, request: VolumeRequest): Prom
   const { mode, uid: storageOwner } = fs.fstatSync(storage.fd)
   const byUsers = (mode & sticky) === sticky
   const isPrivate = storageOwner === agentUid && !(mode & 0o022)
-  if (!isPrivate && (request.uid === null || agentUid !== 0)) return { refusal: { why: 'needs_root' } }
+  if ((!isPrivate || request.group) && (request.uid === null || agentUid !== 0))
+    return { refusal: { why: 'needs_root' } }
   if (!isPrivate && !byUsers) return { refusal: { why: 'mode' } }
-  if (byUsers && request.isRoot) return { refusal: { why: 'root_task' } }
+  if ((byUsers || request.group) && request.isRoot) return { refusal: { why: 'root_task' } }
   try {
     // This fails if the server squashes root.
     if (!byUsers) fs.accessSync(`/proc/self/fd/${storage.fd}`, fs.constants.W_OK)
@@ -71,8 +77,8 @@ export async function openVolume(storage: Storage, request: VolumeRequest): Prom
 }
 
 async function prepare(storage: Storage, request: VolumeRequest, byUsers: boolean): Promise<VolumeResult> {
-  const { name, owner, uid, isNew, cache, command } = request
-  const user = byUsers ? { uid: owner, gid: owner } : undefined
+  const { name, owner, uid, isNew, cache, command, group } = request
+  const user = byUsers ? { uid: owner, gid: group?.gid ?? owner } : undefined
   // A used volume is never created again, because that would hide the loss of its files.
   if (isNew)
     asUser(user, () => fs.mkdirSync(`/proc/self/fd/${storage.fd}/${name}`, { recursive: true, mode: 0o700 }))
@@ -83,14 +89,43 @@ async function prepare(storage: Storage, request: VolumeRequest, byUsers: boolea
     if (owner === 0) return { refusal: { why: 'root_task' } }
     // A user can move another user's directory to the name of their own volume.
     if (stats.uid !== owner) return { refusal: { why: 'owner', owner: stats.uid } }
-  } else if (uid === null) fs.chmodSync(directory, 0o777)
+  } else if (group) fs.chownSync(directory, owner, group.gid)
+  else if (uid === null) fs.chmodSync(directory, 0o777)
   else if (uid !== undefined && uid !== stats.uid) fs.chownSync(directory, uid, uid)
+  const refusal = group && prepareGroup(storage, directory, group, request)
+  if (refusal) return { refusal }
   try {
     if (cache) asUser(user, () => fs.symlinkSync(cache, `${directory}/.cache`))
   } catch {
     // An existing entry stays, and a task must be able to start on a full volume.
   }
   return { dev: stats.dev, ...(command && (await run(command, storage, user))) }
+}
+
+function prepareGroup(
+  storage: Storage,
+  directory: string,
+  group: VolumeGroup,
+  { uid, isNew, command }: VolumeRequest,
+): VolumeRefusal | undefined {
+  const { gid } = group
+  try {
+    shareEntry(directory, fs.statSync(directory), gid, 0o2770)
+    if (uid && !isInGroup(directory, uid, gid)) return { why: 'group', uid, gid }
+  } catch (error) {
+    if (uid && (error as NodeJS.ErrnoException).code === 'EPERM')
+      return { why: 'group', uid: group.uids[0], gid }
+    // A task must be able to start on a full file system, in order to delete files.
+    if (isNew) throw error
+  }
+  let pingedAt = performance.now()
+  if (command)
+    shareFiles(directory, group, () => {
+      if (performance.now() - pingedAt < 1000) return
+      storage.ping()
+      pingedAt = performance.now()
+    })
+  return undefined
 }
 
 async function run(
