@@ -23,6 +23,7 @@ import type { EventRow, NodeRow, State, StoredOutput, TaskRow, WorkloadRow } fro
 import { sharingOf } from '../state/visibility.ts'
 import { limitOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import { pathFaults } from '../state/host-paths.ts'
 import { gpuHolder } from './cluster/gpu-holders.ts'
 import { networkGaps } from './cluster/network-gaps.ts'
@@ -38,6 +39,7 @@ export function taskView(state: State, row: TaskRow, live?: LiveNodes): Task {
   const node = row.node === null || cluster ? undefined : state.nodes.get(row.node)
   const nameOf = (id: string | null) => id && (state.nodes.get(id)?.name ?? id)
   const { artifacts = null } = withFiles(row)
+  const past = row.past?.filter(({ attempt }) => attempt > 0) ?? []
   const unsaved = unsavedOf(row).map((entry) => ({
     attempt: entry.attempt,
     node_name: nameOf(entry.node) ?? entry.node,
@@ -85,7 +87,7 @@ export function taskView(state: State, row: TaskRow, live?: LiveNodes): Task {
     retried: row.retried ?? 0,
     not_before: row.not_before ?? null,
     idle_since: row.idle_since ?? null,
-    past: (row.past ?? []).map(({ attempt, node: at, gpus, reason, exit_code, started_at, finished_at }) => ({
+    past: past.map(({ attempt, node: at, gpus, reason, exit_code, started_at, finished_at }) => ({
       attempt,
       node: at,
       node_name: nameOf(at),
@@ -133,6 +135,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     ...(row.pinned && { pinned: true }),
     ...(expiredOf(state, row) && { expired: expiredOf(state, row) }),
     spec: row.spec,
+    ...(row.resume_notes && { resume_notes: row.resume_notes.map(noteView) }),
     ...(row.parent && { parent: row.parent }),
     ...(row.flow && { progress: row.flow.progress }),
     state: row.state,
@@ -148,6 +151,8 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     resource_version: workloadVersion(row, tasks),
   }
 }
+
+export const noteView = (text: Message) => reasonView({ code: text.key, text })
 
 const unknownLiveness: NodeLiveness = { liveness: 'unknown', silent_ms: null, usage: null }
 

@@ -93,6 +93,10 @@ export function coreHandlers(services: CoreServices) {
       experiments.edit(actor, params.experiment, body, ifMatch(request)),
     'experiments.extend': ({ actor, params, body }) => experiments.extend(actor, params.experiment, body.by),
     'experiments.stop': ({ actor, params, query }) => experiments.stop(actor, params.experiment, query),
+    'experiments.continuation': ({ actor, params, body }) =>
+      experiments.continuation(actor, params.experiment, body),
+    'experiments.lineage': ({ actor, params, query }) =>
+      experiments.lineage(actor, params.experiment, query.consistency),
     'experiments.delete': ({ actor, params, request }) =>
       experiments.delete(actor, params.experiment, ifMatch(request)),
     'experiments.events': ({ actor, params, query }) => events.ofExperiment(actor, params.experiment, query),

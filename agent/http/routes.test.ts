@@ -139,6 +139,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'downloads.create': { code: { sync_mode: 'git', url: 'https://git.lab/a.git' } },
   'experiments.retry': {},
   'sweeps.sample': {},
+  'experiments.continuation': {},
   'templates.expand': {},
   'storages.login': { user: 'ana' },
   'outputStorage.set': { url: null },

@@ -40,6 +40,7 @@ import * as kerberos from './rules/kerberos.ts'
 import * as policy from './rules/policy.ts'
 import * as reservations from './rules/reservations.ts'
 import * as resources from './rules/resources.ts'
+import { addResumeNotes } from './rules/resume.ts'
 import * as sharing from './rules/sharing.ts'
 import * as tasks from './rules/tasks.ts'
 import * as teams from './rules/teams.ts'
@@ -127,6 +128,7 @@ const rules: Rules<Command> = {
   'task.report': tasks.report,
   'task.reports': tasks.reports,
   'task.server': serverReport,
+  'workload.resume_notes': addResumeNotes,
   'task.synced': synced,
   ...unsavedRules,
   ...outputDeletionRules,

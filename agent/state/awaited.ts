@@ -11,8 +11,10 @@ export interface Awaited {
 }
 
 /** Returns the jobs that a resolved spec waits for before it is queued. */
-export const awaitedBy = ({ after = [] }: WorkloadSpec): Awaited[] =>
-  after.map((id) => ({ id, needs: 'success' }))
+export const awaitedBy = ({ after = [], resume }: WorkloadSpec): Awaited[] => [
+  ...after.map((id): Awaited => ({ id, needs: 'success' })),
+  ...(resume && !after.includes(resume) ? [{ id: resume, needs: 'end' } as const] : []),
+]
 
 /** Returns how a job has ended, if it has. A step still fails if its pipeline misses one of its declared outputs. */
 export function endStateOf(

@@ -82,6 +82,7 @@ export type Command =
       parent?: string
       child?: ChildOf
       flow?: FlowOf
+      resume_notes?: readonly Message[]
       spec: WorkloadSpec
       owner: string
       idempotency?: Idempotency
@@ -108,6 +109,8 @@ export type Command =
     }
   /** Takes a workload and its descendants out of the trash. */
   | { type: 'workload.restore'; id: string; entry: string }
+  /** Adds warnings to a job that resumes another. Needs level 3. */
+  | { type: 'workload.resume_notes'; id: string; notes: readonly Message[] }
   /** Moves finished workloads from memory to the archive. */
   | { type: 'workloads.archive'; ids: readonly string[] }
   /** Starts a new day of event retention, so that the oldest day expires. */
@@ -127,7 +130,7 @@ export type Command =
       type: 'workload.end_wait'
       id: string
       seen: readonly (readonly [id: string, version: number])[]
-      result: { failure: StoredReason } | { pinned: Partial<WorkloadSpec> }
+      result: { failure: StoredReason } | { pinned: Partial<WorkloadSpec>; resume_notes?: readonly Message[] }
     }
   /** Records the pending reason of a workload that the planner could not place. */
   | { type: 'workload.wait'; id: string; reason: StoredReason }

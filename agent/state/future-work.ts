@@ -18,8 +18,8 @@ const needsOf = memoize((document: Document): Need[] => {
   let left = maxNamesPerDocument
   const visit = (part: unknown, step: Need['step'], stepNames: readonly Set<unknown>[]): void => {
     if (!isDocument(part) || left-- <= 0) return
-    const { inputs = [], after = [], image, environment, roles } = part
-    for (const input of [inputs, after].flatMap(listOf)) {
+    const { inputs = [], after = [], resume = [], image, environment, roles } = part
+    for (const input of [inputs, after, resume].flatMap(listOf)) {
       if (left-- <= 0) return
       const text = isDocument(input) ? input.experiment : input
       const name = typeof text === 'string' && /^[^/:]+/.exec(text)?.[0]

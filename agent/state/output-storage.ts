@@ -17,6 +17,14 @@ export const isStorageHolder = (holder: string): boolean => holder.startsWith('s
 export const isOnStorage = ({ holders }: Pick<StoredOutput, 'holders'>): boolean =>
   holders.some(isStorageHolder)
 
+/** Returns the directories of other tasks on storages that hold outputs which these tasks have resumed. */
+export const borrowedHolders = (tasks: Iterable<TaskRow>): string[] =>
+  [...tasks].flatMap(({ id, artifacts, past = [] }) =>
+    [artifacts, ...past.map((one) => one.artifacts)]
+      .flatMap((tree) => [...(tree?.holders ?? []), ...(tree?.previous?.holders ?? [])])
+      .filter((holder) => isStorageHolder(holder) && !holder.endsWith(`/${id}`)),
+  )
+
 /** Yields the logs and outputs of ended workloads that are still on nodes. Kernels stay, because every task mounts one. */
 export function* outputsToMove(state: Pick<State, 'workloads' | 'tasks'>) {
   for (const task of state.tasks.values()) {

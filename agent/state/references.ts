@@ -24,10 +24,12 @@ export const workloadRefs = new TableIndex<WorkloadRow>(
     if (flow && !isFinal(state)) refs.push('flow:active')
     for (const sha256 of flow?.uploads ?? []) refs.push(`blob:${sha256}`)
     if (replica) refs.push(`endpoint:${replica.endpoint}`)
+    if (spec.resume) refs.push(`resumes:${spec.resume}`)
     if (spec.code?.upload) refs.push(`blob:${spec.code.upload}`)
     if (session) refs.push(isFinal(state) ? 'session:ended' : 'session:active')
     if (isFinal(state)) return refs
     if (awaits_jobs) refs.push('awaits:any', ...awaitedBy(spec).map(({ id }) => `awaits:${id}`))
+    if (awaits_jobs && spec.resume) refs.push(`outputs:${spec.resume}`)
     for (const id of session?.tensorboard ?? []) refs.push(`outputs:${id}`)
     return [...refs, ...refsOfSpec(spec, owner)]
   },

@@ -413,6 +413,12 @@ export const Experiment = ExperimentSummary.omit({ command: true })
       .describe(
         'After an edit or extension of a pending job: whether it has kept its position, or is queued as of now.',
       ),
+    resume_notes: z
+      .array(Reason)
+      .optional()
+      .describe(
+        'Warnings for a job with `resume`, such as uploaded files that differ from the earlier outputs.',
+      ),
     plan: Explanation.optional().describe(
       'For a dry run: where the experiment would be placed, or why it would be pending.',
     ),

@@ -49,6 +49,7 @@ import { shellRoutes } from './routes/shells.ts'
 import { monitoringRoutes } from './routes/monitoring.ts'
 import { consistency, flag, page, pageOf, type Route } from './route.ts'
 import { flowRoutes, Submission } from './routes/flows.ts'
+import { resumeRoutes } from './routes/resume.ts'
 import { runStates } from '../workload/states.ts'
 import { metricSources } from '../workload/task-use.ts'
 import { fileRoutes } from './routes/files.ts'
@@ -169,6 +170,7 @@ export const routes = {
   ...modelRoutes,
   ...volumeRoutes,
   ...flowRoutes,
+  ...resumeRoutes,
   ...computeRoutes,
   ...notificationRoutes,
   ...dataRoutes,

@@ -57,7 +57,7 @@ export function splitOutput(text: string): { experiment: string; path?: string }
   return { experiment, ...(path && { path }) }
 }
 
-/** Reads the steps of a pipeline. `needs` then also has the steps that `inputs` and `from` name. */
+/** Reads the steps of a pipeline. `needs` then also has the steps that `inputs`, `resume` and `from` name. */
 export function parseSteps({ steps: input }: Document): { steps: Step[] } | { errors: FieldError[] } {
   const { data: steps, error } = Steps.safeParse(input)
   if (error) return { errors: fieldErrors(error, ['steps']) }
@@ -77,7 +77,8 @@ export function parseSteps({ steps: input }: Document): { steps: Step[] } | { er
       const fault = errors.length < 20 && faultOfReference(byName, experiment, path)
       if (fault) refuse(field, fault)
     }
-    step.needs = [...new Set(references.map(({ experiment }) => experiment))]
+    const resumed = step.resume === step.name ? undefined : byName.get(step.resume as string)
+    step.needs = [...new Set(references.map(({ experiment }) => experiment).concat(resumed?.name ?? []))]
   }
   if (errors.length) return { errors }
   const cycle = findCycle(byName)

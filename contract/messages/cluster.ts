@@ -16,6 +16,7 @@ import { mounts } from './mounts.ts'
 import { network } from './network.ts'
 import { reasons } from './reasons.ts'
 import { remote } from './remote.ts'
+import { resume } from './resume.ts'
 import { servers } from './servers.ts'
 import { scheduler } from './scheduler.ts'
 import { supervision } from './supervision.ts'
@@ -47,6 +48,7 @@ export const { message, render } = catalog({
   ...handover,
   ...flows,
   ...remote,
+  ...resume,
   ...servers,
   ...supervision,
   ...warnings,

@@ -295,9 +295,9 @@ export const reasons = templates({
   ],
   'start.output_missing': [
     ({ attempt, cause }: Args<'cause', 'attempt'>) =>
-      `Failed to fetch the output of attempt ${attempt}: ${ended(cause)} Try again when the nodes that store it are back.`,
+      `Failed to fetch the output of ${attempt ? `attempt ${attempt}` : 'the resumed job'}: ${ended(cause)} Try again when the nodes that store it are back.`,
     ({ attempt, cause }) =>
-      `获取第 ${attempt} 次尝试的输出失败：${endedZh(cause)}请在存有该输出的节点恢复后重试。`,
+      `获取${attempt ? `第 ${attempt} 次尝试` : '所接续作业'}的输出失败：${endedZh(cause)}请在存有该输出的节点恢复后重试。`,
   ],
   'end.input_damaged': [
     ({ target }: Args<'target'>) =>
@@ -314,9 +314,9 @@ export const reasons = templates({
   ],
   'start.disk_low': [
     ({ attempt, cause }: Cause & { attempt: number | null }) =>
-      `Insufficient disk space on the node for ${attempt === null ? 'the uploaded code' : `the output of attempt ${attempt}`}: ${ended(cause)} Upload only the files that the task needs, free space on the node, or use another node.`,
+      `Insufficient disk space on the node for ${attempt === null ? 'the uploaded code' : `the output of ${attempt ? `attempt ${attempt}` : 'the resumed job'}`}: ${ended(cause)} Upload only the files that the task needs, free space on the node, or use another node.`,
     ({ attempt, cause }) =>
-      `节点磁盘空间不足，无法存放${attempt === null ? '上传的代码' : `第 ${attempt} 次尝试的输出`}：${endedZh(cause)}请只上传任务需要的文件、释放节点空间，或改用其他节点。`,
+      `节点磁盘空间不足，无法存放${attempt === null ? '上传的代码' : attempt ? `第 ${attempt} 次尝试的输出` : '所接续作业的输出'}：${endedZh(cause)}请只上传任务需要的文件、释放节点空间，或改用其他节点。`,
   ],
 
   'secret.files_only': [

@@ -18,6 +18,7 @@ export function describeJob(
     environment: environment ?? image ?? null,
     git: spec.code?.git ?? null,
     inputs: [
+      ...(spec.resume ? [spec.resume] : []),
       ...(spec.inputs ?? []).map(({ experiment, path }) =>
         path ? `${experiment}/${path.slice(0, 200)}` : experiment,
       ),

@@ -59,12 +59,19 @@ export const outputsInput = {
     .max(limits.inputs, `expected at most ${limits.inputs} inputs`)
     .optional()
     .describe('Outputs of earlier experiments to mount read-only, as EXPERIMENT[/PATH]:TARGET.'),
+  resume: Name.optional().describe(
+    'A job to continue. The tasks start when it has ended, with a writable copy of its outputs.',
+  ),
   sync_interval: seconds(1, 86_400)
     .optional()
     .describe('How often the outputs of a running task are copied to a second node. Default: 10 mins.'),
 }
 
-export const outputsFields = { inputs: z.array(Input).optional(), sync_interval_seconds: z.int().optional() }
+export const outputsFields = {
+  inputs: z.array(Input).optional(),
+  resume: Name.optional().describe('ID of the job whose outputs it starts with.'),
+  sync_interval_seconds: z.int().optional(),
+}
 
 /** Returns an error for each input whose target overlaps another input or mount. */
 export function faultsOfInputs(inputs: readonly Input[] = [], mounts: readonly { target: string }[] = []) {

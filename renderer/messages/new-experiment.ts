@@ -55,6 +55,11 @@ export const t = texts({
     (readOnly, nodes) => `（${readOnly ? '只读' : '读写'}）${nodes ? `位于 ${nodes}` : '所有节点上均不存在'}`,
   ],
 
+  resumeFrom: ['Job to resume', '要接续的作业'],
+  resumeHint: [
+    'The tasks start when that job has ended, with a writable copy of its outputs.',
+    '任务在该作业结束后启动，并获得其输出的可写副本。',
+  ],
   inputs: ['Inputs', '输入'],
   inputsHint: [
     'Mounts the outputs of earlier experiments read-only. One `EXPERIMENT[/PATH]:TARGET` per line.',

@@ -27,7 +27,11 @@ const read = async (lab: Lab, experiment: string, file: string) =>
   ).text()
 
 /** Submits `sh train.sh` from a directory with these files, as a user does. */
-async function run(lab: Lab, files: Record<string, string>): Promise<string> {
+async function run(
+  lab: Lab,
+  files: Record<string, string>,
+  options = ['--memory', '128Mi', '--', 'sh', 'train.sh'],
+): Promise<string> {
   const home = await mkdtemp(path.join(tmpdir(), 'outputs-'))
   onTestFinished(() => rm(home, { recursive: true }))
   const cwd = path.join(home, 'project')
@@ -36,7 +40,7 @@ async function run(lab: Lab, files: Record<string, string>): Promise<string> {
     await writeFile(path.join(cwd, name), text)
   }
   const env = { HOME: home, SUBMARINE_ADDRESS: lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: lab.token }
-  const ended = await runCli(['run', '-d', '--memory', '128Mi', '--', 'sh', 'train.sh'], {
+  const ended = await runCli(['run', '-d', ...options], {
     env,
     cwd,
   })
@@ -99,6 +103,32 @@ describe('task outputs', () => {
     expect(first).toContainEqual(expect.stringMatching(/^latest l 777 \S+ step_1100$/))
     expect(await lab.logOf(id, { attempt: 3 })).toEqual(first)
     expect(await read(lab, id, 'latest')).toBe('1100\n')
+  })
+
+  it('resumes a job with new code and its own checkpoint, which stays unchanged in the earlier job', async () => {
+    const lab = await cluster()
+    const first = await run(lab, {
+      'train.sh':
+        'echo 7 > last.pt; echo old > net.py; rm -r src; ln -s last.pt best; echo 1 > $SUBMARINE_OUTPUT/a; exit 1',
+      'src/a.py': '',
+    })
+    const files = { 'last.pt': 'stale\n', 'net.py': 'new\n', 'src/a.py': 'back\n' }
+    const script = 'cat best net.py src/a.py $SUBMARINE_OUTPUT/a; echo 8 > last.pt'
+    const second = await run(lab, { ...files, 'train.sh': script }, ['--resume', first])
+    expect((await lab.ended(second)).state).toBe('Succeeded')
+    expect((await lab.logOf(second)).filter((line) => !line.startsWith('['))).toEqual([
+      '7',
+      'new',
+      'back',
+      '1',
+    ])
+    expect(await filesOf(lab, second)).toEqual(expect.arrayContaining(['a', 'last.pt']))
+    expect(await filesOf(lab, second)).not.toContain('net.py')
+    expect([await read(lab, first, 'last.pt'), await read(lab, second, 'last.pt')]).toEqual(['7\n', '8\n'])
+    const { cli } = await terminalOf(lab)
+    expect(await cli('experiment', 'get', second)).toMatch(
+      new RegExp(`${first}.*last\\.pt.*net\\.py, src`, 's'),
+    )
   })
 
   it('keeps absolute symlinks between outputs working in a retry, an input and a download', async () => {

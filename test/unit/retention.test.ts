@@ -9,6 +9,7 @@ import type { Command } from '../../agent/state/commands.ts'
 import { storageOf } from '../../agent/state/rules/storage.ts'
 import { type DataSources, publishTeamUsage } from '../../agent/store/upkeep/disk-usage.ts'
 import { blobsOfItem, inventory } from '../../agent/store/upkeep/inventory.ts'
+import type { ContentSources } from '../../agent/store/quota/content-index.ts'
 import { applyRetention } from '../../agent/store/upkeep/retention.ts'
 import { encodePoints } from '../../agent/tracking/points.ts'
 import type { RetentionChange } from '../../contract/cluster/retention.ts'
@@ -20,7 +21,7 @@ const day = 86_400
 const week = { max_age: 7 * day }
 const everything = { logs: week, outputs: week, metrics: week }
 let world: World
-let sources: DataSources
+let sources: DataSources & ContentSources
 let services: Services
 
 beforeEach(async () => {

@@ -17,6 +17,7 @@ import type {
 } from '../../cluster/cluster.ts'
 import type { Applied, Command, ResultOf } from '../../state/commands.ts'
 import type { Archive } from '../../store/metadata/archive.ts'
+import { borrowedHolders } from '../../state/output-storage.ts'
 import type { Archived, EventRow, State } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
 import { archiveOrder } from '../../store/metadata/archive-table.ts'
@@ -88,10 +89,16 @@ export function archiveDouble(records: readonly Archived[], applied = 0): Archiv
   return {
     applied,
     find: async (by, value) =>
-      all.filter(({ workload: { id, name, spec, parent } }) =>
-        ({ id: [id], parent: [parent], name: [name], code: [spec.code?.upload], dataset: datasetsOf(spec) })[
-          by
-        ].includes(value),
+      all.filter(({ workload: { id, name, spec, parent }, tasks }) =>
+        ({
+          id: [id],
+          parent: [parent],
+          name: [name],
+          code: [spec.code?.upload],
+          dataset: datasetsOf(spec),
+          resume: [spec.resume],
+          borrowed: borrowedHolders(tasks),
+        })[by].includes(value),
       ),
     newestFirst: (before = '\uffff') => ({
       async *[Symbol.asyncIterator]() {

@@ -16,6 +16,9 @@ import { workloadRefs } from '../../state/references.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
+import { resumeNotes } from './resume/checks.ts'
+import { recall } from '../../cluster/recall.ts'
+import { findSource } from './resume/source.ts'
 import { mayRead } from '../access/authorize.ts'
 import type { ServiceDeps, SpecStep } from '../context.ts'
 import { stateWith } from './archive.ts'
@@ -113,7 +116,12 @@ async function resultOf(deps: ServiceDeps, state: State, row: WorkloadRow): Prom
   if (failure) return { failure }
   if (firstActive(state, row.spec)) return undefined
   try {
-    return { pinned: await pinFiles(deps, owner, row.spec) }
+    const pinned = await pinFiles(deps, owner, row.spec)
+    if (!row.spec.resume) return { pinned }
+    const { id: resume } = (await findSource(deps.cluster, owner, row.spec.resume)).row
+    const resume_notes = await resumeNotes(deps, owner, { ...row.spec, resume })
+    await recall(deps.cluster, resume)
+    return { pinned: { ...pinned, resume }, resume_notes }
   } catch (error) {
     if (!(error instanceof ProblemError) || error.status >= 429) throw error
     const cause = (error.errors?.[0]?.message ?? error.message).slice(0, 1000)

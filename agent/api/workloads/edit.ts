@@ -5,6 +5,7 @@ import { checkEditable, editBaseOf } from '../../state/rules/pending-edit.ts'
 import { experimentFor, experimentsNamed, isOthersName } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { changedSpec } from './changes.ts'
+import { checkSameRanks } from './resume/checks.ts'
 import { proposeUnlessDelaying } from './extension.ts'
 import { viewOf } from './submit.ts'
 
@@ -31,6 +32,7 @@ export async function edit(
   const row = await experimentFor(cluster, actor, 'experiment:edit', await preferActive(cluster, actor, ref))
   checkEditable(cluster.state(), row)
   const request = { base: editBaseOf(row), spec: await changedSpec(deps, actor, row, changes) }
+  checkSameRanks(row.spec, request.spec)
   return proposeUnlessDelaying(deps, actor, row, { ...command, id: row.id, request })
 }
 

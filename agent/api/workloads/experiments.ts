@@ -17,6 +17,8 @@ import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { experimentView } from '../views.ts'
+import { continuation } from './resume/continuation.ts'
+import { lineage } from './resume/lineage.ts'
 import { formOf } from '../../../contract/flows/document.ts'
 import { create, readSpec, viewOf } from './submit.ts'
 import { hasUnsaved } from '../../state/unsaved.ts'
@@ -58,6 +60,8 @@ export function createExperiments(deps: ServiceDeps) {
       // These take long to plan, apply or copy. One at a time, they leave time for heartbeats and for other users.
       return options.dryRun || tasks > 16 || bytes > 16 * 1024 ? costly.run(actor, submit) : submit()
     },
+    continuation: continuation.bind(null, cluster),
+    lineage: lineage.bind(null, cluster),
     async list(
       actor: Actor,
       query: PageQuery & ExperimentFilter & ReadQuery,

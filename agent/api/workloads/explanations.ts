@@ -48,7 +48,7 @@ export async function explainSpec(
 ): Promise<Explanation> {
   const now = (deps.now ?? Date.now)()
   const state = assumePaths(deps.cluster.state(), pathKeysOf({ spec, owner }))
-  const planned = firstActive(state, spec) ? spec : { ...spec, after: [] }
+  const planned = firstActive(state, spec) ? spec : { ...spec, after: [], resume: undefined }
   return explanationFor(actor, state, await explain(deps, withSubmission(state, id, planned, owner, now), id))
 }
 

@@ -21,11 +21,12 @@ import { checkContainer } from '../../state/rules/policy.ts'
 import { checkSubmission } from '../../state/rules/storage.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { userOf } from '../access/actors.ts'
+import { resumeNotes, withResume } from './resume/checks.ts'
 import { mayUseUpload } from '../access/authorize.ts'
 import { stateWith } from './archive.ts'
 import { type ServiceDeps, spacePatienceMs, type SpecStep } from '../context.ts'
 import { explainSpec } from './explanations.ts'
-import { experimentView } from '../views.ts'
+import { experimentView, noteView } from '../views.ts'
 import type { Idempotency } from '../../state/commands/resources.ts'
 import { checkRunnable } from './compute.ts'
 import { checkUnsavedTasks } from '../../state/unsaved.ts'
@@ -71,7 +72,7 @@ export async function create(
   const earlier = await earlierResult(cluster, idempotency)
   if (earlier) return earlier
   checkUnsavedTasks(cluster.state(), owner)
-  const spec = await resolveSpec(deps, actor, requested)
+  const spec = await withResume(deps, actor, await resolveSpec(deps, actor, requested))
   if (options.dryRun) {
     // Require a leader. Without one, the plan would wrongly report all nodes as unreachable.
     await cluster.barrier()
@@ -82,6 +83,7 @@ export async function create(
     checkRunnable(cluster.state(), spec, owner)
     return {
       ...preview(spec, owner, deps),
+      ...(spec.resume && { resume_notes: (await resumeNotes(deps, actor, spec)).map(noteView) }),
       plan: await explainSpec(deps, actor, { id: 'dry-run', spec, owner }),
     }
   }
@@ -95,6 +97,7 @@ export async function create(
       kind: 'experiment',
       id,
       spec: exact,
+      ...(spec.resume && { resume_notes: await resumeNotes(deps, actor, exact) }),
       owner,
       ...options.lineage,
       ...(idempotency ? { idempotency } : {}),

@@ -82,7 +82,9 @@ export class PipelineDriver implements Driver {
     if (step.type === 'register') return this.#register(flow, step, actor)
     if (step.type === 'deploy') return this.#deploy(flow, step, actor)
     const named = step.inputs ?? []
+    const resumed = step.needs.find((need) => need === step.resume)
     const implied = step.needs
+      .filter((need) => need !== resumed)
       .filter(
         (need) =>
           !named.some(
@@ -101,6 +103,7 @@ export class PipelineDriver implements Driver {
       document: merge(inheritedBy(step, flow.row.flow.document), {
         ...omitFields(step, graphFields),
         inputs,
+        ...(resumed && { resume: children.get(resumed)?.id }),
       }),
     }
   }

@@ -33,6 +33,8 @@ import { checkContainer } from '../../state/rules/policy.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { storeDirectory } from '../../api/data/store-tree.ts'
+import { findSource } from '../../api/workloads/resume/source.ts'
+import { withResume } from '../../api/workloads/resume/checks.ts'
 import { authorizePut } from '../../api/resources.ts'
 import { readSpec, resolveSpec } from '../../api/workloads/submit.ts'
 import { graphFields, inheritedBy, readSweep, samplerDocument, trialDocument } from './documents.ts'
@@ -135,6 +137,7 @@ export class Preparation {
       this.#actor,
       this.#registers ? { ...requested, models: undefined } : requested,
     )
+    await withResume(this.#deps, this.#actor, spec)
     checkQueue(cluster.state(), spec)
     checkContainer(cluster.state(), spec, owner)
     checkRunnable(cluster.state(), spec, owner)
@@ -186,7 +189,11 @@ export class Preparation {
       const inputs = step.inputs?.filter(({ experiment }) => !step.needs.includes(experiment))
       const [base, own] = [
         inheritedBy(step, document),
-        { ...omitFields(step, graphFields), ...(inputs && { inputs }) },
+        {
+          ...omitFields(step, graphFields),
+          ...(inputs && { inputs }),
+          ...(step.needs.includes(step.resume as string) && { resume: undefined }),
+        },
       ]
       const isInherited = (field = '') => Object.hasOwn(base, field) && !Object.hasOwn(own, field)
       await located(
@@ -210,7 +217,7 @@ export class Preparation {
   }
 
   /** Fetches the code and downloads of a checked document, and fixes its datasets and seed, so that all children get the same. */
-  async pin(document: Document, inherited: Document = {}): Promise<Document> {
+  async pin(document: Document, inherited: Document = {}, steps: readonly unknown[] = []): Promise<Document> {
     const [deps, actor, isSweep] = [this.#deps, this.#actor, formOf(document) === 'sweep']
     const fields = ['code', 'localize_artifacts', 'datasets'].filter(
       (field) => document[field] && !(isSweep && JSON.stringify(document[field]).includes('{{')),
@@ -220,6 +227,10 @@ export class Preparation {
       ? { ...document, sweep: { seed: randomInt(2 ** 31), ...(document.sweep as Document) } }
       : document
     pinned = await pinAfter(deps, actor, pinned)
+    const { resume, name } = document
+    // By the time that a child is submitted, the name could mean the flow itself.
+    if (typeof resume === 'string' && !resume.includes('{{') && (resume === name || !steps.includes(resume)))
+      pinned = { ...pinned, resume: (await findSource(deps.cluster, actor, resume)).row.id }
     if (fields.length) {
       const requested = await readSpec(deps.cluster, actor, {
         name: 'files',
@@ -241,7 +252,9 @@ export class Preparation {
         ),
       }
     }
-    return formOf(pinned) === 'pipeline' ? mapSteps(pinned, (step) => this.pin(step, storages)) : pinned
+    if (formOf(pinned) !== 'pipeline') return pinned
+    const names = (document.steps as Document[]).map((step) => step.name)
+    return mapSteps(pinned, (step) => this.pin(step, storages, names))
   }
 }
 

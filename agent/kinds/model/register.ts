@@ -177,7 +177,9 @@ function lineageOf({ id, name, spec }: WorkloadRow, task: TaskRow, path: string 
     path: path ?? null,
     git: spec.code?.git ?? null,
     image: image && image_digest ? pinnedImage(image, image_digest) : (image ?? null),
-    inputs: (spec.inputs ?? []).map((input) => [input.experiment, input.path].filter(Boolean).join('/')),
+    inputs: (spec.inputs ?? [])
+      .map((input) => [input.experiment, input.path].filter(Boolean).join('/'))
+      .concat(spec.resume ?? []),
     models: (spec.models ?? []).map(({ model }) => model),
     ...(spec.datasets && { datasets: spec.datasets.map(({ dataset }) => dataset) }),
   }

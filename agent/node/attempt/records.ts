@@ -6,6 +6,7 @@ import type { TaskReport } from '../../state/commands.ts'
 import type { StoredTree, TaskRow } from '../../state/state.ts'
 import type { Baseline } from '../host/disk/usage.ts'
 import { absent, readJson, removeFile, writeJson } from '../host/files.ts'
+import type { TreeRef } from '../../store/trees/manifest.ts'
 import { attemptKey } from './key.ts'
 import { bootId } from '../host/proc.ts'
 import type { Bind, Exit, Found, Layer } from './runtime.ts'
@@ -57,7 +58,7 @@ export interface AttemptRecord {
   /** Its container's writable layer, once the engine has named it. */
   readonly layer?: Layer | undefined
   /** The outputs of an earlier attempt that it started with. */
-  readonly restored?: StoredTree | undefined
+  readonly restored?: (StoredTree & Pick<TreeRef, 'without'>) | undefined
   /** The directory whose event files go to the task's own run. */
   readonly eventsDirectory?: string
   /** The mounts of its inputs, which stay cached while the record exists. */

@@ -1,7 +1,6 @@
 import { formatBytes } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { StoredTree } from '../../state/state.ts'
 import { inheritanceOfPeers, withoutEventFiles } from './gang-outputs.ts'
 import { linkBase } from './kernels/cache.ts'
 import { StartFailure } from '../attempt/runtime.ts'
@@ -10,6 +9,7 @@ import type { RunnerContext } from '../attempt/context.ts'
 import { provideInputs, provideModels, provideKernels } from './inputs.ts'
 import { appendNotes } from '../attempt/notes.ts'
 import { writeBaseline } from '../attempt/baseline.ts'
+import { sparingCode } from './resume.ts'
 import { restoreBuiltFiles } from './built-files.ts'
 import { fetchCode, fetchNotebook } from './code.ts'
 import { type Inheritance, inheritanceOf, restoreOutputs, withMovedLinks } from './restore.ts'
@@ -26,20 +26,19 @@ export async function prepareFiles(
   attempt: Attempt,
   context: RunnerContext,
   signal: AbortSignal,
-): Promise<StoredTree | undefined> {
+): Promise<Inheritance['tree'] | undefined> {
   const { id, attempt: number } = attempt.task
   const [newest, fallback] = inheritanceOf(attempt.task)
   const peers = inheritanceOfPeers(attempt, context.cluster.state())
   try {
-    await fill(attempt, newest, peers.newest, context, signal)
-    return newest?.tree
+    return await fill(attempt, newest, peers.newest, context, signal)
   } catch (error) {
     const older = fallback ?? peers.olderSync
     if (!older || !(error instanceof StartFailure) || error.code !== 'output_missing') throw error
-    await fill(attempt, fallback ?? newest, peers.fallback, context, signal)
+    const restored = await fill(attempt, fallback ?? newest, peers.fallback, context, signal)
     const note = `The newest outputs are not available. Restored the sync of ${older.tree.as_of} instead.`
     await appendNotes(context, id, number, [note])
-    return (fallback ?? newest)?.tree
+    return restored
   }
 }
 
@@ -72,18 +71,21 @@ async function fill(
   await fetchCode(attempt.workload, directory.code, source, signal)
   await fetchNotebook(attempt.workload, directory.code, source)
   await restoreBuiltFiles(attempt, context, source, signal)
-  for (const { tree } of ofPeers.concat(outputs ?? []))
+  const all = await sparingCode(ofPeers.concat(outputs ?? []), attempt, context, signal)
+  const own = all[ofPeers.length]
+  for (const { tree } of all)
     await context.prefetcher?.join(context.trees.blobsPath(tree), signal, attempt.transfer)
   const moved = (one: Inheritance) =>
     context.runtime.name === 'process' ? withMovedLinks(one, directory.root, source) : one
   // These are part of the baseline, so that they do not become this task's outputs.
-  for (const one of ofPeers)
+  for (const one of all.slice(0, ofPeers.length))
     await restoreOutputs(moved(withoutEventFiles(one, blobs)), directory.root, source, signal)
   if (attempt.savesOutputs || attempt.workload.build) await writeBaseline(directory, signal)
-  if (outputs) await restoreOutputs(moved(outputs), directory.root, source, signal)
+  if (own) await restoreOutputs(moved(own), directory.root, source, signal)
   else await linkBase(attempt, context, source, signal)
   await provideInputs(attempt, context, source, signal)
   await provideModels(attempt, context, source, reportProgress, signal)
   await provideData({ attempt, context, source, signal }, reportProgress)
   await provideKernels(attempt, context, source, reportProgress, signal)
+  return own?.tree
 }

@@ -4,7 +4,7 @@ import { encodeName } from '../../../contract/trees/path.ts'
 import { continuedFrom } from '../../state/rules/attempts.ts'
 import { withoutPrevious } from '../../state/rules/outputs.ts'
 import type { StoredTree, TaskRow } from '../../state/state.ts'
-import { readManifest } from '../../store/trees/manifest.ts'
+import { readManifest, type TreeRef } from '../../store/trees/manifest.ts'
 import { attemptDirectory } from '../../store/trees/output-links.ts'
 import { StartFailure } from '../attempt/runtime.ts'
 import { type TreeSource, fetchTree, isDiskLow } from '../host/cache/fetch-tree.ts'
@@ -16,7 +16,7 @@ export const noRoom = (attempt: number | null, cause: ProblemError): StartFailur
 /** The outputs that an attempt starts with, and the attempt that saved them. */
 export interface Inheritance {
   readonly attempt: number
-  readonly tree: StoredTree & { readonly entries?: () => AsyncIterable<TreeEntry> }
+  readonly tree: StoredTree & TreeRef & { readonly entries?: () => AsyncIterable<TreeEntry> }
 }
 
 /** Returns the outputs to restore, best first: the newest ones, then the sync before them. */

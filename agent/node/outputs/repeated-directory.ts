@@ -39,7 +39,7 @@ export async function repeatedDirectoryNotes(
   signal: AbortSignal,
 ): Promise<string[]> {
   const { workload, task } = attempt
-  if (workload.kind !== 'experiment' || workload.spec.cluster) return []
+  if (workload.kind !== 'experiment' || workload.spec.cluster || workload.spec.resume) return []
   if (task.id !== workload.tasks[0] || tree.bytes < minBytes) return []
   const limited = timeLimited(signal, timeoutMs)
   const compare = async () => {

@@ -12,6 +12,7 @@ import type {
 } from '../../../contract/index.ts'
 import type { ReplicaOf } from './endpoints.ts'
 import type { ChildOf, FlowOf } from './flows.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Versioned } from './versioned.ts'
 
 /** Anything that the cluster schedules. The scheduler and the nodes treat all kinds alike. */
@@ -63,6 +64,9 @@ export interface WorkloadRow extends Versioned {
   readonly usual_limit_seconds?: number
   /** The grace period of a GPU job whose spec has none. Other workloads, and those from version 0.3, get 10 seconds. */
   readonly default_grace_seconds?: number
+  /** When its tasks received the outputs of `spec.resume`. */
+  readonly resumed_at?: string
+  readonly resume_notes?: readonly Message[]
   /** Ids of its tasks, in rank order. */
   readonly tasks: readonly string[]
   /** The capacity that was freed for it by preemption. Workloads of the same or lower priority may not take it. */
@@ -207,7 +211,7 @@ export interface TaskRow extends Versioned {
   readonly not_before?: string | null
   /** This attempt started because it was overdue, so a higher priority cannot preempt it. */
   readonly overdue?: boolean
-  /** Earlier attempts, the newest last. */
+  /** Earlier attempts, the newest last. Attempt 0 never ran, and holds the outputs of a resumed job. */
   readonly past?: readonly PastAttempt[]
   /** Digest of the image of the newest attempt, as its engine names it. */
   readonly image_id?: string | null

@@ -4,6 +4,7 @@ import { awaitedBy, waitingReason } from '../awaited.ts'
 import type { CommandOf } from '../commands.ts'
 import type { WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { pinOutputs } from './resume.ts'
 import { waits } from './gangs.ts'
 import { tasksOf, updateStatus } from './status.ts'
 
@@ -22,7 +23,16 @@ export function endWait(tx: Transaction, { id, seen, result }: CommandOf<'worklo
     throw new ProblemError('conflict', `A job that ${row.name} waits for has just changed.`)
   if ('failure' in result) return fail(tx, row, result.failure)
   const spec = { ...row.spec, ...result.pinned }
-  setPending(tx, { ...row, spec, awaits_jobs: false, queued_at: tx.at }, null)
+  const { resume } = spec
+  if (resume && !isFinal(tx.getOrThrow('workloads', resume, 'experiment').state)) {
+    // A link of a chain was stopped, so the job now waits for the one before it.
+    tx.put('workloads', id, { ...row, spec: { ...row.spec, resume } })
+    return awaitJobs(tx, { id })
+  }
+  const failure = resume && pinOutputs(tx, row, resume)
+  if (failure) return fail(tx, row, failure)
+  const resumed = resume && { resumed_at: tx.at, resume_notes: result.resume_notes ?? [] }
+  setPending(tx, { ...row, ...resumed, spec, awaits_jobs: false, queued_at: tx.at }, null)
 }
 
 /** The reason of a package build stays, because clients follow that build. */

@@ -87,9 +87,9 @@ function withEditedRequest(tx: Transaction, task: TaskRow): TaskRow {
   return { ...rest, resources: role.resources, ...(role.gpu && { gpu: role.gpu }) }
 }
 
-/** Returns the attempt whose output the next one starts with: the newest that started and whose files were saved. */
+/** Returns the attempt whose output the next one starts with: the newest that saved files, or else attempt 0. */
 export const continuedFrom = (past: readonly PastAttempt[] = []): PastAttempt | undefined =>
-  past.findLast(({ started_at, artifacts }) => started_at !== null && artifacts)
+  past.findLast(({ attempt, started_at, artifacts }) => (started_at !== null || attempt === 0) && artifacts)
 
 /**
  * Returns the attempt whose files are shown for a task: the current one if it has any, otherwise the one that it

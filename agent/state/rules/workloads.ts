@@ -41,7 +41,7 @@ const gpuGraceSeconds = 120
 
 export function create(
   tx: Transaction,
-  { id, kind, parent, child, flow, spec, owner, idempotency }: CommandOf<'workload.create'>,
+  { id, kind, parent, child, flow, spec, owner, idempotency, resume_notes }: CommandOf<'workload.create'>,
 ): Results['workload.create'] {
   const earlier = replayOf(tx, idempotency, id)
   if (earlier !== undefined) return { id: earlier, made: false }
@@ -73,6 +73,7 @@ export function create(
     ...volumeTeamsOf(tx.state, spec, owner),
     ...(parent && child && addChild(tx, parent, child, spec.team)),
     ...(flow && { flow, state: 'Running', started_at: tx.at }),
+    ...(resume_notes && { resume_notes }),
     ...(spec.description ? { description: spec.description } : {}),
     ...defaultsOf(tx, { kind, spec, ...(flow && { flow }) }),
   })

@@ -3,6 +3,7 @@ import type { Archived, WorkloadRow } from '../../state/state.ts'
 import type { ArchiveChange } from '../../state/transaction.ts'
 import { safe } from './audit-table.ts'
 import { decode, encode, keyOnly } from './record-checksum.ts'
+import { borrowedHolders } from '../../state/output-storage.ts'
 import { datasetsOf } from '../../state/datasets.ts'
 
 export type { ArchiveChange }
@@ -14,7 +15,7 @@ export const archiveOrder = ({ created_at, id }: Pick<WorkloadRow, 'created_at' 
   `${created_at} ${id}`
 
 /** The indexes of archived experiments. `name` and `dataset` leave out those in the trash. */
-export type Finder = 'id' | 'name' | 'code' | 'dataset' | 'parent'
+export type Finder = 'id' | 'name' | 'code' | 'dataset' | 'parent' | 'resume' | 'borrowed'
 const found = (by: Finder, value: string) => `i!${by}!${safe(value)}!`
 
 /** Stores archived experiments and their indexes in the state database. */
@@ -34,6 +35,8 @@ export class ArchiveTable {
     const finders = [found('id', id), ...(upload ? [found('code', upload)] : [])]
     finders.push(...(flow?.uploads ?? []).map((sha256) => found('code', sha256)))
     if (parent) finders.push(found('parent', parent))
+    if (spec.resume) finders.push(found('resume', spec.resume))
+    finders.push(...borrowedHolders(record.tasks).map((holder) => found('borrowed', holder)))
     for (const finder of finders) yield [finder + order, kept ? keyOnly : undefined]
     // These searches return only the newest matches, so the trash must not crowd out the others.
     for (const finder of [found('name', name), ...datasetsOf(spec).map((one) => found('dataset', one))])

@@ -2,6 +2,7 @@ import { Map as ImmutableMap } from 'immutable'
 import { archiveOrder, type ArchiveTable, type Finder, type Reading } from './archive-table.ts'
 import type { Archived, State, TaskRow } from '../../state/state.ts'
 import type { ArchiveChange } from '../../state/transaction.ts'
+import { borrowedHolders } from '../../state/output-storage.ts'
 import { datasetsOf } from '../../state/datasets.ts'
 
 /** The archived experiments as of one log entry. */
@@ -36,6 +37,8 @@ const matches: Record<Finder, (record: Archived, value: string) => boolean> = {
   code: ({ workload }, value) =>
     workload.spec.code?.upload === value || !!workload.flow?.uploads.includes(value),
   parent: ({ workload }, value) => workload.parent === value,
+  resume: ({ workload }, value) => workload.spec.resume === value,
+  borrowed: ({ tasks }, value) => borrowedHolders(tasks).includes(value),
   dataset: ({ workload }, value) => !workload.trashed && datasetsOf(workload.spec).includes(value),
 }
 

@@ -1,5 +1,5 @@
 import { setImmediate as immediate } from 'node:timers/promises'
-import { comparePaths } from '../../../contract/trees/path.ts'
+import { comparePaths, isBelow } from '../../../contract/trees/path.ts'
 import { type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { ProblemError } from '../../../contract/index.ts'
 import { newline } from '../disk.ts'
@@ -9,6 +9,8 @@ import type { Blobs } from '../store.ts'
 export interface TreeRef {
   readonly sha256: string
   readonly holders: readonly string[]
+  /** Paths that `readManifest` leaves out, with everything below them. */
+  readonly without?: readonly string[] | undefined
 }
 
 /** Enough for the longest path and the most parts. */
@@ -63,9 +65,18 @@ export async function* readManifest(
 ): AsyncGenerator<TreeEntry> {
   const { body } = await blobs.open(tree.sha256, tree.holders)
   try {
-    yield* parseManifest(body, includes)
+    yield* parseManifest(body, tree.without?.length ? excluding(tree.without, includes) : includes)
   } finally {
     body.destroy()
+  }
+}
+
+function excluding(paths: readonly string[], includes?: (path: string) => boolean) {
+  const excluded = new Set(paths)
+  let last = '/'
+  return (path: string) => {
+    if (excluded.has(path)) last = path
+    return path !== last && !isBelow(path, last) && (!includes || includes(path))
   }
 }
 
@@ -92,7 +103,7 @@ export async function* blobsOfTree(blobs: Pick<Blobs, 'open'>, tree: TreeRef): A
   }
   const seen = new Map<string, Part>()
   let entries = 0
-  for await (const entry of readManifest(blobs, tree)) {
+  for await (const entry of readManifest(blobs, { ...tree, without: undefined })) {
     entries++
     for (const part of partsOf(entry)) {
       if (seen.has(part[0])) continue

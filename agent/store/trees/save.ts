@@ -50,6 +50,8 @@ export interface SaveOptions extends CaptureOptions, WalkOptions, LiveOptions {
   readonly retainMs?: number
   /** A directory that is younger than this many ms is left out as a whole while a file in it is still changing. */
   readonly fillMs?: number
+  /** Another job retains `previous`. Its packs are fetched, because packing unchanged files anew would store them twice. */
+  readonly sharesPacks?: boolean
   /** The directory holds only additions to `previous`, whose other entries stay. */
   readonly isAddition?: boolean
   /** Returns true for a directory that gets an entry only if something inside it does. */
@@ -113,6 +115,7 @@ class Pass {
   readonly #live: LiveFiles
   readonly #smallFiles = new SmallFileReader()
   #writer!: TreeWriter
+  #hasFailedFetch = false
   #previous = new Cursor()
   #baseline = new Cursor()
   /** Assumes that the rest of the previous tree is unchanged. */
@@ -233,7 +236,7 @@ class Pass {
     const { previous, baseline } = this.#options
     const { path, bytes } = found.entry
     if (!before && isUnchanged(found, base, baseline?.as_of)) return
-    if (before && isUnchanged(found, before, previous?.as_of) && (await this.#hasLocally(before)))
+    if (before && isUnchanged(found, before, previous?.as_of) && (await this.#canReuse(before)))
       return this.#queue.add({ entry: { ...before, missing_since: undefined } })
     const old = before?.type === 'directory' ? undefined : before
     if (this.#live.accepts(found, old)) return this.#visitLive(found, old)
@@ -346,6 +349,17 @@ class Pass {
         await blobs.put(body, { sha256: blob }).finally(() => body.destroy())
       })
     return { entry }
+  }
+
+  async #canReuse(entry: TreeEntry): Promise<boolean> {
+    if (await this.#hasLocally(entry)) return true
+    if (!this.#options.sharesPacks || !entry.parts || this.#hasFailedFetch) return false
+    await this.#carry(entry).catch(() => {
+      // The files are on this disk, so a save must not depend on other nodes.
+      this.#hasFailedFetch = true
+      for (const [blob] of partsOf(entry)) this.#isLocal.delete(blob)
+    })
+    return !this.#hasFailedFetch
   }
 
   async #hasLocally(entry: TreeEntry): Promise<boolean> {

@@ -418,3 +418,20 @@ test.each([
 ])('rejects the invalid file list %j of an uploaded directory', async (entries, problem) => {
   await expect(validateManifest(Readable.from([Buffer.from(manifestOf(entries))]))).rejects.toThrow(problem)
 })
+
+test('reuses the packs of a resumed job on another node, and saves without them if they are gone', async () => {
+  const { tree } = await save(directory(`echo ${crypto.randomUUID()} > kept; echo 1 > changed`))
+  const copy = await restored(tree)
+  sh(copy, 'echo 22 > changed')
+  const { blobs } = rig.agent('b')
+  const previous = { ...tree, holders: ['a'], as_of: new Date(Date.now() + 1).toISOString() }
+  const packOf = async (of: StoredTree) => (await gather(readManifest(blobs, of))).at(-1)?.parts?.[0]?.[0]
+  const again = async () => packOf((await save(copy, { blobs, previous, sharesPacks: true })).tree)
+  const pack = await packOf(previous)
+  const open = blobs.open.bind(blobs)
+  const spy = vi
+    .spyOn(blobs, 'open')
+    .mockImplementation((...args) => (args[0] === pack ? Promise.reject(new Error('gone')) : open(...args)))
+  expect(await again().finally(() => spy.mockRestore())).not.toBe(pack)
+  expect(await again()).toBe(pack)
+})

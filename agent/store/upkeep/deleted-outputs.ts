@@ -4,6 +4,7 @@ import { itemsOfTask, replicatedContent } from '../../state/replicated-content.t
 import { slotsOf } from '../../state/rules/output-deletion.ts'
 import { archivedTask } from '../metadata/archive.ts'
 import type { Blobs } from '../store.ts'
+import { borrowedHolders } from '../../state/output-storage.ts'
 import { blobsOfTree } from '../trees/manifest.ts'
 import { blobsOfItem } from './inventory.ts'
 
@@ -11,6 +12,15 @@ type Source = Pick<Cluster, 'state' | 'archive'>
 
 /** Datasets and runs have their files on nodes. */
 const { model, trash } = replicatedContent
+
+/** Whether a resumed job may still need the files in a task's directory on a storage. */
+export async function isBorrowed(cluster: Source, holder: string): Promise<boolean> {
+  const before = cluster.state()
+  if ((await cluster.archive().find('borrowed', holder, 1)).length) return true
+  const { tasks, archive } = cluster.state()
+  // The lookup misses a workload that enters or leaves the archive at that moment.
+  return archive !== before.archive || borrowedHolders(tasks.values()).includes(holder)
+}
 
 /**
  * Frees the files on a storage that were deleted from a task that still exists. It looks only at the blobs of the task's
@@ -42,6 +52,7 @@ export class DeletedOutputs {
     )
     const digest = hash('sha256', items.map(({ sha256 }) => sha256).join())
     if (this.#collected.get(holder) === digest) return
+    if (await isBorrowed(this.#cluster, holder)) return
     const used = new Set([...originals, ...items.map(({ sha256 }) => sha256)])
     for (const item of items) for await (const blob of blobsOfItem(this.#blobs, item)) used.add(blob)
     for (const sha256 of originals)

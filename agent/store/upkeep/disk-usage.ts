@@ -5,6 +5,10 @@ import { isOfTeamVolume, type StoredItem } from '../../state/replicated-content.
 import { teamStorageOf } from '../../state/rules/storage.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { inventory } from './inventory.ts'
+import { DistinctBytes, forEachInSlices } from '../quota/blob-lists.ts'
+import { type Holding, unshared } from '../quota/holdings.ts'
+import { largestPackedFile } from '../../../contract/trees/entry.ts'
+import { ContentIndex, type ContentSources } from '../quota/content-index.ts'
 import { serversOf } from '../../state/servers.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 
@@ -16,6 +20,7 @@ export interface DataSources {
 type Item = Pick<StoredItem, 'owner' | 'team' | 'bytes' | 'holders'> & {
   readonly category: string
   readonly isTeamVolume?: boolean
+  readonly sha256?: string
 }
 
 /** Adds up the stored data that `includes` accepts. Files that different trees share count for each tree. */
@@ -56,12 +61,41 @@ async function* itemsOf({ cluster, tracking }: DataSources): AsyncGenerator<Item
     }
 }
 
+/** Like `itemsOf`, but a file counts once for all large outputs of a team, such as those of a job and of one that resumes it. */
+async function* sharingOnce(sources: DataSources & ContentSources): AsyncGenerator<Item> {
+  const trees: (Item & Holding)[] = []
+  for await (const item of itemsOf(sources)) {
+    const { team, owner, bytes, sha256, category } = item
+    if (!team || !sha256 || category !== 'outputs' || bytes < largestPackedFile) yield item
+    else
+      trees.push({
+        ...unshared(owner ?? '', bytes, false),
+        team,
+        owner,
+        category,
+        holders: item.holders,
+        sha256,
+        form: 'tree',
+      })
+  }
+  const { lists } = ContentIndex.of(sources)
+  await lists.load(trees)
+  for (const ofTeam of Map.groupBy(trees, ({ team }) => team).values()) {
+    const distinct = new DistinctBytes()
+    const counted: Item[] = []
+    await forEachInSlices(ofTeam, (tree) =>
+      counted.push({ ...tree, bytes: distinct.add(lists.of(tree), tree.bytes) }),
+    )
+    yield* counted
+  }
+}
+
 /** Copies each team's usage to the state, where it counts against the team's storage quota. */
-export async function publishTeamUsage(sources: DataSources): Promise<void> {
+export async function publishTeamUsage(sources: DataSources & ContentSources): Promise<void> {
   const state = sources.cluster.state()
   const isNeeded = state.teams.some(({ name }) => teamStorageOf(state, name).limit !== null)
   const totals = new Map<string, [bytes: number, trash: number]>()
-  for await (const { team, bytes, category, isTeamVolume } of isNeeded ? itemsOf(sources) : []) {
+  for await (const { team, bytes, category, isTeamVolume } of isNeeded ? sharingOnce(sources) : []) {
     // The state has the current size of team volumes.
     if (!team || !bytes || isTeamVolume) continue
     const [used, trash] = totals.get(team) ?? [0, 0]

@@ -15,7 +15,7 @@ import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
 import type { StreamKey } from '../store.ts'
 import { blobsOfTree } from '../trees/manifest.ts'
 import { intactHolders } from '../../state/replication.ts'
-import { DeletedOutputs } from './deleted-outputs.ts'
+import { DeletedOutputs, isBorrowed } from './deleted-outputs.ts'
 
 export interface OutputMoverOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'status' | 'archive' | 'propose' | 'barrier'>
@@ -154,6 +154,7 @@ export class OutputMover {
     const { cluster } = this.#options
     const before = cluster.state()
     if (before.tasks.has(task) || (await archivedTask(cluster.archive(), task))) return true
+    if (await isBorrowed(cluster, storageHolder(target, task))) return true
     const { tasks, resources, archive, trash } = cluster.state()
     // The lookup misses a workload that enters or leaves the archive at that moment.
     if (tasks.has(task) || archive !== before.archive) return true

@@ -26,6 +26,7 @@ import { experimentDataVerbs } from './experiment-data.ts'
 import { attachToEnd, attachVerb } from '../connect/attach.ts'
 import { compareVerb } from '../tracking/compare.ts'
 import { execVerb } from '../connect/exec.ts'
+import { lineageText, resumeWarnings } from './resume.ts'
 import { exitOf, followToEnd, orInterrupt, printLogs } from './follow.ts'
 import { describeArguments } from '../help/help.ts'
 import { durationOption, oneOf, tagOption, integerOption } from '../options.ts'
@@ -177,12 +178,15 @@ function listVerbs(experiment: Command, tool: Tool): void {
             params: { experiment: found.id },
             query: consistencyOf(options),
           }))
+        const lineage = options.output === 'table' ? await lineageText(client, found) : ''
         print(
           terminal,
           options.output,
           found,
           () =>
             experimentDetails(terminal, found) +
+            lineage +
+            resumeWarnings(terminal, found) +
             (children ? `\n${childrenTable(found, children.items)}` : ''),
         )
       }),

@@ -56,12 +56,19 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
         const changed = merge(input, { ...schedulingOf(options), ...limits }) as ExperimentInput
         const body = await withDownloads(tool.terminal, connection.client, changed)
         const created = await connection.client.call('experiments.create', { body })
+        tool.terminal.err(restartNote(found))
         await follow(tool.terminal, connection, created, {
           ...options,
           detach: !options.wait && !created.spec.interactive,
         })
       }),
     )
+}
+
+function restartNote({ id, state, spec, tasks }: Experiment): string {
+  if (state === 'Succeeded' || spec.cluster || !tasks.some(({ artifacts }) => artifacts?.files)) return ''
+  const retry = isFinal(state) ? `\`submarine experiment retry ${id}\` or ` : ''
+  return `note: A rerun starts without the files that ${id} has saved. To continue from them, use ${retry}\`submarine run --resume ${id}\`.\n`
 }
 
 function failedPart({ id, spec, tasks }: Experiment): Experiment['spec'] {

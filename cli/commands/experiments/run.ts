@@ -19,6 +19,7 @@ import { showListing } from '../../code-upload/notices.ts'
 import { beforeUpload } from '../../code-upload/dry-run.ts'
 import { uploadDirectory } from '../../code-upload/upload.ts'
 import type { Terminal } from '../../terminal.ts'
+import { resumeWarnings, withEarlierSettings } from './resume.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { attachToEnd } from '../connect/attach.ts'
 import { exitOf, followToEnd } from './follow.ts'
@@ -40,6 +41,7 @@ export interface RunOptions
   user?: 'root'
   input?: string[]
   model?: string[]
+  resume?: string
   syncInterval?: number
   tensorboard?: boolean
   volume?: string[]
@@ -127,6 +129,11 @@ export function runOptions(command: Command): Command {
       'Mount a model read-only, by default at /models/NAME; an alias can replace the version (repeatable)',
       modelOption,
     )
+    .option(
+      '--resume <experiment>',
+      "Start with a writable copy of a job's outputs, when it has ended; omitted options keep its values",
+      nameOption,
+    )
     .option('--tensorboard', 'Start TensorBoard when the experiment starts to run')
     .option(
       '--sync-interval <duration>',
@@ -165,14 +172,18 @@ export async function run(
   more: Partial<ExperimentInput> & { sweep?: object } = {},
 ): Promise<void> {
   const { terminal } = tool
-  const spec = { ...specOf(terminal, command, options), ...more }
-  if (formOf(spec) === 'spec') refuseBadSpec(spec)
+  let spec = { ...specOf(terminal, command, options), ...more }
+  if (formOf(spec) === 'spec' && !spec.resume) refuseBadSpec(spec)
   const listing =
     options.upload && !spec.code
       ? await listDirectory(terminal, terminal.cwd, options.forceUpload)
       : undefined
   if (listing) showListing(terminal, listing, options)
   Object.assign(spec, await kernelField(terminal, options, { listing }))
+  if (spec.resume) {
+    const given = { hasName: !!options.name, hasUpload: !!listing?.entries.length }
+    spec = await connected(tool, options, ({ client }) => withEarlierSettings(terminal, client, spec, given))
+  }
   if (listing) await previewProject(terminal, listing, spec, { print: options.dryRun })
   if (options.dryRun) return dryRun(tool, await beforeUpload(spec, listing), options)
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
@@ -201,7 +212,7 @@ export async function follow(
   { detach, output }: Pick<RunOptions, 'detach' | 'output'>,
 ): Promise<void> {
   terminal.err(defaultsNote(experiment.spec.roles))
-  terminal.err(chosenFilesText(experiment.spec))
+  terminal.err(chosenFilesText(experiment.spec) + resumeWarnings(terminal, experiment))
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
   terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
   terminal.err(`Console: ${connection.transport.answering ?? ''}/experiments/${experiment.id}\n`)
@@ -235,7 +246,7 @@ async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): P
   const { terminal } = tool
   await connected(tool, options, async ({ client }) => {
     const preview = await client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
-    terminal.err(defaultsNote(preview.spec.roles))
+    terminal.err(defaultsNote(preview.spec.roles) + resumeWarnings(terminal, preview))
     print(terminal, options.output, preview, () =>
       preview.plan
         ? explanationText(terminal, preview.plan, preview.tasks.length)
@@ -263,6 +274,7 @@ export function specOf(terminal: Terminal, command: string[], options: RunOption
     ...dataFieldsOf(options),
     ...(options.localize ? { localize_artifacts: options.localize } : {}),
     ...(options.input ? { inputs: options.input } : {}),
+    ...(options.resume ? { resume: options.resume } : {}),
     ...(options.tensorboard ? { tensorboard: true } : {}),
     ...(options.syncInterval ? { sync_interval: options.syncInterval } : {}),
     ...(options.after ? { after: options.after } : {}),

@@ -5,6 +5,7 @@
   import Pencil from '@lucide/svelte/icons/pencil'
   import Pin from '@lucide/svelte/icons/pin'
   import RotateCw from '@lucide/svelte/icons/rotate-cw'
+  import StepForward from '@lucide/svelte/icons/step-forward'
   import Trash2 from '@lucide/svelte/icons/trash-2'
   import type { Experiment } from '../../../contract/api/objects.ts'
   import { isFinal } from '../../../contract/workload/states.ts'
@@ -69,6 +70,11 @@
 {/if}
 {#if hasDocument && shell.login.may('experiments.create')}
   <Button icon={CopyPlus} href={href(editor, undefined, { from: experiment.id })}>{t.clone}</Button>
+  {#if experiment.tasks.length && !experiment.spec.cluster}
+    <Button icon={StepForward} href={href('newExperiment', undefined, { resume: experiment.id })}
+      >{t.resumeAsNew}</Button
+    >
+  {/if}
   <SaveAsTemplate {experiment} />
 {/if}
 {#if isJob && experiment.tasks.length && experiment.started_at}<TensorBoardButton

@@ -29,6 +29,7 @@
     'tensorboard',
     'after',
     'calls',
+    'resume',
     'inputs',
     'models',
     'downloads',
@@ -146,6 +147,16 @@
         error={fields.after}
         hint={t.afterHint}
         bind:value={form.values.after}
+      />
+    </div>
+    <div class="wide">
+      <TextField
+        label={t.resumeFrom}
+        optional
+        error={fields.resume}
+        hint={t.resumeHint}
+        bind:value={form.values.resume}
+        example="my-run"
       />
     </div>
     <div class="wide"><CallEndpointsField bind:value={form.values.calls} /></div>

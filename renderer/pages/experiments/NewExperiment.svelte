@@ -24,7 +24,8 @@
   const node = router.query('node')
   const mig = router.query('mig')
   const template = router.query('template')
-  const source = from || node + mig || template
+  const resume = router.query('resume')
+  const source = from || (resume && `resume:${resume}`) || node + mig || template
   const form = new NewExperiment(api, uploads, new Drafts(login.user ?? '', source))
   let element: HTMLFormElement | null
 
@@ -34,6 +35,7 @@
     if (form.resume()) return
     const begun = templateOf(template)
     if (from) await form.fillFrom(from)
+    else if (resume) await form.fillContinuation(resume)
     else if (node) form.fillNode(node, mig)
     else if (begun) form.beginWith(begun)
   })

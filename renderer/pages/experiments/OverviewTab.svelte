@@ -13,6 +13,7 @@
   import ExperimentMetrics from './ExperimentMetrics.svelte'
   import Inputs from './Inputs.svelte'
   import ExperimentSummary from './ExperimentSummary.svelte'
+  import JobLineage from './JobLineage.svelte'
   import LatestLog from './LatestLog.svelte'
   import TaskTable from './TaskTable.svelte'
   import ResourceUsage from './ResourceUsage.svelte'
@@ -46,6 +47,7 @@
   {#if experiment.spec.query && !expired.outputs}<QueryResult {experiment} />{/if}
   <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
+  {#key [id, experiment.state, experiment.spec.resume].join()}<JobLineage {experiment} />{/key}
   <Packages {experiment} />
   {#if experiment.state === 'Failed' && !expired.logs}<LatestLog {experiment} />{/if}
   <ExperimentMetrics {experiment} {running} />

@@ -41,6 +41,7 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/models/, 'models'],
   [/^\/after/, 'after'],
   [/^\/sync_interval/, 'syncInterval'],
+  [/^\/resume/, 'resume'],
   [/^\/volumes/, 'volumes'],
   [/^\/code/, 'code'],
   [/^\/kernel\/file/, 'kernelFile'],

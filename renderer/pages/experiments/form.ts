@@ -52,6 +52,7 @@ export interface FormValues extends KernelValues {
   /** Names or IDs of experiments, separated by commas. */
   after: string
   syncInterval: string
+  resume: string
   /** One `NAME:TARGET[:ro]` per line. */
   volumes: string
   /** One `NAME[@VERSION][:TARGET]` per line. */
@@ -105,6 +106,7 @@ export const emptyForm = (): FormValues => ({
   models: '',
   after: '',
   syncInterval: '',
+  resume: '',
   volumes: '',
   datasets: '',
   storages: '',
@@ -232,6 +234,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     ...given({ inputs: inputs ?? '', sync_interval: values.syncInterval.trim() }),
     ...(volumes ? { volumes } : {}),
     ...given({ after: values.after.match(/[^\s,]+/g) ?? '' }),
+    ...given({ resume: values.resume.trim() }),
     ...given({ models: values.models.match(/\S(.*\S)?/g) ?? '' }),
     ...(values.type !== 'sql' && kernelOf(values)),
     ...dataOf(values),
@@ -285,6 +288,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   models: ['models'],
   after: ['after'],
   sync_interval: ['syncInterval'],
+  resume: ['resume'],
   volumes: ['volumes'],
   env: ['env'],
   code: ['code'],
@@ -359,6 +363,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     syncInterval: spec.sync_interval_seconds ? secondsText(spec.sync_interval_seconds) : '',
     volumes: (spec.volumes ?? []).map(formatVolumeMount).join('\n'),
     code: spec.code ?? null,
+    resume: spec.resume ?? '',
     ...fromKernel(spec.kernel),
     ...fromData(spec),
     ...fromScheduling(spec),

@@ -237,6 +237,16 @@ export class NewExperiment {
     }
   }
 
+  /** Prefills a job that resumes `experiment`. */
+  async fillContinuation(experiment: string): Promise<void> {
+    try {
+      const { spec } = await this.#api.call('experiments.continuation', { params: { experiment }, body: {} })
+      this.beginWith(spec)
+    } catch (error) {
+      this.#problem = problemFrom(error)
+    }
+  }
+
   /** Prefills a request for one GPU on `node`, or for one MIG instance with profile `mig`. */
   fillNode(node: string, mig = ''): void {
     const gpu = mig ? { count: 1, mig } : 1

@@ -56,7 +56,13 @@ class Experiment:
         if artifacts := spec.get("localize_artifacts"):
             listed = [{"url": one} if isinstance(one, str) else one for one in artifacts]
             spec["localize_artifacts"] = [{**self._download(artifact=one["url"]), **one} for one in listed]
+        if spec.get("resume") and "steps" not in spec:
+            found = self._client.experiments.continuation(spec["resume"], **spec)
+            spec = found["spec"]
+            warn(f"Resuming {spec['resume']} with its {', '.join(['outputs', *found['inherited']])}.")
         created = self._client.experiments.create(**spec)
+        for one in created.get("resume_notes", []):
+            warn(one["message"])
         self._id = created["id"]
         kernels = [one for role in created["spec"]["roles"].values() for one in role.get("kernels", [])]
         for note in dict.fromkeys(note for one in kernels for note in one.get("notes", [])):
@@ -132,6 +138,10 @@ class Experiment:
     def children(self) -> list[Json]:
         """Returns the steps of a pipeline, or the trials of a sweep with their `parameters`, `value` and its `run`."""
         return list(self._client.experiments.children(self.id))
+
+    def lineage(self) -> Json:
+        """Returns the jobs that this one resumes as `earlier`, and those that resume it as `later`."""
+        return dict(self._client.experiments.lineage(self.id))
 
     def best_trial(self) -> Json | None:
         """Returns the item of `children` with the best result so far, or None."""
@@ -331,6 +341,7 @@ def create_experiment(
     other fields of an experiment spec, such as resources="cpu=4, gpu=1", datasets=["imagenet:/data"] or nodes=2.
     steps=[...] defines a pipeline, and sweep={...} a hyperparameter search. cluster="NAME" chooses a compute cluster.
     after=[NAME or ID, ...] waits for those experiments to succeed.
+    resume="NAME" continues from the outputs of that job, and takes the omitted fields from it.
 
     The cluster installs the project in the code, with its `extras`, its dependency `groups` and the pip packages in
     `with_packages`. `kernel` is the file in the code that defines the packages, False for none, or the spec's field.

@@ -121,6 +121,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'workspace.move': () => ({ body: { from: 'a.ipynb', to: null } }),
   'experiments.retry': () => ({ body: {} }),
   'sweeps.sample': () => ({ body: {} }),
+  'experiments.continuation': () => ({ body: {} }),
   'templates.expand': () => ({ body: {} }),
   'workspace.idle': () => ({ body: { stops_in_seconds: 0 } }),
   'models.register': () => ({ body: { from: { experiment: idOf('own') } } }),

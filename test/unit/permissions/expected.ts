@@ -59,6 +59,18 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     other:  '401 401 404 +   404 404 404 +   404 404',
     shared: '401 401 +   +   +   +   +   +   403 404',
   },
+  'experiments.lineage': {
+    own:    '401 401 404 404 404 +   404 +   403 +',
+    team:   '401 401 +   404 +   +   +   +   403 404',
+    other:  '401 401 404 +   404 404 404 +   404 404',
+    shared: '401 401 +   +   +   +   +   +   403 404',
+  },
+  'experiments.continuation': {
+    own:    '401 401 404 404 404 +   404 +   403 403',
+    team:   '401 401 403 404 +   +   +   +   403 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
+    shared: '401 401 403 +   +   +   +   +   403 404',
+  },
   'experiments.children': {
     own:    '401 401 404 404 404 +   404 +   403 +',
     team:   '401 401 +   404 +   +   +   +   403 404',
@@ -512,6 +524,7 @@ export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
   'secrets.put': ['secret:edit'],
   'environments.put': ['environment:edit'],
   'templates.put': ['template:edit'],
+  'experiments.continuation': ['experiment:read', 'artifact:read'],
   'templates.expand': ['template:read'],
   'experiments.retry': ['experiment:read'],
   'notebooks.put': ['notebook:edit'],

@@ -18,7 +18,8 @@ export async function unaffectedReaders(
 ): Promise<string[]> {
   const byId = new Map(rows.map((row) => [row.id, row]))
   const known = new Map<string, boolean>()
-  const isUnaffected = async ({ spec }: WorkloadRow) => {
+  const isUnaffected = async ({ spec, awaits_jobs }: WorkloadRow) => {
+    if (awaits_jobs && byId.has(spec.resume ?? '')) return false
     for (const { experiment, path = '' } of spec.inputs ?? []) {
       const row = byId.get(experiment)
       if (!row) continue

@@ -83,6 +83,7 @@ function hintOf(
     error,
     log,
     code,
+    inputs: workload.spec.inputs,
     exitCode: record.exit?.exitCode ?? null,
     hasGpu: task.gpus.length > 0 || task.resources.gpu > 0,
   })

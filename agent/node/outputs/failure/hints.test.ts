@@ -72,3 +72,14 @@ test('blames CRLF in a Python file only if the file itself could not be started'
   })
   expect(await hint('sh: 1: python: not found', { exitCode: 127 }, ['a.py'])).toBeUndefined()
 })
+
+test.each([
+  ["OSError: [Errno 30] Read-only file system: 'checkpoints/last.pt'", 'exp-1'],
+  ['RuntimeError: File /code/checkpoints/last.pt cannot be opened.', 'exp-1'],
+  ['SafetensorError: Error while serializing: I/O error: Read-only file system (os error 30)', 'exp-1'],
+  ["OSError: [Errno 30] Read-only file system: '/data/cache'", undefined],
+])('suggests resuming only for a write to an input: %s', async (error, id) => {
+  const inputs = [{ experiment: 'exp-1', target: '/code/checkpoints' }]
+  const code = async () => ({ python: [], crlf: [] })
+  expect((await hintFor({ error, log: [], exitCode: 1, hasGpu: false, code, inputs }))?.args?.id).toBe(id)
+})

@@ -1,6 +1,9 @@
+import path from 'node:path'
+import { isWithin } from '../../../../contract/index.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { CodeFiles } from './code-files.ts'
+import type { Input } from '../../../../contract/workload/inputs.ts'
 import { aptPackages, notFromApt, notOnPypi, ownModules, pythonPackages } from './package-names.ts'
 
 export interface Failure {
@@ -10,6 +13,7 @@ export interface Failure {
   readonly log: readonly string[]
   readonly exitCode: number | null
   readonly hasGpu: boolean
+  readonly inputs?: readonly Input[] | undefined
   /** Lists the task's code. Most failures do not need it. */
   readonly code: () => Promise<CodeFiles>
 }
@@ -37,7 +41,17 @@ export async function hintFor(failure: Failure): Promise<Message | undefined> {
   // PyTorch may only warn about the driver. CUDA also calls a driver insufficient if the task has none.
   if (oldDriver.test(error) || (noCuda.test(error) && log.some((line) => oldDriver.test(line))))
     return !hasGpu && error.includes('insufficient') ? message('hint.no_gpu') : message('hint.old_driver')
-  return crlfHint(failure)
+  return readOnlyHint(failure) ?? crlfHint(failure)
+}
+
+/** `torch.save` names only the file, and safetensors only the cause. */
+function readOnlyHint({ error, inputs = [] }: Failure): Message | undefined {
+  if (!/Read-only file system|File \S+ cannot be opened/i.test(error)) return undefined
+  const paths = error.split(/[\s'"‘’:]+/).map((word) => path.posix.resolve('/code', word))
+  const input = /[/'‘]|cannot be opened/.test(error.replace('I/O', ''))
+    ? inputs.find(({ target }) => paths.some((one) => isWithin(one, target)))
+    : inputs[0]
+  return input && message('hint.read_only_input', { id: input.experiment })
 }
 
 function moduleHint(module: string, files: readonly string[]): Message | undefined {

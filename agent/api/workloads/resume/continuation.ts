@@ -1,0 +1,79 @@
+import type { Continuation } from '../../../../contract/api/routes/resume.ts'
+import {
+  type Document,
+  isDocument,
+  merge,
+  omitFields,
+  pickFields,
+} from '../../../../contract/flows/document.ts'
+import type { Actor } from '../../../../contract/index.ts'
+import { specToInput } from '../../../../contract/workload/spec-to-input.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import type { WorkloadRow } from '../../../state/state.ts'
+import { userOf } from '../../access/actors.ts'
+import { authorize, workloadTarget } from '../../access/authorize.ts'
+import { findJob } from './source.ts'
+
+/** Another user's spec must not choose the secrets, volumes or queues that a job gets. */
+const harmlessFields = [
+  'name',
+  'type',
+  'environment',
+  'command',
+  'entrypoint',
+  'workdir',
+  'resources',
+  'roles',
+  'array',
+]
+const roleFields = ['environment', 'image', 'resources', 'env', 'entrypoint', 'workdir']
+
+/** Completes the fields of a new job with the settings of the one that it resumes. Throws like `findJob`. */
+export async function continuation(
+  cluster: Cluster,
+  actor: Actor,
+  ref: string,
+  given: Document,
+): Promise<Continuation> {
+  await cluster.barrier()
+  const { row } = await findJob(cluster, actor, ref)
+  authorize(actor, 'experiment:create')
+  authorize(actor, 'experiment:read', workloadTarget(row))
+  const base = omitFields(settingsOf(row, userOf(actor)), [
+    // A list replaces the earlier one, because two mounts cannot have the same target.
+    ...Object.keys(given).filter((field) => Array.isArray(given[field])),
+    ...(given.nodes ? ['roles'] : []),
+    ...(given.command && row.spec.notebook ? ['type', 'notebook', 'parameters', 'entrypoint'] : []),
+    ...(given.notebook ? ['command', 'entrypoint'] : []),
+  ])
+  if (isDocument(base.roles) && !base.resources) base.roles = overriddenRoles(base.roles, given)
+  const spec: Document = { ...merge(base, withGpuCount(given, row)), resume: row.id }
+  const isMerged = (field: string) => ['resources', 'env'].includes(field)
+  return {
+    spec,
+    inherited: Object.keys(base).filter((field) => field in spec && (isMerged(field) || !(field in given))),
+  }
+}
+
+function settingsOf({ spec, owner, handed_over_from = owner }: WorkloadRow, user: string): Document {
+  const all = omitFields(specToInput(spec), ['description', 'interactive', 'after', 'resume', 'cluster'])
+  return owner === user && handed_over_from === user ? all : pickFields(all, harmlessFields)
+}
+
+/** The fields of a role would take precedence over the given ones. */
+const overriddenRoles = (roles: Document, given: Document): Document =>
+  Object.fromEntries(
+    Object.entries(roles).map(([name, role]) => [
+      name,
+      merge(omitFields(role as Document, given.command ? ['command'] : []), pickFields(given, roleFields)),
+    ]),
+  )
+
+/** A GPU model without a count would mean one GPU. */
+function withGpuCount(given: Document, { spec }: WorkloadRow): Document {
+  const { resources } = given
+  const gpu = spec.roles.worker?.resources.gpu
+  const isNeeded =
+    gpu && isDocument(resources) && Object.keys(resources).some((key) => key.startsWith('gpu.'))
+  return isNeeded ? { ...given, resources: { gpu, ...resources } } : given
+}

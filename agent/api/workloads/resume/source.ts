@@ -1,0 +1,58 @@
+import {
+  type Actor,
+  failedWith,
+  invalidSpecField,
+  isFinal,
+  type ProblemError,
+} from '../../../../contract/index.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { passesOnTo } from '../../../state/rules/resume.ts'
+import type { State, WorkloadRow } from '../../../state/state.ts'
+import { findExperiment, isOthersName } from '../../access/authorize.ts'
+import { stateWith } from '../archive.ts'
+
+/** A job, and a state that contains it even if it is archived. */
+export interface Source {
+  readonly row: WorkloadRow
+  readonly state: State
+}
+
+export const cannotResume = ({ name, id }: WorkloadRow, cause: string, hint?: string): ProblemError =>
+  invalidSpecField('/resume', `cannot resume ${name} (${id}): ${cause}`, hint)
+
+/** Returns the job that a name or ID means for `resume`. Throws ProblemError `not_found`, `forbidden` or `invalid_spec`. */
+export async function findJob(cluster: Cluster, actor: Actor, ref: string): Promise<Source> {
+  const { row, state } = await findExperiment(cluster, actor, 'artifact:read', ref, 'local')
+  // Any member can share an experiment with a name that you use.
+  if (isOthersName(actor, ref, row)) throw cannotResume(row, 'another user submitted it, so use its ID')
+  const result = isFinal(row.state) && row.flow?.progress.result
+  if (result) return findJob(cluster, actor, result)
+  if (row.flow)
+    throw cannotResume(
+      row,
+      `the ${row.spec.type} has no final result`,
+      `Choose a step or trial from \`submarine experiment children ${row.id}\`.`,
+    )
+  if (row.kind !== 'experiment' || !row.tasks.length) throw cannotResume(row, 'it is not a job')
+  if (row.id !== ref && !row.spec.resume) await checkUnambiguous(cluster, row)
+  return { row, state }
+}
+
+/** Jobs from one directory share a name, so the newest is often an evaluation of the training that the user means. */
+async function checkUnambiguous(cluster: Cluster, row: WorkloadRow): Promise<void> {
+  const ids = (row.spec.inputs ?? []).map(({ experiment }) => experiment)
+  const { workloads } = await stateWith(cluster, ids)
+  const other = ids.find((id) => workloads.get(id)?.name === row.name)
+  if (other)
+    throw cannotResume(row, `it reads the outputs of ${other}, which has the same name. Use one of these IDs`)
+}
+
+/** Returns the job whose outputs a new one gets. Throws ProblemError `forbidden` or `invalid_spec`. */
+export async function findSource(cluster: Cluster, actor: Actor, ref: string): Promise<Source> {
+  const found = await findJob(cluster, actor, ref).catch((error: unknown) => {
+    if (!failedWith(error, 'not_found')) throw error
+    throw invalidSpecField('/resume', `experiment ${ref} not found`, (error as ProblemError).hint)
+  })
+  const before = passesOnTo(found.row)
+  return before ? findSource(cluster, actor, before) : found
+}

@@ -1,0 +1,76 @@
+import { counted } from '../grammar/counted.ts'
+import { templates } from './catalog.ts'
+import { type Args, ended, endedZh } from './format.ts'
+
+/** The first names of a list, and the number of all. */
+type Sample = { names: readonly string[]; count: number }
+const sample = ({ names, count }: Sample) =>
+  names.join(', ') + (count > names.length ? ` and ${count - names.length} more` : '')
+const sampleZh = ({ names, count }: Sample) =>
+  names.join('、') + (count > names.length ? ` 等 ${count} 个` : '')
+
+/** Failures and warnings of a job that resumes another. */
+export const resume = templates({
+  'resume.failed': [
+    ({ id, cause }: Args<'id' | 'cause'>) => `Cannot resume ${id}: ${ended(cause)}`,
+    ({ id, cause }) => `无法接续 ${id}：${endedZh(cause)}`,
+  ],
+  'resume.unavailable': [
+    'it was deleted, or you may no longer read its outputs',
+    '该作业已删除，或你已无权读取其输出',
+  ],
+  'resume.expired': [
+    "its outputs have expired under the cluster's retention rules",
+    '其输出已按集群的保留规则过期',
+  ],
+  'resume.unsaved': [
+    ({ id }: Args<'id'>) =>
+      `it has unsaved files. Run \`submarine experiment save ${id}\` first, or give them up with \`submarine experiment delete-unsaved ${id}\``,
+    ({ id }) =>
+      `该作业有未保存的文件。请先运行 \`submarine experiment save ${id}\`，或用 \`submarine experiment delete-unsaved ${id}\` 放弃这些文件`,
+  ],
+  'resume.lost': ['its outputs were lost with their nodes', '其输出已随节点丢失'],
+  'resume.no_outputs': [
+    'it has no saved outputs. To start from the beginning, submit the job without `--resume`',
+    '该作业没有已保存的输出。如需从头开始，请在提交时去掉 `--resume`',
+  ],
+  'resume.disk': [
+    ({ size, disk }: Args<'size' | 'disk'>) =>
+      `its outputs take ${size}, but the disk request is ${disk}. Raise \`--disk\``,
+    ({ size, disk }) => `其输出占用 ${size}，但磁盘申请量只有 ${disk}。请提高 \`--disk\``,
+  ],
+  'resume.empty': [
+    (tasks: Sample) =>
+      `These tasks start without files, because the earlier job saved none for them: ${sample(tasks)}.`,
+    (tasks) => `先前的作业没有为以下任务保存文件，它们启动时没有文件：${sampleZh(tasks)}。`,
+  ],
+  'resume.incomplete': [
+    'Some files of the earlier job were never saved. This job starts with the saved ones.',
+    '先前作业的部分文件未能保存。本作业从已保存的文件开始。',
+  ],
+  'resume.gpus': [
+    ({ before, now }: { before: number; now: number }) =>
+      `The earlier job had ${counted(before, 'GPU')} per task, and this one has ${now}.`,
+    ({ before, now }) => `先前作业的每个任务有 ${before} 块 GPU，本作业有 ${now} 块。`,
+  ],
+  'resume.hidden': [
+    (paths: Sample) => `Mounts hide these outputs of the earlier job: ${sample(paths)}.`,
+    (paths) => `挂载遮盖了先前作业的以下输出：${sampleZh(paths)}。`,
+  ],
+  'resume.outputs_used': [
+    (paths: Sample) =>
+      `The earlier job's outputs replace these uploaded files: ${sample(paths)}. To use an uploaded file, rename it.`,
+    (paths) => `先前作业的输出将取代以下上传的文件：${sampleZh(paths)}。如需使用上传的文件，请将其改名。`,
+  ],
+  'resume.upload_used': [
+    (paths: Sample) =>
+      `These uploaded files are used, although the earlier job changed or deleted them: ${sample(paths)}.`,
+    (paths) => `先前的作业修改或删除过以下文件，本作业使用上传的版本：${sampleZh(paths)}。`,
+  ],
+  'hint.read_only_input': [
+    ({ id }: Args<'id'>) =>
+      `An \`--input\` is read-only. To continue on a writable copy of those outputs, use \`submarine run --resume ${id}\` instead.`,
+    ({ id }) =>
+      `\`--input\` 是只读的。如需在这些输出的可写副本上继续，请改用 \`submarine run --resume ${id}\`。`,
+  ],
+})
