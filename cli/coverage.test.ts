@@ -32,6 +32,7 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'workspace.move': 'sessions call it',
   'workspace.event_files': 'sessions call it',
   'workspace.event_file': 'sessions call it',
+  'workspace.report': 'sessions call it',
   'workspace.idle': 'sessions call it',
 }
 

@@ -130,6 +130,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'runs.log': { metrics: [{ key: 'loss', value: 'NaN', time: 1 }] },
   'tensorboards.create': { experiments: ['exp-done'] },
   'workspace.move': { from: 'a.ipynb', to: null },
+  'workspace.report': { notes: [] },
   'workspace.idle': { stops_in_seconds: 0 },
   'models.register': { from: { experiment: 'exp-done' }, aliases: ['newest'] },
   // Naming another hub ends the import before it contacts any.

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import type { Constraint } from '../../contract/index.ts'
+import type { SpecOf } from '../../contract/kinds/index.ts'
 import { type VolumeUse, volumeUses } from '../../contract/kinds/volume.ts'
 import { resourceOf, resourceRefs, trashRefs } from './references.ts'
 import {
@@ -13,9 +14,7 @@ import {
 } from './state.ts'
 import { resourceId, resourceName } from '../../contract/kinds/define.ts'
 
-export type VolumeRow = ResourceRow<{ size: number; team_writable?: boolean }> & {
-  readonly status: VolumeStatus
-}
+export type VolumeRow = ResourceRow<SpecOf<'volume'>> & { readonly status: VolumeStatus }
 type Resources = Pick<State, 'resources'>
 
 type Volumes = Pick<State, 'resources' | 'trash'>

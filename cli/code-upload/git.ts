@@ -23,7 +23,7 @@ export interface GitState {
 }
 
 /** Returns the output as bytes, or undefined if git fails or is not installed. */
-async function git(cwd: string, ...args: string[]): Promise<Buffer<ArrayBuffer> | undefined> {
+export async function git(cwd: string, ...args: string[]): Promise<Buffer<ArrayBuffer> | undefined> {
   const options = { cwd, timeout: 10_000, maxBuffer: 64 * 1024 ** 2, encoding: 'buffer' } as const
   // A downloaded repository's configuration can name any program as its file system monitor.
   return (
@@ -33,7 +33,7 @@ async function git(cwd: string, ...args: string[]): Promise<Buffer<ArrayBuffer> 
   )?.stdout
 }
 
-const fieldsOf = (output: Buffer | undefined) => output?.toString().split('\0').filter(Boolean) ?? []
+export const fieldsOf = (output: Buffer | undefined) => output?.toString().split('\0').filter(Boolean) ?? []
 
 /** Returns a directory's git commit, or undefined outside a repository, before the first commit, or without git. */
 export async function readGitState(directory: string): Promise<GitState | undefined> {

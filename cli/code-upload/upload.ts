@@ -16,14 +16,19 @@ export async function uploadDirectory(
   terminal: Terminal,
   connection: Connection,
   listing: Listing,
+  more: readonly LocalEntry[] = [],
 ): Promise<NonNullable<ExperimentInput['code']>> {
   const { git, entries, cache } = listing
   const ofGit = git ? await gitEntries(listing, git) : []
-  const tree = await uploadEntries(terminal, connection, [...entries, ...ofGit], cache)
+  const tree = await uploadEntries(terminal, connection, [...entries, ...ofGit, ...more], cache)
   return { upload: tree.sha256, ...(git ? { git } : {}) }
 }
 
-async function gitEntries({ root, entries, isExcluded }: Listing, git: GitState): Promise<LocalEntry[]> {
+/** Returns the files from which a node creates a repository with the last commit. */
+export async function gitEntries(
+  { root, entries, isExcluded }: Listing,
+  git: GitState,
+): Promise<LocalEntry[]> {
   const uploaded = new Set(entries.map((entry) => entry.path))
   // Git also reports a file as deleted that is only untracked now, often because it was a secret.
   const mayShow = (at: string) =>
@@ -38,7 +43,7 @@ async function gitEntries({ root, entries, isExcluded }: Listing, git: GitState)
   ]
 }
 
-function fileEntry(at: string, content: Buffer<ArrayBuffer>): LocalEntry {
+export function fileEntry(at: string, content: Buffer<ArrayBuffer>): LocalEntry {
   const location = Buffer.alloc(0)
   return { path: at, type: 'file', mode: 0o644, mtime_us: 0, bytes: content.length, location, content }
 }

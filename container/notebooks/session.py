@@ -8,8 +8,10 @@ from __future__ import annotations
 import asyncio
 import hmac
 import itertools
+import json
 import os
 import re
+import shutil
 import sys
 import time
 from collections.abc import Callable, Iterable
@@ -21,12 +23,13 @@ from typing import Any
 import psutil
 
 from workspace import Workspace, call, digest
+from workspace_setup import WorkspaceSetup
 
 host, port, idle_seconds, mode = sys.argv[1], int(sys.argv[2]), int(sys.argv[3]), sys.argv[4]
 base_url = f"/sessions/{os.environ['SUBMARINE_EXPERIMENT_ID']}/"
 page_scripts = Path(__file__).with_name("session-page")
 workspace = Workspace(Path.home() if mode == "home" else Path("/code"))
-# A home volume retains its files by itself, and may have many notebooks from other projects.
+# A scan gives a history to notebooks that JupyterLab did not save. A home volume may have many from other projects.
 may_scan = mode != "home"
 # The page shows each text until the user dismisses its key.
 notices = {}
@@ -34,6 +37,42 @@ notices = {}
 _key = digest(os.environ["SUBMARINE_TOKEN"].encode()).encode()
 _syncer = ThreadPoolExecutor(1)
 os.environ.setdefault("SHELL", "/bin/bash" if os.path.exists("/bin/bash") else "/bin/sh")
+
+
+def _provide_git():
+    """Small images lack git. The directory is on the PATH of terminals and of SSH (session_packages.py)."""
+    if not shutil.which("git"):
+        for program in Path(sys.prefix, "bin").glob("git*"):
+            with suppress(OSError):
+                Path("/tmp/submarine-session/bin", program.name).symlink_to(program)
+
+
+def _prepare_volume():
+    setup = WorkspaceSetup(
+        workspace.root, json.loads(os.environ["SUBMARINE_WORKSPACE"]), os.environ["SUBMARINE_EXPERIMENT_ID"]
+    )
+    _unreported.append((setup, setup.run()))
+    workspace.scanned_at = time.time()
+    # The sync would otherwise bring these back from their stored versions.
+    for path in setup.deleted:
+        if path.endswith(".ipynb"):
+            workspace.move(path, None)
+    # The CLI shows the report as soon as the editor is ready. If this fails, the next sync sends it.
+    with suppress(Exception):
+        _report()
+
+
+def _report():
+    for setup, report in list(_unreported):
+        notices["workspace"] = " ".join(json.loads(call("PUT", "report", report))["items"])
+        _unreported.clear()
+        setup.mark_reported()
+
+
+_unreported = []
+_provide_git()
+if "SUBMARINE_WORKSPACE" in os.environ:
+    _prepare_volume()
 
 
 def is_from_gateway(key: str) -> bool:
@@ -54,6 +93,7 @@ def _sync(scans):
             with suppress(OSError):
                 workspace.scan()
         notices["sync"] = " ".join(workspace.sync()[:3])
+        _report()
     except Exception as error:
         notices["sync"] = f"Notebooks are saved only on this node for now: {error}"
 

@@ -4,7 +4,7 @@ import type { FieldError } from '../api/problem-schema.ts'
 import { Reason } from '../api/reason.ts'
 import { ContainerPolicy, isWithin, readMount } from '../cluster/policy.ts'
 import { parseSize } from '../grammar/bytes.ts'
-import { line, Time } from '../grammar/text.ts'
+import { line, Name, Sha256, Time } from '../grammar/text.ts'
 import type { Invalid } from '../messages/validation.ts'
 import { entryFields } from '../trees/entry.ts'
 import { parsedBy } from '../workload/scheduling-input.ts'
@@ -13,9 +13,17 @@ import { defineKind, refPattern } from './define.ts'
 /** The name of the volume that is mounted at a task's home directory. It is created on first use. */
 export const homeVolume = 'home'
 
-/** A shared session loads packages from the volume with this prefix and the session's name. */
+/** Version 0.3 stored the packages of a shared session in the volume with this prefix and the session's name. */
 export const packagesVolumePrefix = 'packages.'
 export const defaultVolumeBytes = 10 * 1024 ** 3
+/** The size of a volume that only the quota limits. */
+export const unlimitedVolumeBytes = 1024 ** 5
+
+const Workspace = z.object({
+  session: Name,
+  shared: z.boolean(),
+  upload: Sha256.optional().describe('The code of its last start.'),
+})
 
 const ConflictCopy = z.object({
   id: z.int(),
@@ -40,7 +48,11 @@ export const namesTeamVolume = (name: string): boolean => name.includes('/')
 export const volumeKind = defineKind({
   kind: 'volume',
   plural: 'volumes',
-  spec: { size: z.int().describe('Size limit in bytes.'), team_writable: TeamWritable },
+  spec: {
+    size: z.int().describe('Size limit in bytes.'),
+    team_writable: TeamWritable,
+    workspace: Workspace.optional().describe('Set if the sessions of one name work in it.'),
+  },
   input: {
     size: parsedBy(z.union([z.string().max(100), z.number()]), parseSize)
       .optional()

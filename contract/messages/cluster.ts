@@ -23,6 +23,7 @@ import { supervision } from './supervision.ts'
 import { transfers } from './transfers.ts'
 import { unsaved } from './unsaved.ts'
 import { volumes } from './volumes.ts'
+import { workspaces } from './workspaces.ts'
 import { warnings } from './warnings.ts'
 import { handover } from './handover.ts'
 
@@ -37,6 +38,7 @@ export const { message, render } = catalog({
   ...transfers,
   ...unsaved,
   ...volumes,
+  ...workspaces,
   ...endpoints,
   ...kernels,
   ...models,

@@ -67,6 +67,11 @@ export const Session = z
     editor: z.enum(editorNames).optional().describe('Absent for TensorBoard.'),
     shared: z.boolean(),
     workspace: z.string().describe('Where it works: home, or /code as code:NAME or shared:NAME.'),
+    volume: Name.optional().describe('The volume at /code, which the next session of this name gets too.'),
+    warnings: z
+      .array(Reason)
+      .optional()
+      .describe('Conflicts and failures when its code was applied to that volume.'),
     tensorboard: z
       .array(z.string())
       .optional()

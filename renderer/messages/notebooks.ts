@@ -70,15 +70,16 @@ export const t = texts({
   invite: ['Invite', '邀请'],
   stop: ['Stop', '停止'],
   stopOne: [(name: string) => `Stop ${name}`, (name) => `停止 ${name}`],
+  workspaceFiles: ['Workspace files', '工作区文件'],
   stopEffect: [
-    'Running cells end. Saved notebooks and your home volume are retained.',
-    '正在运行的单元格将终止。已保存的笔记本和主目录存储卷会保留。',
+    'Running cells end. Saved files are retained.',
+    '正在运行的单元格将终止。已保存的文件会保留。',
   ],
   stopCodeEffect: [
     (id: string) =>
-      `Running cells end. Only saved notebooks carry over to the next session. To download other changes, such as edited scripts, run: submarine cp ${id}:. DIR`,
+      `Running cells end. This session has no workspace volume. To download the files that it changed, run: submarine cp ${id}:. DIR`,
     (id) =>
-      `正在运行的单元格将终止。只有已保存的笔记本会带入下一个会话。要下载其他更改（如编辑过的脚本），请运行：submarine cp ${id}:. DIR`,
+      `正在运行的单元格将终止。此会话没有工作区存储卷。要下载它更改过的文件，请运行：submarine cp ${id}:. DIR`,
   ],
   stopping: ['The session is stopping', '会话正在停止'],
   notStopped: ['Could not stop the session', '无法停止会话'],

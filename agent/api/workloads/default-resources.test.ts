@@ -92,7 +92,7 @@ test("a queue's defaults per GPU apply up to the node's capacity, and also to a 
 test("endpoints, and sessions without a size, get their GPU's share of the node", async () => {
   const [resources, owner] = [{ gpu: 1 }, 'admin']
   const cpusOf = async (input: object) =>
-    (await sessionSpec(world.deps(), admin, { id: 's', owner }, SessionInput.parse(input))).roles['lab']
+    (await sessionSpec(world.deps(), admin, { id: 's', owner }, SessionInput.parse(input))).spec.roles['lab']
       ?.resources.cpu
   expect([await cpusOf({ resources }), await cpusOf({ resources, size: 'M' })]).toEqual([7, 4])
   const source = { command: 'serve', environment: { image: 'a' }, port: 8000, resources }

@@ -1,4 +1,6 @@
 import type { WorkloadSpec } from '../../../contract/index.ts'
+import type { MergeReport } from '../../../contract/notebooks/workspace.ts'
+import type { SessionDefaults } from '../../state/rows/volumes.ts'
 
 /** The attempt of a session that sends a command. */
 export interface Sender {
@@ -14,9 +16,12 @@ export type NotebookCommand =
       spec: WorkloadSpec
       shared: boolean
       tensorboard?: string[]
+      /** Gives it a workspace volume. Needs state level 3. */
+      workspace?: SessionDefaults
     }
   /** Puts one of the owner's notebooks into the session's workspace. */
   | { type: 'session.attach'; id: string; notebook: string }
   | (Sender & { type: 'workspace.idle'; stops_in_seconds: number | null })
   | (Sender & { type: 'workspace.save'; path: string; content: string })
   | (Sender & { type: 'workspace.move'; from: string; to: string | null })
+  | (Sender & MergeReport & { type: 'workspace.report' })

@@ -34,5 +34,6 @@ export const notebookHandlers = (
     'workspace.read': ({ actor, query }) => attachment(workspace.read(actor, query.path)),
     'workspace.save': ({ actor, query, request }) => workspace.save(actor, query.path, request.raw),
     'workspace.move': ({ actor, body }) => workspace.move(actor, body),
+    'workspace.report': ({ actor, body }) => workspace.report(actor, body),
     'workspace.idle': ({ actor, body }) => workspace.idle(actor, body.stops_in_seconds),
   }) satisfies Partial<Handlers>

@@ -11,6 +11,10 @@ import { requestStop } from '../../state/rules/status.ts'
 import { create } from '../../state/rules/workloads.ts'
 import { notebooksIn, type NotebookStatus, type SessionRow, sessionsOf } from './state.ts'
 import { hasUnreviewedShares, isReserved, resolveId } from '../../state/ownership.ts'
+import { earlierFilesTarget } from '../../../contract/notebooks/workspace.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { workspaceOf } from '../../state/workspaces.ts'
+import { liftHomeSize, withWorkspace } from './workspace-volume.ts'
 
 export const notebookRules: Rules<NotebookCommand> = {
   'session.create': createSession,
@@ -18,15 +22,14 @@ export const notebookRules: Rules<NotebookCommand> = {
   'workspace.save': save,
   'workspace.move': move,
   'workspace.idle': idle,
+  'workspace.report': report,
 }
 
 /** No session can have this name. */
 const tensorBoardOrigin = ':tensorboard'
 
-function createSession(
-  tx: Transaction,
-  { id, owner, spec, shared, tensorboard }: CommandOf<'session.create'>,
-): void {
+function createSession(tx: Transaction, command: CommandOf<'session.create'>): void {
+  const { id, owner, spec, shared, tensorboard } = command
   const { name } = spec
   if (
     sessionsOf(tx.state, 'active').some(
@@ -36,8 +39,17 @@ function createSession(
     throw new ProblemError('conflict', `You already have a session named ${name}.`, {
       hint: `Open it with \`submarine notebook open ${name}\`, stop it, or choose another name.`,
     })
-  create(tx, { type: 'workload.create', kind: 'session', id, spec, owner })
-  const workspace = shared ? `shared:${name}` : (spec.code ?? spec.cluster) ? `code:${name}` : 'home'
+  const startsAfresh =
+    command.workspace &&
+    !workspaceOf(tx.state, owner, { session: name, shared }) &&
+    !spec.inputs?.some(({ target }) => target === earlierFilesTarget)
+  create(tx, { type: 'workload.create', kind: 'session', id, spec: withWorkspace(tx, command), owner })
+  const workspace = shared
+    ? `shared:${name}`
+    : (command.workspace ?? spec.code ?? spec.cluster)
+      ? `code:${name}`
+      : 'home'
+  if (workspace === 'home' && !tensorboard && supportsLevel(tx.state, 3)) liftHomeSize(tx, owner)
   // Every user of a shared session can serve pages from it, so it must not have the origin of the owner's other sessions.
   // The same holds for TensorBoard, which shows the files of other users.
   const session = tensorboard
@@ -45,9 +57,19 @@ function createSession(
     : { shared, workspace, origin: originOf(tx, owner, shared ? name : '') }
   const sharing = { visibility: 'private' as const, shares: [] }
   tx.put('workloads', id, { ...tx.getOrThrow('workloads', id, 'session'), session, sharing })
+  if (startsAfresh) detachNotebooks(tx, id)
   const namesake = ownNotebook(tx, owner, name)
   if (!shared && !tensorboard && namesake && !hasUnreviewedShares(namesake))
     attach(tx, { type: 'session.attach', id, notebook: name })
+}
+
+/** The notebooks of a deleted workspace stay stored, but must not appear in the next project of that name. */
+function detachNotebooks(tx: Transaction, id: string): void {
+  for (const document of notebooksIn(
+    tx.state,
+    tx.getOrThrow('workloads', id, 'session') as SessionRow,
+  ).values())
+    locate(tx, document, { workspace: null, path: null })
 }
 
 function originOf(tx: Transaction, owner: string, name: string): number {
@@ -137,6 +159,11 @@ function idle(tx: Transaction, command: CommandOf<'workspace.idle'>): void {
     return requestStop(tx, { ...row, session }, { code: 'idle', text: message('end.session_idle') })
   tx.put('workloads', row.id, { ...row, session })
   if (seconds) tx.record('session.idle', { kind: 'session', id: row.id }, { name: row.name, seconds })
+}
+
+function report(tx: Transaction, command: CommandOf<'workspace.report'>): void {
+  const row = senderOf(tx, command)
+  tx.put('workloads', row.id, { ...row, session: { ...row.session, notes: command.notes } })
 }
 
 /** An attempt that was given up as lost must not overwrite what its replacement has saved. */

@@ -4,7 +4,7 @@ import { parseResourceRequest } from '../../../contract/grammar/resource-request
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { type SessionInput, sessionSizes } from '../../../contract/notebooks/session.ts'
 import { editors } from '../../../contract/notebooks/editors.ts'
-import { defaultVolumeBytes, packagesVolumePrefix } from '../../../contract/kinds/volume.ts'
+import { packagesVolumePrefix } from '../../../contract/kinds/volume.ts'
 import { withKernels } from '../environment/kernels.ts'
 import { resourceOf } from '../../state/references.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
@@ -18,16 +18,19 @@ import { present } from '../../api/present.ts'
 import { readSpec, resolveSpec } from '../../api/workloads/submit.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
+import type { SessionDefaults } from '../../state/rows/volumes.ts'
+import { continueWorkspace, type WorkspaceStart, workspaceStart } from './workspace-start.ts'
 
 const sharedPackagesPath = '/opt/submarine/packages'
 
-/** Returns the workload of a session, and starts the builds that it needs. Throws what a submission throws. */
+/** Returns the workload of a session and its workspace, and starts the builds that it needs. Throws what a submission throws. */
 export async function sessionSpec(
   deps: ServiceDeps,
   actor: Actor,
   { id, owner }: { id: string; owner: string },
-  { editor, size, shared, idle_seconds, ...input }: SessionInput,
-): Promise<WorkloadSpec> {
+  given: SessionInput,
+): Promise<{ spec: WorkloadSpec; workspace?: SessionDefaults }> {
+  const { editor, size, shared, idle_seconds, ...input } = given
   await deps.cluster.barrier()
   if (editor !== 'jupyterlab' && !supportsLevel(deps.cluster.state(), 2))
     throw new ProblemError('conflict', 'VS Code needs version 0.3 on all nodes.', {
@@ -35,17 +38,17 @@ export async function sessionSpec(
     })
   // Volumes are on our own nodes, so a remote session works in /code.
   const remote = chooseCluster(deps.cluster.state(), actor, input)
+  const start =
+    remote || !supportsLevel(deps.cluster.state(), 3) ? undefined : await workspaceStart(deps, owner, given)
+  for (const action of start ? (['volume:read', 'volume:edit'] as const) : []) authorizeOwn(actor, action)
   const request = parseResourceRequest(input.resources ?? {})
   const hasGpus = 'resources' in request && request.resources.gpu > 0
   const { role, program } = editors[editor]
-  const mode = shared ? 'shared' : (input.code ?? remote) ? 'code' : 'home'
-  // A shared session has no home volume, so its packages get a volume of their own.
-  const volume =
-    shared &&
-    !remote &&
-    `${packagesVolumePrefix}${input.name.length > 54 ? hash('sha1', input.name) : input.name}`
+  const mode = shared ? 'shared' : (start ?? input.code ?? remote) ? 'code' : 'home'
+  const volume = shared && !remote && packagesVolumeOf(deps.cluster.state(), owner, input.name)
   const fields = {
     ...input,
+    ...start?.fields,
     ...(volume && { volumes: [...(input.volumes ?? []), `${volume}:${sharedPackagesPath}`] }),
     cluster: remote ?? 'local',
     resources: { ...(hasGpus && !size ? {} : sessionSizes[size ?? 'S']), ...input.resources },
@@ -54,12 +57,20 @@ export async function sessionSpec(
     sync_interval: 60,
     grace: 30,
   }
-  const resolve = () => serverSpec(deps, actor, { id, owner, shared, role }, fields)
-  const spec = await (volume ? withVolume(deps, actor, resourceId(owner, volume), resolve) : resolve())
+  const spec = await serverSpec(deps, actor, { id, owner, shared, role, start }, fields)
   const resolved = spec.roles[role] as RoleSpec
-  const root = volume ? sharedPackagesPath : '.local/share/submarine/packages'
+  const root = volume
+    ? sharedPackagesPath
+    : shared && start
+      ? '/code/.submarine/packages'
+      : '.local/share/submarine/packages'
   const SUBMARINE_PACKAGES = `${root}/${packagesName(resolved, mode === 'code' ? input.name : undefined)}`
-  return { ...spec, roles: { [role]: { ...resolved, env: { ...resolved.env, SUBMARINE_PACKAGES } } } }
+  // Git refuses to commit without an address. The setting user.email overrides this one.
+  const env = { EMAIL: `${owner}@submarine.invalid`, ...resolved.env, SUBMARINE_PACKAGES }
+  return {
+    spec: { ...spec, roles: { [role]: { ...resolved, env } } },
+    ...(start && { workspace: present({ ...start.fields, code: spec.code }) }),
+  }
 }
 
 /**
@@ -71,29 +82,23 @@ function packagesName({ environment, image }: RoleSpec, project: string | undefi
   return `${project ? `${project}@` : ''}${base.slice(-100)}`
 }
 
-/** Creates a volume if it is missing, and deletes it again if the spec that mounts it is refused. */
-async function withVolume(
-  { cluster }: ServiceDeps,
-  actor: Actor,
-  id: string,
-  resolve: () => Promise<WorkloadSpec>,
-) {
-  authorizeOwn(actor, 'volume:edit')
-  if (resourceOf(cluster.state(), 'volume', id)) return resolve()
-  const description = 'Packages that were installed in a shared session'
-  const content = { team: null, description, spec: { size: defaultVolumeBytes } }
-  await cluster.propose({ type: 'resource.put', kind: 'volume', id, version: 1, ...content }, actor)
-  return resolve().catch(async (error: unknown) => {
-    await cluster.propose({ type: 'resource.delete', kind: 'volume', id }, actor)
-    throw error
-  })
+/** Returns the volume in which version 0.3 stored the packages of a shared session. They work only at their old path. */
+function packagesVolumeOf(state: State, owner: string, session: string): string | undefined {
+  const name = `${packagesVolumePrefix}${session.length > 54 ? hash('sha1', session) : session}`
+  return resourceOf(state, 'volume', resourceId(owner, name)) && name
 }
 
 /** Like `sessionSpec`, for any program that answers at /sessions/ID/api. `input` has the fields of an experiment. */
 export async function serverSpec(
   deps: ServiceDeps,
   actor: Actor,
-  { id, owner, shared, role }: { id: string; owner: string; shared: boolean; role: string },
+  {
+    id,
+    owner,
+    shared,
+    role,
+    start,
+  }: { id: string; owner: string; shared: boolean; role: string; start?: WorkspaceStart | undefined },
   input: Record<string, unknown> & Pick<SessionInput, 'queue'>,
 ): Promise<WorkloadSpec> {
   const { cluster } = deps
@@ -108,10 +113,17 @@ export async function serverSpec(
   checkQueue(cluster.state(), resolved)
   checkContainer(cluster.state(), resolved, owner)
   checkRunnable(cluster.state(), resolved, owner, 'server')
-  const server = { health_path: `/sessions/${id}/api`, start_seconds: 600, drain_seconds: 0 }
+  // A large upload takes a while to reach the workspace.
+  const server = { health_path: `/sessions/${id}/api`, start_seconds: start ? 3600 : 600, drain_seconds: 0 }
   const roles = { [role]: { ...(resolved.roles['worker'] as RoleSpec), server } }
   const fetched = await withDownloads(deps, actor, resolved)
-  return withKernels(deps, actor, { ...fetched, roles, loss_policy: { kind: 'lease', seconds: 120 } }, owner)
+  const continued = start ? await continueWorkspace(deps, start, fetched) : fetched
+  return withKernels(
+    deps,
+    actor,
+    { ...continued, roles, loss_policy: { kind: 'lease', seconds: 120 } },
+    owner,
+  )
 }
 
 /** Every user of a shared session has a shell in it, under the owner's UID. */

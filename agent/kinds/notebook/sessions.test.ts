@@ -108,6 +108,7 @@ test('starts VS Code with its own kernel, and refuses while a node runs version 
 })
 
 test('gives sessions the same installed packages only if they have the same image and are private', async () => {
+  await services.resources('volume').put(ana, 'packages.d', {})
   const sessions = [
     await start(ana, { name: 'a' }),
     await start(ana, { name: 'b' }),
@@ -116,12 +117,7 @@ test('gives sessions the same installed packages only if they have the same imag
   ]
   const [first, ...others] = sessions.map((one) => roleOf(one)?.env['SUBMARINE_PACKAGES'])
   expect(others.map((one) => one === first)).toEqual([true, false, false])
-  expect(world.log.state.resources.has('volume:ana/packages.d')).toBe(true)
-})
-
-test('leaves no volume behind when a shared session is refused', async () => {
-  await expect(start(ana, { shared: true, secrets: ['missing'] })).rejects.toThrow()
-  expect([...world.log.state.resources.keys()]).toEqual([])
+  expect(others[2]).toMatch(/^\/opt\/submarine\/packages\//)
 })
 
 test("retains a notebook's saved copy when its .ipynb file is moved or deleted", async () => {

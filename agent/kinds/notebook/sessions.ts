@@ -12,7 +12,14 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import { findResource } from '../../api/resources.ts'
 import { newId } from '../../api/workloads/submit.ts'
 import { sessionSpec } from './session-spec.ts'
-import { conflictsOf, notebooksIn, type SessionRow, sessionsOf } from './state.ts'
+import {
+  conflictsOf,
+  notebooksIn,
+  type SessionRow,
+  sessionsOf,
+  warningsOf,
+  workspaceVolumeOf,
+} from './state.ts'
 import { resolveId } from '../../state/ownership.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
@@ -36,8 +43,8 @@ export class SessionService {
     authorizeOwn(actor, 'notebook:edit')
     await cluster.barrier()
     const named = { id: newId(now(), 'ses'), owner: userOf(actor) }
-    const spec = await sessionSpec(this.#deps, actor, named, input)
-    await cluster.propose({ type: 'session.create', ...named, spec, shared: input.shared }, actor)
+    const resolved = await sessionSpec(this.#deps, actor, named, input)
+    await cluster.propose({ type: 'session.create', ...named, ...resolved, shared: input.shared }, actor)
     return sessionView(cluster.state(), cluster.state().workloads.get(named.id) as SessionRow)
   }
 
@@ -62,7 +69,13 @@ export class SessionService {
       node: node_name,
       saved: tree !== null,
     }))
-    return { ...sessionView(state, row), ...(conflicts.length > 0 && { conflicts }) }
+    // The warnings name files, which only those who can enter the session may see.
+    const warnings = mayOpen(actor, row) ? warningsOf(row.session.notes ?? []) : []
+    return {
+      ...sessionView(state, row),
+      ...(warnings.length > 0 && { warnings }),
+      ...(conflicts.length > 0 && { conflicts }),
+    }
   }
 
   /** Authorizes a visit. Returns the session, and the path of the page to show first. */
@@ -129,6 +142,7 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
   const task = tasks.get(row.tasks[0] ?? '') as TaskRow
   const { environment, image = null, resources, defaulted, command } = row.spec.roles[task.role] as RoleSpec
   const editor = editorOf(command)
+  const volume = workspaceVolumeOf(row.spec)
   const node = nodes.get(task.node ?? '')
   const isLost = !!node?.unreachable_since && !isFinal(row.state)
   const state = stateOf(row, task.server?.ready === true && !isLost && !task.saving)
@@ -147,6 +161,7 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
     ...(editor && { editor }),
     shared: session.shared,
     workspace: session.workspace,
+    ...(volume && { volume }),
     ...(session.tensorboard && { tensorboard: [...session.tensorboard] }),
     sharing: sharingOf(row),
     reason: reasonView(reason),

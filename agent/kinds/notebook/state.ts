@@ -5,6 +5,8 @@ import { resourceRefs, resourceTarget, workloadRefs } from '../../state/referenc
 import type { ResourceRow, SessionOf, State, WorkloadRow } from '../../state/state.ts'
 import { volumesOf } from '../../state/volumes.ts'
 import { userActorOf } from '../../state/user-ids.ts'
+import { message, reasonView } from '../../../contract/messages/cluster.ts'
+import { type MergeReport, workspaceTarget } from '../../../contract/notebooks/workspace.ts'
 
 export const notebookTable: KindTable<'notebook'> = {
   deletion: 'trash',
@@ -75,4 +77,13 @@ export function notebooksIn(state: State, { owner, session }: SessionRow): Map<s
 export const conflictsOf = (state: State, row: SessionRow) =>
   volumesOf(state, row).flatMap((use) =>
     use.read_only ? [] : use.row.status.conflicts.map((copy) => ({ ...copy, use })),
+  )
+
+/** Returns the name of the volume at /code, if a session has one. */
+export const workspaceVolumeOf = ({ volumes }: WorkloadRow['spec']): string | undefined =>
+  volumes?.find(({ target }) => target === workspaceTarget)?.name
+
+export const warningsOf = (notes: MergeReport['notes']) =>
+  notes.map(({ kind, ...names }) =>
+    reasonView({ code: `workspace_${kind}`, text: message(`workspace.${kind}`, names) }),
   )

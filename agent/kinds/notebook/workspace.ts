@@ -7,7 +7,8 @@ import { authorizeOwn } from '../../api/access/authorize.ts'
 import { type BlobService, limited } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import type { Download } from '../../api/tree-files.ts'
-import { notebooksIn, type SessionRow } from './state.ts'
+import { notebooksIn, type SessionRow, warningsOf, workspaceVolumeOf } from './state.ts'
+import type { MergeReport } from '../../../contract/notebooks/workspace.ts'
 
 /** The API for container/notebooks/submarine_lab.py. A task's token reaches only the notebooks of its workspace. */
 export function createWorkspace(deps: ServiceDeps, blobs: BlobService) {
@@ -48,6 +49,13 @@ export function createWorkspace(deps: ServiceDeps, blobs: BlobService) {
     },
     async move(actor: Actor, move: { from: string; to: string | null }): Promise<void> {
       await cluster.propose({ type: 'workspace.move', ...callerOf(actor).sender, ...move }, actor)
+    },
+    async report(actor: Actor, { notes }: MergeReport): Promise<{ items: string[] }> {
+      const { row, sender } = callerOf(actor)
+      // Nodes of version 0.3 do not know the command, and no session has a workspace while there are any.
+      if (workspaceVolumeOf(row.spec))
+        await cluster.propose({ type: 'workspace.report', ...sender, notes }, actor)
+      return { items: warningsOf(notes).map(({ message }) => message) }
     },
     async idle(actor: Actor, stops_in_seconds: number | null): Promise<void> {
       await cluster.propose({ type: 'workspace.idle', ...callerOf(actor).sender, stops_in_seconds }, actor)

@@ -21,12 +21,14 @@ import {
 import type { KindTable } from '../../state/kind-table.ts'
 import { replicaCount } from '../../state/replication.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
+import { asPlainVolume, workspaceOf } from '../../state/workspaces.ts'
 
 export const volumeTable: KindTable<'volume'> = {
   deletion: 'trash',
-  refs: () => [],
+  refs: ({ workspace }) => (workspace?.upload ? [`blob:${workspace.upload}`] : []),
   fromInput: ({ size, team_writable }, before) => ({
     spec: {
+      ...before,
       size: size ?? before?.size ?? defaultVolumeBytes,
       ...((before ? before.team_writable : team_writable) && { team_writable: true }),
     },
@@ -52,9 +54,13 @@ export const volumeTable: KindTable<'volume'> = {
       )
   },
 
-  restored(_, row, entry) {
+  restored({ state }, row, entry) {
     if ((row as VolumeRow).spec.team_writable) checkTeamVolumeName(row.id)
-    return { ...row, status: volumeIn(entry).status }
+    const { status, spec } = volumeIn(entry)
+    // The session may have a new workspace by now.
+    const isWorkspace =
+      spec.workspace && row.id === entry.content.id && !workspaceOf(state, row.owner, spec.workspace)
+    return isWorkspace ? { ...row, status } : asPlainVolume({ ...row, status })
   },
 
   checkDelete(tx, row, { force }) {

@@ -11,6 +11,7 @@ import { type Bind, type Launch, StartFailure } from '../attempt/runtime.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { appendNotes } from '../attempt/notes.ts'
 import type { Attempt } from '../attempt/attempt.ts'
+import { workspaceTarget } from '../../../contract/notebooks/workspace.ts'
 
 /**
  * Adds the owner's groups and the host paths of the spec to a launch. The task must not have started. Throws
@@ -46,7 +47,8 @@ async function pinMounts(
   { cluster, folders, paths, node }: RunnerContext,
   signal: AbortSignal,
 ): Promise<Bind[]> {
-  checkOverlap(mounts, launch.binds ?? [])
+  // `withWorkspace` moves the mounts that are inside a workspace.
+  checkOverlap(mounts, launch.binds?.filter(({ target }) => target !== workspaceTarget) ?? [])
   const state = cluster.state()
   const { pins } = folders.of(launch.task, launch.attempt)
   const { uid, groups = [] } = launch.person

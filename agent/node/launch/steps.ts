@@ -12,6 +12,7 @@ import { withHostAccess } from './host-access.ts'
 import { secretsOf } from '../inputs/secrets/secrets.ts'
 import { withServer } from './server.ts'
 import { withQuery } from './sql.ts'
+import { withWorkspace } from './workspace.ts'
 
 /** Returns the launch with one feature added, or unchanged if the attempt does not use it. Throws StartFailure. */
 type LaunchStep = (
@@ -50,8 +51,9 @@ export const launchSteps: readonly LaunchStep[] = [
   withPythonServer,
   withImageBuild,
   withVolumes,
-  // This step is the last, because it checks the mounts of all others for overlaps.
+  // This step checks the mounts of all earlier ones for overlaps.
   withHostAccess,
+  withWorkspace,
 ]
 
 /** These follow `launchSteps`. They need the leader or the engine, so they share the retries and the deadline of the start. */

@@ -1,5 +1,6 @@
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { StoredTree } from './workloads.ts'
+import type { SessionInput } from '../../../contract/notebooks/session.ts'
 
 /** Where a volume's files are. See docs/decisions/0017-volumes.md. */
 export interface VolumeStatus {
@@ -29,7 +30,11 @@ export interface VolumeStatus {
   /** Why the last sync was incomplete. */
   readonly warning: Message | null
   readonly conflicts: readonly VolumeConflict[]
+  /** For a workspace: the defaults of a session that starts without code. */
+  readonly last_start?: SessionDefaults
 }
+
+export type SessionDefaults = Pick<SessionInput, 'code' | 'environment' | 'kernel'>
 
 export interface VolumeGroup {
   readonly gid: number

@@ -14,6 +14,7 @@ import type { ReplicaOf } from './endpoints.ts'
 import type { ChildOf, FlowOf } from './flows.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Versioned } from './versioned.ts'
+import type { MergeReport } from '../../../contract/notebooks/workspace.ts'
 
 /** Anything that the cluster schedules. The scheduler and the nodes treat all kinds alike. */
 export interface WorkloadRow extends Versioned {
@@ -107,6 +108,8 @@ export interface SessionOf {
   readonly origin: number
   /** Set if it runs TensorBoard: the IDs of the experiments that it shows. */
   readonly tensorboard?: readonly string[]
+  /** Set once it has prepared its workspace volume. */
+  readonly notes?: MergeReport['notes']
   /** The idle warning of an attempt. */
   readonly warning?: { readonly attempt: number; readonly stops_at: string } | null
   /** It was stopped for being idle. */

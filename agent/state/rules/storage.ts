@@ -25,6 +25,7 @@ import {
 import { supportsLevel } from './upgrade.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { trashAdvice } from '../../../contract/messages/format.ts'
+import { editorOf } from '../../../contract/notebooks/editors.ts'
 
 export const noStorage: StorageParts = { uploads: 0, outputs: 0, volumes: 0, models: 0, images: 0, trash: 0 }
 const partNames = Object.keys(noStorage) as (keyof StorageParts)[]
@@ -154,14 +155,17 @@ export function checkStorage(state: State, user: string, added = 0, what = 'uplo
   )
 }
 
-/** Like `checkStorage`, but allows an interactive workload with a volume, in which the user can delete files. */
+/** Like `checkStorage`, but allows a shell or session with a volume, in which the user can delete files. */
 export function checkSubmission(state: State, user: string, spec: WorkloadSpec): void {
-  if (canFreeStorage(spec)) return
+  if (canFreeStorage(state, spec)) return
   checkStorage(state, user)
   checkTeamStorage(state, spec.team)
 }
 
-const canFreeStorage = (spec: WorkloadSpec) => !!spec.interactive && volumeUses(spec).length > 0
+function canFreeStorage(state: State, spec: WorkloadSpec): boolean {
+  const isSession = Object.values(spec.roles).some(({ command, server }) => server && editorOf(command))
+  return (!!spec.interactive || (isSession && supportsLevel(state, 3))) && volumeUses(spec).length > 0
+}
 
 /** Returns the pending reason of a job or session whose owner is at the storage quota, or null. */
 export function overStorage(
@@ -170,7 +174,7 @@ export function overStorage(
   usageOf = (user: string) => storageOf(state, user),
 ): StoredReason | null {
   const row = state.workloads.get(id)
-  if (!row || !['experiment', 'session'].includes(row.kind) || canFreeStorage(row.spec)) return null
+  if (!row || !['experiment', 'session'].includes(row.kind) || canFreeStorage(state, row.spec)) return null
   const { trash, ...usage } = usageOf(row.owner)
   if (usage.used < usage.limit) return null
   return {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
-import type { Volume } from '../../../contract/kinds/volume.ts'
+import { unlimitedVolumeBytes, type Volume } from '../../../contract/kinds/volume.ts'
 import type { Connection } from '../../connection/open.ts'
 import { UsageError } from '../../failure.ts'
 import { print } from '../../output/print.ts'
@@ -30,7 +30,11 @@ interface FileOptions extends CommonOptions {
 export const volumeCommand: KindCommand<'volume'> = {
   summary: 'Manage volumes (directories that outlive experiments)',
   columns: [
-    { title: 'USED', cell: ({ used_bytes, size }) => `${formatBytes(used_bytes)} / ${formatBytes(size)}` },
+    {
+      title: 'USED',
+      cell: ({ used_bytes, size }) =>
+        formatBytes(used_bytes) + (size < unlimitedVolumeBytes ? ` / ${formatBytes(size)}` : ''),
+    },
     { title: 'STATE', cell: ({ state }) => state.replace('_', ' ') },
     { title: 'NODE', cell: ({ node, shared_path }) => (shared_path ? 'shared' : plain(node ?? '-')) },
     { title: 'SYNCED', cell: ({ synced_at }) => (synced_at ? localTime(synced_at) : '-') },

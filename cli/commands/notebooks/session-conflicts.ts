@@ -1,12 +1,29 @@
 import type { Client } from '../../../contract/api/client.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
-import type { Session } from '../../../contract/notebooks/session.ts'
+import { isActive, type Session } from '../../../contract/notebooks/session.ts'
 import { ProgressLine } from '../../output/progress.ts'
 import { plain } from '../../output/table.ts'
 import type { Terminal } from '../../terminal.ts'
 
-/** Returns lines about the files that sessions left behind when they moved, and how to get them back. */
+/** Returns a line about where the files of a session are saved, unless that is the home volume. */
+export function workspaceNote({ id, name, volume, workspace, tensorboard }: Session): string {
+  if (volume)
+    return `The files in /code are saved in the volume ${volume}, for every session named ${name}.\n`
+  if (workspace === 'home' || tensorboard) return ''
+  return `note: This session has no workspace volume. To download the files that it changed: submarine cp ${id}:. ${id}\n`
+}
+
+/** Returns lines about the files of which sessions have two versions. */
 export const conflictNotes = (sessions: readonly Session[]): string =>
+  sessions
+    .filter(isActive)
+    .flatMap(({ name, warnings = [] }) =>
+      warnings.map(({ message }) => `warning: Session ${name}: ${plain(message)}\n`),
+    )
+    .join('') + lostNodeNotes(sessions)
+
+/** Returns lines about the files that sessions left behind when they moved, and how to get them back. */
+const lostNodeNotes = (sessions: readonly Session[]): string =>
   sessions
     .flatMap(({ name, conflicts = [] }) =>
       conflicts.map(({ volume, id, node, saved }) =>

@@ -17,6 +17,7 @@ import { defaultsNote } from '../../output/defaults.ts'
 import { print } from '../../output/print.ts'
 import { type Column, plain, table } from '../../output/table.ts'
 import { localTime } from '../../output/time.ts'
+import { withHistory } from '../../code-upload/history.ts'
 import { listDirectory } from '../../code-upload/listing.ts'
 import { showListing } from '../../code-upload/notices.ts'
 import { uploadDirectory } from '../../code-upload/upload.ts'
@@ -26,7 +27,7 @@ import { orInterrupt, requestStop } from '../experiments/follow.ts'
 import { durationOption, sharedWith } from '../options.ts'
 import { modelOption, volumeOption } from '../schema-options.ts'
 import { findExperiment } from '../experiments/resolve.ts'
-import { conflictNotes, restoreConflicts } from './session-conflicts.ts'
+import { conflictNotes, restoreConflicts, workspaceNote } from './session-conflicts.ts'
 import { queueOptions, schedulingOf, type SchedulingOptions } from '../experiments/scheduling-options.ts'
 import { type ShareOptions, sharingChange, sharingText } from '../share.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from '../experiments/task-options.ts'
@@ -110,7 +111,7 @@ export function sessionVerbs(group: Command, tool: Tool): void {
       const sharing = await client.call('experiments.share', { params: { experiment: session.id }, body })
       if (options.without?.length)
         terminal.err(
-          'note: Programs and packages that removed users left behind still run. To remove them, stop the session and delete its packages volume (see `submarine volume list`).\n',
+          'note: Programs and packages that removed users left behind still run. To remove them, stop the session and delete its workspace (see `submarine volume list`).\n',
         )
       print(
         terminal,
@@ -122,21 +123,17 @@ export function sessionVerbs(group: Command, tool: Tool): void {
   )
     .option('--with <subject>', 'Let in user:NAME or team:NAME (repeatable)', sharedWith)
     .option('--without <subject>', 'Remove user:NAME or team:NAME (repeatable)', sharedWith)
-  sessionVerb(
-    'stop',
-    'Stop a session; its saved notebooks and your home volume are retained',
-    async ({ client }, session, options) => {
-      await requestStop(client, session.id)
-      if (session.workspace !== 'home' && !session.tensorboard) terminal.err(savedEdits(session))
-      print(
-        terminal,
-        options.output,
-        { id: session.id },
-        () =>
-          `Session ${session.name} ${isActive(session) ? 'is stopping' : 'is not running. See `submarine notebook sessions`'}.\n`,
-      )
-    },
-  )
+  sessionVerb('stop', 'Stop a session; its files are retained', async ({ client }, session, options) => {
+    await requestStop(client, session.id)
+    terminal.err(workspaceNote(session))
+    print(
+      terminal,
+      options.output,
+      { id: session.id },
+      () =>
+        `Session ${session.name} ${isActive(session) ? 'is stopping' : 'is not running. See `submarine notebook sessions`'}.\n`,
+    )
+  })
 }
 
 function startVerb(group: Command, tool: Tool): void {
@@ -154,7 +151,7 @@ function startVerb(group: Command, tool: Tool): void {
         'detach',
       ),
     )
-    .option('--code <dir>', 'Upload a directory to /code, and show that instead of your home directory')
+    .option('--code <dir>', 'Work in /code, and apply the changes of this directory to it')
     .option(
       '--shared',
       'Allow other users to be invited; the session gets no home volume or personal secrets',
@@ -197,15 +194,14 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (body.code)
       body.code = await download(terminal, connection.client, { code: body.code, storages: body.storages })
-    if (listing) body.code = await uploadDirectory(terminal, connection, listing)
-    const earlier = await connection.client
-      .call('sessions.get', { params: { session: name } })
-      .catch(() => undefined)
+    if (listing)
+      body.code = await withHistory(terminal, listing, body.shared, (more) =>
+        uploadDirectory(terminal, connection, listing, more),
+      )
     const session = await connection.client.call('sessions.create', { body })
     terminal.err(defaultsNote({ lab: { ...session, image: session.environment } }))
     if (body.code) terminal.err(chosenFilesText((await findExperiment(connection.client, session.id)).spec))
-    if (earlier?.workspace === session.workspace && earlier.workspace !== 'home' && earlier.node)
-      terminal.err(savedEdits(earlier))
+    terminal.err(workspaceNote(session))
     if (options.detach) return print(terminal, options.output, session, () => `${session.id}\n`)
     await openNewSession(terminal, connection, session, options)
   })
@@ -224,9 +220,6 @@ export async function openNewSession(
   }
   await open(terminal, connection, session, options)
 }
-
-const savedEdits = ({ id }: Session) =>
-  `note: Only notebooks carry over to the next session. To download the other files that ${id} changed: submarine cp ${id}:. ${id}\n`
 
 const detached = ({ name }: Session) =>
   `Stopped waiting. The session is still starting.\nTo open it: submarine notebook open ${name}`

@@ -4,6 +4,7 @@ import { WorkspaceFile, WorkspacePath } from '../../kinds/notebook.ts'
 import { RestoreProgress, Session, SessionInput } from '../../notebooks/session.ts'
 import { EventFile, EventFileQuery, TensorBoardInput } from '../../tracking/tensorboard.ts'
 import { consistency, type Route } from '../route.ts'
+import { MergeReport } from '../../notebooks/workspace.ts'
 
 const query = z.object(consistency)
 const file = z.object({ path: WorkspacePath })
@@ -26,5 +27,6 @@ export const notebookRoutes = {
   'workspace.read': { method: 'GET', path: '/workspace/notebook', summary: 'Download a notebook of the calling session', access: 'workspace:sync', query: file, status: 200, stream: 'bytes', problems: ['not_found', 'node_unreachable'] },
   'workspace.save': { method: 'PUT', path: '/workspace/notebook', summary: 'Store a file of the calling session as a version of a notebook', access: 'workspace:sync', query: file, upload: 'bytes', status: 204, problems: ['too_large', 'storage_quota_exceeded', 'disk_low', 'node_unreachable', 'stale_attempt', 'outcome_unknown'] },
   'workspace.move': { method: 'POST', path: '/workspace/moves', summary: 'Record that a file or directory of the calling session was renamed or deleted', access: 'workspace:sync', body: Move, status: 204, problems: ['stale_attempt', 'outcome_unknown'] },
+  'workspace.report': { method: 'PUT', path: '/workspace/report', summary: 'Record the conflicts that the calling session found in its code, and return them as sentences', access: 'workspace:sync', body: MergeReport, status: 200, reply: z.object({ items: z.array(z.string()) }), problems: ['stale_attempt', 'outcome_unknown'] },
   'workspace.idle': { method: 'PUT', path: '/workspace/idle', summary: 'Announce that the calling session stops for being idle; 0 stops it, and null withdraws the warning', access: 'workspace:sync', body: Idle, status: 204, problems: ['stale_attempt', 'outcome_unknown'] },
 } as const satisfies Record<string, Route> // prettier-ignore

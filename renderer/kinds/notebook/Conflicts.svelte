@@ -31,6 +31,10 @@
 
 <div class="conflicts" role="status">
   <div>
+    {#each session.warnings ?? [] as warning, at (at)}<p>
+        <strong>{session.name}</strong>
+        {sentence(warning)}
+      </p>{/each}
     {#each conflicts as { volume, id, node, saved } (`${volume} ${id}`)}
       <p>
         {(saved ? t.conflictSaved : t.conflictAwaited)(session.name, node)}

@@ -51,6 +51,10 @@
   {#if key === 'name'}<a href={href('experiment', { id: one.id })}>{one.owner}/{one.name}</a><small
       >{[one.editor && editors[one.editor].title, one.environment].filter(Boolean).join(' · ')}</small
     >
+    {#if one.volume && one.owner === login.user}<small
+        ><a href={href('volumes', undefined, { volume: `${one.owner}/${one.volume}` })}>{t.workspaceFiles}</a
+        ></small
+      >{/if}
   {:else if key === 'state'}
     <State state={one.state} />
     <small>{one.stops_at ? t.stopsAt(clockTime(one.stops_at)) : one.reason && sentence(one.reason)}</small>
@@ -75,14 +79,18 @@
         verb={t.stop}
         label={t.stopOne(one.name)}
         title={t.stopOne(one.name)}
-        effect={one.editor && one.workspace !== 'home' ? t.stopCodeEffect(one.id) : t.stopEffect}
+        effect={one.editor && !one.volume && one.workspace !== 'home'
+          ? t.stopCodeEffect(one.id)
+          : t.stopEffect}
         act={() => stop(one.id)}
       />
     </span>
   {/if}
 {/snippet}
 
-{#each all.filter((one) => one.conflicts) as session (session.id)}<Conflicts {session} />{/each}
+{#each all.filter((one) => one.conflicts ?? (isActive(one) && one.warnings)) as session (session.id)}<Conflicts
+    {session}
+  />{/each}
 <div style:margin-bottom="var(--gap)">
   <Card title={t.sessions} flush={rows.length > 0}>
     {#snippet aside()}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Volume } from '../../../contract/kinds/volume.ts'
+  import { unlimitedVolumeBytes, type Volume } from '../../../contract/kinds/volume.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/volumes.ts'
@@ -30,7 +30,9 @@
   ])
 </script>
 
-{#snippet used(one: Volume)}{bytes(one.used_bytes)} / {bytes(one.size)}{/snippet}
+{#snippet used(one: Volume)}{bytes(one.used_bytes)}{one.size < unlimitedVolumeBytes
+    ? ` / ${bytes(one.size)}`
+    : ''}{/snippet}
 {#snippet status({ state, conflicts, team, team_writable }: Volume)}
   <Badge tone={tones[state]}>{t[state]}</Badge>
   {#if team && team_writable}<Badge tone="neutral">{t.ofTeam(team)}</Badge>{/if}

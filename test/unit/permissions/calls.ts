@@ -123,6 +123,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'sweeps.sample': () => ({ body: {} }),
   'experiments.continuation': () => ({ body: {} }),
   'templates.expand': () => ({ body: {} }),
+  'workspace.report': () => ({ body: { notes: [] } }),
   'workspace.idle': () => ({ body: { stops_in_seconds: 0 } }),
   'models.register': () => ({ body: { from: { experiment: idOf('own') } } }),
   // Naming another hub ends the import before it contacts any.

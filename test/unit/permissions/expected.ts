@@ -341,6 +341,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'workspace.read': '401 401 403 403 403 403 403 403 403 403',
   'workspace.save': '401 401 403 403 403 403 403 403 403 403',
   'workspace.move': '401 401 403 403 403 403 403 403 403 403',
+  'workspace.report': '401 401 403 403 403 403 403 403 403 403',
   'workspace.idle': '401 401 403 403 403 403 403 403 403 403',
   'secrets.list': '401 401 +   +   +   +   +   +   403 403',
   'secrets.get': '401 401 404 404 404 +   404 +   403 403',

@@ -11,6 +11,7 @@ import { volumeKey, volumeOf, type VolumeRow } from '../../../state/volumes.ts'
 import { environmentTable, isForAllUsers } from '../../environment/state.ts'
 import type { ResourceMove } from '../commands.ts'
 import { endpointNotes, movedEndpoint, whyEndpointStays } from './endpoints.ts'
+import { asPlainVolume } from '../../../state/workspaces.ts'
 
 interface KindHandover {
   /** Returns why a resource cannot move. `state` has the earlier moves of the same handover, and `before` has none. */
@@ -80,11 +81,11 @@ export const kindHandovers: Readonly<Record<KindName, KindHandover>> = {
     moved: (_, next, before) =>
       (before as VolumeRow).spec.team_writable
         ? { ...next, aliases: [], sharing: { visibility: next.team ? 'team' : 'private', shares: [] } }
-        : {
+        : asPlainVolume({
             ...next,
             id: `${next.owner}/${resourceName(next.id)}`,
             aliases: [...new Set([...(before.aliases ?? []), before.id])],
             status: { ...next.status, key: volumeKey(before as VolumeRow) },
-          },
+          }),
   },
 }

@@ -23,7 +23,8 @@ export async function mayLeadToHost(
 ): Promise<boolean> {
   // A server that squashes root would not let the engine enter a volume.
   if (!(asks.mounts?.length || binds?.some(({ isShared }) => isShared)) || asks.user === 'root') return false
-  if (workdir.lastIndexOf('/') > 0) return true
+  if (workdir.lastIndexOf('/') > 0 || binds?.some(({ target, isShared }) => isShared && target === workdir))
+    return true
   const { path, isComplete } = await files.resolve(workdir)
   return !isComplete || path !== workdir
 }

@@ -201,7 +201,9 @@ function mounts(launch: Launch) {
   const { home, passwd, group } = personFiles(launch.ownFolder)
   const hasHomeVolume = launch.binds?.some(({ target }) => target === homeOf(launch.person))
   return [
-    bind(launch.codeFolder, codeMount, false),
+    ...(launch.binds?.some(({ target }) => target === codeMount)
+      ? []
+      : [bind(launch.codeFolder, codeMount, false)]),
     bind(launch.outputFolder, outputMount, false),
     ...(launch.caFile
       ? [bind(launch.caFile, caMount, true), bind(caBundleOf(launch), caBundleMount, true)]

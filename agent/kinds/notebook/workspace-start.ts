@@ -1,0 +1,94 @@
+// Decides what a new session takes over from the earlier ones of its name.
+import { isFinal, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { resourceName } from '../../../contract/kinds/define.ts'
+import type { SessionInput } from '../../../contract/notebooks/session.ts'
+import { earlierFilesTarget } from '../../../contract/notebooks/workspace.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { present } from '../../api/present.ts'
+import type { SessionDefaults } from '../../state/rows/volumes.ts'
+import type { Archived } from '../../state/state.ts'
+import type { VolumeRow } from '../../state/volumes.ts'
+import { workspaceOf } from '../../state/workspaces.ts'
+import { locateInput } from '../../store/trees/inputs.ts'
+import { isSameProject } from './same-project.ts'
+import { sessionsOf, workspaceVolumeOf } from './state.ts'
+
+export interface WorkspaceStart {
+  readonly owner: string
+  /** The fields that replace those of the request. */
+  readonly fields: SessionDefaults
+  readonly volume: VolumeRow | undefined
+  /** A session without a workspace volume, as in version 0.3, whose files no workspace has taken over yet. */
+  readonly earlier: Archived | undefined
+}
+
+/** Returns undefined for a session that works in the home volume. A start without code continues with the last code. */
+export async function workspaceStart(
+  deps: ServiceDeps,
+  owner: string,
+  input: SessionInput,
+): Promise<WorkspaceStart | undefined> {
+  const state = deps.cluster.state()
+  const volume = workspaceOf(state, owner, { session: input.name, shared: input.shared })
+  const earlier = await earlierSession(deps, owner, input, !!volume || !!input.code)
+  if (!volume && !earlier && !input.code && !input.shared) return undefined
+  const last: SessionDefaults = input.code
+    ? {}
+    : (volume?.status.last_start ?? { code: earlier?.workload.spec.code })
+  const fields = present({
+    code: input.code ?? (state.blobs.has(last.code?.upload ?? '') ? last.code : undefined),
+    environment: input.environment ?? last.environment,
+    kernel: input.kernel ?? last.kernel,
+  })
+  return { owner, fields, volume, earlier }
+}
+
+async function earlierSession(
+  { cluster }: ServiceDeps,
+  owner: string,
+  { name, shared }: SessionInput,
+  skipsHome: boolean,
+): Promise<Archived | undefined> {
+  const state = cluster.state()
+  const live = [...sessionsOf(state, 'ended'), ...sessionsOf(state, 'active')].reverse().map((workload) => ({
+    workload,
+    tasks: workload.tasks.flatMap((id) => state.tasks.get(id) ?? []),
+  }))
+  for (const one of [...live, ...(await cluster.archive().find('name', name, 500))]) {
+    const { session, spec, ...row } = one.workload
+    if (row.owner !== owner || row.name !== name || session?.shared !== shared || session.tensorboard)
+      continue
+    if (session.notes?.every(({ kind }) => kind !== 'failed')) return undefined
+    if (row.trashed || row.handed_over_from || !row.started_at || spec.cluster || workspaceVolumeOf(spec))
+      continue
+    if (session.workspace !== 'home') return one
+    if (!skipsHome) return undefined
+  }
+  return undefined
+}
+
+/**
+ * Adds the files of `start.earlier` to a spec whose code is fetched. Throws ProblemError `conflict` if the workspace
+ * holds another project, or if those files are not saved yet.
+ */
+export async function continueWorkspace(
+  deps: ServiceDeps,
+  { owner, volume, earlier }: WorkspaceStart,
+  spec: WorkloadSpec,
+): Promise<WorkloadSpec> {
+  const continues = async (old: WorkloadSpec['code']) =>
+    !old || !spec.code || isSameProject(deps, owner, old, spec.code)
+  // A workspace in which no session has run has nothing to protect.
+  if (volume?.status.writers && !(await continues(volume.status.last_start?.code)))
+    throw new ProblemError('conflict', `The workspace of session ${spec.name} holds another project.`, {
+      hint: `Choose another name, as in \`submarine notebook start NAME --code .\`, or move the workspace to the trash with \`submarine volume delete ${resourceName(volume.id)}\`.`,
+    })
+  if (!earlier || !(await continues(earlier.workload.spec.code))) return spec
+  const { id, state, stop_requested } = earlier.workload
+  if (stop_requested && !isFinal(state))
+    throw new ProblemError('conflict', `Session ${spec.name} is still saving its files.`, {
+      hint: 'Try again when `submarine notebook sessions` shows that it has stopped.',
+    })
+  if (!(await locateInput(deps.blobs, earlier.tasks, {}))) return spec
+  return { ...spec, inputs: [...(spec.inputs ?? []), { experiment: id, target: earlierFilesTarget }] }
+}

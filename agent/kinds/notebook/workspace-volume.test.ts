@@ -1,0 +1,144 @@
+import { Readable } from 'node:stream'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import type { Actor } from '../../../contract/index.ts'
+import { unlimitedVolumeBytes } from '../../../contract/kinds/volume.ts'
+import { SessionInput } from '../../../contract/notebooks/session.ts'
+import { projectRecordPath } from '../../../contract/notebooks/workspace.ts'
+import { World } from '../../api/testing/world.ts'
+import { createServices, type Services } from '../../compose/services.ts'
+import { resourceRefs } from '../../state/references.ts'
+import type { WorkloadRow } from '../../state/state.ts'
+import { volumeOf } from '../../state/volumes.ts'
+import { isSameProject } from './same-project.ts'
+
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
+let world: World
+let services: Services
+beforeEach(async () => {
+  world = await World.create(2)
+  world.addUser('ana')
+  services = createServices(world.deps())
+  for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 3 })
+})
+afterEach(async () => {
+  await services.close()
+  await world.close()
+})
+
+const environment = { image: 'python:3.12' }
+const codeOf = (files: Record<string, string>, name = 'llama', roots: string[] = []) => {
+  const record = JSON.stringify({ name, roots, config: {}, withheld: [] })
+  return { upload: world.uploadTree({ [projectRecordPath]: record, ...files }, 'user:ana') }
+}
+
+/** Starts a session and stops it before it runs. */
+async function start(fields: object = {}) {
+  const session = await services.sessions.create(ana, SessionInput.parse({ name: 'lab', ...fields }))
+  await services.experiments.stop(ana, session.id)
+  return { ...session, spec: (world.log.state.workloads.get(session.id) as WorkloadRow).spec }
+}
+
+/** Runs a session that needs no builds, and returns the actor of its task. */
+function run(id: string, code: { upload: string }, hasVolume = true) {
+  const lab = {
+    replicas: 1,
+    resources: { cpu: 1, memory: 2 ** 30, gpu: 0, disk: 0 },
+    command: ['true'],
+    env: {},
+  }
+  const spec = { name: 'lab', type: 'script' as const, tags: [], roles: { lab }, code }
+  world.log.propose(
+    {
+      type: 'session.create',
+      id,
+      owner: 'ana',
+      spec,
+      shared: false,
+      ...(hasVolume && { workspace: { code } }),
+    },
+    ana,
+  )
+  world.run(id)
+  return { kind: 'task', task: `${id}-lab-0`, workload: id, attempt: 1 } as const
+}
+
+test('gives a start without code the workspace, image and packages of the last one', async () => {
+  const code = codeOf({ 'requirements.txt': 'six' })
+  const first = await start({ code, environment })
+  expect(volumeOf(world.log.state, 'ana/workspace.lab')?.spec.size).toBe(unlimitedVolumeBytes)
+  await services.resources('volume').put(ana, 'workspace.lab', { description: 'Thesis' })
+  expect(resourceRefs.has(world.log.state.resources, `blob:${code.upload}`)).toBe(true)
+  const second = await start()
+  const { image, kernels, env } = first.spec.roles['lab'] ?? {}
+  expect(second).toMatchObject({ volume: 'workspace.lab', spec: { code, roles: { lab: { image, env } } } })
+  expect(second.spec.roles['lab']?.kernels?.map(({ name }) => name)).toEqual(kernels?.map(({ name }) => name))
+})
+
+test('keeps the workspaces of private and shared sessions apart', async () => {
+  await services.resources('volume').put(ana, 'shared-workspace.lab', {})
+  const own = await start({ environment, code: codeOf({ a: '1' }) })
+  const shared = await start({ environment, shared: true })
+  expect([shared.volume, shared.spec.code]).toEqual(['shared-workspace.lab-2', undefined])
+  for (const other of [own, shared])
+    await expect(
+      start({ name: 'x', environment, shared: !other.shared, volumes: [`${other.volume}:/data:ro`] }),
+    ).rejects.toThrow('cannot mount it')
+  expect(volumeOf(world.log.state, 'ana/shared-workspace.x')).toBeUndefined()
+})
+
+test('refuses another project until the workspace is deleted, and gives it none of the old notebooks', async () => {
+  const task = run('ses-a', codeOf({ 'train.py': 'llama' }))
+  await services.workspace.save(task, 'plot.ipynb', Readable.from([Buffer.from('{}')]))
+  world.finish(task.task)
+  const other = { environment, code: codeOf({ 'train.py': 'vit' }, 'vit') }
+  await expect(start(other)).rejects.toMatchObject({
+    hint: expect.stringContaining('volume delete workspace.lab'),
+  })
+  world.log.propose({ type: 'resource.delete', kind: 'volume', id: 'ana/workspace.lab', trash: true }, ana)
+  expect(await services.workspace.list({ ...task, workload: (await start(other)).id })).toEqual({ items: [] })
+  const [entry = ''] = world.log.state.trash.keys()
+  world.log.propose({ type: 'resource.restore', kind: 'volume', entry, id: 'ana/old' }, ana)
+  expect(volumeOf(world.log.state, 'ana/old')?.spec).toEqual({ size: unlimitedVolumeBytes })
+})
+
+test('recognizes a project that was edited, moved or cloned', async () => {
+  const old = codeOf({ a: '1', b: '2' }, 'llama', ['first'])
+  const uploads = {
+    edited: codeOf({ a: '3', b: '4' }),
+    moved: codeOf({ a: '1', b: '4' }, 'renamed'),
+    cloned: codeOf({ c: '5' }, 'clone', ['first']),
+    namesake: codeOf({ a: '3', b: '4' }, 'llama', ['other']),
+    empty: codeOf({}, 'empty'),
+  }
+  const same = []
+  for (const [name, code] of Object.entries(uploads))
+    if (await isSameProject(world.deps(), 'ana', old, code)) same.push(name)
+  expect(same).toEqual(['edited', 'moved', 'cloned'])
+})
+
+test('offers the files of a session of version 0.3 until a workspace has them, and shows the conflicts', async () => {
+  const code = codeOf({ 'model.py': 'old' })
+  const old = run('ses-1', code, false)
+  await services.experiments.stop(ana, 'ses-1')
+  await expect(start({ environment, code })).rejects.toThrow('still saving its files')
+  world.finish(old.task, { state: 'Stopped', artifacts: world.keep({ 'model.py': 'edited' }) })
+  for (const fields of [{ environment }, { environment, code }])
+    expect((await start(fields)).spec).toMatchObject({ code, inputs: [{ experiment: 'ses-1' }] })
+  const task = run('ses-2', code)
+  await services.workspace.report(task, {
+    notes: [{ kind: 'conflict', name: 'model.py', detail: 'model.upload.py' }],
+  })
+  expect((await services.sessions.get(ana, 'lab', 'strong')).warnings?.[0]?.message).toContain(
+    'model.upload.py',
+  )
+  world.finish(task.task)
+  expect((await start({ environment })).spec.inputs).toBeUndefined()
+})
+
+test('limits a home volume only by the quota, unless its owner has set a size', async () => {
+  expect(await start({ environment })).toMatchObject({ workspace: 'home' })
+  expect(volumeOf(world.log.state, 'ana/home')?.spec.size).toBe(unlimitedVolumeBytes)
+  await services.resources('volume').put(ana, 'home', { size: 10 * 2 ** 30 })
+  await start({ environment })
+  expect(volumeOf(world.log.state, 'ana/home')?.spec.size).toBe(10 * 2 ** 30)
+})

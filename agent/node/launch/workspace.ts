@@ -1,0 +1,35 @@
+import { earlierFilesTarget, workspaceTarget } from '../../../contract/notebooks/workspace.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { Launch } from '../attempt/runtime.ts'
+
+const uploadTarget = '/run/submarine/upload'
+const mountsTarget = '/run/submarine/mounts'
+
+/**
+ * If a volume is at /code, mounts the code and everything below /code beside it, because root must not write to a
+ * directory that tasks can change. container/notebooks/workspace_setup.py merges and links them, as the user.
+ */
+export async function withWorkspace(launch: Launch, { workload: { spec }, task }: Attempt): Promise<Launch> {
+  if (!launch.binds?.some(({ target }) => target === workspaceTarget)) return launch
+  const links: [path: string, target: string][] = []
+  const binds = launch.binds.map((bind) => {
+    if (!bind.target.startsWith(`${workspaceTarget}/`)) return bind
+    const inside = bind.target.slice(workspaceTarget.length + 1)
+    links.push([inside, `${mountsTarget}/${inside}`])
+    return { ...bind, target: `${mountsTarget}/${inside}` }
+  })
+  // The build of a project can add files to its code.
+  const build = spec.roles[task.role]?.kernels?.find(({ files }) => files)?.build ?? ''
+  const setup = {
+    upload: uploadTarget,
+    version: spec.code ? `${spec.code.upload} ${build}` : null,
+    directory: spec.code?.directory ?? '',
+    earlier: earlierFilesTarget,
+    links,
+  }
+  return {
+    ...launch,
+    binds: [...binds, { source: launch.codeFolder, target: uploadTarget, readOnly: true }],
+    env: { ...launch.env, SUBMARINE_WORKSPACE: JSON.stringify(setup) },
+  }
+}

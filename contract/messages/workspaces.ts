@@ -1,0 +1,42 @@
+import { templates } from './catalog.ts'
+import type { Args } from './format.ts'
+
+type Note = Args<'name' | 'detail'>
+
+/** The notes of a session about the upload that it has applied to its workspace. */
+export const workspaces = templates({
+  'workspace.conflict': [
+    ({ name, detail }: Note) =>
+      `${name} changed in both the workspace and the upload. The workspace's version keeps the name, and the uploaded one is ${detail}.`,
+    ({ name, detail }) =>
+      `${name} 在工作区和上传内容中均有更改。工作区的版本保留原名，上传的版本为 ${detail}。`,
+  ],
+  'workspace.retained': [
+    ({ name }: Note) => `${name} is no longer in the upload, but stays because it changed in the workspace.`,
+    ({ name }) => `上传内容中已没有 ${name}，但它在工作区中有更改，因此予以保留。`,
+  ],
+  'workspace.restored': [
+    ({ name }: Note) => `${name} was deleted in the workspace, but is back because it changed in the upload.`,
+    ({ name }) => `${name} 已在工作区中删除，但它在上传内容中有更改，因此已恢复。`,
+  ],
+  'workspace.diverged': [
+    ({ name }: Note) =>
+      `The branch ${name} changed in both the workspace and the upload. To join them, commit your files, and run \`git merge upload/${name}\` on that branch.`,
+    ({ name }) =>
+      `分支 ${name} 在工作区和上传内容中均有更改。要合并，请先提交文件，再在该分支上运行 \`git merge upload/${name}\`。`,
+  ],
+  'workspace.covered': [
+    ({ name, detail }: Note) =>
+      `The workspace's own ${name} is at ${detail}, because a mount has taken its place.`,
+    ({ name, detail }) => `工作区原有的 ${name} 现位于 ${detail}，因为该位置被挂载占用。`,
+  ],
+  'workspace.failed': [
+    ({ name, detail }: Note) =>
+      `Failed to update ${name}: ${detail}. Fix the cause, and start the session again.`,
+    ({ name, detail }) => `无法更新 ${name}：${detail}。请排除原因后重新启动会话。`,
+  ],
+  'workspace.more': [
+    ({ detail }: Note) => `The session's log lists ${detail} more.`,
+    ({ detail }) => `会话日志中还列出了另外 ${detail} 项。`,
+  ],
+})

@@ -1,0 +1,164 @@
+// The CLI's listing and history, the node's repository and the session's merge, with real git.
+import { execFile } from 'node:child_process'
+import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import os from 'node:os'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { createRepository } from '../../agent/node/inputs/git/repository.ts'
+import { withHistory } from '../../cli/code-upload/history.ts'
+import { listDirectory } from '../../cli/code-upload/listing.ts'
+import { gitEntries } from '../../cli/code-upload/upload.ts'
+import type { Terminal } from '../../cli/terminal.ts'
+import { MergeReport } from '../../contract/notebooks/workspace.ts'
+import { commands } from '../setup/needs.ts'
+
+const exec = promisify(execFile)
+const program = `
+import json, os, pathlib, sys
+from workspace_setup import WorkspaceSetup
+given = json.loads(sys.argv[1])
+sys.addaudithook(lambda event, args: event == "os.rename" and os.path.basename(args[1]) == given.get("killAt") and os.kill(os.getpid(), 9))
+setup = WorkspaceSetup(pathlib.Path("code").absolute(), given, given["session"])
+print(json.dumps(setup.run()))
+setup.mark_reported()`
+
+let root: string
+let uploads: number
+let printed: string
+const at = (...parts: string[]) => path.join(root, ...parts)
+const env = () => ({
+  PATH: process.env['PATH'],
+  HOME: at('home'),
+  PYTHONPATH: path.join(import.meta.dirname, '../../container/notebooks'),
+})
+const shellIn = (name: string) => async (script: string) =>
+  (await exec('sh', ['-ec', script], { cwd: at(name), env: env() })).stdout.trim()
+const laptop = shellIn('laptop')
+const session = shellIn('code')
+const files = async () => (await session('grep -r --exclude-dir=".?*" "" * | LC_ALL=C sort')).split('\n')
+
+beforeEach(async () => {
+  root = await mkdtemp(path.join(os.tmpdir(), 'merge-'))
+  uploads = 0
+  printed = ''
+  for (const name of ['laptop', 'code', 'home']) await mkdir(at(name))
+})
+afterEach(() => rm(root, { recursive: true, force: true }))
+
+async function upload(shared = false): Promise<void> {
+  const terminal = { env: env(), err: (text: string) => (printed += text) } as unknown as Terminal
+  const listing = await listDirectory(terminal, at('laptop'))
+  const directory = at(`upload-${++uploads}`)
+  await mkdir(path.join(directory, '.submarine'), { recursive: true })
+  const ofGit = listing.git ? await gitEntries(listing, listing.git) : []
+  await withHistory(terminal, listing, shared, async (more) => {
+    for (const { path: name, type, content, location } of [...listing.entries, ...ofGit, ...more]) {
+      const to = path.join(directory, name)
+      if (type === 'directory') await mkdir(to, { recursive: true })
+      else await (content ? writeFile(to, content) : cp(location.toString(), to, { verbatimSymlinks: true }))
+    }
+  })
+  await createRepository(directory, { git: listing.git }, new AbortController().signal)
+}
+
+/** Starts a session with the last upload, and returns its notes. */
+async function start(more: object = {}): Promise<string[]> {
+  const version = `upload-${uploads}`
+  const setup = {
+    upload: at(version),
+    version,
+    session: version,
+    directory: '',
+    earlier: at('earlier'),
+    links: [],
+    ...more,
+  }
+  const { stdout } = await exec('python3', ['-Bc', program, JSON.stringify(setup)], { cwd: root, env: env() })
+  const { notes } = MergeReport.parse(JSON.parse(stdout.trim().split('\n').at(-1) ?? ''))
+  return notes.map(({ kind, name, detail }) => `${kind} ${name} ${detail}`.trim()).sort()
+}
+
+async function change(script: string, shared = false): Promise<string[]> {
+  await laptop(script)
+  await upload(shared)
+  return start()
+}
+
+describe('applying an upload to a workspace', { ...commands('python3', 'git'), timeout: 120_000 }, () => {
+  test('applies changes once, retains both sides of a conflict, and continues after kill -9', async () => {
+    await change(
+      'mkdir to-file linked; for f in both.py edited gone mine mode removed theirs to-dir to-file/a linked/a linked/b; do echo old >$f; done',
+    )
+    await session(
+      'for f in both.py edited mine mode; do echo session >$f; done; rm removed; mv linked ../outside; ln -s ../outside linked',
+    )
+    await laptop(
+      'rm -r edited gone to-* linked/b; mkdir to-dir; chmod +x mode; ln -s mine link; for f in both.py removed theirs to-dir/a to-file linked/a; do echo new >$f; done',
+    )
+    await upload()
+    await expect(start({ killAt: 'removed' })).rejects.toMatchObject({ signal: 'SIGKILL' })
+    const notes = await start()
+    expect(notes).toEqual(
+      expect.arrayContaining([
+        'conflict both.py both.upload.py',
+        'conflict linked linked.upload',
+        'restored removed',
+        'retained edited',
+      ]),
+    )
+    expect((await files()).join(' ')).toBe(
+      'both.py:session both.upload.py:new edited:session link:session linked.upload/a:new linked/a:old linked/b:old ' +
+        'mine:session mode:session removed:new theirs:new to-dir/a:new to-file:new',
+    )
+    await session('test -x mode; rm both.upload.py theirs')
+    expect(await start()).toEqual(notes)
+    expect(await change('true')).toEqual([])
+    expect(await session('ls')).not.toMatch(/theirs|both.upload/)
+  })
+
+  test('takes over the files of an earlier session, and gives back the files that a mount covered', async () => {
+    await laptop(
+      'mkdir data ../earlier ../mount; echo old | tee a.py >data/own; echo edit >../earlier/a.py; echo x >../mount/big',
+    )
+    await upload()
+    expect(await start({ links: [['data', at('mount')]] })).toEqual([
+      'conflict a.py a.upload.py',
+      'covered data data.unmounted',
+    ])
+    expect(await session('rm a.upload.py; echo later >a.py; ls data')).toBe('big')
+    await start()
+    expect(await files()).toEqual(['a.py:later', 'data/own:old'])
+  })
+
+  const repository = `git init -qb main; git config user.name Ana; git config user.email ana@example.org
+    git config http.extraHeader secret-token; echo 1 | tee a b >.env; git add .; git commit -qm one; git commit -qm two --allow-empty`
+
+  test('retains the commits and branches of both sides', async () => {
+    expect(await change(`${repository}; git tag v1`)).toEqual([])
+    expect(
+      await session('git status -s; git log --format=%s v1; grep -r secret-token . ../upload-1 || true'),
+    ).toBe('two\none')
+    await session(
+      'git switch -qc idea; echo 2 >b; git commit -qam idea; git switch -q main; echo 2 >a; git commit -qam three',
+    )
+    expect(
+      await change('git pull -q ../code main; git switch -qc next; echo 3 >a; git commit -qam four'),
+    ).toEqual([])
+    expect(await session('git status -sb; cat a; git log -1 --format="%s %ae" idea')).toBe(
+      '## next\n3\nidea ana@example.org',
+    )
+    await session('echo 4 >a; git commit -qam here')
+    expect(await change('echo 4 >b; git commit -qam there')).toEqual(['diverged next'])
+    await session('git commit -qam files; git merge -q --no-edit upload/next; git fsck')
+    expect(await session('git log --format=%s | grep here | sort')).toBe('here\nthere')
+  })
+
+  test('gives a shared session no history that has an excluded file, and no other branch', async () => {
+    expect(await change(`${repository}; git branch private`, true)).toEqual([])
+    expect(printed).toContain('could read .env')
+    expect(await session('git status -s; git rev-list --count HEAD')).toBe('1')
+    expect(await change('git rm -q .env; git commit -qm three', true)).toEqual([])
+    expect(await session('git status -s; git branch; git rev-list --count HEAD')).toBe('* main\n3')
+  })
+})
