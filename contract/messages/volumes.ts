@@ -129,9 +129,9 @@ export const volumes = templates({
   ],
   'volume.team.pending': [
     ({ name, node, causes }: Args<'name' | 'node'> & { causes: readonly string[] }) =>
-      `Team volume ${name} is on ${node}. The jobs and sessions of all members must run there until it is unused and synced; \`submarine volume get ${name}\` lists them. The job cannot start there: ${causes.join('; ') || 'its tasks do not all fit'}.`,
+      `Team volume ${name} is on ${node}. The jobs and sessions of all members must run there until it is unused and synced. The job cannot start there: ${causes.join('; ') || 'its tasks do not all fit'}.`,
     ({ name, node, causes }) =>
-      `团队存储卷 ${name} 位于 ${node}。在其空闲且同步完成前，所有成员的作业和会话都必须在该节点运行，可用 \`submarine volume get ${name}\` 查看。作业无法在该节点上启动：${causes.join('；') || '无法容纳全部任务'}。`,
+      `团队存储卷 ${name} 位于 ${node}。在其空闲且同步完成前，所有成员的作业和会话都必须在该节点运行。作业无法在该节点上启动：${causes.join('；') || '无法容纳全部任务'}。`,
   ],
   'volume.team.over_quota': [
     ({ name, used, trash }: Args<'name', 'used'> & { trash?: number }) =>

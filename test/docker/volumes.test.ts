@@ -3,9 +3,9 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
-import type { ExperimentInput } from '../../contract/index.ts'
+import type { Client, ExperimentInput } from '../../contract/index.ts'
 import type { Volume } from '../../contract/kinds/volume.ts'
-import { type Agent, eventually, Lab } from '../cluster/lab.ts'
+import { type Agent, eventually, Lab, patientClient } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
 
@@ -36,13 +36,15 @@ describe('volumes', needs.engine, () => {
     expect(code, stderr).toBe(0)
     return stdout
   }
-  const submit = (command: string, spec: Partial<ExperimentInput>) =>
-    lab.submit({ name: 'job', command, resources: 'cpu=0.5, memory=64Mi', ...spec })
+  const submit = (command: string, spec: Partial<ExperimentInput>, client = lab.client()) =>
+    client.call('experiments.create', {
+      body: { name: 'job', command, resources: 'cpu=0.5, memory=64Mi', ...spec },
+    })
   const on = (host: number) => ({ constraints: [`node = host-${host}`] })
 
   /** Runs a command that must succeed, and returns its node and its own output. */
-  async function run(command: string, spec: Partial<ExperimentInput>) {
-    const { id, state, reason, tasks } = await lab.ended((await submit(command, spec)).id)
+  async function run(command: string, spec: Partial<ExperimentInput>, client?: Client) {
+    const { id, state, reason, tasks } = await lab.ended((await submit(command, spec, client)).id)
     const log = await lab.logOf(id)
     expect(state, `${reason?.message}\n${log.join('\n')}`).toBe('Succeeded')
     return { node: tasks[0]?.node_name, log: log.filter((line) => !line.startsWith('[submarine]')) }
@@ -114,6 +116,46 @@ describe('volumes', needs.engine, () => {
     await until('small', ({ state, used_bytes }) => state === 'idle' && used_bytes < 100_000)
   })
 
+  /** Creates a team of the admin and a new user, with a volume of the same name. Returns that user's client. */
+  async function createTeam(name: string): Promise<Client> {
+    const login = { user: `in-${name}`, password: 'a long password' }
+    await lab.client().call('users.create', { body: { name: login.user, password: login.password } })
+    await cli('team', 'set', name, '--gid', '3000')
+    for (const user of ['admin', login.user]) await cli('team', 'add', name, user)
+    await cli('cluster', 'quota', 'set', `team:${name}`, '--storage', '1Gi')
+    await cli('volume', 'set', name, '--team', name, '--team-writable')
+    const { token } = await lab.client().call('login.create', { body: login })
+    return patientClient(lab.agents, () => token)
+  }
+  const writePrivately = 'cd /team; umask 077; mkdir cache; echo one > cache/model; touch ready'
+
+  it("lets two UIDs change each other's private files in a team volume, at once and after a move", async () => {
+    const member = await createTeam('vision')
+    const volumes = ['admin/vision:/team']
+    const { id } = await submit(
+      `echo done > /output/result; ${writePrivately}; sleep 600`,
+      { volumes, ...on(1) },
+      member,
+    )
+    await run(
+      'cd /team; until [ -e ready ]; do sleep 0.1; done; echo two >> cache/model && test -O cache && rm ready',
+      { volumes, ...on(1) },
+    )
+    const next = await submit('cd /team; echo three >> cache/model; cat cache/model; rm -r cache', {
+      volumes,
+      ...on(2),
+    })
+    await lab.until(
+      next.id,
+      ({ reason }) => !!reason?.message.includes('Team volume admin/vision is on host-1'),
+    )
+    await cli('team', 'remove', 'vision', 'in-vision')
+    expect((await lab.ended(id)).reason?.message).toContain('lost access')
+    expect(await cli('experiment', 'files', id)).toContain('result')
+    expect((await lab.ended(next.id)).state).toBe('Succeeded')
+    expect(await lab.logOf(next.id)).toEqual(expect.arrayContaining(['one', 'two', 'three']))
+  })
+
   it('restores a volume from its last synced copy after its node is lost', async () => {
     await cli('volume', 'set', 'work')
     const command = 'cat /project/step && exit; echo synced > /project/step; sleep 600'
@@ -170,6 +212,30 @@ describe('volumes', needs.engine, () => {
     expect(await readdir((await get('common')).shared_path ?? '')).toEqual(['1', '2'])
     expect(await cli('volume', 'get', 'common')).toContain(`Stored in ${shared}/`)
     await cli('volume', 'delete', 'common', '--permanent', '--yes')
+    await eventually('the directory is deleted', async () => !(await readdir(shared)).length)
+  })
+
+  it("shares a team volume on shared storage through the team's group", async () => {
+    const shared = await mkdtemp(path.join(root, 'nfs-'))
+    await chmod(shared, 0o1777)
+    await cli('volume', 'storage', shared)
+    const member = await createTeam('speech')
+    const volumes = ['admin/speech:/team']
+    await Promise.all([
+      run(
+        `${writePrivately}; while [ -e cache ]; do sleep 0.1; done; mkdir -p last/one`,
+        { volumes, ...on(1) },
+        member,
+      ),
+      run('cd /team; until [ -w cache/model ]; do sleep 0.1; done; rm -r cache', { volumes, ...on(2) }),
+    ])
+    await lab
+      .client()
+      .call('policy.set', { body: { mounts: [{ path: shared, read_only: true, for: ['*'] }] } })
+    await expect(submit('true', { volumes, mounts: [`${shared}:/host:ro`] }, member)).rejects.toThrow(
+      'needs group 3000',
+    )
+    await cli('volume', 'delete', 'speech', '--permanent', '--yes')
     await eventually('the directory is deleted', async () => !(await readdir(shared)).length)
   })
 })

@@ -82,6 +82,17 @@ describe('volumes in a sticky directory', needs.root, () => {
     expect(readdirSync(root)).toEqual(['home'])
   })
 
+  test("notices that supplementary groups are dropped, even for the owner of a team volume's directory", () => {
+    sh(0, 'install -d -m 2770 -o 1500 -g 3000 team')
+    // The stub has the effect of a server with --manage-gids that does not know the members.
+    const program = `const { isInGroup } = await import(process.argv[1])
+  const check = () => console.log([1500, 1600].map((uid) => isInGroup('team', uid, 3000)).join())
+  check(); process.setgroups = () => {}; check()`
+    const steps = path.join(import.meta.dirname, '../host/mounts/group-steps.ts')
+    const output = execFileSync(process.execPath, ['-e', program, steps], { cwd: root, encoding: 'utf8' })
+    expect([output, readdirSync(at('team'))]).toEqual(['true,true\nfalse,false\n', []])
+  })
+
   test("a user's suspended deletion does not delay those of other users", async () => {
     sh(1600, 'mkdir bo.li.home.3')
     const paths = new PathResolver()
