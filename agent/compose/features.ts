@@ -4,7 +4,13 @@ import { withAfter } from '../api/workloads/after.ts'
 import { withCluster } from '../api/workloads/compute.ts'
 import { withDefaultResources } from '../api/workloads/default-resources.ts'
 import { withInputs } from '../api/workloads/inputs.ts'
-import { checkTeam, withImportedImages, withRegistryImages, withSecrets } from '../api/workloads/submit.ts'
+import {
+  checkSessionLimits,
+  checkTeam,
+  withImportedImages,
+  withRegistryImages,
+  withSecrets,
+} from '../api/workloads/submit.ts'
 import { withData } from '../kinds/dataset/spec.ts'
 import { withDefaultImage } from '../kinds/environment/default-image.ts'
 import { checkCallEndpoints } from '../kinds/endpoint/call-endpoints.ts'
@@ -35,6 +41,7 @@ export const features: Features = {
     withNotebook,
     withSecrets,
     checkCallEndpoints,
+    checkSessionLimits,
     withDefaultResources,
   ],
   // The files of code at a URL are known only after the download.

@@ -54,6 +54,8 @@ export const shippedFiles = {
   /** The CLI that users install from the cluster, and the directory of its installers. */
   cli: here('../../dist/cli/submarine.mjs'),
   cliInstallers: here('../../resources/cli-installer'),
+  /** Bundles the CLI into a given directory. It is empty in a packaged agent. */
+  cliBuilder: here('../../resources/cli-installer/build.ts'),
   /** The publisher's public key. Releases signed with another key are rejected. */
   releaseKey: here('../../dist/submarine-release.pub'),
 }

@@ -6,6 +6,7 @@ import type { EndpointRow } from '../state/endpoints.ts'
 import { resourceTarget } from '../state/references.ts'
 import { type Confinement, confinementOf, isWithin } from '../state/shared-workloads.ts'
 import type { State, WorkloadRow } from '../state/state.ts'
+import { withoutAdminRoles } from '../state/session-login.ts'
 
 /** The user who is charged for a call. */
 export interface Caller extends UserActor {
@@ -30,7 +31,7 @@ function ownerOf(state: State, workload: WorkloadRow | undefined): Caller {
   if (owner.kind !== 'user')
     throw new ProblemError('forbidden', `The task's owner ${workload.owner} is disabled or was deleted.`)
   return {
-    ...owner,
+    ...(workload.from_session ? withoutAdminRoles(owner) : owner),
     // An admin's job runs third-party code like any other, so it gets no access to other users' endpoints.
     role: owner.role === 'admin' ? 'member' : owner.role,
     confined: confinementOf(state, workload),

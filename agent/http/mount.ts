@@ -22,6 +22,7 @@ import type { Call, Credential, EventReply, FileReply, Handlers } from '../api/h
 import { idempotencyKey } from './headers.ts'
 import { credentialOf } from './login-cookie.ts'
 import { widenWindow } from './pace.ts'
+import { checkSessionRoute } from '../api/access/session-routes.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -134,6 +135,7 @@ export function admission(services: CoreServices) {
     )
     const { actor } = await whoAsks(services, route, request)
     request.actor = actor
+    checkSessionRoute(actor, request.method, route)
     if (request.headers['content-type'] && request.method !== 'GET') checkScope(actor, route.access as Action)
     // Uploads have limits of their own.
     if (route.upload) return widenWindow(request.raw)

@@ -19,6 +19,7 @@ import type { StoredEvent } from '../store/metadata/state-db.ts'
 import { isOnStorage, isStorageHolder } from '../state/output-storage.ts'
 import { isSupervised } from '../state/rules/remote.ts'
 import { moveUnsaved } from '../state/rules/unsaved.ts'
+import { endSessionLogins } from '../state/session-login.ts'
 
 /** Describes a single-member cluster that continues from a known state. */
 export interface NewGroup {
@@ -76,6 +77,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   tx.event(group.event.code, { kind: 'cluster', id: group.cluster.id }, group.event.text)
   for (const key of tx.state.joinTokens.keys()) tx.delete('joinTokens', key)
   if (!group.keepTokens) for (const key of tx.state.tokens.keys()) tx.delete('tokens', key)
+  if (!group.keepTokens) for (const user of tx.state.users.keys()) endSessionLogins(tx, user, () => true)
   const lostNodes = replaceNodes(tx, group, member, node)
   const here = copiesHere(group, node)
   for (const content of Object.values(replicatedContent)) content.recover(tx, here, lostNodes)

@@ -227,6 +227,7 @@ export interface TaskReport {
   /** With `early`: the attempt needs only its disk from now on. Needs state level 3. */
   readonly saving?: true
   readonly token_sha256?: string
+  readonly login_sha256?: string
   /** The host's boot ID. It is sent when the node announces the start. */
   readonly boot_id?: string
   readonly exit_code?: number | null

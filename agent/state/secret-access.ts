@@ -21,6 +21,8 @@ import { resourceOf, resourceTarget } from './references.ts'
 import { resourceContext } from './sealed.ts'
 import type { State } from './state.ts'
 import { credentialsFor, mayUse, type SecretRow, storageSecretsOf } from './storages.ts'
+import { checkSessionSecrets } from './session-jobs.ts'
+import { hasLogin, sessionActorOf } from './session-login.ts'
 
 type Readable = Pick<State, 'resources' | 'users' | 'teams' | 'kerberos'>
 
@@ -103,7 +105,11 @@ export function mayOpenForPeer(
   if (row.kind !== 'secret') return false
   if (targetsOf(state).some((target) => credentialsFor(state, target.user, target.spec.url)?.id === row.id))
     return true
-  return !!user && mayUse(user, row as SecretRow)
+  if (user) return mayUse(user, row as SecretRow)
+  const digest = sha256Of(token ?? '')
+  const task = state.tasks.find((one) => hasLogin(one, digest))
+  const login = task && sessionActorOf(state, task, now)
+  return !!login?.session?.secrets.includes(row.id) && mayUse(login, row as SecretRow)
 }
 
 /** Returns the user of an unrestricted token that a peer has passed on. */
@@ -148,6 +154,8 @@ export function openForTask(
     ? storageSecretsOf(state, { ...workload, spec: { ...workload.spec, storages: [] } })
     : [...uses.map(({ name }) => resourceId(workload.owner, name)), ...storageSecretsOf(state, workload)]
   if (!needed.includes(request.id)) throw refuse(`${workload.name} was not submitted with it`)
+  // A storage may have got other credentials since the submission.
+  if (workload.from_session && !workload.build) checkSessionSecrets(state, workload.from_session, workload)
   const row = resourceOf(state, 'secret', request.id)
   const owner = userActorOf(state, workload.owner)
   if (!row?.sealed || !owner || !mayUse(owner, row))

@@ -66,7 +66,7 @@ export const emptyState: State = Object.fromEntries(
 /** A row as a rule writes it: its version is set by the transaction. */
 type Row<T extends TableName> = Omit<Rows[T], 'resource_version'>
 
-type Credentials = Pick<UserActor, 'token' | 'via'>
+type Credentials = Pick<UserActor, 'token' | 'via' | 'session'>
 type MessageKey = Parameters<typeof message>[0]
 type MessageArgs<K extends MessageKey> = Parameters<typeof message<K>>[1]
 

@@ -55,7 +55,9 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
   if (!found?.isDirectory()) throw new UsageError(`Directory ${given} not found.`)
   const root = await realpath(given)
   const homes = await Promise.all([env.HOME ?? os.homedir(), os.homedir()].map(resolved))
-  if (!force && homes.some((home) => isInside(root, home)))
+  // The default session works in its home, where hidden entries hold caches, packages, settings and credentials.
+  const isSessionHome = !!env.SUBMARINE_LOGIN_FILE && root === homes[0]
+  if (!force && !isSessionHome && homes.some((home) => isInside(root, home)))
     throw new UsageError(
       `Refusing to upload ${root}: it ${homes.includes(root) ? 'is' : 'contains'} your home directory.`,
       'Run the command in the directory of your code. `submarine run --no-upload` sends no files, and --force-upload sends this directory anyway.',
@@ -65,7 +67,8 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
   const cache = new UploadCache(env, `code ${root}`)
   const cached = await cache.latest()
   const loginFile = Buffer.from(await resolved(configPath(env)))
-  const rules = CodeFilter.atRoot(textOf(root, '.submarineignore'), readGitRules(root, env), existsIn(root))
+  const own = (isSessionHome ? '/.*\n!/.python-version\n' : '') + textOf(root, '.submarineignore')
+  const rules = CodeFilter.atRoot(own, readGitRules(root, env), existsIn(root))
   const exclusions: Exclusions = {
     special: [],
     keys: [],

@@ -8,6 +8,7 @@ import { isLoopback, memberOrigins, originOf } from '../../client/address.ts'
 import { type Config, type Context, findContext, loadConfig } from './config.ts'
 import { Transport, type TransportOptions } from '../../client/transport.ts'
 import { readCa } from '../../client/trust.ts'
+import { sessionTokenPrefix } from '../../contract/api/session-login.ts'
 
 export interface Connection {
   readonly client: Client
@@ -69,14 +70,31 @@ export function connect(
   return { client: createClient(transport.send), transport, user: target.user }
 }
 
+/** Returns the file with a private session's login, unless the user has chosen a token or another cluster. */
+function sessionLoginFile(env: Terminal['env']): string | undefined {
+  const hasOwnToken = !!env.SUBMARINE_TOKEN && !env.SUBMARINE_TOKEN.startsWith('task-')
+  return hasOwnToken || env.SUBMARINE_ADDRESS ? undefined : env.SUBMARINE_LOGIN_FILE
+}
+
+export const usesSessionLogin = ({ transport }: Connection): boolean =>
+  !!transport.token?.startsWith(sessionTokenPrefix)
+
+/** Returns the origin for links to the console. A browser cannot reach the address at which a session finds its agent. */
+export const consoleOrigin = ({ env }: Terminal, connection: Connection): string =>
+  (usesSessionLogin(connection) ? env.SUBMARINE_CONSOLE : undefined) ?? connection.transport.answering ?? ''
+
 export async function resolveTarget(terminal: Terminal, config: Config, name?: string): Promise<Target> {
   const { SUBMARINE_API, SUBMARINE_TOKEN, SUBMARINE_CA } = terminal.env
+  const loginFile = sessionLoginFile(terminal.env)
+  // A session's token and CA are not meant for the cluster of a context.
+  if (loginFile && name) return targetOf(findContext(config, name))
+  const token = loginFile ? String(await readInputFile(terminal, loginFile)) : SUBMARINE_TOKEN
   // Tasks have SUBMARINE_API set, so the CLI works inside a task without configuration.
   const address = terminal.env.SUBMARINE_ADDRESS ?? SUBMARINE_API
   const ca = SUBMARINE_CA
     ? readCa(String(await readInputFile(terminal, SUBMARINE_CA)), SUBMARINE_CA).pem
     : undefined
-  if (address && !name) return fromEnvironment(address.split(',').map(originOf), config, SUBMARINE_TOKEN, ca)
+  if (address && !name) return fromEnvironment(address.split(',').map(originOf), config, token, ca)
   const chosen = name ?? config.current
   if (!chosen)
     throw new ProblemError('unauthenticated', 'You are not logged in to a cluster.', {

@@ -1,5 +1,6 @@
 import type { KindName } from '../kinds/index.ts'
 import { type Level, levels, type Visibility } from './levels.ts'
+import { sessionAllows, type SessionLimits } from './session-login.ts'
 
 /** The caller of a request. It is passed through every service and stored in the log. */
 export type Actor =
@@ -23,6 +24,8 @@ export interface UserActor {
   readonly token?: string
   /** The IDs of the tokens behind the request, oldest first: those that created its token, or that started its pipeline or schedule. */
   readonly via?: readonly string[]
+  /** Set for the login of a session, and for the pipelines and sweeps that it has submitted. */
+  readonly session?: SessionLimits
   /** Whether the user logged in with a one-time password, and can do nothing but change it. */
   readonly must_change?: boolean
 }
@@ -176,7 +179,8 @@ export const teamExcluding = (actor: Actor, { owner, volumeTeams }: AccessTarget
     : undefined
 
 /** Whether the user's token or login allows the action, whatever their role and the object. */
-export function inScope({ scopes, must_change }: UserActor, action: Action): boolean {
+export function inScope({ scopes, must_change, session }: UserActor, action: Action): boolean {
+  if (session && !sessionAllows(session, action)) return false
   if (must_change && !beforeChange.has(action)) return false
   return !scopes || action === 'self:read' || covers(scopes, action)
 }

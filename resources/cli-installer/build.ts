@@ -4,7 +4,7 @@ import { shippedFiles } from '../../agent/daemon/shipped-files.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { bundleStandaloneCli } from '../agent-package/code.ts'
 
-export const buildCli = (): Promise<unknown> =>
-  bundleStandaloneCli(path.dirname(shippedFiles.cli), manifest.version)
+export const buildCli = (directory = path.dirname(shippedFiles.cli)): Promise<unknown> =>
+  bundleStandaloneCli(directory, manifest.version)
 
-if (import.meta.main) await buildCli()
+if (import.meta.main) await buildCli(process.argv[2])

@@ -3,6 +3,7 @@ import { sha256Of } from '../../pki/crypto/seal.ts'
 import { memoize } from '../../state/memoize.ts'
 import { tokenId } from '../../state/token-trail.ts'
 import type { State, TaskRow, TokenRow, UserRow } from '../../state/state.ts'
+import { hasLogin, sessionActorOf, withinSession } from '../../state/session-login.ts'
 
 type Teams = Readonly<Record<string, TeamRole>>
 
@@ -46,7 +47,7 @@ export function asOfNow(state: State, actor: Actor): Actor {
   if (!row || row.disabled) return { kind: 'anonymous' }
   const { teams: _, ...rest } = actor
   const teams = teamsOf(state, actor.name)
-  return { ...rest, role: row.role, ...(teams ? { teams } : {}) }
+  return withinSession({ ...rest, role: row.role, ...(teams ? { teams } : {}) }, actor.session)
 }
 
 /** The token is not a field of the actor, because actors are written to the Raft log. */
@@ -85,11 +86,17 @@ export class TokenReader {
       return actor
     }
     const task = this.#task(state, sha256)
+    if (task && hasLogin(task, sha256)) {
+      const actor = this.#trustsUsers() ? sessionActorOf(state, task, this.#now()) : undefined
+      if (actor) bearerTokens.set(actor, token)
+      return actor
+    }
     return task && { kind: 'task', task: task.id, workload: task.workload, attempt: task.attempt }
   }
 
   #task(state: State, sha256: string): TaskRow | undefined {
-    const isIts = (row: TaskRow | undefined) => row?.token_sha256 === sha256 && holdsResources(row.state)
+    const isIts = (row: TaskRow | undefined) =>
+      !!row && ((row.token_sha256 === sha256 && holdsResources(row.state)) || hasLogin(row, sha256))
     const hint = state.tasks.get(this.#taskOf.get(sha256) ?? '')
     if (isIts(hint)) return hint
     const found = state.tasks.find(isIts)
@@ -98,6 +105,9 @@ export class TokenReader {
     return found
   }
 }
+
+/** Returns the limits of the session behind an actor, if there is one. */
+export const sessionLimitsOf = (actor: Actor) => (actor.kind === 'user' ? actor.session : undefined)
 
 /** Returns the name that owns what the actor creates. */
 export const userOf = (actor: Actor): string => (actor.kind === 'user' ? actor.name : actor.kind)

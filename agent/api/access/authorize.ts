@@ -20,11 +20,13 @@ import { resourceOf, resourceRefs, resourceTarget, trashRefs } from '../../state
 import { sharingOf } from '../../state/visibility.ts'
 import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
-import { userOf } from './actors.ts'
+import { sessionLimitsOf, userOf } from './actors.ts'
 import { serversOf } from '../../state/servers.ts'
 import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
 import { resolveId } from '../../state/ownership.ts'
 import { teamExcluding } from '../../../contract/api/permission.ts'
+import { deniedToSession } from '../../state/session-login.ts'
+import { sessionAllows } from '../../../contract/api/session-login.ts'
 
 /** Throws unless the actor may perform the action. Every service method starts with this check. */
 export function authorize(actor: Actor, action: Action, target: AccessTarget = {}): void {
@@ -59,12 +61,18 @@ function refusal(actor: Actor, action: Action): ProblemError {
     return new ProblemError('forbidden', 'You must change your one-time password first.', {
       hint: 'Run `submarine account passwd`, or change the password in the console.',
     })
+  if (actor.kind === 'user' && actor.session && !sessionAllows(actor.session, action))
+    return deniedToSession(
+      action === 'endpoint:call' ? 'call endpoints, unless the session has --call-endpoints' : undefined,
+    )
   if (actor.kind === 'user' && actor.scopes && permits(unscoped(actor), action, ownTarget(actor)))
     return new ProblemError(
       'forbidden',
       `Permission denied: this token does not allow ${action}. Its scopes are ${actor.scopes.join(', ')}.`,
       {
-        hint: 'Use a token with a wider scope, or log in.',
+        hint: actor.session
+          ? 'A session has the scopes of the token that started it. Start it again from the console.'
+          : 'Use a token with a wider scope, or log in.',
       },
     )
   return new ProblemError(
@@ -211,6 +219,8 @@ export async function findExperiment(
     })
   }
   authorize(actor, action, workloadTarget(row))
+  if (sessionLimitsOf(actor) && (row.replica ?? row.session) && !action.endsWith(':read'))
+    throw deniedToSession('stop sessions or endpoints')
   if (row.replica && ['experiment:edit', 'experiment:share', 'experiment:delete'].includes(action))
     throw new ProblemError('conflict', `${row.id} is a replica of endpoint ${row.replica.endpoint}.`, {
       hint: 'Change the endpoint instead. See `submarine endpoint --help`.',
@@ -229,6 +239,14 @@ export async function findExperiment(
 }
 
 function experimentNotFound({ trash }: State, actor: Actor, ref: string): ProblemError {
+  if (actor.kind === 'task')
+    return new ProblemError(
+      'not_found',
+      `Cannot look up experiment ${ref}: a task's token sees only its own experiment.`,
+      {
+        hint: 'Jobs, and sessions with --shared, --team or --cluster, have no login. Use --input to get the outputs of another job, or use a private session.',
+      },
+    )
   const [entry] = (actor.kind === 'user' ? trashRefs.find(trash, `owner:${actor.name}`) : [])
     .filter(({ kind, name, detail }) => kind === 'experiment' && (name === ref || detail === ref))
     .sort((a, b) => b.deleted_at.localeCompare(a.deleted_at))

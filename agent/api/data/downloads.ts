@@ -20,6 +20,7 @@ import { findResource } from '../resources.ts'
 import { storeDirectory } from './store-tree.ts'
 import { localizedName } from '../../sandbox/protocol.ts'
 import { namedStorage } from './named-storage.ts'
+import { sessionLimitsOf } from '../access/actors.ts'
 
 interface Download {
   readonly deps: ServiceDeps
@@ -53,7 +54,7 @@ export class DownloadService {
       return code ? await fetchCode(download, code) : { upload: await localize(download, artifact) }
     }
     const [{ bytes }, code] = await this.#jobs.poll(
-      hash('sha256', JSON.stringify([actorName(actor), request])),
+      hash('sha256', JSON.stringify([actorName(actor), sessionLimitsOf(actor), request])),
       progress,
       run,
     )

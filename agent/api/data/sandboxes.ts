@@ -11,8 +11,9 @@ import { pathKey } from '../../state/host-paths.ts'
 import { resourceContext } from '../../state/sealed.ts'
 import { mayUse } from '../../state/storages.ts'
 import { uidOf } from '../../state/user-ids.ts'
-import { bearerTokenOf, userOf } from '../access/actors.ts'
+import { bearerTokenOf, sessionLimitsOf, userOf } from '../access/actors.ts'
 import { UserSlots } from '../access/user-slots.ts'
+import { checkSessionSecret, withUserAsMember } from '../../state/session-jobs.ts'
 
 /** Operations that leave no files, so that any node can run them. */
 type Query = 'list' | 'read' | 'preview' | 'check'
@@ -57,14 +58,18 @@ export class Sandboxes {
 
   /** Returns the actor's access to their secrets. A token can allow less than its user. */
   readerFor(actor: Actor): SecretReader {
+    const session = sessionLimitsOf(actor)
     const open: SecretReader['open'] = async (row) => {
       if (!row.sealed || !mayUse(actor, row))
         throw new ProblemError('forbidden', `Permission denied: you may not use the secret ${row.id}.`, {
           hint: 'Use a token that allows secret:use, or ask the owner to share the secret.',
         })
+      if (session) checkSessionSecret(session, row.id)
       return Buffer.from(await this.#open(row.sealed, resourceContext(row), bearerTokenOf(actor)), 'base64')
     }
-    return { state: this.#cluster.state(), user: userOf(actor), open }
+    const state = this.#cluster.state()
+    const user = userOf(actor)
+    return { state: session ? withUserAsMember(state, user) : state, user, open }
   }
 
   /** Runs an operation that writes files, on this node. Throws ProblemError. */

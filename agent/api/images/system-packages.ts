@@ -11,6 +11,8 @@ import type { State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { imageBuildSpec } from './build-spec.ts'
 import { defaultImages, idsOnEngines, isTrustedBase } from '../../state/trusted-images.ts'
+import { withUserAsMember } from '../../state/session-jobs.ts'
+import { sessionLimitsOf } from '../access/actors.ts'
 
 interface Request extends Pick<ServiceDeps, 'cluster'> {
   readonly actor: Actor
@@ -45,8 +47,10 @@ export async function withSystemPackages(
   const row = environmentOf(request, role)
   const usersBehind = (field: 'apt' | 'docker-image') =>
     new Set([...(row ? memberAuthors(state, row, [field]) : []), owner])
-  for (const user of usersBehind('apt')) checkImageAction(state, 'apt', user)
-  for (const user of usersBehind('docker-image')) checkBase(state, { ...role, image }, user)
+  const accounts = sessionLimitsOf(actor) && !environment ? withUserAsMember(state, owner) : state
+  for (const user of usersBehind('apt')) checkImageAction(accounts, 'apt', user)
+  for (const user of usersBehind('docker-image'))
+    if (!allowsImageAction(accounts, 'dockerfile', user)) checkBase(state, { ...role, image }, user)
   const base = image_digest ?? [image, idsOnEngines(state, image)]
   const key = hash('sha256', JSON.stringify(['apt', owner, environment, base, image_arch, apt]))
   const fields = {
@@ -77,7 +81,7 @@ function selectPackages(request: Request, role: RoleSpec, isShared: boolean) {
 
 /** The image's own apt-get runs as root, so a user who supplies the image could run anything as root. */
 function checkBase(state: State, role: RoleSpec & { image: string }, owner: string): void {
-  if (allowsImageAction(state, 'dockerfile', owner) || isTrustedBase(state, role)) return
+  if (isTrustedBase(state, role)) return
   throw new ProblemError(
     'forbidden',
     `Cannot add system packages to ${role.image}: its programs would run as root, and no admin has chosen this image.`,

@@ -19,7 +19,7 @@ import {
 import { CaRotation } from '../../pki/ca-rotation.ts'
 import { createCa, type Pair } from '../../pki/crypto/ca.ts'
 import { KeyRing } from '../../pki/crypto/key-ring.ts'
-import { newClusterKey, newToken, open, seal } from '../../pki/crypto/seal.ts'
+import { newClusterKey, newToken, open, seal, sha256Of } from '../../pki/crypto/seal.ts'
 import { caKeyContext } from '../../state/sealed.ts'
 import type { StoredOutput } from '../../state/state.ts'
 import { trackingInMemory } from '../../tracking/testing/memory.ts'
@@ -31,6 +31,7 @@ import { BlobsDouble, SpaceDouble, StreamsDouble } from './store-double.ts'
 import { Sandboxes } from '../data/sandboxes.ts'
 import { ReplicationStatus } from '../../store/upkeep/replication-status.ts'
 import { OutputStorage } from '../../store/output-storage.ts'
+import { sessionTokenPrefix } from '../../../contract/api/session-login.ts'
 
 export const GiB = 1024 ** 3
 export const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
@@ -279,7 +280,7 @@ export class World {
   }
 
   /** Starts the experiment's tasks on `node` with the first free GPUs. Returns a bearer token for each task. */
-  run(id: string, node = 'node-1'): string[] {
+  run(id: string, node = 'node-1', prefix = ''): string[] {
     const tasks = this.log.state.workloads.get(id)?.tasks ?? []
     const attempt = (task: string) => (this.log.state.tasks.get(task)?.attempt ?? 0) + 1
     const runtime = 'docker'
@@ -293,7 +294,8 @@ export class World {
     })
     this.log.propose({ type: 'workload.place', id, placements }, system)
     return placements.map((placement) => {
-      const { token, sha256 } = newToken()
+      const token = prefix + newToken().token
+      const sha256 = sha256Of(token)
       const { task } = placement
       const report = { type: 'task.report', task, attempt: placement.attempt, node } as const
       const started_at = '2026-03-01T08:30:00.000Z'
@@ -303,6 +305,21 @@ export class World {
       )
       return token
     })
+  }
+
+  /** Starts a session's next attempt, as `run` does. Returns the tokens of its login and of its task. */
+  runSession(id: string): { login: string; task: string } {
+    const [token = ''] = this.run(id, 'node-1', 'task-')
+    const login = sessionTokenPrefix + newToken().token
+    const [task = ''] = this.log.state.workloads.get(id)?.tasks ?? []
+    const { attempt = 0 } = this.log.state.tasks.get(task) ?? {}
+    const digests = { token_sha256: sha256Of(token), login_sha256: sha256Of(login) }
+    const node = 'node-1'
+    this.log.propose(
+      { type: 'task.report', task, attempt, node, state: 'Running', ...digests },
+      { kind: 'node', node },
+    )
+    return { login, task: token }
   }
 
   finish(

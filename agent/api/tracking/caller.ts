@@ -8,6 +8,7 @@ import { unlessAborted } from '../../store/peer-io.ts'
 import { stallMs } from '../../tracking/spool/forwarder.ts'
 import { authorizeOwn } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
+import { withoutAdminRoles } from '../../state/session-login.ts'
 
 /** The user for whom a request reads or writes runs and models. A task acts for its owner. */
 export interface Caller {
@@ -45,7 +46,11 @@ function taskCaller(state: State, actor: Extract<Actor, { kind: 'task' }>): Call
   const { spec, session, replica } = workload
   return {
     // An admin's job runs third-party code like any other, so it gets no access to other users' data.
-    user: { ...owner, role: owner.role === 'admin' ? 'member' : owner.role, scopes: taskScopes },
+    user: {
+      ...(workload.from_session ? withoutAdminRoles(owner) : owner),
+      role: owner.role === 'admin' ? 'member' : owner.role,
+      scopes: taskScopes,
+    },
     job: { task: { ...task, attempt: actor.attempt }, workload },
     isConfined: [spec.team, hasHadGuests(workload), session?.shared, replica].some(Boolean),
   }

@@ -22,6 +22,8 @@ import type { Directories } from './directories.ts'
 import { admit, type Origin, logInAs } from './login.ts'
 import type { TokenUse } from '../access/token-use.ts'
 import { userView } from './users.ts'
+import { sessionLoginEnded } from '../../state/session-login.ts'
+import { sessionTokenPrefix } from '../../../contract/api/session-login.ts'
 
 /** Each password check takes tens of MiB and milliseconds, so a flood of logins could exhaust the agent. */
 const mostChecks = 8
@@ -55,7 +57,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       authorize(actor, 'self:read')
       if (actor.kind !== 'user')
         throw new ProblemError('forbidden', 'Permission denied: only users can log out.')
-      await cluster.propose({ type: 'token.delete', sha256: sha256Of(token) }, actor)
+      await cluster.propose({ type: 'token.delete', sha256: sha256Of(token), logout: true }, actor)
     },
     /** Changes the actor's own password. `token` is the token of this request, which stays valid. */
     async changePassword(
@@ -80,7 +82,11 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       const state = cluster.state()
       const row = actor.kind === 'user' ? state.users.get(actor.name) : undefined
       if (!row) throw new ProblemError('forbidden', 'Permission denied: only users have an account.')
-      return userView(state, row, true)
+      return userView(
+        state,
+        actor.kind === 'user' && actor.session ? { ...row, role: actor.role } : row,
+        true,
+      )
     },
     async mayI(actor: Actor, action: Action, object?: ObjectRef): Promise<{ allowed: boolean }> {
       authorize(actor, 'self:read')
@@ -143,6 +149,7 @@ async function actorOf(
     throw new ProblemError('no_leader', `${why} ${error.message}`, { hint: error.hint })
   })
   const actor = tokens.read(cluster.state(), token)
+  if (!actor && token.startsWith(sessionTokenPrefix)) throw sessionLoginEnded()
   if (!actor) throw new ProblemError('unauthenticated', 'The token is invalid or has expired.')
   return actor
 }

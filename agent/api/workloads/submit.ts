@@ -17,11 +17,12 @@ import { checkQueue } from '../../state/rules/admission.ts'
 import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
 import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
+import { checkSessionJob } from '../../state/session-jobs.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { checkSubmission } from '../../state/rules/storage.ts'
 import { waitForSpace } from '../../store/space.ts'
-import { userOf } from '../access/actors.ts'
 import { resumeNotes, withResume } from './resume/checks.ts'
+import { sessionLimitsOf, userOf } from '../access/actors.ts'
 import { mayUseUpload } from '../access/authorize.ts'
 import { stateWith } from './archive.ts'
 import { type ServiceDeps, spacePatienceMs, type SpecStep } from '../context.ts'
@@ -162,6 +163,10 @@ export async function withSecrets(
   checkSecrets(cluster.state(), secrets, owner, actor)
   return { ...spec, secrets }
 }
+
+/** Refuses what a session's login may not submit, before any build starts. The state checks it again. */
+export const checkSessionLimits: SpecStep = async ({ cluster }, actor, spec) =>
+  checkSessionJob(cluster.state(), sessionLimitsOf(actor), { owner: userOf(actor), spec })
 
 /** Throws unless the spec's team exists and the actor may submit for it. */
 export async function checkTeam(

@@ -28,6 +28,13 @@ export function originOf(command: Command, actor: Actor): Origin | undefined {
 /** Returns the actor as stored in the log, without teams and scopes, which can be large. */
 export function actorInLog(actor: Actor): Actor {
   if (actor.kind !== 'user') return actor
-  const { kind, name, role, token, via } = actor
-  return { kind, name, role, ...(token !== undefined && { token }), ...(via && { via }) }
+  const { kind, name, role, token, via, session } = actor
+  return {
+    kind,
+    name,
+    role,
+    ...(token !== undefined && { token }),
+    ...(via && { via }),
+    ...(session && { session }),
+  }
 }

@@ -4,7 +4,7 @@ import { countPackages, type Kernel, type KernelUse, packagesOf } from '../../..
 import { notebookPackages, presets } from '../../../contract/kernels/presets.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { type Editor, editorKernelOf, editors, isEditor } from '../../../contract/notebooks/editors.ts'
-import { userOf } from '../../api/access/actors.ts'
+import { sessionLimitsOf, userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findVersion } from '../../api/resources.ts'
 import { hasSystemPackages, withSystemPackages } from '../../api/images/system-packages.ts'
@@ -104,12 +104,18 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   if (!layer) return { layers: below, notes }
   // The build runs in the environment, whose author could read the credentials.
   const isTrusted = !row || memberAuthors(state, row).every((author) => author === owner)
+  const credentials = `${owner}/index-credentials`
+  const isWithheld = sessionLimitsOf(actor)?.secrets.includes(credentials) === false
+  if (isWithheld && resourceOf(state, 'secret', credentials))
+    notes.push(
+      'Packages are installed without your secret index-credentials, which the session was not given.',
+    )
   const own = {
     ...layer,
     job: spec.name,
     cuda: row?.spec.cuda,
     isOnPack: !!shared?.packages,
-    isPersonal: isTrusted && layer.author === `user:${owner}`,
+    isPersonal: isTrusted && !isWithheld && layer.author === `user:${owner}`,
   }
   const { tool = 'pip', files = [] } = layer.project?.plan ?? {}
   const isConda = packagesOf(own.kernel).conda.length > 0

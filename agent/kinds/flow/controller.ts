@@ -20,6 +20,7 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { newId } from '../../api/workloads/submit.ts'
 import type { Decision, Driver, Flow } from './driver.ts'
 import { submitPrepared } from './submit.ts'
+import { withinSession } from '../../state/session-login.ts'
 
 /** Runs pipelines and sweeps. It submits their children as their owner, with the same checks as any submission. */
 export function flowController(deps: ServiceDeps, drivers: Record<'pipeline' | 'sweep', Driver>): Controller {
@@ -61,7 +62,8 @@ async function advance(deps: ServiceDeps, driver: Driver, flow: Flow, now: numbe
   if (end ?? !isDeepStrictEqual(progress, row.flow.progress)) await update(deps, row, { progress, end })
   if (row.stop_requested || end) return
   for (const { id, reason } of decision.stop ?? []) await stop(id, reason)
-  const actor = delegateOf(flow.state, row.owner, row.flow.scopes, row.via)
+  const owner = delegateOf(flow.state, row.owner, row.flow.scopes, row.via)
+  const actor = owner && withinSession(owner, row.from_session)
   if (!actor) return void (await stop(row.id, { code: 'stopped', text: message('flow.no_owner') }))
   await pMap(decision.start ?? [], (child) => start(deps, driver, flow, child, actor), { concurrency: 4 })
 }

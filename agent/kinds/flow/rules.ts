@@ -90,8 +90,10 @@ function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.r
   for (const one of childrenOf(tx.state, id))
     if (!isKept(row, one)) tx.put('workloads', one.id, { ...one, child: { ...one.child, replaced: true } })
   const reopened = { state: 'Running', reason: null, stop_requested: false, finished_at: null } as const
+  // Like the scopes, the limits are those of the login that retries.
+  const { from_session: _, ...unlimited } = row
   tx.put('workloads', id, {
-    ...row,
+    ...unlimited,
     ...reopened,
     ...trailOf(tx),
     spec: { ...row.spec, ...(code && { code }), ...(sweep && { sweep }) },

@@ -6,6 +6,7 @@ import type { NotebookCommand, Sender } from './commands.ts'
 import { resourceKey, resourceOf, resourceRefs } from '../../state/references.ts'
 import { type ResourceRow, theCluster } from '../../state/state.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
+import { grantLogin } from '../../state/session-jobs.ts'
 import { put } from '../../state/rules/resources.ts'
 import { requestStop } from '../../state/rules/status.ts'
 import { create } from '../../state/rules/workloads.ts'
@@ -58,6 +59,7 @@ function createSession(tx: Transaction, command: CommandOf<'session.create'>): v
   const sharing = { visibility: 'private' as const, shares: [] }
   tx.put('workloads', id, { ...tx.getOrThrow('workloads', id, 'session'), session, sharing })
   if (startsAfresh) detachNotebooks(tx, id)
+  grantLogin(tx, id)
   const namesake = ownNotebook(tx, owner, name)
   if (!shared && !tensorboard && namesake && !hasUnreviewedShares(namesake))
     attach(tx, { type: 'session.attach', id, notebook: name })

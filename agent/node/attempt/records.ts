@@ -25,6 +25,8 @@ export interface AttemptRecord {
   readonly gpus?: readonly string[]
   /** The task's API token. The cluster stores only its digest, so it is empty after an adoption. */
   readonly token: string
+  /** The token of a private session's login. */
+  readonly login?: string
   /** The host's boot ID when the attempt was started. */
   readonly bootId: string
   /**

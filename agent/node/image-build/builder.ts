@@ -27,6 +27,7 @@ import { checkReader, labelInstruction } from './labels.ts'
 import { type BaseImage, type BuildPlan, planBuild, proxyName } from './plan.ts'
 import { relayFiles } from './task.ts'
 import type { Footprint } from '../host/disk/usage.ts'
+import { stateForOwner } from '../../state/session-jobs.ts'
 
 export interface ImageBuilderOptions {
   readonly cluster: Pick<Cluster, 'state' | 'propose' | 'self'>
@@ -179,7 +180,7 @@ export class ImageBuilder {
     const pulling = engine.ensure(name, { signal, onPull: ({ bytes }) => (pulled = bytes) })
     const id = await output.during(pulling, () => `Pulling ${name} (${formatBytes(pulled)})`)
     const { Config } = await (await docker.client()).getImage(id).inspect()
-    checkReader(cluster.state(), workload.owner, name, Config.Labels)
+    checkReader(stateForOwner(cluster.state(), workload), workload.owner, name, Config.Labels)
     await output.print(`Using ${name} (${id.slice(0, 19)})\n`)
     return { ...Config, id }
   }

@@ -9,6 +9,7 @@ import type { Launch } from '../attempt/runtime.ts'
 import { isTrustedBase } from '../../state/trusted-images.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
+import { stateForOwner } from '../../state/session-jobs.ts'
 
 const mount = '/run/submarine/build'
 const relay = `until [ -s status ]; do sleep 0.2; done & tail -c +1 -f -s 0.2 --pid $! log & wait; exit "$(cat status)"`
@@ -22,9 +23,10 @@ export function relayFiles(ownDirectory: string) {
 /** Makes the task of an image build run the relay, in the sandbox's empty image. */
 export async function withImageBuild(
   launch: Launch,
-  { workload: { spec, owner } }: Attempt,
+  { workload }: Attempt,
   { cluster }: RunnerContext,
 ): Promise<Launch> {
+  const { spec, owner } = workload
   const [recipe, role] = [spec.image_recipe, spec.roles['build']]
   if (!recipe || !role) return launch
   const { directory, log, status } = relayFiles(launch.ownFolder)
@@ -51,6 +53,7 @@ export async function withImageBuild(
     // Steps can send raw packets and bind low ports, so they get their owner's network, behind the firewall.
     gang: true,
     needsFirewall:
-      state.users.get(owner)?.role !== 'admin' && !('apt' in recipe && isTrustedBase(state, role)),
+      stateForOwner(state, workload).users.get(owner)?.role !== 'admin' &&
+      !('apt' in recipe && isTrustedBase(state, role)),
   }
 }

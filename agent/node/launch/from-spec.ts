@@ -18,6 +18,7 @@ import { specVariables } from '../environment/variables.ts'
 import { mirrorsOf } from '../environment/mirror.ts'
 import { appendNotes } from '../attempt/notes.ts'
 import { clusterHosts } from '../environment/proxy.ts'
+import { stateForOwner } from '../../state/session-jobs.ts'
 
 /** Pins the image to its digest at submission, if known, so that all tasks and attempts run the same image. */
 function imageOf(state: State, role: RoleSpec | undefined): string | null {
@@ -30,7 +31,7 @@ function imageOf(state: State, role: RoleSpec | undefined): string | null {
 /** Checks the container policy again, because it may have changed since submission. */
 function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
   try {
-    checkContainer(cluster.state(), workload.spec, workload.owner)
+    checkContainer(stateForOwner(cluster.state(), workload), workload.spec, workload.owner)
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     throw new StartFailure('policy_forbids', message('start.policy', { cause: error.message }), error)
@@ -61,7 +62,13 @@ export function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     workload: task.workload,
     image: imageOf(cluster.state(), role),
     checkImage: (labels) =>
-      checkReader(cluster.state(), hostUserOf(workload), role?.image ?? '', labels, workload.runs_as?.teams),
+      checkReader(
+        stateForOwner(cluster.state(), workload),
+        hostUserOf(workload),
+        role?.image ?? '',
+        labels,
+        workload.runs_as?.teams,
+      ),
     command: role?.command ?? [],
     entrypoint: role?.entrypoint,
     workdir: role?.workdir ?? workload.spec.code?.directory,

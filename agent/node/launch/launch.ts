@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
@@ -20,6 +21,7 @@ import { prepareFiles } from '../inputs/files.ts'
 import { pullProgressReporter } from './pull-progress.ts'
 import { launchOf } from './from-spec.ts'
 import { launchSteps, retriedSteps } from './steps.ts'
+import { sessionTokenPrefix } from '../../../contract/api/session-login.ts'
 
 /** Thrown when the cluster no longer wants an attempt. */
 export class Unwanted extends Error {}
@@ -111,8 +113,12 @@ async function announce(attempt: Attempt, { reports }: RunnerContext, signal: Ab
   const token_sha256 = sha256Of(attempt.record.token)
   const before = reports.current(id, number)?.token_sha256
   if (before && before !== token_sha256) throw new StartFailure('state_lost', message('lost.records'))
+  if (attempt.workload.login && !attempt.record.login)
+    await attempt.save({ login: sessionTokenPrefix + randomBytes(32).toString('base64url') })
+  const { login } = attempt.record
+  const digests = { token_sha256, ...(login && { login_sha256: sha256Of(login) }) }
   const boot_id = bootId()
-  const reported = await reports.send({ ...attempt.report('Starting'), token_sha256, boot_id }, signal)
+  const reported = await reports.send({ ...attempt.report('Starting'), ...digests, boot_id }, signal)
   // A stale report causes no error, so check in the state whether it took effect.
   const after = reports.current(id, number)
   if (reported === 'refused' || after?.token_sha256 !== token_sha256) throw new Unwanted()

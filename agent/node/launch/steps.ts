@@ -13,6 +13,7 @@ import { secretsOf } from '../inputs/secrets/secrets.ts'
 import { withServer } from './server.ts'
 import { withQuery } from './sql.ts'
 import { withWorkspace } from './workspace.ts'
+import { withSessionLogin } from './session-login.ts'
 
 /** Returns the launch with one feature added, or unchanged if the attempt does not use it. Throws StartFailure. */
 type LaunchStep = (
@@ -51,6 +52,7 @@ export const launchSteps: readonly LaunchStep[] = [
   withPythonServer,
   withImageBuild,
   withVolumes,
+  withSessionLogin,
   // This step checks the mounts of all earlier ones for overlaps.
   withHostAccess,
   withWorkspace,

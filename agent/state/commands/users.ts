@@ -39,7 +39,7 @@ export type UserCommand =
       scopes?: readonly string[]
       address?: string
     }
-  | { type: 'token.delete'; sha256: string }
+  | { type: 'token.delete'; sha256: string; logout?: true }
   /** Revokes a token and the tokens that it created, and stops the work that they started. */
   | { type: 'token.stop_work'; id: string; sha256: string | null }
   /** When tokens were last used, as one agent saw it. */

@@ -1,3 +1,4 @@
+import type { SessionLimits } from '../../../contract/api/session-login.ts'
 import type { Expired } from '../../../contract/cluster/retention.ts'
 import type {
   WorkloadKind,
@@ -39,6 +40,10 @@ export interface WorkloadRow extends Versioned {
   readonly runs_as?: PolicySubject
   /** The IDs of the token that started it, and of that token's creators. Absent for work from before version 0.3. */
   readonly via?: readonly string[]
+  /** Set for a private session. */
+  readonly login?: SessionLogin
+  /** Set if a session's login submitted it. */
+  readonly from_session?: SessionLimits
   readonly spec: WorkloadSpec
   readonly description?: string
   readonly tags?: Readonly<Record<string, string>>
@@ -116,6 +121,17 @@ export interface SessionOf {
   readonly was_idle?: boolean
 }
 
+/** The login of a private session. Each attempt has its own token for it. */
+export interface SessionLogin {
+  /** The ID of the token that started the session. */
+  readonly token: string
+  /** The scopes and the expiry of that token, if it is an API token. */
+  readonly scopes?: readonly string[]
+  readonly expires_at?: string
+  readonly limits: SessionLimits
+  readonly revoked?: true
+}
+
 export interface Nomination {
   readonly until: string
   /** The capacity is within the user's or team's guarantee, so other teams may not take it at any priority. */
@@ -167,6 +183,8 @@ export interface TaskRow extends Versioned {
   readonly gpus: readonly string[]
   /** The SHA-256 of the attempt's API token, which is valid only while the attempt runs. */
   readonly token_sha256: string | null
+  /** The digest of a session's login token. It is valid only together with `token_sha256`. */
+  readonly login_sha256?: string | null
   readonly exit_code: number | null
   readonly started_at: string | null
   readonly finished_at: string | null

@@ -1,4 +1,5 @@
 import { ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { checkSessionJob } from '../session-jobs.ts'
 import type { Transaction } from '../transaction.ts'
 import { userActorOf } from '../user-ids.ts'
 import { checkQueue } from './admission.ts'
@@ -19,6 +20,7 @@ export function changeSpec(tx: Transaction, id: string, spec: WorkloadSpec): voi
     throw new ProblemError('forbidden', `${row.name} cannot run: its owner is disabled or deleted.`)
   checkQueue(tx.state, spec)
   checkSubmission(tx.state, row.owner, spec)
+  checkSessionJob(tx.state, tx.credentials.session, { owner: row.owner, spec })
   useSpec(tx, spec, row.owner)
   tx.put('workloads', id, { ...row, spec, ...defaultsOf(tx, { ...row, spec }) })
   for (const { gpu: _, ...task } of tasksOf(tx, row).filter(waits)) {

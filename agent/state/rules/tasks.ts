@@ -135,6 +135,8 @@ function merge(task: TaskRow, command: TaskReport): TaskRow {
   return {
     ...task,
     token_sha256: command.token_sha256 ?? task.token_sha256,
+    ...(command.token_sha256 &&
+      (command.login_sha256 ?? task.login_sha256) && { login_sha256: command.login_sha256 ?? null }),
     boot_id: command.boot_id ?? task.boot_id ?? null,
     exit_code: command.exit_code ?? task.exit_code,
     ...(command.image_id === undefined ? {} : { image_id: command.image_id }),

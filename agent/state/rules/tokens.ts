@@ -4,6 +4,7 @@ import type { CommandOf } from '../commands.ts'
 import type { TokenRow } from '../state.ts'
 import { tokenId, trailOf } from '../token-trail.ts'
 import type { Transaction } from '../transaction.ts'
+import { endSessionLogins } from '../session-login.ts'
 
 type Entry = readonly [sha256: string, token: TokenRow]
 
@@ -48,10 +49,12 @@ function createApi(
 
 const kindOf = ({ kind, only }: Pick<TokenRow, 'kind' | 'only'>) => only ?? kind ?? 'login'
 
-export function remove(tx: Transaction, { sha256 }: CommandOf<'token.delete'>): void {
+export function remove(tx: Transaction, { sha256, logout }: CommandOf<'token.delete'>): void {
   const token = tx.get('tokens', sha256)
   if (!token) return
   tx.delete('tokens', sha256)
+  // A session can last for weeks, so leaving the browser that started it does not end its login.
+  if (!logout || token.kind) endSessionLogins(tx, token.user, (id) => id === tokenId(sha256, token))
   const own = tx.actor === `user:${token.user}`
   // A user's own logout is not an event.
   if (own && kindOf(token) === 'login') return
@@ -79,4 +82,6 @@ export function endTokens(
 ): void {
   for (const entry of tx.state.tokens)
     if (entry[1].user === user && which(entry)) tx.delete('tokens', entry[0])
+  // This includes the sessions of logins that have expired or logged out.
+  endSessionLogins(tx, user, (id) => !tx.state.tokens.some((row, sha256) => tokenId(sha256, row) === id))
 }

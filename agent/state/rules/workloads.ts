@@ -23,6 +23,8 @@ import { replayOf } from './idempotency.ts'
 import { awaitKernels, useKernels } from './kernel-use.ts'
 import { bytesOfRow, checkActive, sizeOfSpec } from './limits.ts'
 import { checkQueue } from './admission.ts'
+import { checkSessionJob } from '../session-jobs.ts'
+import { deniedToSession } from '../session-login.ts'
 import { checkSecrets } from '../secret-access.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
 import { checkContainer } from './policy.ts'
@@ -52,6 +54,9 @@ export function create(
     checkActive(tx.state, owner, { ...sizeOfSpec(spec), bytes: bytesOfRow({ spec, ...(flow && { flow }) }) })
     checkSubmission(tx.state, owner, spec)
   }
+  // The cluster writes the spec of a build itself, for a job that has passed these checks.
+  if (kind === 'experiment') checkSessionJob(tx.state, tx.credentials.session, { owner, spec })
+  else if (kind !== 'build' && tx.credentials.session) throw deniedToSession(`start a ${kind}`)
   useSpec(tx, spec, owner)
   const tasks = tasksOfSpec(spec).map((task) => addTask(tx, id, task))
   tx.put('workloads', id, {

@@ -5,7 +5,7 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import { limits } from '../../../contract/api/limits.ts'
 import { type DistributedType, distributedTypes } from '../../../contract/workload/distributed.ts'
 import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
-import type { Connection } from '../../connection/open.ts'
+import { type Connection, consoleOrigin } from '../../connection/open.ts'
 import { Exit } from '../../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../../kernels/options.ts'
 import { previewProject } from '../../kernels/preview.ts'
@@ -215,7 +215,7 @@ export async function follow(
   terminal.err(chosenFilesText(experiment.spec) + resumeWarnings(terminal, experiment))
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
   terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
-  terminal.err(`Console: ${connection.transport.answering ?? ''}/experiments/${experiment.id}\n`)
+  terminal.err(`Console: ${consoleOrigin(terminal, connection)}/experiments/${experiment.id}\n`)
   // When stdout carries JSON or YAML, the logs go to stderr.
   const logTerminal = output === 'table' ? terminal : { ...terminal, out: terminal.err }
   const final = experiment.spec.interactive

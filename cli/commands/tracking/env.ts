@@ -9,6 +9,7 @@ import { print } from '../../output/print.ts'
 import { saveCa, verifiedOrigin } from '../../serving/gateway.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { createTemporaryToken } from '../serving/api-key.ts'
+import { usesSessionLogin } from '../../connection/open.ts'
 
 const tracking = { name: 'submarine env', days: 30, scopes: ['project:*', 'model:*'] }
 
@@ -56,6 +57,8 @@ export function envVerb(program: Command, tool: Tool): void {
     )
     .action((options: CommonOptions & { shell: keyof typeof shells }) =>
       connected(tool, options, async (connection) => {
+        if (usesSessionLogin(connection))
+          return terminal.err('note: MLflow and wandb are already connected in a session.\n')
         const { client, transport } = connection
         const members = await memberOrigins(client)
         const { origin, ca } = await verifiedOrigin(terminal, connection, transport.answering ?? '', members)

@@ -32,5 +32,6 @@ export const shippedFiles = {
   demo: path.join(lib, 'demo'),
   cli: path.join(lib, 'cli/submarine.mjs'),
   cliInstallers: path.join(lib, 'cli'),
+  cliBuilder: '',
   releaseKey: path.join(lib, 'release.pub'),
 }

@@ -45,7 +45,8 @@ def upload_code(directory: str | os.PathLike[str], *, client: Client | None = No
 
     Private keys, credential files, virtual environments, and what git or .submarineignore ignores are left out.
     """
-    root = checked_root(directory)
+    root = Path(directory).resolve()
+    root = root if _is_session_home(root) else checked_root(root)
     files = list(_select(root, Path.home().resolve()))
     entries = [entry_of("/".join(map(encode_name, file.relative_to(root).parts)), file) for file in files]
     code: Json = {}
@@ -136,6 +137,11 @@ def checked_root(directory: str | os.PathLike[str]) -> Path:
     return root
 
 
+def _is_session_home(root: Path) -> bool:
+    """The default session works in its home, where hidden entries hold caches, packages, settings and credentials."""
+    return bool(os.environ.get("SUBMARINE_LOGIN_FILE")) and root == Path.home().resolve()
+
+
 def is_excluded(root: Path, path: Path) -> bool:
     """Whether a path below `root` belongs to a tool or may hold credentials. Warns about the latter."""
     return path.name in _NEVER or _is_confidential(path, _credential_rules(root))
@@ -154,7 +160,8 @@ def _credential_rules(root: Path) -> list[Rule]:
 
 def _own_rules(root: Path) -> tuple[list[Rule], list[Rule]]:
     """Returns the rules of .submarineignore, and the rules for credential files."""
-    own = parse_rules(root, text_of(root / ".submarineignore"))
+    hidden = "/.*\n!/.python-version\n" if _is_session_home(root) else ""
+    own = parse_rules(root, hidden + text_of(root / ".submarineignore"))
     # `!data/**` is meant for the data, so a credential file needs a pattern that names it.
     return own, _credential_rules(root) + [rule for rule in own if not rule.line.endswith("*")]
 

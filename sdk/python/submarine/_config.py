@@ -23,6 +23,8 @@ class Config:
     patience: float
     #: The address that had a publicly trusted certificate at login.
     public_origin: str | None = None
+    #: In a private session, `token` is its login, which cannot write to runs. Its task's token does that.
+    task_token: str | None = field(default=None, repr=False)
 
     @property
     def is_task(self) -> bool:
@@ -42,8 +44,11 @@ def load_config(api: str | None = None, token: str | None = None, ca: str | None
     env: Any = os.environ
     named = _origins(env.get("SUBMARINE_ADDRESS") or env.get("SUBMARINE_API") or "")
     addresses = _origins(api) if api else named
+    task_token = None
     # A token goes only to the cluster that it came from.
     if not named or set(addresses) <= set(named):
+        if not token and (token := _session_login()):
+            task_token = env.get("SUBMARINE_TOKEN")
         token, ca = token or env.get("SUBMARINE_TOKEN"), ca or env.get("SUBMARINE_CA")
     login = _saved_login(addresses)
     addresses, token = addresses or login.get("addresses", []), token or login.get("token")
@@ -56,7 +61,20 @@ def load_config(api: str | None = None, token: str | None = None, ca: str | None
         raise SubmarineError("not_configured", f"CA certificate {ca} not found. Check SUBMARINE_CA.")
     patience = float(env.get("SUBMARINE_PATIENCE_SECONDS") or 60)
     ca_file = ca and os.path.abspath(ca)
-    return Config(addresses, token.strip(), ca_file, login.get("ca"), patience, login.get("public_origin"))
+    return Config(addresses, token.strip(), ca_file, login.get("ca"), patience, login.get("public_origin"), task_token)
+
+
+def _session_login() -> str | None:
+    """Returns the login of a private session, unless the user has chosen a token or another cluster."""
+    file, token = os.environ.get("SUBMARINE_LOGIN_FILE"), os.environ.get("SUBMARINE_TOKEN")
+    if not file or not os.environ.get("SUBMARINE_API") or os.environ.get("SUBMARINE_ADDRESS"):
+        return None
+    if token and not token.startswith("task-"):
+        return None
+    try:
+        return Path(file).read_text()
+    except OSError as error:
+        raise SubmarineError("not_configured", f"Cannot read {file}. Check SUBMARINE_LOGIN_FILE.") from error
 
 
 def _origins(text: str) -> list[str]:

@@ -101,7 +101,7 @@ def _connect(fields: Mapping[str, str] | None) -> Destination | None:
     try:
         # In a task, only its own token links a run to it.
         in_task = os.environ.get("SUBMARINE_TOKEN", "").startswith("task-")
-        transport = (Client() if in_task else default_client())._transport
+        transport = (Client(token=os.environ["SUBMARINE_TOKEN"]) if in_task else default_client())._transport
     except (SubmarineError, ValueError) as error:
         report_loss("this run", error)
         return None

@@ -20,8 +20,8 @@ from ._errors import SubmarineError, warn
 
 T = TypeVar("T")
 _TASK_HINT = (
-    "A task's token can only use runs, projects and the model registry. For anything else, create an API token with "
-    "`submarine account token create NAME`, and pass it to submarine.configure(token=...)."
+    "A task's token can only use runs, projects and the model registry. For anything else, use a private session, "
+    "or create an API token with `submarine account token create NAME`, and pass it to submarine.configure(token=...)."
 )
 
 
@@ -128,7 +128,9 @@ class Transport:
 
     def _exchange(self, address: str, request: Request, stack: ExitStack) -> HTTPResponse:
         body = request.body
-        headers = {"Authorization": f"Bearer {self.config.token}", "Idempotency-Key": request.key, "Referer": address}
+        is_for_task = request.is_for_gateway or request.path.startswith("/runs")
+        token = (is_for_task and self.config.task_token) or self.config.token
+        headers = {"Authorization": f"Bearer {token}", "Idempotency-Key": request.key, "Referer": address}
         headers.update({"Submarine-Allow-Stale": "1", **request.headers})
         if isinstance(body, (bytes, Path)):
             headers["Content-Type"] = request.content_type or "application/octet-stream"

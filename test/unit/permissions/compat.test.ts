@@ -4,7 +4,8 @@ import { mlflowRoutes } from '../../../agent/compat/mlflow/index.ts'
 import { submarineRoutes } from '../../../agent/compat/submarine/index.ts'
 import { addMlflowObjects, compatClient } from './compat-calls.ts'
 import { marker, mlflowRows, submarineRows } from './compat-expected.ts'
-import { callers, openScene } from './users.ts'
+import { callers, openScene, sessionLogin } from './users.ts'
+import { isCompatRouteForSession, sessionCell } from './session-expected.ts'
 
 const columns = [...callers, 'read-only token', 'team task', 'reader'] as const
 const mayKnow = ['owner', 'admin', 'task token', 'read-only token', 'reader']
@@ -30,7 +31,7 @@ async function open() {
   const sharing = { visibility: 'private' as const, shares: [{ with: 'user:rita', level: 'read' as const }] }
   for (const kind of ['project', 'model'] as const)
     world.log.propose({ type: 'resource.share', kind, id: 'ana/study', sharing }, admin)
-  return { as, mlflowFields }
+  return { as, mlflowFields, served }
 }
 
 describe.each([
@@ -58,6 +59,19 @@ describe.each([
       }
     },
   )
+
+  it("allows a session's login only to read and submit", async () => {
+    const { as, mlflowFields, served } = await open()
+    const send = compatClient(served.origin, sessionLogin(served))
+    for (const [route, statuses, own] of rows) {
+      const fields = { ...(api === 'MLflow' && mlflowFields), ...own }
+      const { status, text } = await send(route, fields)
+      expect
+        .soft(status === 200 ? '+' : String(status), `${route}: ${text}`)
+        .toBe(sessionCell(isCompatRouteForSession(route), statuses))
+      if (status !== 200) await as('owner')(route, fields)
+    }
+  })
 
   it('rejects cross-origin requests on every MLflow or Apache Submarine API route', async () => {
     const { as } = await open()

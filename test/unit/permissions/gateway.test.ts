@@ -6,7 +6,7 @@ import { openAiRoutes } from '../../../agent/gateway/gateway.ts'
 import { Rig } from '../../../agent/gateway/testing/rig.ts'
 import type { SessionRow } from '../../../agent/kinds/notebook/state.ts'
 import { portForwardProtocol } from '../../../contract/api/port-forward.ts'
-import { callers, openScene } from './users.ts'
+import { callers, openScene, sessionLogin } from './users.ts'
 
 /** The columns are those of expected.ts, and then the owner's API key. A third word is the `model` in the body. */
 // prettier-ignore
@@ -38,7 +38,7 @@ const expected = {
 }
 
 /** Adds endpoints and sessions to the scene. HTTP servers stand in for their tasks. */
-async function open() {
+async function open(asSession = false) {
   const { served, tokens } = await openScene()
   onTestFinished(() => served.close())
   const { world } = served
@@ -57,6 +57,7 @@ async function open() {
   )
   for (const name of ['lab', 'with-mia', 'tensorboard']) world.run(`ses-${name}`)
   log.propose({ type: 'environment.settings', settings: { session_url: 'https://*.nb.lab' } }, admin)
+  const login = asSession ? sessionLogin(served) : ''
   const rig = await Rig.start(world)
   rig.endpoint('ana/own')
   rig.endpoint('ana/team', { team: 'bio', visibility: 'team' })
@@ -67,7 +68,7 @@ async function open() {
   rig.change(({ tasks }) => ({
     tasks: tasks.map((task) => ({ ...task, server: { port, ready: true, since: '' } })),
   }))
-  return { rig, port, tokens: [...callers.map((caller) => tokens[caller] ?? ''), key] }
+  return { rig, port, login, tokens: [...callers.map((caller) => tokens[caller] ?? ''), key] }
 }
 
 /** Sends a row's request. For a session, it uses the link or cookie that the caller would have from earlier access. */
@@ -109,6 +110,15 @@ it('every serving gateway route allows or denies each kind of caller as specifie
       cells.push(statusCode < 300 ? '+  ' : String(statusCode))
     }
     expect.soft(cells.join(' ').trimEnd(), row).toBe(statuses)
+  }
+})
+
+it("denies a session's login every serving gateway route", async () => {
+  const { rig, port, login } = await open(true)
+  for (const row of Object.keys(expected)) {
+    const { statusCode, socket } = await send(rig, row.replace('PORT', String(port)), login)
+    socket.destroy()
+    expect.soft(statusCode, row).toBe(/exp-other|api.v2/.test(row) ? 404 : 403)
   }
 })
 

@@ -15,7 +15,9 @@ import {
   objects,
   openScene,
   type Scene,
+  sessionLogin,
 } from './users.ts'
+import { sessionCell, sessionRoutes } from './session-expected.ts'
 
 let scene: Scene | undefined
 let isChanged = false
@@ -132,6 +134,25 @@ describe('permission matrix', () => {
     expect(Object.keys(expected).filter((name) => !Object.hasOwn(routes, name))).toEqual([])
   })
 })
+
+it(
+  "allows a session's login only the listed API routes, and only as a member",
+  { timeout: 120_000 },
+  async () => {
+    for (const name of Object.keys(routes) as RouteName[])
+      for (const object of routes[name].path.includes('{experiment}') ? objects : (['own'] as const)) {
+        const row = expected[name]
+        const isAllowed =
+          sessionRoutes.includes(name) || ['public', 'join token'].includes(routes[name].access)
+        const { cell, text } = await callRoute(name, object, ({ served }) => sessionLogin(served))
+        expect
+          .soft(cell, `${name} (${object}); see session-expected.ts`)
+          .toBe(sessionCell(isAllowed, typeof row === 'string' ? row : row[object]))
+        expect.soft(leakedMarkers(text, 'owner'), name).toEqual([])
+      }
+    isChanged = true
+  },
+)
 
 /** A token allows only its scopes, whatever its owner's role. */
 describe('permission matrix of scopes', () => {

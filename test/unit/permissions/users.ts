@@ -8,6 +8,7 @@ import { type Served, serve } from '../../../agent/http/testing/served.ts'
 import { admin } from '../../../agent/api/testing/world.ts'
 import { releaseBundle } from '../../../agent/api/testing/releases.ts'
 import { layerOf, savedArchive } from '../../../agent/api/testing/image-archives.ts'
+import type { WorkloadRow } from '../../../agent/state/state.ts'
 import { LdapSettings } from '../../../contract/cluster/identity.ts'
 
 /** An import of ana that is not approved. It is the same in every scene. */
@@ -132,6 +133,24 @@ export async function openScene(previous?: Scene): Promise<Scene> {
     },
   }
 }
+
+/** Returns the login of a private session of ana. She becomes an admin, which must not widen it. */
+export function sessionLogin({ world }: Served): string {
+  const { log } = world
+  const known = log.state.workloads.has('ses-login') && sessionLogins.get(world)
+  if (known) return known
+  world.report('node-1', { gpuIds, state_level: 3, allocatable: { cpu: 16 } })
+  world.report('node-2', { state_level: 3 })
+  log.propose({ type: 'user.edit', name: 'ana', change: { role: 'admin' } }, admin)
+  world.apiToken('ana', { id: 'tok-starter' })
+  const spec = { ...(log.state.workloads.get('ses-lab') as WorkloadRow).spec, name: 'login' }
+  const ana = { kind: 'user', name: 'ana', role: 'admin', token: 'tok-starter' } as const
+  log.propose({ type: 'session.create', id: 'ses-login', owner: 'ana', spec, shared: false }, ana)
+  const { login } = world.runSession('ses-login')
+  sessionLogins.set(world, login)
+  return login
+}
+const sessionLogins = new WeakMap<object, string>()
 
 async function addRun({ world, services: { runs, runFiles } }: Served): Promise<void> {
   const caller = runs.writer({ kind: 'user', name: 'ana', role: 'member' })

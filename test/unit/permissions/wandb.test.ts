@@ -4,26 +4,33 @@ import { runIdOf } from '../../../agent/compat/wandb/context.ts'
 import { rootValue } from '../../../agent/compat/wandb/schema.ts'
 import { type Answer, logArtifact, wandbClient } from '../../../agent/compat/wandb/testing/client.ts'
 import { marker } from './compat-expected.ts'
-import { callers, openScene } from './users.ts'
+import { callers, openScene, sessionLogin } from './users.ts'
 
 type Client = ReturnType<typeof wandbClient>
 
-const columns = [...callers, 'read-only token', 'log-only token', 'team task', 'reader'] as const
-const mayKnow = ['owner', 'admin', 'task token', 'read-only token', 'reader']
+const columns = [
+  ...callers,
+  'read-only token',
+  'log-only token',
+  'team task',
+  'reader',
+  'session login',
+] as const
+const mayKnow = ['owner', 'admin', 'task token', 'read-only token', 'reader', 'session login']
 const run = runIdOf({ entity: 'ana', project: 'study' }, 'first')
 
 /** `+` for status 200, or the status of the refusal. A user who names another's entity gets their own. */
 // prettier-ignore
 const may = {
-  log:        '401 401 403 +   +   +   +   +   403 +   403 +   +   +',
-  logAndRead: '401 401 403 +   +   +   +   +   403 +   403 403 +   +',
-  ownRun:     '401 401 403 404 404 +   404 404 403 +   403 +   404 404',
-  write:      '401 401 403 404 404 +   404 +   403 +   403 +   404 403',
-  query:      '401 401 403 404 404 +   404 +   403 +   403 403 404 +',
-  download:   '401 401 404 404 404 +   404 +   403 +   +   403 404 +',
+  log:        '401 401 403 +   +   +   +   +   403 +   403 +   +   +   403',
+  logAndRead: '401 401 403 +   +   +   +   +   403 +   403 403 +   +   403',
+  ownRun:     '401 401 403 404 404 +   404 404 403 +   403 +   404 404 403',
+  write:      '401 401 403 404 404 +   404 +   403 +   403 +   404 403 403',
+  query:      '401 401 403 404 404 +   404 +   403 +   403 403 404 +   403',
+  download:   '401 401 404 404 404 +   404 +   403 +   +   403 404 +   +',
   // A team's task cannot use the ID of its owner's private run.
-  init:       '401 401 403 +   +   +   +   +   403 +   403 +   400 +',
-  resume:     '401 401 403 +   +   +   +   +   403 +   403 403 400 +',
+  init:       '401 401 403 +   +   +   +   +   403 +   403 +   400 +   403',
+  resume:     '401 401 403 +   +   +   +   +   403 +   403 403 400 +   403',
 }
 
 const artifactOf = { artifactTypeName: 'data', artifactCollectionName: 'set', digest: 'd', clientID: 'c' }
@@ -76,6 +83,7 @@ it.each(columns)(
       'log-only token': world.apiToken('ana', { id: 'tok-log', scopes: ['project:log'] }),
       'team task': world.run('exp-team-job')[0],
       reader: world.logIn('rita'),
+      'session login': caller === 'session login' ? sessionLogin(served) : undefined,
     }
     const owner = wandbClient(served.origin, tokens.owner)
     await owner.init({ notes: marker, config: `{"key":{"value":"${marker}"}}` })
