@@ -72,7 +72,9 @@ function applyConventions(command: Command, name: string): void {
   for (const option of command.options) if (option.mandatory) option.description += ' (required)'
   const has = (flag: string) => command.options.some(({ long }) => long === flag)
   // Accept the flag that names the default, so that users need not remember which commands wait.
-  if (has('--detach')) command.addOption(new Option('--wait').conflicts('detach').hideHelp())
-  else if (has('--wait')) command.addOption(new Option('-d, --detach').conflicts('wait').hideHelp())
+  if (has('--detach') && !has('--wait'))
+    command.addOption(new Option('--wait').conflicts('detach').hideHelp())
+  if (has('--wait') && !has('--detach'))
+    command.addOption(new Option('-d, --detach').conflicts('wait').hideHelp())
   for (const below of command.commands) applyConventions(below, `${name} ${below.name()}`)
 }

@@ -17,6 +17,7 @@ import { withFiles } from '../state/rules/attempts.ts'
 import { deviceFaults } from '../state/rules/devices.ts'
 import { add, nothing } from '../state/rules/capacity.ts'
 import { occupantsOf } from '../state/rules/allocations.ts'
+import { currentWarning } from '../state/rules/limit-warning.ts'
 import { expiredOf } from '../state/rules/retention.ts'
 import { workloadVersion } from '../state/rules/status.ts'
 import type { EventRow, NodeRow, State, StoredOutput, TaskRow, WorkloadRow } from '../state/state.ts'
@@ -125,6 +126,7 @@ const storedOutputView = (state: State, output: StoredOutput) => ({
 export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes): Experiment {
   const tasks = tasksOf(state, row)
   const views = tasks.map((task) => taskView(state, task, live))
+  const warning = currentWarning(state, row)
   return {
     id: row.id,
     name: row.name,
@@ -145,6 +147,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     started_at: row.started_at,
     finished_at: row.finished_at,
     limit_seconds: tasks.length ? limitOf(state, row) : null,
+    ...(warning && { time_limit_at: warning.ends_at }),
     sharing: sharingOf(row),
     ...summarizeTasks(views),
     tasks: views,

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import type { Logger } from 'pino'
 import type { RuntimeName } from '../../contract/index.ts'
 import { isLoopback } from '../net/listen-address.ts'
+import { limitWarningController } from '../controllers/limit-warnings.ts'
 import { checkController } from '../controllers/checks.ts'
 import { holdUpShutdown, isHostStopping } from '../daemon/host-shutdown.ts'
 import { drainController } from '../controllers/drains.ts'
@@ -152,6 +153,7 @@ function startServerWork(
   const controllers = [
     drainController,
     checkController(),
+    limitWarningController,
     remoteController(cluster),
     services.afterController,
     services.flowController,

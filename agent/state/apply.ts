@@ -27,6 +27,8 @@ import * as members from './rules/nodes.ts'
 import * as operations from './rules/node-operations.ts'
 import { serverReport } from './rules/readiness.ts'
 import { outputDeletionRules } from './rules/output-deletion.ts'
+import { warnOfLimit } from './rules/limit-warning.ts'
+import { retryJob } from './rules/retry.ts'
 import { synced } from './rules/outputs.ts'
 import { editWorkload } from './rules/pending-edit.ts'
 import * as placement from './rules/placement.ts'
@@ -108,6 +110,8 @@ const rules: Rules<Command> = {
   'workload.create': workloads.create,
   'workload.edit': editWorkload,
   'workload.extend': extend,
+  'workload.retry_job': retryJob,
+  'workload.warn_of_limit': warnOfLimit,
   'workload.stop': workloads.stop,
   'workload.delete': workloadDeletion.remove,
   'workload.restore': workloadDeletion.restore,

@@ -99,6 +99,17 @@ export type Command =
     }
   /** Sets the new total time limit, in seconds. `while_pending`: no task was running when that was checked. */
   | { type: 'workload.extend'; id: string; timeout_seconds: number; while_pending?: boolean }
+  /** Needs level 3. `finished_at` is that of the row that `spec` was derived from. */
+  | {
+      type: 'workload.retry_job'
+      id: string
+      spec: WorkloadSpec
+      finished_at: string | null
+      force: boolean
+      idempotency?: Idempotency | undefined
+    }
+  /** Needs level 3. */
+  | { type: 'workload.warn_of_limit'; id: string; ends_at: string }
   | { type: 'workload.stop'; id: string; force?: boolean; reason?: StoredReason }
   | {
       type: 'workload.delete'

@@ -15,6 +15,8 @@ export interface LogQuery {
   follow: boolean
   /** Also yield the events with the rows that can still change. */
   live?: boolean
+  /** The last attempt of each task whose lines are left out, by task ID. */
+  earlier?: ReadonlyMap<string, number> | undefined
 }
 type Query = NonNullable<CallInput<'experiments.logs'>['query']>
 type Position = Pick<LogLine, 'attempt' | 'offset'>
@@ -44,7 +46,7 @@ export async function* readLogs(
         if (data.live || !isNew(seen, data)) continue
         seen.set(data.task, { attempt: data.attempt, offset: data.offset })
         pauses = 0
-        yield data
+        if (data.attempt > (query.earlier?.get(data.task) ?? -1)) yield data
       }
       whole = true
     } catch (error) {
@@ -70,7 +72,7 @@ function isOver(experiment: Experiment, task: string | undefined): boolean {
  * A newer attempt is opened only after the older one has been read to its end.
  */
 function nextQuery(query: LogQuery, now: Experiment, seen: Map<string, Position>, whole: boolean): Query {
-  const { tail, follow, live, ...rest } = query
+  const { tail, follow, live, earlier: _, ...rest } = query
   const base = {
     ...rest,
     ...(live && { live: '1' as const }),

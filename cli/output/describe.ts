@@ -35,6 +35,11 @@ export function oomWarning({ tasks }: Experiment): string | undefined {
   return `A process of ${names} was killed: out of memory (OOM). The results may be incomplete. Request more memory with --memory.`
 }
 
+/** Returns a warning if an experiment will soon reach its time limit. */
+export const limitWarning = ({ id, time_limit_at }: Experiment): string | undefined =>
+  time_limit_at &&
+  `The time limit is reached at ${localTime(time_limit_at)}. For more time, run \`submarine experiment extend ${id} DURATION\`.`
+
 const reasonOf = (object: { reason: { code: string; message: string } | null }): string =>
   object.reason ? plain(`${object.reason.message} (${object.reason.code})`) : '-'
 
@@ -114,7 +119,7 @@ function savingRows(e: Experiment): [string, string][] {
 }
 
 export function experimentDetails(terminal: Terminal, e: Experiment): string {
-  const oom = oomWarning(e)
+  const warning = [oomWarning(e), limitWarning(e)].filter(Boolean).join(' ')
   const head = properties([
     ['id', e.id],
     ['name', e.name],
@@ -127,7 +132,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ],
     ['reason', reasonOf(e)],
     ...savingRows(e),
-    ...(oom ? [['warning', terminal.paint('yellow', oom)] as [string, string]] : []),
+    ...(warning ? [['warning', terminal.paint('yellow', warning)] as [string, string]] : []),
     ...(unsavedIn(e).length
       ? [['unsaved', terminal.paint('yellow', unsavedSummary(unsavedIn(e)))] as const]
       : []),

@@ -17,13 +17,19 @@ export const stateStyle: Record<RunState, Style> = {
   Stopped: 'yellow',
 }
 
-/** Returns the state, marked if the command has exited or a process was killed for lack of memory. */
+/** Returns the state, marked if the command has exited, its time limit is near, or a process was killed for lack of memory. */
 export const stateOf = (
   terminal: Terminal,
-  { state, saving, oom_killed }: Pick<Task, 'state' | 'saving' | 'oom_killed'>,
+  {
+    state,
+    saving,
+    oom_killed,
+    time_limit_at,
+  }: Pick<ExperimentSummary, 'state' | 'saving' | 'oom_killed' | 'time_limit_at'>,
 ): string =>
   terminal.paint(stateStyle[state], state) +
   (saving ? ' (saving)' : '') +
+  (time_limit_at ? terminal.paint('yellow', ' (near time limit)') : '') +
   (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
 
 /** Returns the task's runtime, marked if it provides no isolation. */

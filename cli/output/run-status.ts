@@ -5,7 +5,7 @@ import { counted } from '../../contract/grammar/counted.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import type { Terminal } from '../terminal.ts'
-import { oomWarning } from './describe.ts'
+import { limitWarning, oomWarning } from './describe.ts'
 import { runtimeOf } from './experiment-table.ts'
 import { ProgressLine } from './progress.ts'
 import { plain } from './table.ts'
@@ -163,7 +163,9 @@ export function savedOutputsText(experiment: Experiment): string {
 export function stateLine(e: Experiment): string {
   const where = e.tasks.flatMap((t) => (t.node ? [`${t.cluster ?? t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
-  const texts = [e.reason && (failedTasksText(e) ?? e.reason.message), oomWarning(e)].filter(Boolean)
+  const texts = [e.reason && (failedTasksText(e) ?? e.reason.message), oomWarning(e), limitWarning(e)].filter(
+    Boolean,
+  )
   return plain(`${e.id}: ${e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`)
 }
 
@@ -174,5 +176,7 @@ function failedTasksText({ tasks, state, reason }: Experiment): string | undefin
   // The experiment's own reason would count them again.
   const why = (state === 'Failed' ? failed[0]?.reason : null) ?? reason
   const more = failed.length > 3 ? ` and ${failed.length - 3} more` : ''
-  return `${failed.slice(0, 3).map(taskName).join(', ')}${more} failed. ${why?.message ?? ''}`
+  const command = reason?.text?.key === 'end.retry_hint' && reason.text.args?.['command']
+  const hint = typeof command === 'string' ? ` To continue, run \`${command}\`.` : ''
+  return `${failed.slice(0, 3).map(taskName).join(', ')}${more} failed. ${why?.message ?? ''}${hint}`
 }

@@ -371,6 +371,9 @@ export const ExperimentSummary = z
       .nullable()
       .optional()
       .describe('Time limit of each task, from the spec or the queue. Null means no limit.'),
+    time_limit_at: Time.optional().describe(
+      'When a task reaches the time limit. Set only shortly before that.',
+    ),
     task_counts: z.partialRecord(z.enum(runStates), z.int()).describe('Number of tasks in each state.'),
     pending: Allocated.describe('Total request of the tasks that are not placed yet.'),
     idle: z

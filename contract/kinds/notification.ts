@@ -24,7 +24,9 @@ const common = {
     .min(1, 'expected at least one event')
     .max(notificationEvents.length)
     .default(['end'])
-    .describe('When to notify. `end` includes failures. `idle` means idle GPUs.'),
+    .describe(
+      'When to notify. `end` includes failures. Both also warn before a time limit. `idle` means idle GPUs.',
+    ),
 }
 
 /** Reports events of its owner's experiments. */

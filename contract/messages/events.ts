@@ -573,6 +573,26 @@ export const events = templates({
       `${who} extended the time limit of ${name} to ${formatDuration(seconds)}`,
     ({ who, name, seconds }) => `${who} 将 ${name} 的时限延长至 ${durationZh(seconds)}`,
   ],
+  'workload.time_limit': [
+    ({
+      id,
+      name,
+      seconds,
+      more,
+      isRetryable,
+    }: Args<'id' | 'name' | 'more', 'seconds'> & { isRetryable: boolean }) =>
+      `${name} reaches its time limit in ${formatDuration(seconds)}. ` +
+      (more
+        ? `For more time, run \`submarine experiment extend ${id} ${more}\`.`
+        : 'Its queue allows no longer limit.') +
+      (isRetryable ? ` After the limit, \`submarine experiment retry ${id}\` continues it.` : ''),
+    ({ id, name, seconds, more, isRetryable }) =>
+      `${name} 将在 ${durationZh(seconds)}后达到时限。` +
+      (more
+        ? `如需更多时间，请运行 \`submarine experiment extend ${id} ${more}\`。`
+        : '其队列不允许更长的时限。') +
+      (isRetryable ? `达到时限后，可用 \`submarine experiment retry ${id}\` 继续。` : ''),
+  ],
   'workload.shared': [
     ({ who, name, targets }: Args<'who' | 'name'> & { targets: Names }) =>
       targets.length ? `${who} shared ${name} with ${targets.join(', ')}` : `${who} made ${name} private`,

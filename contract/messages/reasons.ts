@@ -69,6 +69,10 @@ export const reasons = templates({
     ({ seconds }: { seconds: number }) => `Exceeded the time limit of ${exactDuration(seconds)}.`,
     ({ seconds }) => `超过了 ${durationZh(seconds)}的时限。`,
   ],
+  'end.retry_hint': [
+    ({ cause, command }: Args<'cause' | 'command'>) => `${ended(cause)} To continue, run \`${command}\`.`,
+    ({ cause, command }) => `${endedZh(cause)}如需继续，请运行 \`${command}\`。`,
+  ],
   'end.oom': [
     ({ bytes }: { bytes: number }) =>
       `Out of memory (OOM): killed for exceeding the limit of ${formatBytes(bytes)}. Request more memory, or use less (a smaller batch, fewer data loaders).`,

@@ -11,7 +11,7 @@ export const runStates = [
 export type RunState = (typeof runStates)[number]
 
 /**
- * Legal transitions. A final state has none, so a late report cannot overwrite it.
+ * Legal transitions. A final state has none, so a late report cannot overwrite it. Only a retry leaves one.
  * Starting → Queued and Running → Queued begin a new attempt (a node refused, was lost, or was preempted).
  */
 const transitions: Record<RunState, readonly RunState[]> = {

@@ -64,6 +64,22 @@ export function lastSafeCopy(tasks: readonly Task[]): string | null | undefined 
   return times.length ? (times.filter((time) => time !== null).toSorted()[0] ?? null) : undefined
 }
 
+/** Whether a retry runs a task again. A rank that has succeeded does, because ranks can only run together. */
+export const runsAgain = ({ state, rank }: Pick<Task, 'state' | 'rank'>): boolean =>
+  isFinal(state) && (state !== 'Succeeded' || rank !== undefined)
+
+/** Counts the tasks that a retry runs, and the files that they start with. `savedAt` is the time of the oldest save. */
+export function retrySummary(all: readonly Task[]) {
+  const tasks = all.filter(runsAgain)
+  const saved = tasks.flatMap(({ artifacts }) => (artifacts?.files ? artifacts : []))
+  return {
+    tasks: tasks.length,
+    files: saved.reduce((sum, { files }) => sum + files, 0),
+    bytes: saved.reduce((sum, { bytes }) => sum + bytes, 0),
+    savedAt: saved.flatMap(({ saved_at }) => saved_at ?? []).toSorted()[0],
+  }
+}
+
 const total = (tasks: readonly Task[], kind: keyof Task['resources']) =>
   tasks.reduce((sum, { resources }) => sum + resources[kind], 0)
 

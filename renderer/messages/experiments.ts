@@ -51,6 +51,23 @@ export const t = texts({
   extend: ['Extend time limit', '延长时限'],
   extendOne: [(name: string) => `Extend the time limit of ${name}`, (name) => `延长 ${name} 的时限`],
   currentLimit: [(limit: string) => `Current time limit: ${limit}.`, (limit) => `当前时限：${limit}。`],
+  retryOne: [(name: string) => `Retry ${name}`, (name) => `重试 ${name}`],
+  retryFrom: [
+    (files: number, size: string) =>
+      `The job continues with its run and ${count(files, 'saved file')} (${size}).`,
+    (files, size) => `作业将沿用原来的运行记录和已保存的 ${files} 个文件（${size}）继续。`,
+  ],
+  retrySavedAt: [(time: string) => `Last save: ${time}.`, (time) => `最后保存时间：${time}。`],
+  retryWithoutFiles: ['There are no saved outputs to continue from.', '没有可用于继续的已保存输出。'],
+  retryTasks: [
+    (some: number, all: number) => `Tasks to run again: ${some} of ${all}.`,
+    (some, all) => `将重新运行 ${all} 个任务中的 ${some} 个。`,
+  ],
+  retryDoubt: [
+    (why: string) => `The job may not continue where it ended: ${why}.`,
+    (why) => `作业可能无法从结束处继续：${why}。`,
+  ],
+  retryAnyway: ['Retry anyway', '仍然重试'],
   additionalTime: ['Additional time', '增加的时长'],
   newLimit: [(limit: string) => `New time limit: ${limit}`, (limit) => `新的时限：${limit}`],
   notDuration: ['Enter a duration such as 2h or 30m.', '请输入时长，例如 2h 或 30m。'],

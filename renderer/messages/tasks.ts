@@ -17,6 +17,12 @@ export const t = texts({
   lastKnownState: ['Showing the last known state', '显示的是最后已知状态'],
   unreachableSince: ['unreachable since {time}', '自 {time} 起不可达'],
   oom: ['Out of memory', '内存不足'],
+  nearLimit: ['Near time limit', '即将达到时限'],
+  limitAhead: [
+    (time: string) =>
+      `This job will be stopped at its time limit (${time}). Extend the limit if it needs more time.`,
+    (time) => `此作业将在达到时限（${time}）时停止。如需更多时间，请延长时限。`,
+  ],
   oomWhy: [
     'A process was killed for exceeding the memory limit (OOM). The results may be incomplete. Request more memory.',
     '有进程因超过内存限制（OOM）而被终止，结果可能不完整。请申请更多内存。',

@@ -2,6 +2,7 @@ import { type Action, type Actor, permits, ProblemError, type UserActor } from '
 import { resourceTarget } from '../../state/references.ts'
 import type { RunLogger } from '../../state/rows/tracking.ts'
 import { hasHadGuests } from '../../state/rules/sharing.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { ResourceRow, Sender, State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
@@ -56,9 +57,22 @@ function taskCaller(state: State, actor: Extract<Actor, { kind: 'task' }>): Call
   }
 }
 
+/** Returns the attempt of a caller that is a task. */
+export function senderOf(state: State, { job }: Caller): Sender | undefined {
+  if (!job) return undefined
+  const { id, attempt } = job.task
+  const { kind, spec } = job.workload
+  const startsAnew = kind !== 'experiment' || spec.restart === 'always' || !!spec.cluster
+  return {
+    task: id,
+    attempt,
+    ...(attempt > 1 && !startsAnew && supportsLevel(state, 3) && { continues: true }),
+  }
+}
+
 /** Returns the caller's attempt, if its writes go to this node's spool. */
-export function spooledSender({ tracking }: ServiceDeps, { job }: Caller): Sender | undefined {
-  const sender = job && { task: job.task.id, attempt: job.task.attempt }
+export function spooledSender({ cluster, tracking }: ServiceDeps, caller: Caller): Sender | undefined {
+  const sender = senderOf(cluster.state(), caller)
   return sender && tracking.spools(sender) ? sender : undefined
 }
 

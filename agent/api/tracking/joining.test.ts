@@ -10,7 +10,7 @@ import type { Field, TaskRow } from '../../state/state.ts'
 import type { TaskRun } from '../../tracking/sqlite/loggers.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { World } from '../testing/world.ts'
-import { runToJoin } from './joining.ts'
+import { runToContinue, runToJoin } from './joining.ts'
 import { ensureProject } from './projects.ts'
 import { idFrom } from './starter.ts'
 
@@ -235,4 +235,25 @@ it('joins a run of a session only if it is open and has just started', () => {
   expect(joins(run, 3600_000)).toBe(false)
   expect(joins({ ...run, status: 'FINISHED', end_time: 1 }, 60_000)).toBe(false)
   expect(joins(run, 60_000, 'sdk', { part: '' })).toBe(false)
+})
+
+it.for([
+  [['fold-1', 'fold-2'], 'fold-2', 'fold-2'],
+  [['fold-1'], 'fold-2', undefined],
+  [['lr-0.00000001'], 'lr-0.00000003', undefined],
+  [['', ''], '', undefined],
+  [['net-2026-01-31_12:00'], 'net-2026-02-02_09:30', 'net-2026-01-31_12:00'],
+  [['Jan31_12-00-00'], 'Feb02_09-30-00', 'Jan31_12-00-00'],
+] as const)('after an attempt with the runs %j, the name %j continues %j', ([names, name, expected]) => {
+  const entry = { attempt: 1, time: 0, status: 'FINISHED' }
+  const common = { project: 1, status: 'FINISHED', end_time: 1, parent: null }
+  const runs = names.map((name): TaskRun => ({
+    ...common,
+    id: name,
+    name,
+    loggers: { mlflow: { ...entry, name } },
+  }))
+  const continued = (attempt: number) =>
+    runToContinue(runs, { logger: 'mlflow', entry: { attempt, time: 2 }, name, isSession: false }, null)?.id
+  expect([continued(1), continued(2)]).toEqual([undefined, expected])
 })

@@ -38,3 +38,26 @@ export function runToJoin(runs: readonly TaskRun[], newcomer: Newcomer): TaskRun
   const named = likely.length > 1 ? likely.filter((run) => run.name === name) : likely
   return named.length === 1 ? named[0] : undefined
 }
+
+/** Scripts often put their start time into a name, as in `net-20260131-1200` or `Jan31_12-00-00`. */
+const withoutTime = (name: string) =>
+  name.replaceAll(/(?<!\d\.?)(?:[A-Z][a-z]{2})?\d\d(?:[-_:./T ]?\d\d){3,}[\d.]*/g, '*')
+
+/**
+ * Returns the run that this logger had in an earlier attempt, with the same name and `parent`. If it had several, such
+ * as unnamed folds, it returns none, because the script may or may not skip those that have finished.
+ */
+export function runToContinue(
+  runs: readonly TaskRun[],
+  { logger, entry, name = '' }: Newcomer,
+  parent: string | null,
+): TaskRun | undefined {
+  const nameOf = (run: TaskRun) => run.loggers[logger]?.name ?? (name && run.name)
+  const attemptOf = (run: TaskRun) => run.loggers[logger]?.attempt ?? 0
+  const own = runs.filter((run) => run.loggers[logger]?.status && run.parent === parent)
+  const same = own.filter((run) => nameOf(run) === name)
+  const named = same.length ? same : own.filter((run) => withoutTime(nameOf(run)) === withoutTime(name))
+  const last = Math.max(...named.map(attemptOf))
+  const newest = named.filter((run) => attemptOf(run) === last)
+  return last < entry.attempt && newest.length === 1 ? newest[0] : undefined
+}

@@ -19,7 +19,15 @@ import { authorize, mayKnowResource, ownTarget } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
-import { awaitNewest, type Caller, callerOf, reaches, readsOwnRuns, spooledSender } from './caller.ts'
+import {
+  awaitNewest,
+  type Caller,
+  callerOf,
+  reaches,
+  readsOwnRuns,
+  senderOf,
+  spooledSender,
+} from './caller.ts'
 import { RunDeletion } from './deletion.ts'
 import { prepareMove } from './moving.ts'
 import { ensureProject } from './projects.ts'
@@ -268,7 +276,7 @@ export class RunService {
     if (spooled)
       return this.#deps.tracking.spool.write(user.name, { ...write, sender: spooled }, caller.skipsResults)
     const isLateRun = job && ['create', 'join'].includes(write.type) && isFinal(job.task.state)
-    const sender = job && !isLateRun ? { task: job.task.id, attempt: job.task.attempt } : undefined
+    const sender = isLateRun ? undefined : senderOf(this.#deps.cluster.state(), caller)
     return this.#deps.tracking.write({ ...write, sender })
   }
 

@@ -11,8 +11,8 @@ import { formerProjectKey } from '../../tracking/sqlite/moves.ts'
 import { authorize } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'
-import { type Caller, callerMay } from './caller.ts'
-import { runToJoin } from './joining.ts'
+import { type Caller, callerMay, senderOf } from './caller.ts'
+import { runToContinue, runToJoin } from './joining.ts'
 import { ensureProject, projectNamed, usualProject } from './projects.ts'
 import { jobOf, runNameOf } from './views.ts'
 
@@ -46,16 +46,19 @@ export class RunStarter {
     const job = this.#jobThatJoins(caller)
     if (!job || !logger || kind !== 'run') return this.#create(caller, project, start, fields)
     this.#checkProject(caller, project)
-    const entry = { attempt: job.task.attempt, time: start.start_time ?? this.#now(), status }
+    const entry = {
+      attempt: job.task.attempt,
+      time: start.start_time ?? this.#now(),
+      status,
+      name: name ?? '',
+    }
     return this.#turns.run(job.task.id, async () => {
       const known = await this.#deps.tracking.read('header', start.id)
       if (known) return known.id
-      const run = runToJoin(await this.#runsOf(job), {
-        logger,
-        entry,
-        name,
-        isSession: !!job.workload.session,
-      })
+      const runs = await this.#runsOf(job)
+      const newcomer = { logger, entry, name, isSession: !!job.workload.session }
+      const { continues } = senderOf(this.#deps.cluster.state(), caller) ?? {}
+      const run = (continues && runToContinue(runs, newcomer, relative ?? null)) ?? runToJoin(runs, newcomer)
       if (!run || !this.#mayLogTo(caller, run))
         return this.#create(caller, project, start, [
           ...fields,

@@ -25,7 +25,7 @@ import { checkRunnable } from './compute.ts'
 import { withDefaultResources } from './default-resources.ts'
 import { provisionSpec, resolveSpec } from './submit.ts'
 
-type Job = Pick<WorkloadRow, 'name' | 'owner' | 'spec'>
+type Job = Pick<WorkloadRow, 'name' | 'owner' | 'spec' | 'awaits_jobs'>
 
 /**
  * Returns a job's spec with the changes, for a command whose rule calls `changeSpec`. The job keeps the versions that it
@@ -46,7 +46,7 @@ export async function changedSpec(
   const requested = withChanges(job.spec, changes)
   checkQueue(cluster.state(), requested)
   for (const role of Object.values(requested.roles)) await checkImage(deps, role)
-  const spec = await resized(deps, owner, await authorized(deps, owner, requested, job.spec), job.spec)
+  const spec = await resized(deps, owner, await authorized(deps, owner, requested, job), job.spec)
   checkRunnable(cluster.state(), withoutBuilds(spec), job.owner)
   const hasBuilds = buildsOf(spec).every((id) => isUsable(cluster.state(), id))
   return hasBuilds ? spec : provisionSpec(deps, owner, withoutBuilds(spec))
@@ -105,13 +105,21 @@ async function checkImage({ cluster, digestNow }: ServiceDeps, role: RoleSpec): 
 }
 
 /** Runs the steps of a submission for their checks. Of their result, only the constraints of environments are used. */
-async function authorized(deps: ServiceDeps, owner: Actor, spec: WorkloadSpec, before: WorkloadSpec) {
+async function authorized(deps: ServiceDeps, owner: Actor, spec: WorkloadSpec, job: Job) {
+  const before = job.spec
+  // After the wait, the other jobs may be deleted.
+  const awaited = job.awaits_jobs === false && { after: undefined, resume: undefined }
   const asSubmitted = mapRoles(withoutBuilds(spec), ({ defaulted: _, ...role }, name) => {
     const gainsGpus = role.resources.gpu > 0 && !before.roles[name]?.resources.gpu
     return gainsGpus && role.environment ? { ...role, image: undefined } : role
   })
   // The steps would add the mounts of datasets a second time. The rule checks all mounts.
-  const { constraints } = await resolveSpec(deps, owner, { ...asSubmitted, cluster: 'local', mounts: [] })
+  const { constraints } = await resolveSpec(deps, owner, {
+    ...asSubmitted,
+    ...awaited,
+    cluster: 'local',
+    mounts: [],
+  })
   const losesGpus = hasGpus(before) && !hasGpus(spec)
   const needed = constraints?.filter(({ attribute }) => !losesGpus || !attribute.startsWith('gpu.'))
   return needed ? { ...spec, constraints: needed } : spec

@@ -1,3 +1,4 @@
+import { senderOf } from '../../api/tracking/caller.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import type { Field } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
@@ -23,13 +24,27 @@ interface Lines {
 }
 
 /**
+ * The client of a later attempt counts from 0 again, so its rows are moved behind those of the earlier attempts. `step` is
+ * the first free step, `line` is the client's first line, and `events` is added to the lines of its system metrics.
+ */
+interface Continuation {
+  readonly step: number
+  line?: number
+  events?: number
+}
+
+/**
  * How far a run has come. `lines` and `events` count the lines of its history and of its system metrics. `runtime` is in
  * seconds. A run that `wandb sync` imports has the time of its last row as `importedUntil`.
  */
 export const progressOf = (run: StoredRun) =>
   JSON.parse(
     fieldOf(run, 'attribute', 'wandb.progress') ?? '{"lines":0,"events":0,"step":0,"runtime":0}',
-  ) as Record<'lines' | 'events' | 'step' | 'runtime', number> & { importedUntil?: number }
+  ) as Record<'lines' | 'events' | 'step' | 'runtime', number> & {
+    importedUntil?: number
+    attempt?: number
+    continued?: Continuation
+  }
 
 const clockSkewMs = 5000
 const mostKeys = 10_000
@@ -43,6 +58,7 @@ export class RowWriter {
   readonly #progress: ReturnType<typeof progressOf>
   /** The last value of each key in the history, as text. It is empty for media. */
   readonly #logged: Map<string, string>
+  readonly #continued: Continuation | undefined
   readonly #queue: WriteQueue
   #replaces = false
   #turnEnds = 0
@@ -51,6 +67,16 @@ export class RowWriter {
     this.#context = context
     this.#run = run
     this.#progress = progressOf(run)
+    const sender = senderOf(context.deps.cluster.state(), context.caller)
+    if (
+      sender?.continues &&
+      sender.task === run.job?.task &&
+      sender.attempt > (this.#progress.attempt ?? 1)
+    ) {
+      this.#progress.attempt = sender.attempt
+      if (this.#progress.lines) this.#progress.continued = { step: this.#progress.step + 1 }
+    }
+    this.#continued = sender?.task === run.job?.task ? this.#progress.continued : undefined
     this.#logged = new Map(
       JSON.parse(fieldOf(run, 'attribute', 'wandb.logged') ?? '[]') as [string, string][],
     )
@@ -59,16 +85,20 @@ export class RowWriter {
 
   async addHistory(lines: Lines): Promise<void> {
     if (!lines.content.length) return
+    const continued = this.#continued
+    const firstLine = continued ? (continued.line ??= lines.offset) : 0
     // A run that starts again with the same ID, but is not resumed, overwrites its history.
-    const overwrites = lines.offset === 0 && this.#progress.lines > 0
+    const overwrites = lines.offset === 0 && this.#progress.lines > 0 && !continued
     const last = new Map<string, number | undefined>()
     await this.#eachRow(lines, async (row, line) => {
       // Several processes that share a run leave the step to the server.
       const hasStep = Number.isSafeInteger(row._step)
-      const step = hasStep ? (row._step as number) : line
+      const given = hasStep ? (row._step as number) : line
+      // A step that the script has chosen does not count the lines, and stays as it is.
+      const step = continued && given === line - firstLine ? continued.step + given : given
       const time = this.#timeOf(row)
       this.#replaces = overwrites && hasStep
-      if (line === 0 && !overwrites) await this.#backdate(time, row)
+      if (line === 0 && !overwrites && !continued) await this.#backdate(time, row)
       if (this.#progress.importedUntil) this.#progress.importedUntil = time
       for (const [key, value] of this.#valuesOf(row)) {
         if (isBookkeeping(key) || value === null || !this.#queue.add(key, value, step, time)) continue
@@ -98,7 +128,9 @@ export class RowWriter {
   }
 
   async addSystemMetrics(lines: Lines): Promise<void> {
-    await this.#eachRow(lines, async (row, line) => {
+    if (!lines.content.length) return
+    const shift = this.#continued ? (this.#continued.events ??= this.#progress.events - lines.offset) : 0
+    await this.#eachRow({ ...lines, offset: lines.offset + shift }, async (row, line) => {
       for (const [key, value] of this.#valuesOf(row)) {
         if (key.startsWith('system.') && numberOf(value) !== undefined)
           this.#queue.add(key.replace('.', '/'), value, line, this.#timeOf(row))

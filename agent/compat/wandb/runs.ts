@@ -1,7 +1,7 @@
 // Creates, updates and resumes runs. wandb's API calls a run a bucket.
 import { z } from 'zod'
 import { line, ProblemError } from '../../../contract/index.ts'
-import { heartbeatAttribute } from '../../../contract/tracking/run.ts'
+import { crashedTag, heartbeatAttribute } from '../../../contract/tracking/run.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import type { Field } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
@@ -68,6 +68,7 @@ export async function upsertRun({ input }: { input: unknown }, context: Context)
   if (!before)
     await runs.start(caller, await projectFor(context, place), { id, name: given }, [
       ['attribute', heartbeatAttribute, String(now(context))],
+      ['tag', crashedTag, null],
     ])
   const run = before ?? (await runs.load(caller, id))
   // The client repeats the name that it knows, which must not undo a change in the console.

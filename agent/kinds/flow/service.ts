@@ -2,6 +2,8 @@ import { type Actor, type Experiment, limits, ProblemError } from '../../../cont
 import { type Child, samplerName, type SamplerState } from '../../../contract/flows/children.ts'
 import { type Document, formOf } from '../../../contract/flows/document.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
+import { hasChanges } from '../../../contract/workload/changes.ts'
+import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { recallChildren } from '../../cluster/recall.ts'
@@ -17,9 +19,10 @@ import {
 } from '../../state/flows.ts'
 import { workloadRefs } from '../../state/references.ts'
 import type { FlowOf } from '../../state/state.ts'
-import { authorize, experimentFor, findExperiment } from '../../api/access/authorize.ts'
+import { authorize, experimentFor, findExperiment, isOthersName } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { retryJob, type RetryRequest } from '../../api/workloads/retry.ts'
 import { viewOf } from '../../api/workloads/submit.ts'
 import { stepsOf } from './documents.ts'
 import { Preparation } from './prepare.ts'
@@ -88,10 +91,38 @@ export class FlowService {
     return this.#costly.run(actor, () => new Preparation(this.#deps, actor).expand({ ...call, template }))
   }
 
-  async retry(actor: Actor, ref: string, corrected: Document | undefined): Promise<Experiment> {
-    const { cluster, now = Date.now } = this.#deps
+  /** A pipeline or sweep takes a `corrected` document, and a job takes the changes in `request`. */
+  async retry(
+    actor: Actor,
+    ref: string,
+    corrected: Document | undefined,
+    request: RetryRequest = {},
+    idempotencyKey?: string,
+  ): Promise<Experiment> {
+    const { cluster } = this.#deps
     authorize(actor, 'experiment:create')
     await cluster.barrier()
+    const found = await findExperiment(cluster, actor, 'experiment:read', ref, 'local')
+    const { id, name, flow, spec } = found.row
+    if (flow && hasChanges(request))
+      throw new ProblemError('invalid_request', `${name} is a ${spec.type}, so changes belong in its spec.`, {
+        hint: `Edit the output of \`submarine experiment spec ${id}\`, and pass it with --file.`,
+      })
+    if (flow) return this.#retryFlow(actor, id, corrected)
+    if (isOthersName(actor, ref, found.row)) throw notOwnExperiment(found.row)
+    if (corrected)
+      throw new ProblemError(
+        'invalid_request',
+        `Cannot replace the spec of ${name}: a retry continues the same job.`,
+        {
+          hint: `To run new code on its files, use \`submarine run --resume ${id}\`.`,
+        },
+      )
+    return this.#costly.run(actor, () => retryJob(this.#deps, actor, found, request, idempotencyKey))
+  }
+
+  async #retryFlow(actor: Actor, ref: string, corrected: Document | undefined): Promise<Experiment> {
+    const { cluster, now = Date.now } = this.#deps
     const {
       id,
       name,

@@ -29,6 +29,8 @@ export interface LoggerEntry {
   readonly attempt: number
   /** When the logger started. */
   readonly time: number
+  /** The name that the script gave, or "" if it gave none. Version 0.3 did not record it. */
+  readonly name?: string
   /** Set if this logger created the run. */
   readonly created?: true
   /** The status that the logger has reported. A logger that does not start runs has a `part` instead. */
@@ -88,6 +90,8 @@ export interface Rewind {
 export interface Sender {
   readonly task: string
   readonly attempt: number
+  /** The attempt goes on with the runs of the earlier ones. Needs state level 3. */
+  readonly continues?: true
 }
 
 /** A change to the run database. Each one is applied completely or not at all, and can be repeated. */

@@ -68,6 +68,13 @@ export interface WorkloadRow extends Versioned {
   readonly finished_at: string | null
   /** The queue's default time limit at submission. It applies if the spec has no limit. */
   readonly usual_limit_seconds?: number
+  /** The last warning about its time limit, which this attempt of a task reaches at `ends_at`. */
+  readonly limit_warning?: {
+    readonly task: string
+    readonly attempt: number
+    readonly limit_seconds: number
+    readonly ends_at: string
+  }
   /** The grace period of a GPU job whose spec has none. Other workloads, and those from version 0.3, get 10 seconds. */
   readonly default_grace_seconds?: number
   /** When its tasks received the outputs of `spec.resume`. */
@@ -192,6 +199,8 @@ export interface TaskRow extends Versioned {
   readonly log: StoredOutput | null
   readonly metrics: StoredOutput | null
   readonly expired?: Expired
+  /** How often some of its outputs were deleted and not restored, since it ended. */
+  readonly deletions?: number
   /** The files of its attempts that are not stored, and exist only on the nodes that ran them. */
   readonly unsaved?: readonly UnsavedFiles[]
   /** The last values of up to 12 metrics, as of the end of its latest attempt. */

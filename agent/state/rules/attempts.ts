@@ -41,7 +41,7 @@ export function requeue(tx: Transaction, task: TaskRow, reason: StoredReason, fa
   failGang(tx, task.workload)
 }
 
-/** Ranks can only run together. This is the one case in which a task leaves a final state. */
+/** Ranks can only run together. */
 function requeueFinishedRanks(tx: Transaction, { rank, workload: id }: TaskRow): void {
   if (rank === undefined) return
   const workload = tx.getOrThrow('workloads', id, 'workload')
@@ -54,7 +54,15 @@ function requeueFinishedRanks(tx: Transaction, { rank, workload: id }: TaskRow):
       putQueued(tx, task, reason, pastOf({ ...task, finished_at: task.finished_at ?? tx.at }))
 }
 
-function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past: PastAttempt): void {
+/** Queues a finished task again, with all of its retries. Its attempt has been accounted for already. */
+export function reopen(tx: Transaction, ended: TaskRow, reason: StoredReason): void {
+  const { results: _, oom_killed: __, whole_gpus: ___, deletions: ____, ...task } = ended
+  // A task that ended while it was pending has no attempt to record.
+  const past = task.node === null ? undefined : pastOf({ ...task, finished_at: task.finished_at ?? tx.at })
+  putQueued(tx, { ...task, retried: 0, not_before: null, idle_since: null }, reason, past)
+}
+
+function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past?: PastAttempt): void {
   tx.put('tasks', task.id, {
     ...withEditedRequest(tx, task),
     state: 'Queued',
@@ -73,7 +81,7 @@ function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past: P
     evict: null,
     ...(task.saving && { saving: null }),
     ...(task.server ? { server: null } : {}),
-    past: remembered([...(task.past ?? []), past]),
+    ...(past && { past: remembered([...(task.past ?? []), past]) }),
   })
   taskEvent(tx, task, 'Queued', reason)
 }

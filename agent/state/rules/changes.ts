@@ -1,4 +1,4 @@
-import { ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { holdsResources, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import { checkSessionJob } from '../session-jobs.ts'
 import type { Transaction } from '../transaction.ts'
 import { userActorOf } from '../user-ids.ts'
@@ -22,7 +22,12 @@ export function changeSpec(tx: Transaction, id: string, spec: WorkloadSpec): voi
   checkSubmission(tx.state, row.owner, spec)
   checkSessionJob(tx.state, tx.credentials.session, { owner: row.owner, spec })
   useSpec(tx, spec, row.owner)
-  tx.put('workloads', id, { ...row, spec, ...defaultsOf(tx, { ...row, spec }) })
+  // A new default of the queue must not shorten the time limit of an array's running tasks.
+  const keepsLimit =
+    spec.queue === row.spec.queue && tasksOf(tx, row).some(({ state }) => holdsResources(state))
+  const { usual_limit_seconds, ...grace } = defaultsOf(tx, { ...row, spec })
+  const limit = keepsLimit ? before.usual_limit_seconds : usual_limit_seconds
+  tx.put('workloads', id, { ...row, ...grace, ...(limit && { usual_limit_seconds: limit }), spec })
   for (const { gpu: _, ...task } of tasksOf(tx, row).filter(waits)) {
     const { resources = task.resources, gpu } = spec.roles[task.role] ?? {}
     tx.put('tasks', task.id, { ...task, resources, ...(gpu && { gpu }) })

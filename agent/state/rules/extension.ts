@@ -1,6 +1,7 @@
 import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import type { CommandOf, Results } from '../commands.ts'
+import { isRetryable } from '../retry-hint.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { queueOf, type Workload, workloadOf } from '../workloads.ts'
@@ -18,8 +19,11 @@ export function extend(tx: Transaction, command: CommandOf<'workload.extend'>): 
   const workload = workloadOf(tx.state, id)
   const refuse = (why: string, hint?: string) =>
     new ProblemError('conflict', `${row.name} ${why}.`, hint === undefined ? {} : { hint })
-  if (!workload || isFinal(row.state))
-    throw refuse(`has already finished (${row.state})`, 'Submit it again with a longer time limit.')
+  const afterwards =
+    isRetryable(row) && row.state !== 'Succeeded'
+      ? `Continue it with \`submarine experiment retry ${id}\`, which takes a new --timeout.`
+      : 'Submit it again with a longer time limit.'
+  if (!workload || isFinal(row.state)) throw refuse(`has already finished (${row.state})`, afterwards)
   if (row.stop_requested) throw refuse('is being stopped')
   if (workload.limit_seconds === null) throw refuse('has no time limit', 'There is nothing to extend.')
   if (timeout_seconds <= workload.limit_seconds) return null
@@ -29,11 +33,7 @@ export function extend(tx: Transaction, command: CommandOf<'workload.extend'>): 
   const open = tasksOf(tx, row).filter((task) => !isFinal(task.state))
   const isOver = ({ started_at }: TaskRow) =>
     started_at !== null && Date.parse(started_at) + (workload.limit_seconds ?? 0) * 1000 <= Date.parse(tx.at)
-  if (open.every(isOver))
-    throw refuse(
-      'has reached its time limit and is being stopped',
-      'Submit it again with a longer time limit.',
-    )
+  if (open.every(isOver)) throw refuse('has reached its time limit and is being stopped', afterwards)
   checkExtension(tx, workload, timeout_seconds, while_pending)
   tx.put('workloads', id, { ...row, spec: { ...row.spec, timeout_seconds } })
   workloadEvent(

@@ -13,7 +13,7 @@ const mostLosses = 5
 const withinMs = 24 * 3600_000
 /** The reported end reasons that are caused by the host. */
 const hostEnds = ['engine_stopped', 'host_restarted'] as const
-const lossCodes: ReadonlySet<string> = new Set(['node_lost', 'node_down', 'node_removed', ...hostEnds])
+export const lossCodes: ReadonlySet<string> = new Set(['node_lost', 'node_down', 'node_removed', ...hostEnds])
 
 export function taskLost(tx: Transaction, command: CommandOf<'task.lost'>): void {
   const task = tx.getOrThrow('tasks', command.task, 'task')

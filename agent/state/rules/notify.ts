@@ -1,5 +1,5 @@
 import type { SpecOf } from '../../../contract/kinds/index.ts'
-import { type NotificationEvent, notificationLimits } from '../../../contract/kinds/notification.ts'
+import { notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { resourceKey, resourceRefs } from '../references.ts'
 import type { Notice, NotificationStatus } from '../rows/notifications.ts'
@@ -18,12 +18,13 @@ export const notificationsOf = ({ resources }: State, owner: string) =>
 export const update = (tx: Transaction, row: ResourceRow, change: Partial<NotificationStatus>) =>
   tx.put('resources', resourceKey(row), { ...row, status: { ...statusOf(row), ...change } })
 
-const events: Readonly<Partial<Record<string, NotificationEvent>>> = {
+const events: Readonly<Partial<Record<string, Notice['event']>>> = {
   succeeded: 'end',
   stopped: 'end',
   failed: 'failure',
   preempted: 'preemption',
   idle: 'idle',
+  time_limit: 'time_limit',
 }
 
 /** Queues messages in the same log entry as the workload's event, so that a leader change cannot lose them. */
@@ -33,6 +34,9 @@ export function notify(tx: Transaction, id: string, what: string, text: Message)
   if (!event || workload?.kind !== 'experiment') return
   const hasEnded = event === 'end' || event === 'failure'
   if (hasEnded && workload.parent) return
+  // A sweep would send one warning for each trial.
+  if (event === 'time_limit' && workload.child?.parameters) return
+  const wanted = event === 'time_limit' || event === 'failure' ? ['end', 'failure'] : [event]
   const { name, owner, state } = workload
   const notice = {
     id: `${id}-${event}-${tx.index}`,
@@ -42,7 +46,7 @@ export function notify(tx: Transaction, id: string, what: string, text: Message)
     experiment: { id, name, owner, state },
   }
   for (const row of notificationsOf(tx.state, owner))
-    if (row.spec.events.some((one) => one === event || (hasEnded && one === 'end'))) enqueue(tx, row, notice)
+    if (row.spec.events.some((one) => wanted.includes(one))) enqueue(tx, row, notice)
 }
 
 export function enqueue(tx: Transaction, row: ResourceRow, notice: Notice): void {

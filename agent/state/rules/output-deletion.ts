@@ -84,7 +84,7 @@ function remove(
         hint: 'Try again to see the new plan.',
       },
     )
-  for (const change of changes) replace(tx, change)
+  for (const change of changes) replace(tx, change, 1)
   workloadEvent(tx, row, 'edited', message('outputs.deleted', { who: tx.who, name: row.name, paths }))
   const later = flows.flatMap((flow) => tx.get('workloads', flow) ?? [])
   failDependants(tx, [...readers, ...later], { kind: 'outputs', id })
@@ -136,7 +136,7 @@ function restore(
   const row = authorized(tx, id)
   const { resource_version, detail } = takeFromTrash(tx, entry, 'restored')
   if (resource_version !== version) throw changed(id)
-  for (const change of changes) replace(tx, change)
+  for (const change of changes) replace(tx, change, -1)
   workloadEvent(
     tx,
     row,
@@ -156,7 +156,7 @@ function authorized(tx: Transaction, id: string): WorkloadRow {
   return row
 }
 
-function replace(tx: Transaction, { slot, from, to }: OutputChange): void {
+function replace(tx: Transaction, { slot, from, to }: OutputChange, deletions: 1 | -1): void {
   const task = tx.getOrThrow('tasks', slot.task, 'task')
   const workload = tx.getOrThrow('workloads', slot.workload, 'experiment')
   const tree = treeAt(tx.state, slot)
@@ -172,7 +172,13 @@ function replace(tx: Transaction, { slot, from, to }: OutputChange): void {
       : { ...to, ...(tree.previous && { previous: tree.previous }) }
     return { ...one, artifacts }
   }
-  tx.put('tasks', task.id, { ...replaced(task), ...(task.past && { past: task.past.map(replaced) }) })
+  const { deletions: before = 0, ...rest } = replaced(task)
+  const count = before + (isShown(slot) ? deletions : 0)
+  tx.put('tasks', task.id, {
+    ...rest,
+    ...(count > 0 && { deletions: count }),
+    ...(task.past && { past: task.past.map(replaced) }),
+  })
 }
 
 const changed = (id: string) =>

@@ -9,6 +9,7 @@ import {
 } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { withRetryHint } from '../retry-hint.ts'
 import type { WorkloadRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { notify } from './notify.ts'
@@ -47,7 +48,9 @@ export function updateStatus(tx: Transaction, id: string, { isCorrection = false
   const next = {
     ...workload,
     state,
-    reason: ended ? causeOf(tasks) : waitingFor(state, workload, tasks),
+    reason: ended
+      ? withRetryHint(tx.state, workload, tasks, causeOf(tasks))
+      : waitingFor(state, workload, tasks),
     started_at: workload.started_at ?? earliest(tasks.map((task) => task.started_at)),
     // Use the tasks' end time, because the report from an unreachable node arrives late.
     finished_at: ended ? (latest(tasks.map((task) => task.finished_at)) ?? tx.at) : null,

@@ -1,5 +1,5 @@
-// The parts of the write rules that concern a run with several loggers.
-import type { RunLogger } from '../../state/rows/tracking.ts'
+// The parts of the write rules that concern a run with several loggers or attempts.
+import type { RunLogger, Sender } from '../../state/rows/tracking.ts'
 import { decodePoints } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { record, store } from './fields.ts'
@@ -19,11 +19,19 @@ export function sharedKeys(
 }
 
 /** Records the status of one logger, and returns that of the run. Once its task has ended, no other logger goes on. */
-export function reportStatus(db: Connection, run: RunHeader, status: string, logger?: RunLogger): string {
+export function reportStatus(
+  db: Connection,
+  run: RunHeader,
+  status: string,
+  logger?: RunLogger,
+  sender?: Sender,
+): string {
   const entries = loggersOf(db, run.n)
   const entry = logger && entries[logger]
   if (!logger || !entry?.status || !run.awaits_task) return status
-  record(db, run, loggerField(logger, { ...entry, status }))
+  // A script that has resumed this run by its ID means another one when it starts a run.
+  const { attempt } = sender && continuesRun(sender, run) ? sender : entry
+  record(db, run, loggerField(logger, { ...entry, attempt, status }))
   return jointStatus({ ...entries, [logger]: { ...entry, status } }) ?? status
 }
 
@@ -33,4 +41,18 @@ export function reopen(db: Connection, run: RunHeader, logger: RunLogger, points
   const isLater = decodePoints(points).some(([, , time]) => time > (run.end_time ?? Infinity) + 60_000)
   if (isLater && !loggersOf(db, run.n)[logger]?.status)
     db.run("UPDATE runs SET status = 'RUNNING', end_time = NULL WHERE n = ?", run.n)
+}
+
+/** Whether a write comes from a later attempt of the run's own task. */
+export const continuesRun = (sender: Sender | undefined, run: RunHeader): boolean =>
+  !!sender?.continues && run.job?.task === sender.task
+
+/** Undoes what the end of a task did to one of its runs, because the task was retried and goes on with that run. */
+export function awaitTaskAgain(db: Connection, id: string, task: string): void {
+  db.run(
+    `UPDATE runs SET awaits_task = 1, reason = NULL, status = iif(reason ISNULL, status, 'RUNNING'),
+       end_time = iif(reason ISNULL, end_time, NULL)
+     WHERE id = ? AND task = ? AND kind = 'run'`,
+    ...[id, task],
+  )
 }

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { limits } from '../../../contract/api/limits.ts'
 import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
 import { expiredTag, filesExpiredTag, heartbeatAttribute } from '../../../contract/tracking/run.ts'
-import type { TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
+import type { Field, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
 import { decodePoints, pointBytes } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { addUsage, charge, fieldOf, nameTag, record, setFields, sizeOf, store } from './fields.ts'
@@ -15,7 +15,7 @@ import { moveRun } from './moves.ts'
 import { expirableFiles, expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
 import { appendPoints, dropHistory, replacePoints, rewindSeries } from './series.ts'
-import { reopen, reportStatus, sharedKeys } from './shared-runs.ts'
+import { awaitTaskAgain, continuesRun, reopen, reportStatus, sharedKeys } from './shared-runs.ts'
 import { deletedByKey, isLiveRoot } from './trash.ts'
 import { handOver } from './handover.ts'
 
@@ -59,6 +59,7 @@ function isLate(db: Connection, { sender, ...write }: TrackingWrite): boolean {
   const newest = Number(fieldOf(db, write.id, 'attribute', key) ?? 1)
   if (sender.attempt > newest) {
     store(db, existing(db, write.id), [['attribute', key, String(sender.attempt)]])
+    if (sender.continues) awaitTaskAgain(db, write.id, sender.task)
   }
   return sender.attempt < newest
 }
@@ -116,7 +117,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     if (project) moveRun(db, run, project, run.n)
   },
 
-  edit(db, { id, logger, change }, time) {
+  edit(db, { id, logger, sender, change }, time) {
     const { name, deleted, project } = change
     const run = deleted === undefined ? active(db, id) : existing(db, id)
     if (run.kind === 'files') {
@@ -126,7 +127,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     }
     if (change.deleted_by || deleted === false)
       record(db, run, ['attribute', deletedByKey, change.deleted_by ?? null])
-    const status = change.status && reportStatus(db, run, change.status, logger)
+    const status = change.status && reportStatus(db, run, change.status, logger, sender)
     const end_time = status === 'RUNNING' && change.status !== status ? undefined : change.end_time
     if (project) moveRun(db, run, project, 0)
     db.run(
@@ -137,10 +138,14 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     if (name) store(db, run, [['tag', nameTag, name]])
   },
 
-  log(db, { id, logger, replaces, ...given }) {
+  log(db, { id, logger, sender, replaces, ...given }) {
     const run = active(db, id)
     const shared = sharedKeys(db, run, logger)
-    const fields = shared ? given.fields.flatMap((field) => shared.field(field)) : given.fields
+    // A continued script logs its parameters again, and some differ, such as the checkpoint that it starts from.
+    const own = continuesRun(sender, run)
+      ? given.fields.map(([kind, ...rest]): Field => [kind === 'param' ? 'config' : kind, ...rest])
+      : given.fields
+    const fields = shared ? own.flatMap((field) => shared.field(field)) : own
     const series = given.series.map(([key, points]) => [shared?.metric(key) ?? key, points] as const)
     const sizes = { field_bytes: setFields(db, run, fields), data_bytes: 0 }
     if (shared && logger && series[0]) reopen(db, run, logger, series[0][1])

@@ -1,20 +1,17 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { limits } from '../../../contract/api/limits.ts'
-import { ProblemError } from '../../../contract/api/problem.ts'
-import { unwrap, pickFields } from '../../../contract/flows/document.ts'
+import { pickFields } from '../../../contract/flows/document.ts'
 import { parseDistribution, sweepAlgorithms } from '../../../contract/flows/sweep.ts'
 import { UsageError } from '../../failure.ts'
 import { runTemplate, type TemplateRunOptions, valueOptions } from './template.ts'
 import { childrenTable } from '../../output/children.ts'
 import { print } from '../../output/print.ts'
-import { uploadCode } from '../../code-upload/code.ts'
-import { readSpecFile } from '../../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../../tool.ts'
 import { integerOption } from '../options.ts'
 import { findExperiment } from '../experiments/resolve.ts'
-import { follow, run, runOptions, distributedOptions } from '../experiments/run.ts'
+import { run, runOptions, distributedOptions } from '../experiments/run.ts'
 
-/** Adds `experiment children` and `experiment retry`. */
+/** Adds `experiment children`. */
 export function flowVerbs(experiment: Command, tool: Tool): void {
   const { terminal } = tool
   readVerb(experiment, 'children <id>', 'List the steps of a pipeline or the trials of a sweep').action(
@@ -26,25 +23,6 @@ export function flowVerbs(experiment: Command, tool: Tool): void {
         print(terminal, options.output, list, () => childrenTable(found, list.items))
       }),
   )
-  verb(experiment, 'retry <id>', 'Resume a failed or stopped pipeline or sweep')
-    .option('--code <dir>', 'Upload this directory as the new code')
-    .option('-f, --file <file>', 'Use this corrected spec')
-    .option('--wait', 'Stream the logs until the pipeline or sweep finishes')
-    .action((id: string, options: CommonOptions & { code?: string; file?: string; wait?: boolean }) =>
-      connected(tool, options, async (connection) => {
-        const { client } = connection
-        const params = { experiment: (await findExperiment(client, id)).id }
-        const file = options.file === undefined ? undefined : await readSpecFile(terminal, options.file)
-        const stored = await client.call('experiments.document', { params })
-        const document = file ? { code: stored.code, ...unwrap(file.input).document } : stored
-        if (options.code) document.code = await uploadCode(terminal, connection, options.code, options)
-        const body = (file ?? options.code) ? { document } : {}
-        const retried = await client.call('experiments.retry', { params, body }).catch((error: unknown) => {
-          throw file && error instanceof ProblemError && error.errors ? file.explain(error.errors) : error
-        })
-        await follow(terminal, connection, retried, { ...options, detach: !options.wait })
-      }),
-    )
 }
 
 interface SweepOptions extends TemplateRunOptions {

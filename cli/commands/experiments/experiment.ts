@@ -34,6 +34,7 @@ import { sinceOption } from '../schema-options.ts'
 import { collect, listAll } from '../pages.ts'
 import { documentOf, findExperiment, findRank, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
+import { retryVerb } from './retry.ts'
 import { pinVerbs } from './retention.ts'
 import { shareVerb } from '../share.ts'
 import { withDownloads } from './data-options.ts'
@@ -54,6 +55,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   pinVerbs(experiment, tool)
   shareVerb(experiment, tool)
   extendVerb(experiment, tool)
+  retryVerb(experiment, tool)
   rerunVerb(experiment, tool)
   flowVerbs(experiment, tool)
   stopVerb(experiment, tool)

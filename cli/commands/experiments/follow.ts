@@ -92,12 +92,14 @@ export async function followToEnd(
   terminal: Terminal,
   connection: Connection,
   experiment: Experiment,
-  showLog: boolean,
+  log: boolean | Pick<LogQuery, 'earlier'>,
   limitSeconds?: number,
 ): Promise<Experiment> {
   await learnMembers(connection)
   const { client } = connection
   const { id } = experiment
+  const showLog = log !== false
+  const query = { follow: true, ...(typeof log === 'object' && log) }
   const status = new RunStatus(terminal, client)
   const over = new AbortController()
   // The experiment reports a failed build itself.
@@ -106,11 +108,11 @@ export async function followToEnd(
     pollExperiment(client, id, status.show, over.signal),
     experiment.progress
       ? printChildren(status.terminal, connection, experiment, {
-          query: { follow: true },
+          query,
           signal: over.signal,
           showLog,
         })
-      : showLog && printLogs(status.terminal, connection, experiment, { follow: true }, 'table', over.signal),
+      : showLog && printLogs(status.terminal, connection, experiment, query, 'table', over.signal),
   ])
   // Following continues while the user is asked, so that no log line is lost.
   const untilEnd = async (signal: AbortSignal) => {

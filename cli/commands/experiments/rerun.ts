@@ -27,7 +27,7 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
   const command = verb(
     experiment,
     'rerun <id>',
-    'Resubmit an experiment with the same spec and code\n\nOptions that you omit keep their values from the spec.',
+    'Resubmit an experiment with the same spec and code\n\nThe new experiment starts from the beginning; `experiment retry` continues instead. Options that you omit keep their values from the spec.',
   )
   queueOptions(command)
     .option('--cpu <cpus>', 'Number of CPUs, such as 4, 0.5 or 500m', cpuOption)

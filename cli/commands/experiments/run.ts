@@ -5,6 +5,7 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import { limits } from '../../../contract/api/limits.ts'
 import { type DistributedType, distributedTypes } from '../../../contract/workload/distributed.ts'
 import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
+import type { LogQuery } from '../../connection/logs.ts'
 import { type Connection, consoleOrigin } from '../../connection/open.ts'
 import { Exit } from '../../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../../kernels/options.ts'
@@ -210,17 +211,18 @@ export async function follow(
   connection: Connection,
   experiment: Experiment,
   { detach, output }: Pick<RunOptions, 'detach' | 'output'>,
+  earlier?: LogQuery['earlier'],
 ): Promise<void> {
   terminal.err(defaultsNote(experiment.spec.roles))
   terminal.err(chosenFilesText(experiment.spec) + resumeWarnings(terminal, experiment))
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
-  terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
+  terminal.err(`${experiment.id} (${experiment.name}) ${earlier ? 'queued again' : 'submitted'}\n`)
   terminal.err(`Console: ${consoleOrigin(terminal, connection)}/experiments/${experiment.id}\n`)
   // When stdout carries JSON or YAML, the logs go to stderr.
   const logTerminal = output === 'table' ? terminal : { ...terminal, out: terminal.err }
   const final = experiment.spec.interactive
     ? await attachToEnd(logTerminal, connection, experiment)
-    : await followToEnd(logTerminal, connection, experiment, true)
+    : await followToEnd(logTerminal, connection, experiment, { earlier })
   if (output !== 'table') print(terminal, output, final, () => experimentDetails(terminal, final))
   const code = exitOf(final)
   if (code !== 0) throw new Exit(code)

@@ -21,9 +21,19 @@
   import DeleteDialog from '../../ui/DeleteDialog.svelte'
   import TensorBoardButton from '../runs/TensorBoardButton.svelte'
   import ShareExperiment from '../sharing/ShareExperiment.svelte'
-  import { asked, canDelete, canEditRequest, canExtend, canStop, stopAll, stopEffect } from './actions.ts'
+  import {
+    asked,
+    canDelete,
+    canEditRequest,
+    canExtend,
+    canRetryJob,
+    canStop,
+    stopAll,
+    stopEffect,
+  } from './actions.ts'
   import EditRequest from './EditRequest.svelte'
   import ExtendTime from './ExtendTime.svelte'
+  import RetryJob from './RetryJob.svelte'
   import { rerun } from './run-again.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
@@ -40,6 +50,7 @@
 
   let editing = $state(false)
   let extending = $state(false)
+  let retrying = $state(false)
   let again = $state(false)
   async function repeat() {
     again = true
@@ -64,6 +75,9 @@
 {/if}
 {#if canExtend(shell.login, experiment)}
   <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
+{/if}
+{#if isJob && canRetryJob(shell.login, experiment)}
+  <Button kind="primary" icon={StepForward} onclick={() => (retrying = true)}>{words.retry}</Button>
 {/if}
 {#if hasDocument && isFinal(experiment.state) && !experiment.spec.interactive && shell.login.may('experiments.create')}
   <Button icon={RotateCw} busy={again} onclick={() => void repeat()}>{t.rerun}</Button>
@@ -92,6 +106,7 @@
 
 {#if editing}<EditRequest {experiment} close={() => (editing = false)} />{/if}
 {#if extending}<ExtendTime {experiment} close={() => (extending = false)} />{/if}
+{#if retrying}<RetryJob {experiment} close={() => (retrying = false)} />{/if}
 <Confirm
   open={asking === 'stop' || asking === 'kill'}
   title={t.stopOne(experiment.name)}

@@ -14,6 +14,7 @@
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
   import { progressText } from '../flows/progress.ts'
+  import TimeLimitBadge from './TimeLimitBadge.svelte'
   import OomBadge from './OomBadge.svelte'
   import { nodesOf, resultOf, stateOrder } from './experiments.ts'
   import Tags from './Tags.svelte'
@@ -63,7 +64,7 @@
 </script>
 
 {#snippet state(row: ExperimentSummary)}<Status state={row.saving ? 'Saving' : row.state} />
-  <OomBadge of={row} />{/snippet}
+  <TimeLimitBadge of={row} /><OomBadge of={row} />{/snippet}
 {#snippet name(row: ExperimentSummary)}<div class="name" title={row.name}>{row.name}</div>{/snippet}
 {#snippet command(row: ExperimentSummary)}
   <div class="command">

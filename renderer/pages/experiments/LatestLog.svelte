@@ -30,6 +30,9 @@
     untrack(() => feed.open(culprit?.id ?? '', undefined))
     return () => feed.close()
   })
+  $effect(() => {
+    if (!hidden) feed.followRetry(culprit?.id ?? '')
+  })
 </script>
 
 <svelte:document onvisibilitychange={() => (hidden = document.hidden)} />

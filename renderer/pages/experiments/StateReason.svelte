@@ -8,7 +8,7 @@
 </script>
 
 {#if why}
-  <p class={{ bad: experiment.state === 'Failed' }}>
+  <p class={{ bad: experiment.state === 'Failed', warn: why.code === 'time_limit' }}>
     <Info size={15} />
     <span>
       {why.text}
@@ -30,6 +30,10 @@
   }
   p :global(svg) {
     margin-top: 0.15rem;
+  }
+  .warn {
+    background: var(--warn-soft);
+    color: var(--warn);
   }
   .bad {
     background: var(--bad-soft);

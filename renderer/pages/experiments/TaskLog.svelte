@@ -37,6 +37,9 @@
     untrack(() => feed.open(only, number))
     return () => feed.close()
   })
+  $effect(() => {
+    if (attempt === undefined) feed.followRetry(task)
+  })
 </script>
 
 {#if feed.status instanceof ProblemError}<ProblemView problem={feed.status} />{/if}

@@ -27,6 +27,17 @@ export const canRetry = (login: Rights & Pick<Login, 'owns'>, experiment: Experi
   ['Failed', 'Stopped'].includes(experiment.state) &&
   login.owns(experiment) &&
   login.may('experiments.retry')
+/** The failed tasks of an array can be retried while its other tasks run. */
+export function canRetryJob(login: Rights & Pick<Login, 'owns' | 'isAdmin'>, job: Experiment): boolean {
+  const { spec, state, tasks, owner, handed_over_from = owner } = job
+  return (
+    tasks.some((task) => task.state === 'Failed' || task.state === 'Stopped') &&
+    (isFinal(state) || (!!spec.array && !job.stop_requested)) &&
+    ![job.parent, spec.cluster, spec.interactive, handed_over_from !== owner].some(Boolean) &&
+    (login.owns(job) || login.isAdmin) &&
+    login.may('experiments.retry')
+  )
+}
 /** Returns whether the user can raise the experiment's time limit. */
 export const canExtend = (login: Rights, experiment: ExperimentSummary): boolean =>
   typeof experiment.limit_seconds === 'number' &&

@@ -3,6 +3,7 @@ import type { Reason } from '../../../contract/api/reason.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import { taskName } from '../../../contract/workload/tasks.ts'
 import { exitAdvice, t } from '../../messages/tasks.ts'
+import { localTime } from '../../ui/format.ts'
 import { sentence } from '../../ui/sentence.ts'
 import { hasHint } from '../../../contract/messages/log-quote.ts'
 
@@ -28,6 +29,12 @@ export function explain(experiment: Experiment): Explanation | undefined {
   if (stop_requested && !isFinal(state))
     return { text: isUnreachable ? t.stopPending : t.stopping, code: null, hint: null }
   if (isUnreachable) return { text: t.nodeUnreachable, code: 'node_silent', hint: null }
+  if (experiment.time_limit_at)
+    return {
+      text: t.limitAhead(localTime(experiment.time_limit_at, Date.now())),
+      code: 'time_limit',
+      hint: null,
+    }
   const failed = tasks.find((task) => task.state === 'Failed') ?? tasks.find((task) => task.exit_code)
   const cause: Reason | null =
     experiment.reason ?? (state === 'Failed' ? failed?.reason : waiting(tasks)?.reason) ?? null
@@ -36,7 +43,10 @@ export function explain(experiment: Experiment): Explanation | undefined {
   // A specific reason, such as out of memory, needs no hint about the exit code.
   const hint = exit && cause.code === 'exit_code' && !hasHint(cause.text) ? (exitAdvice[exit] ?? null) : null
   // If there are several tasks, name the one that caused the failure.
-  const which = tasks.length > 1 && failed?.reason?.message === cause.message ? `${taskName(failed)}: ` : ''
+  const which =
+    tasks.length > 1 && failed?.reason && cause.message.startsWith(failed.reason.message)
+      ? `${taskName(failed)}: `
+      : ''
   return { text: which + sentence(cause), code: cause.code, hint }
 }
 

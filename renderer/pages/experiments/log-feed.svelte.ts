@@ -118,6 +118,11 @@ export class LogFeed {
     )
   }
 
+  /** Opens a log again that had ended, if its task was retried. Call it in an effect. */
+  followRetry(task: string): void {
+    if (this.#status === 'ended' && !this.isEarlier && !this.#isOver(task)) this.open(task, undefined)
+  }
+
   /** Downloads the full log as text. */
   async whole(task: string, attempt: number | undefined): Promise<Blob> {
     const params = { experiment: this.#experiment().id }

@@ -148,9 +148,25 @@ class Experiment:
         best = self.get().get("progress", {}).get("result")
         return next((child for child in self.children() if best and child["id"] == best), None)
 
-    def retry(self) -> Experiment:
-        """Resumes a failed or stopped pipeline or sweep from the steps or trials that did not succeed."""
-        self._client.experiments.retry(self._id_to_change())
+    def retry(
+        self,
+        *,
+        timeout: str | int | None = None,
+        resources: Json | None = None,
+        role: str | None = None,
+        priority: str | None = None,
+        queue: str | None = None,
+        force: bool | None = None,
+    ) -> Experiment:
+        """Continues a failed or stopped job, pipeline or sweep. Tasks, steps and trials that succeeded are skipped.
+
+        A job goes on with its files and its run. It can get a new `timeout` ("2d", or seconds) and new `resources`
+        ({"memory": "64Gi"}), for one `role` if it has several. Raises SubmarineError with the code "conflict" if it
+        cannot continue where it ended. `force` accepts deleted or lost files, and another number of GPUs for a script.
+        """
+        fields = {"timeout": timeout, "resources": resources, "role": role, "priority": priority, "queue": queue}
+        given = {key: value for key, value in {**fields, "force": force}.items() if value is not None}
+        self._client.experiments.retry(self._id_to_change(), **given)
         return self
 
     def wait_for_finish(self, print_output: bool = False, timeout: float | None = None) -> str:
@@ -171,6 +187,8 @@ class Experiment:
             status = f"{current['name']}: {state}" + (f" ({reason['message']})" if reason else "")
             if progress := current.get("progress"):
                 status += f", {progress['counts'].get('Succeeded', 0)} of {progress['total']} succeeded"
+            if limit_at := current.get("time_limit_at"):
+                status += f", reaches its time limit at {limit_at}"
             if print_output:
                 if "logs" not in current.get("expired", {}):
                     self._print_log(current, positions)
