@@ -81,6 +81,8 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
   const progress = new ProgressLine(terminal, 'Scanning')
   try {
     for (const entry of scanDirectory(root, filterOf(rules, '', walk))) {
+      // A workspace links to its session's inputs, where a job would mount its own.
+      if (entry.target?.startsWith('/run/submarine/mounts/')) continue
       // A file that was uploaded before has been searched for keys already.
       const isKey = entry.location.equals(loginFile) || (!unchanged(cached, entry) && isKeyFile(entry))
       if (isKey) exclusions.keys.push(entry.path)

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
@@ -129,6 +129,23 @@ it('refuses every use of a secret that the session was not given', async () => {
   expect(() => checkSessionSecret({ id: 'ses', secrets: ['ana/key#ticket'] }, 'ana/key')).toThrow('not given')
 })
 
+it("does not let a session's login retry, resume or edit a job that has other secrets", async () => {
+  await addSecret('other')
+  const { login } = await start()
+  const { id, tasks } = await submit(ana, { secrets: ['other'] })
+  const params = { experiment: id }
+  await expect(as(login).call('experiments.edit', { params, body: { priority: 'low' } })).rejects.toThrow(
+    'denied',
+  )
+  world.run(id)
+  await as(login).call('experiments.stop', { params })
+  world.finish(tasks[0]?.id ?? '', { state: 'Stopped', artifacts: world.keep({ step: '1' }) })
+  const { spec } = await as(login).call('experiments.continuation', { params, body: {} })
+  await expect(as(login).call('experiments.create', { body: spec })).rejects.toThrow('not given')
+  await expect(as(login).call('experiments.retry', { params, body: {} })).rejects.toThrow('not given')
+  await submit(login, { resume: id })
+})
+
 it('runs a pipeline after its session has ended, without credentials that were added later', async () => {
   await addStorage()
   const session = await start()
@@ -188,6 +205,7 @@ async function terminal() {
   await mkdir(path.join(HOME, '.local'), { recursive: true })
   for (const name of ['train.py', '.bash_history', '.local/torch.py'])
     await writeFile(path.join(HOME, name), '')
+  await symlink('/run/submarine/mounts/data', path.join(HOME, 'data'))
   await writeFile(path.join(root, 'login'), login)
   const env = {
     HOME,

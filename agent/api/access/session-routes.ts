@@ -15,13 +15,13 @@ const allowedChanges: ReadonlySet<string> = new Set([
       'downloads.create',
       'templates.expand',
       'experiments.create',
+      'experiments.continuation',
       'experiments.retry',
       'experiments.stop',
       'endpoints.invoke',
       'endpoints.upload',
     ] as const
   ).map((id) => `${routes[id].method} ${routes[id].path}`),
-  'POST /experiments/{experiment}/continuation',
   'POST /api/v1/experiment',
   'POST /api/v1/experiment/:id',
 ])

@@ -15,6 +15,7 @@ import { type CommandOf, system } from '../../state/commands.ts'
 import { workloadRefs } from '../../state/references.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
+import { withinSession } from '../../state/session-login.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { resumeNotes } from './resume/checks.ts'
 import { recall } from '../../cluster/recall.ts'
@@ -111,7 +112,8 @@ async function advance(deps: ServiceDeps, row: WorkloadRow): Promise<void> {
 
 /** Returns undefined while the wait goes on. Throws ProblemError if files cannot be read at the moment. */
 async function resultOf(deps: ServiceDeps, state: State, row: WorkloadRow): Promise<Result | undefined> {
-  const owner: Actor = userActorOf(state, row.owner) ?? { kind: 'anonymous' }
+  const user = userActorOf(state, row.owner)
+  const owner: Actor = user ? withinSession(user, row.from_session) : { kind: 'anonymous' }
   const failure = failureOf(state, owner, row)
   if (failure) return { failure }
   if (firstActive(state, row.spec)) return undefined

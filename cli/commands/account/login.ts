@@ -152,6 +152,10 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
     const { token: _token, ...shown } = context
     print(terminal, options.output, shown, () => '')
     terminal.err(`Logged in to ${plain(context.cluster.name)} as ${plain(loginReply.user)}.\n`)
+    if (terminal.env.SUBMARINE_LOGIN_FILE)
+      terminal.err(
+        `warning: This login is saved in your home volume. Commands still use the session's login, unless you pass --context ${plain(context.name)}.\n`,
+      )
     if (context.name !== (options.name ?? again ?? context.cluster.name))
       terminal.err(
         `Saved as context ${plain(context.name)}, because another user is logged in too. Switch with \`submarine context use\`.\n`,

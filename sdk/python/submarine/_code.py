@@ -182,6 +182,9 @@ def _select(root: Path, home: Path) -> Iterator[Path]:
             is_ignored = by_own or (by_git and path not in git.tracked)
             if path.name in _NEVER or (is_ignored and path not in opened) or _is_confidential(path, credentials):
                 continue
+            # A workspace links to its session's inputs, where a job would mount its own.
+            if path.is_symlink() and os.readlink(path).startswith("/run/submarine/mounts/"):
+                continue
             is_part = directory == root and path.name in _ENVIRONMENT_PARTS and _is_environment(root)
             if chosen is not False and (is_part or _is_environment(path)):
                 warn(f"Skipped {path} (virtual environment). If it is code, add !{path.name} to .submarineignore.")
