@@ -28,7 +28,7 @@ export function gatewayHandlers(
     'publicAccess.get': ({ actor, query }) => services.publicAccess.get(actor, query.consistency),
     'publicAccess.update': ({ actor, body }) => services.publicAccess.update(actor, body),
     'sessions.open': async ({ actor, params, body, credential, request }) => {
-      const { row, page } = await services.sessions.open(actor, params.session, body.notebook)
+      const { row, page } = await services.sessions.open(actor, params.session, body)
       const { origin, isForwarded } = entryOf(request, services)
       return {
         url: await listener.sessions.link(row, page, credential?.token ?? '', origin),

@@ -6,6 +6,7 @@ import { parseMount } from '../../contract/cluster/policy.ts'
 import { parseModelMount } from '../../contract/kinds/model.ts'
 import { parseVolumeMount } from '../../contract/kinds/volume.ts'
 import { parseDatasetMount } from '../../contract/kinds/dataset.ts'
+import { parseInput } from '../../contract/workload/inputs.ts'
 import { reader, repeatedValid } from './options.ts'
 
 export const cpuOption = reader(parseCpu)
@@ -20,6 +21,7 @@ export const nameOption = reader((text) => {
 export const sinceOption = reader((text) => parseSince(text, Date.now()) ?? { error: sinceExpected })
 
 export const datasetOption = repeatedValid(parseDatasetMount)
+export const inputOption = repeatedValid(parseInput)
 export const modelOption = repeatedValid(parseModelMount)
 export const mountOption = repeatedValid(parseMount)
 export const volumeOption = repeatedValid(parseVolumeMount)

@@ -16,12 +16,13 @@ import sys
 import time
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
 import psutil
 
+import session_ports
 from workspace import Workspace, call, digest
 from workspace_setup import WorkspaceSetup
 
@@ -33,9 +34,15 @@ workspace = Workspace(Path.home() if mode == "home" else Path("/code"))
 may_scan = mode != "home"
 # The page shows each text until the user dismisses its key.
 notices = {}
+open_ports = []
+_mounts = [one.mountpoint for one in psutil.disk_partitions(all=True) if one.mountpoint.startswith("/code/")]
+if mode == "home" and _mounts:
+    notices["mounts"] = f"Mounts with a relative target are outside your home directory: {', '.join(_mounts[:5])}"
 
 _key = digest(os.environ["SUBMARINE_TOKEN"].encode()).encode()
 _syncer = ThreadPoolExecutor(1)
+# Servers such as Dash and Gunicorn would try to listen on the port of the editor.
+os.environ.pop("PORT", None)
 os.environ.setdefault("SHELL", "/bin/bash" if os.path.exists("/bin/bash") else "/bin/sh")
 
 
@@ -83,8 +90,19 @@ def is_from_gateway(key: str) -> bool:
 def page_status(is_used: bool) -> dict[str, Any]:
     """Returns the JSON for session-page/notices.js. `is_used` tells that the user has typed or clicked."""
     if is_used:
-        activity.last = time.time()
-    return {"notices": {key: text for key, text in dict(notices).items() if text}, "replaced": dict(workspace.replaced)}
+        activity.touch()
+    shown = {key: text for key, text in dict(notices).items() if text}
+    # Higher ports are mostly internal ones, such as those of kernels, torchrun and Ray.
+    shown |= {
+        f"port-{one}": f"A program listens on port {one}." for one in open_ports[:8] if one < 10_000 and one != port
+    }
+    return {"notices": shown, "replaced": dict(workspace.replaced), "ports": open_ports}
+
+
+async def serve_port(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, app_port: int) -> None:
+    """Takes over a connection on which the gateway has requested submarine/ports/PORT."""
+    with closing(writer):
+        await session_ports.tunnel(reader, writer, app_port, host == "0.0.0.0", activity.touch)
 
 
 def _sync(scans):
@@ -115,11 +133,14 @@ def sync_before_exit() -> None:
 
 
 class Activity:
-    """Work is a busy kernel, output, input in the page, an open SSH or exec shell, or a process that uses a CPU."""
+    """Work is a busy kernel, output, input in the page or an app, an SSH or exec shell, or CPU use."""
 
     def __init__(self) -> None:
         self.last = self.observed = time.time()
         self.is_warned = False
+
+    def touch(self) -> None:
+        self.last = time.time()
 
     def observe(self, times: Iterable[float]) -> None:
         # The user could not work while the node had paused the session.
@@ -183,6 +204,8 @@ async def _observe(activity_times):
     while True:
         await asyncio.sleep(2)
         check_memory()
+        with suppress(Exception):
+            open_ports[:] = await asyncio.to_thread(session_ports.open_ports)
         # The agent may be restarting. The next turn tries again.
         with suppress(Exception):
             activity.observe(activity_times())

@@ -83,6 +83,15 @@ class Status(APIHandler):
         self.finish(session.page_status(self.get_argument("used", "") == "true"))
 
 
+class Port(APIHandler):
+    @web.authenticated
+    async def get(self, port):
+        stream = self.detach()
+        connection = stream.socket.dup()
+        stream.close()
+        await session.serve_port(*await asyncio.open_connection(sock=connection), int(port))
+
+
 class BrokenExtensions(APIHandler):
     @web.authenticated
     def post(self):
@@ -178,7 +187,11 @@ def main():
         **config,
         "userExtensions": list(extensions.of_user),
     }
-    routes = {"submarine/status": Status, "submarine/broken-extensions": BrokenExtensions}
+    routes = {
+        "submarine/status": Status,
+        "submarine/broken-extensions": BrokenExtensions,
+        r"submarine/ports/(\d+)": Port,
+    }
     server.web_app.add_handlers(".*", [(session.base_url + route, handler) for route, handler in routes.items()])
     server.io_loop.add_callback(serve, server)
     server.start()

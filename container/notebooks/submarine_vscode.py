@@ -17,6 +17,7 @@ from pathlib import Path
 from urllib.parse import unquote
 
 import session
+from session_ports import copy
 
 temporary = Path(tempfile.mkdtemp(prefix="vscode-"))
 socket = temporary / "socket"
@@ -30,13 +31,6 @@ def respond(writer, status, body=b"", content_type="text/plain"):
         f"HTTP/1.1 {status}\r\ncontent-type: {content_type}\r\ncontent-length: {len(body)}\r\nconnection: close\r\n\r\n"
     )
     writer.write(head.encode() + body)
-
-
-async def copy(reader, writer):
-    with suppress(OSError):
-        while chunk := await reader.read(2**16):
-            writer.write(chunk)
-            await writer.drain()
 
 
 async def copy_response(from_editor, writer, path):
@@ -78,6 +72,8 @@ async def answer(reader, writer):
         respond(writer, "403 Forbidden")
     elif path == "/submarine/status":
         respond(writer, "200 OK", json.dumps(session.page_status(query == "used=true")).encode(), "application/json")
+    elif path.startswith("/submarine/ports/"):
+        await session.serve_port(reader, writer, int(path.rpartition("/")[2]))
     elif path == "/submarine/notices.js":
         respond(writer, "200 OK", (session.page_scripts / "notices.js").read_bytes(), "text/javascript")
     else:
@@ -117,7 +113,7 @@ def start_editor():
     # On the host's network, the proxy would show the servers of other users on the session's origin.
     options += [] if session.host == "0.0.0.0" else ["--disable-proxy"]
     # Without VSCODE_CLI, it takes its environment from a login shell, which resets PATH and loses the kernels.
-    env = {name: value for name, value in os.environ.items() if name != "PORT"} | {"VSCODE_CLI": "1"}
+    env = os.environ | {"VSCODE_CLI": "1"}
     program = [Path(sys.prefix, "bin/node"), Path(sys.prefix, "share/code-server")]
     return asyncio.create_subprocess_exec(
         *program, *options, session.workspace.root, env=env, cwd=session.workspace.root

@@ -49,6 +49,10 @@ export const SessionInput = z
       priority: true,
       constraints: true,
     }).shape,
+    inputs: z
+      .array(z.string())
+      .optional()
+      .describe('Outputs of experiments to mount read-only, as EXPERIMENT[/PATH]:TARGET.'),
     models: z.array(z.string()).optional(),
     volumes: z.array(z.string()).optional(),
     datasets: z.array(z.string()).optional(),

@@ -58,7 +58,10 @@ export const channels = {
     in: z.strictObject({ url: z.string().max(2000) }),
     out: z.strictObject({ opened: z.boolean() }),
   },
-  'sessions.open': { in: z.strictObject({ session: id, notebook: id.optional() }), out: nothing },
+  'sessions.open': {
+    in: z.strictObject({ session: id, notebook: id.optional(), port: z.int().optional() }),
+    out: nothing,
+  },
   'gateway.listen': { in: nothing, out: z.strictObject({ url: z.string() }) },
   /**
    * Returns git's rules for the directory `up` levels above a file that the user has chosen. The page passes a File, which

@@ -24,10 +24,10 @@ interface Desktop {
 const maxWindows = 10
 
 export const sessionHandlers = (cluster: CurrentCluster, desktop: Desktop): HandlersOf<'sessions'> => ({
-  'sessions.open': async ({ session, notebook }) => {
+  'sessions.open': async ({ session, ...body }) => {
     const login = cluster.login()
     const client = clientOf(login.transport, login.token)
-    const { url } = await client.call('sessions.open', { params: { session }, body: { notebook } })
+    const { url } = await client.call('sessions.open', { params: { session }, body })
     const { tasks } = await client.call('experiments.get', { params: { experiment: session } })
     const closed = new AbortController()
     login.ended.throwIfAborted()

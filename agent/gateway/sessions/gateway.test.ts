@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
-import { json } from 'node:stream/consumers'
+import { json, text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { TokenReader } from '../../api/access/actors.ts'
 import { admin, World } from '../../api/testing/world.ts'
@@ -22,6 +22,20 @@ async function start() {
       .writeHead(200, { 'set-cookie': 'submarine_login=forged', 'service-worker-allowed': '/' })
       .write(JSON.stringify(headers))
     if (!url?.endsWith('/stream')) response.end()
+  })
+  // Like an editor, it turns a connection into one to a port. Only 7860 has a web app.
+  const app = createServer(({ headers, url }, response) => {
+    const cookies = ['xsrf=1; Path=/; Domain=nb.lab', 'login=2; HttpOnly', 'submarine_login=forged']
+    response
+      .writeHead(200, { 'set-cookie': cookies, location: headers['x-go-to'] ?? '' })
+      .end(JSON.stringify({ ...headers, url }))
+  })
+  server.on('upgrade', ({ url = '' }, socket) => {
+    const port = /\/submarine\/ports\/(\d+)$/.exec(url)?.[1]
+    if (port !== '7860' && port !== '22') return void socket.end(`HTTP/1.1 ${port ? 502 : 200} -\r\n\r\n`)
+    socket.write('HTTP/1.1 101 -\r\nconnection: upgrade\r\nupgrade: tcp\r\n\r\n')
+    if (port === '22') socket.once('data', () => socket.end('SSH-2.0\r\n'))
+    else app.emit('connection', socket)
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
@@ -96,4 +110,55 @@ test("aborts a streaming response from a notebook session when the user's login 
   const answer = await get('/sessions/ses-lab/stream', own)
   world.now += 2 * 3600_000
   await expect(json(answer)).rejects.toThrow('aborted')
+})
+
+const app = '/sessions/ses-lab/proxy/7860'
+
+test('attack: an app on a port gets only its own cookies, and cannot set those of the cluster', async () => {
+  const { get, own, cookie } = await start()
+  const answer = await get(`${app}/a%2Fb?c`, {
+    ...own,
+    cookie: `${cookie}; submarine_login=x; grafana_session=y; submarine_app.login=2`,
+    authorization: 'Bearer x',
+    'x-forwarded-host': 'evil',
+  })
+  const received = await json(answer)
+  expect(received).toMatchObject({
+    url: '/a%2Fb?c',
+    cookie: 'login=2',
+    'x-forwarded-host': `s0.nb.lab${app}`,
+  })
+  expect(JSON.stringify(received)).not.toMatch(/submarine|authorization/)
+  expect(answer.headers['set-cookie']).toEqual(
+    [
+      'submarine_app.xsrf=1',
+      'xsrf=1',
+      'submarine_app.login=2; HttpOnly',
+      'submarine_app.submarine_login=forged',
+    ].map((one) => `${one}; Path=${app}/`),
+  )
+  expect((await get(`${app}/`, { ...own, cookie: '' })).statusCode).toBe(401)
+  expect((await get(`${app}/`, { ...own, 'sec-fetch-site': 'same-site' })).statusCode).toBe(403)
+  for (const target of ['evil:7860', '7860@evil', '73396'])
+    expect(await json(await get(`/sessions/ses-lab/proxy/${target}/`, own))).not.toHaveProperty('url')
+})
+
+test('keeps the redirects and absolute paths of an app below its port', async () => {
+  const { get, own } = await start()
+  const location = async (path: string, more = {}) => (await get(path, { ...own, ...more })).headers.location
+  expect(await location(`${app}?a`)).toBe(`${app}/?a`)
+  expect(await location('/static/a.js', { referer: `https://s0.nb.lab${app}/page` })).toBe(
+    `${app}/static/a.js`,
+  )
+  for (const to of ['/in?a', `${app}/in?a`, 'http://s0.nb.lab/in?a', 'http://127.0.0.1:7860/in?a'])
+    expect(await location(`${app}/`, { 'x-go-to': to })).toBe(`${app}/in?a`)
+  for (const to of ['in', 'https://example.org/in'])
+    expect(await location(`${app}/`, { 'x-go-to': to })).toBe(to)
+})
+
+test('explains a closed port, and one that does not speak HTTP', async () => {
+  const { get, own } = await start()
+  const page = async (port: number) => text(await get(`/sessions/ses-lab/proxy/${port}/`, own))
+  expect(await page(7861)).toContain('No program in this session listens on port 7861.')
+  expect(await page(22)).toContain('sent no HTTP response')
 })

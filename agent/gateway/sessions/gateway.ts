@@ -8,8 +8,9 @@ import { type SessionRow, sessionsOf } from '../../kinds/notebook/state.ts'
 import { every } from '../../time/every.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import type { GatewayDeps } from '../gateway.ts'
-import { pageHeaders } from '../headers.ts'
+import { appOf, appRedirect, serveApp } from './apps.ts'
 import { isOwnRequest, type Origin, originOf, originUrl, type Via } from './origins.ts'
+import { sendPage } from './page.ts'
 import { Passes } from './passes.ts'
 import { relay } from './relay.ts'
 
@@ -112,10 +113,12 @@ export class SessionGateway {
       closed.signal.aborted ? action() : closed.signal.addEventListener('abort', action)
     if (!isOwnRequest(request, origin))
       throw new ProblemError('foreign_origin', 'Another site cannot open this page.')
+    const location = appRedirect(request, origin.url)
+    if (location) return sendPage(response, 307, 'Redirecting …', ['location', location])
     const id = /^\/sessions\/([\w-]+)\//.exec(request.url ?? '')?.[1] ?? ''
     const cookie = parseCookie(request.headers.cookie ?? '')[cookieName]
     const token = cookie && id ? await this.#passes.tokenIn(cookie, id) : ''
-    const { actor, task } = this.#authorize(token, id, origin)
+    const { actor, task, isEditor } = this.#authorize(token, id, origin)
     if (!task?.server) throw new ProblemError('busy')
     atClose(this.#slots.take(actor))
     atClose(every(1000, () => this.#recheck(token, id, origin, response)))
@@ -125,12 +128,10 @@ export class SessionGateway {
     )
     atClose(() => socket.on('error', () => undefined).destroy())
     // Other processes on the session's host can reach its port, but only it and the agents know this digest.
-    await relay(request, response, socket, [
-      'submarine-user',
-      actor.name,
-      'submarine-key',
-      task.token_sha256 ?? '',
-    ])
+    const headers = ['submarine-user', actor.name, 'submarine-key', task.token_sha256 ?? '']
+    const app = isEditor && appOf(request.url)
+    if (app) await serveApp(request, response, app, new URL(origin.url), { socket, headers })
+    else await relay(request, response, socket, headers)
   }
 
   #authorize(token: string, id: string, origin: Origin) {
@@ -148,7 +149,7 @@ export class SessionGateway {
           ? 'This TensorBoard has stopped.'
           : 'This session has ended. Your saved notebooks are retained.',
       )
-    return { actor, task: tasks.get(row.tasks[0] ?? '') }
+    return { actor, task: tasks.get(row.tasks[0] ?? ''), isEditor: !row.session.tensorboard }
   }
 
   #recheck(token: string, id: string, origin: Origin, response: ServerResponse): void {
@@ -158,9 +159,4 @@ export class SessionGateway {
       response.destroy()
     }
   }
-}
-
-function sendPage(response: ServerResponse, status: number, text: string, headers: string[] = []): void {
-  const own = ['content-type', 'text/plain; charset=utf-8', 'cache-control', 'no-store']
-  response.writeHead(status, [...pageHeaders, ...own, ...headers]).end(`${text}\n`)
 }

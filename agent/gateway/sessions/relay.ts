@@ -10,8 +10,9 @@ export function relay(
   response: ServerResponse,
   socket: Duplex,
   own: string[],
+  { path = request.url, headersOf = headersForPage } = {},
 ): Promise<void> {
-  const { method, url: path, headers: given } = request
+  const { method, headers: given } = request
   const framing = ['content-length', 'transfer-encoding'].flatMap((name) =>
     given[name] ? [name, String(given[name])] : [],
   )
@@ -20,7 +21,7 @@ export function relay(
     const sent = httpRequest({ method, path, headers, createConnection: () => socket })
     const begin = (answer: IncomingMessage, more: string[], pipe: () => void) => {
       try {
-        response.writeHead(answer.statusCode ?? 0, [...headersForPage(answer), ...more]).flushHeaders()
+        response.writeHead(answer.statusCode ?? 0, [...headersOf(answer), ...more]).flushHeaders()
         resolve(pipe())
       } catch (cause) {
         reject(new Error('invalid response', { cause }))

@@ -65,9 +65,12 @@ test('lets another user join a notebook session only if it is shared with write 
   await expect(services.sessions.open(ben, id)).rejects.toMatchObject({ code: 'forbidden' })
   await services.sharing.shareExperiment(ana, id, sharing('write'))
   expect((await services.sessions.open(ben, id)).page).toBe('lab')
-  await services.sessions.open(ana, id, 'pair')
+  await services.sessions.open(ana, id, { notebook: 'pair' })
+  expect((await services.sessions.open(ben, id, { port: 7860 })).page).toBe('proxy/7860/')
   expect((await services.sessions.open(ben, 'ana/pair')).page).toBe('lab/tree/pair.ipynb')
-  await expect(services.sessions.open(ben, id, 'other')).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(services.sessions.open(ben, id, { notebook: 'other' })).rejects.toMatchObject({
+    code: 'forbidden',
+  })
 })
 
 test("denies a shared notebook session its owner's home volume, secrets and other notebooks", async () => {

@@ -79,7 +79,11 @@ export class SessionService {
   }
 
   /** Authorizes a visit. Returns the session, and the path of the page to show first. */
-  async open(actor: Actor, ref: string, notebook?: string): Promise<{ row: SessionRow; page: string }> {
+  async open(
+    actor: Actor,
+    ref: string,
+    { notebook, port }: { notebook?: string | undefined; port?: number | undefined } = {},
+  ): Promise<{ row: SessionRow; page: string }> {
     const { cluster } = this.#deps
     const row = await this.#find(actor, ref, 'strong')
     const { id, owner, name } = row
@@ -96,6 +100,10 @@ export class SessionService {
       throw new ProblemError('conflict', `Session ${name} is not running.`, {
         hint: 'Start it with `submarine notebook start`.',
       })
+    if (port && row.session.tensorboard)
+      throw new ProblemError('conflict', `Session ${name} is a TensorBoard, which has no other ports.`, {
+        hint: 'Open it without a port.',
+      })
     if (notebook && !row.session.tensorboard) {
       authorizeOwn(actor, 'notebook:edit')
       const wanted = findResource(actor, cluster.state(), 'notebook', notebook)
@@ -105,6 +113,7 @@ export class SessionService {
     }
     const text = message('audit.session_link', { name })
     await this.#audit.note(actor, { action: 'session.open', object: { kind: 'session', id }, text })
+    if (port) return { row, page: `proxy/${port}/` }
     if (sessionView(cluster.state(), row).editor !== 'jupyterlab') return { row, page: '' }
     const [path] =
       [...notebooksIn(cluster.state(), row)].find(

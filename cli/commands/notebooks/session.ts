@@ -24,8 +24,8 @@ import { uploadDirectory } from '../../code-upload/upload.ts'
 import type { Terminal } from '../../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../../tool.ts'
 import { orInterrupt, requestStop } from '../experiments/follow.ts'
-import { durationOption, sharedWith } from '../options.ts'
-import { modelOption, volumeOption } from '../schema-options.ts'
+import { durationOption, integerOption, sharedWith } from '../options.ts'
+import { inputOption, modelOption, volumeOption } from '../schema-options.ts'
 import { findExperiment } from '../experiments/resolve.ts'
 import { conflictNotes, restoreConflicts, workspaceNote } from './session-conflicts.ts'
 import { queueOptions, schedulingOf, type SchedulingOptions } from '../experiments/scheduling-options.ts'
@@ -42,6 +42,7 @@ import {
 export interface OpenOptions extends CommonOptions {
   browser: boolean
   notebook?: string
+  port?: number
   restore?: boolean
 }
 
@@ -49,6 +50,7 @@ interface StartOptions extends OpenOptions, TaskOptions, KernelOptions, Scheduli
   editor?: string
   size?: string
   code?: string
+  input?: string[]
   model?: string[]
   volume?: string[]
   shared?: boolean
@@ -94,6 +96,11 @@ export function sessionVerbs(group: Command, tool: Tool): void {
     open(terminal, connection, session, options),
   )
     .option('--notebook <name>', 'Add one of your notebooks to the session, and show it')
+    .option(
+      '--port <port>',
+      'Show the web app on this port of the session, such as 7860 for Gradio',
+      integerOption(1, 65_535),
+    )
     .option('--restore', 'First restore the files that a lost node had not synced; newer files are retained')
     .option('--no-browser', 'Only print the link')
   readVerb(group, 'sessions', 'List sessions').action((options: CommonOptions) =>
@@ -161,6 +168,11 @@ function startVerb(group: Command, tool: Tool): void {
       'Stop after this long without activity (default: 1h)',
       durationOption,
     )
+    .option(
+      '--input <experiment[/path]:target>',
+      "Mount an experiment's outputs read-only; a relative target is below /code (repeatable)",
+      inputOption,
+    )
     .option('--model <name[@version][:target]>', 'Mount a model read-only (repeatable)', modelOption)
     .option('--volume <name:target[:ro]>', 'Mount a volume (repeatable)', volumeOption)
     .option('--no-browser', 'Only print the link')
@@ -183,6 +195,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
   if (listing) showListing(terminal, listing, options)
   const { data: body, error } = SessionInput.safeParse({
     ...{ name, editor, size, shared, idle_seconds, models, volumes },
+    inputs: options.input,
     ...taskFieldsOf(terminal, options),
     ...dataFieldsOf(options),
     ...schedulingOf(options),
@@ -252,10 +265,10 @@ async function open(
   else terminal.err(conflictNotes([session]))
   const { url, needs_forward } = await client.call('sessions.open', {
     params,
-    body: { notebook: options.notebook },
+    body: { notebook: options.notebook, port: options.port },
   })
   terminal.err(
-    `Session ${session.name} is ready. This link works once; \`submarine notebook open ${session.name}\` creates another.\n`,
+    `Session ${session.name} is ready. This link works once; \`submarine notebook open ${session.name}${options.port ? ` --port ${options.port}` : ''}\` creates another.\n`,
   )
   print(terminal, options.output, { ...session, url }, () => `${url}\n`)
   if (needs_forward)

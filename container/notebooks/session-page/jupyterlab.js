@@ -4,8 +4,11 @@
   const config = JSON.parse(document.getElementById('jupyter-config-data').textContent)
   const name = 'submarine-session'
   const patienceMs = 20_000
-  const script = new URL('notices.js', document.currentScript.src)
-  document.head.appendChild(document.createElement('script')).src = script
+  for (const script of ['notices.js', 'ports.js'])
+    document.head.appendChild(document.createElement('script')).src = new URL(
+      script,
+      document.currentScript.src,
+    )
 
   let app
   let onStarted

@@ -22,6 +22,13 @@
       row.remove()
     })
     row.append(document.createElement('span'), button)
+    const port = /^port-(\d+)$/.exec(key)?.[1]
+    if (port) {
+      const link = { href: `${base}proxy/${port}/`, target: '_blank', textContent: `Open port ${port}` }
+      const style = 'margin-right:auto;color:#1e40af;text-decoration:underline'
+      button.before(Object.assign(document.createElement('a'), link, { style }))
+      Object.assign(row, { role: 'status' }).style.background = '#dbeafe'
+    }
     rows.set(key, list.appendChild(row))
     return row
   }

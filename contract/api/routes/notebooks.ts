@@ -9,7 +9,15 @@ import { MergeReport } from '../../notebooks/workspace.ts'
 const query = z.object(consistency)
 const file = z.object({ path: WorkspacePath })
 const Move = z.strictObject({ from: WorkspacePath, to: WorkspacePath.nullable() })
-const Opening = z.strictObject({ notebook: Name.optional().describe('One of your notebooks to show.') })
+const Opening = z.strictObject({
+  notebook: Name.optional().describe('One of your notebooks to show.'),
+  port: z
+    .int()
+    .min(1)
+    .max(65_535)
+    .optional()
+    .describe('Show the web app on this port of the session instead of the editor.'),
+})
 const Idle = z.strictObject({ stops_in_seconds: z.int().min(0).max(3600).nullable() })
 
 /** The routes of notebooks besides those of every kind. Only a session itself can call those below /workspace. */

@@ -42,7 +42,7 @@
     const session =
       own.find(({ workspace }) => notebook.path?.startsWith(`${workspace}/`)) ??
       own.find(({ shared }) => !shared)
-    if (session) await openSession(shell, session.id, notebook.name)
+    if (session) await openSession(shell, session.id, { notebook: notebook.name })
     else dialog = 'start'
   }
 </script>

@@ -29,7 +29,7 @@
       memory: '8Gi',
       gpu: '0',
     },
-    ...{ cluster: '', environment: '', image: '', mounts: '', models: '', shared: '', calls: '' },
+    ...{ cluster: '', environment: '', image: '', mounts: '', models: '', inputs: '', shared: '', calls: '' },
   })
   let kernel = $state(fromKernel())
   let data = $state({ datasets: '', storages: '' })
@@ -67,6 +67,7 @@
     },
     mounts: { label: t.mounts, optional: true, example: '/data' },
     models: { label: t.models, optional: true, example: 'resnet@champion' },
+    inputs: { label: t.inputs, optional: true, example: 'train/checkpoints:/model' },
   })
 
   async function save(): Promise<undefined> {
@@ -83,6 +84,7 @@
       mounts: listFrom(form.mounts),
       ...kernelOf(kernel),
       models: listFrom(form.models),
+      inputs: listFrom(form.inputs),
       shared: !!form.shared,
       call_endpoints: !!form.calls,
       datasets: data.datasets.match(/\S(.*\S)?/g) ?? [],

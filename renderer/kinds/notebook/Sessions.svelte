@@ -20,6 +20,7 @@
   import State from '../endpoint/State.svelte'
   import Conflicts from './Conflicts.svelte'
   import { openSession } from './open.ts'
+  import PortDialog from './PortDialog.svelte'
   import SessionDialog from './SessionDialog.svelte'
 
   const shell = getConsole()
@@ -37,6 +38,7 @@
     { key: 'actions', title: words.actions, cell: actions, quiet: true, end: true },
   ]
   let starts = $state(false)
+  let portOf = $state<string>()
   let invited = $state.raw<Session>()
 
   const share = (experiment: string, body: Sharing) =>
@@ -71,6 +73,9 @@
           label="{t.open} {one.name}"
           onclick={() => void openSession(shell, one.id)}>{t.open}</Button
         >
+        {#if one.editor}
+          <Button small label={t.openPortOf(one.name)} onclick={() => (portOf = one.id)}>{t.openPort}</Button>
+        {/if}
       {/if}
       {#if one.shared && login.may('experiments.share', one)}
         <Button small label="{t.invite} {one.name}" onclick={() => (invited = one)}>{t.invite}</Button>
@@ -105,6 +110,7 @@
   </Card>
 </div>
 {#if starts}<SessionDialog name="notebook" close={() => ((starts = false), refresh())} />{/if}
+{#if portOf}<PortDialog session={portOf} close={() => (portOf = undefined)} />{/if}
 {#if invited}
   {@const { id, name, sharing } = invited}
   <SharingDialog

@@ -7,13 +7,13 @@ import { t } from '../../messages/notebooks.ts'
 export async function openSession(
   { api, notices }: Console,
   session: string,
-  notebook?: string,
+  body: { notebook?: string; port?: number } = {},
 ): Promise<void> {
   try {
-    if (inDesktop()) return void (await askDesktop('sessions.open', { session, notebook }))
+    if (inDesktop()) return void (await askDesktop('sessions.open', { session, ...body }))
     const { url, needs_forward } = await api.call('sessions.open', {
       params: { session },
-      body: { notebook },
+      body,
     })
     if (needs_forward)
       notices.bad(t.notOpened, new ProblemError('conflict', t.needsForward(session), { hint: '' }))
