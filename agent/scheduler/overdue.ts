@@ -8,10 +8,13 @@ const overdueAfterMs = 4 * 24 * 3600_000
 
 /** Returns when a pending task becomes overdue, in ms. Unlike aging, this adds up the waits between its attempts. */
 export const overdueAt = (createdAt: number, { past = [] }: TaskRow): number =>
-  past.reduce(
-    (at, { started_at, finished_at }) => at + Date.parse(finished_at) - Date.parse(started_at ?? finished_at),
-    createdAt + overdueAfterMs,
-  )
+  past
+    .filter(({ finished_at }) => Date.parse(finished_at) > createdAt)
+    .reduce(
+      (at, { started_at, finished_at }) =>
+        at + Date.parse(finished_at) - Date.parse(started_at ?? finished_at),
+      createdAt + overdueAfterMs,
+    )
 
 /** Whether the user may have another overdue start. Workloads that the last one has overtaken need not wait for it. */
 export const mayStartOverdue = (last: ShareRow['overdue'], createdAt: number, now: number): boolean =>

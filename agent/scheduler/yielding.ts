@@ -112,9 +112,9 @@ function waitersOf(state: State, now: number): Waiter[] {
     const tasks = row.tasks.flatMap((id) => state.tasks.get(id) ?? [])
     if (row.spec.cluster || row.awaits_jobs || !tasks.some(waits)) return []
     const served = tasks.map(
-      ({ started_at, past }) => started_at ?? past?.at(-1)?.finished_at ?? row.queued_at ?? row.created_at,
+      ({ started_at, past }) => started_at ?? past?.at(-1)?.finished_at ?? row.created_at,
     )
-    const since = Math.max(...served.map((time) => Date.parse(time)))
+    const since = Math.max(...served.concat(row.queued_at ?? []).map((time) => Date.parse(time)))
     const endpoint = row.replica && endpointOf(state, row.replica.endpoint)
     const ready = endpoint ? replicasOf(state, endpoint.id).filter((one) => one.state === 'ready') : []
     const enough = Math.max(1, endpoint?.spec.min_replicas ?? 0)

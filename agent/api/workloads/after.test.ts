@@ -130,6 +130,18 @@ it('fails a whole chain, with reasons that do not grow', async () => {
   expect(reason(last)?.match(/Its dependency/g)).toHaveLength(1)
 })
 
+it('waits again when a job is retried after its failed dependency', async () => {
+  const id = await submit({ inputs: ['llama/final:/model'] })
+  const retry = (job: string) => services.flows.retry(ana, job, undefined)
+  stop(llama)
+  await failed(id)
+  await expect(retry(id)).rejects.toHaveProperty('hint', expect.stringContaining(`retry ${llama}`))
+  await retry(llama)
+  expect((await retry(id)).reason?.code).toBe('dependency')
+  succeed(llama)
+  await queued(id)
+})
+
 it("fails a job that loses access to its dependency, and never quotes another user's reason", async () => {
   share('bob')
   const first = await submit({ after: llama }, bob)
@@ -168,11 +180,17 @@ it('holds a whole pipeline back, and gives its result to the job that waits for 
   expect([step, id].map((one) => row(one)?.spec.inputs?.[0]?.experiment)).toEqual([llama, step])
 })
 
-it('fails a sweep without starting a trial if its dependency fails', async () => {
-  const id = await submit({ command: 'echo {{lr}}', sweep: { parameters: { lr: [1, 2] } } })
+it('fails a sweep without starting a trial if its dependency fails, and lets a retry name another', async () => {
+  const sweep = { name: 'tune', command: 'echo {{lr}}', sweep: { seed: 1, parameters: { lr: [1, 2] } } }
+  const id = await submit(sweep)
   stop(llama)
   await failed(id)
   expect(row(id)).toMatchObject({ reason: { code: 'dependency_failed' }, flow: { children: 0 } })
+  const other = await submit({ after: [] })
+  await services.flows.retry(ana, id, { ...sweep, after: other })
+  expect(reason(id)).toBe(`Waiting for eval (${other}) to succeed.`)
+  succeed(other)
+  await queued(await firstChild(id))
 })
 
 it('does not take a step that lacks its declared outputs for a success', async () => {

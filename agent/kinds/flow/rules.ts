@@ -13,6 +13,8 @@ import { checkVersion } from '../../state/rules/versions.ts'
 import type { FlowCommand } from './commands.ts'
 import { checkSaved } from '../../state/unsaved.ts'
 import { checkNotHandedOver } from '../../../contract/workload/own-name.ts'
+import { After } from '../../../contract/workload/after.ts'
+import { awaitJobs } from '../../state/rules/after.ts'
 
 export const flowRules: Rules<FlowCommand> = {
   'workload.retry': retry,
@@ -92,12 +94,16 @@ function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.r
   const reopened = { state: 'Running', reason: null, stop_requested: false, finished_at: null } as const
   // Like the scopes, the limits are those of the login that retries.
   const { from_session: _, ...unlimited } = row
+  // A corrected document may wait for other jobs, or for none.
+  const after = After.safeParse(flow.document.after).data ?? (row.spec.after && [])
   tx.put('workloads', id, {
     ...unlimited,
     ...reopened,
+    ...(after && { awaits_jobs: after.length > 0 }),
     ...trailOf(tx),
-    spec: { ...row.spec, ...(code && { code }), ...(sweep && { sweep }) },
+    spec: { ...row.spec, ...(code && { code }), ...(sweep && { sweep }), ...(after && { after }) },
     flow: { ...flow, children },
   })
   workloadEvent(tx, row, 'retried', message('flow.retried', { who: tx.who, name: row.name }))
+  awaitJobs(tx, { id })
 }
