@@ -264,7 +264,7 @@ describe('submarine mirror', needs.python, () => {
     expect((await cli('laptop', 'mirror add -f r.txt')).said).toContain('one of the required hashes')
   })
 
-  it("adds a uv.lock's versions and build backend, for the project's Python", async () => {
+  it("adds a uv.lock's versions and build backend, for the project's Python", needs.fullRun, async () => {
     const project = (...needs: string[]) =>
       writeFile(
         path.join(cwd, 'pyproject.toml'),

@@ -8,6 +8,7 @@ import { isAlive } from '../../agent/node/host/proc.ts'
 import { findNode } from '../../cli/node24.js'
 import { type Experiment, ProblemError } from '../../contract/index.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
+import { needs } from '../setup/needs.ts'
 import { eventually, type Lab } from './lab.ts'
 import { sharedLab } from './shared-lab.ts'
 
@@ -251,32 +252,36 @@ describe('address changes', () => {
     await testLab.ready()
   })
 
-  it('reconnects all nodes with one set-peer command after all addresses have changed', async () => {
-    const testLab = await cluster()
-    const { id } = await testLab.submit(counting(1))
-    await testLab.ended(id)
-    for (const agent of testLab.agents) await agent.kill('SIGTERM')
-    await testLab.newPorts()
-    const [one, two, three] = testLab.agents
-    if (!one || !two || !three) throw new Error('expected three agents')
-    const { execFileSync } = await import('node:child_process')
-    const peers = [two, three].map((agent, at) => `${at ? agent.name : agent.node}=127.0.0.1:${agent.tls}`)
-    execFileSync(process.execPath, [cliEntry, 'agent', 'set-peer', '--data', one.data, ...peers])
-    await Promise.all(testLab.agents.map((agent) => agent.start()))
-    const nodes = await testLab.ready()
-    expect((await testLab.get(id)).state).toBe('Succeeded')
-    const moved = async () => {
-      const { items } = await testLab.client().call('nodes.list', {})
-      return items.filter((node) => node.address !== `127.0.0.1:${testLab.agentOf(node.id).tls}`)
-    }
-    await eventually('the state has the new addresses', async () => !(await moved()).length).catch(
-      async (error: unknown) => {
-        const logs = (await moved()).map(async ({ id, address }) =>
-          [id, address, (await testLab.agentOf(id).log()).slice(-3000)].join('\n'),
-        )
-        throw new Error((await Promise.all(logs)).join('\n'), { cause: error })
-      },
-    )
-    expect(nodes).toHaveLength(3)
-  })
+  it(
+    'reconnects all nodes with one set-peer command after all addresses have changed',
+    needs.fullRun,
+    async () => {
+      const testLab = await cluster()
+      const { id } = await testLab.submit(counting(1))
+      await testLab.ended(id)
+      for (const agent of testLab.agents) await agent.kill('SIGTERM')
+      await testLab.newPorts()
+      const [one, two, three] = testLab.agents
+      if (!one || !two || !three) throw new Error('expected three agents')
+      const { execFileSync } = await import('node:child_process')
+      const peers = [two, three].map((agent, at) => `${at ? agent.name : agent.node}=127.0.0.1:${agent.tls}`)
+      execFileSync(process.execPath, [cliEntry, 'agent', 'set-peer', '--data', one.data, ...peers])
+      await Promise.all(testLab.agents.map((agent) => agent.start()))
+      const nodes = await testLab.ready()
+      expect((await testLab.get(id)).state).toBe('Succeeded')
+      const moved = async () => {
+        const { items } = await testLab.client().call('nodes.list', {})
+        return items.filter((node) => node.address !== `127.0.0.1:${testLab.agentOf(node.id).tls}`)
+      }
+      await eventually('the state has the new addresses', async () => !(await moved()).length).catch(
+        async (error: unknown) => {
+          const logs = (await moved()).map(async ({ id, address }) =>
+            [id, address, (await testLab.agentOf(id).log()).slice(-3000)].join('\n'),
+          )
+          throw new Error((await Promise.all(logs)).join('\n'), { cause: error })
+        },
+      )
+      expect(nodes).toHaveLength(3)
+    },
+  )
 })

@@ -179,32 +179,36 @@ describe('the console', needs.chromium, () => {
     }
   })
 
-  it('the experiment form uploads a code directory, and skips unchanged files the second time', async () => {
-    const project = join(lab.folder, 'project')
-    await mkdir(join(project, 'lib'), { recursive: true })
-    await writeFile(join(project, 'lib/größe %0A.txt'), 'from the browser\n')
-    await writeFile(join(project, 'empty'), '')
-    await writeFile(join(project, 'large'), Buffer.alloc(9 * 1024 ** 2, 'weights'))
-    const sent: number[] = []
-    for (const name of ['first', 'second']) {
-      const { page } = await at('/experiments/new')
-      let blobs = 0
-      page.on(
-        'request',
-        (request) => void (blobs += Number(/\/blobs\?|\/uploads\/\w+\?/.test(request.url()))),
-      )
-      const form = new NewExperimentPage(page)
-      await form.fill({ Name: name, Command: 'cat empty lib/*%0A.txt', CPU: '0.5', Memory: '64Mi' })
-      await page.locator('input[webkitdirectory]').setInputFiles(project)
-      await page.locator('main b').getByText('project').waitFor()
-      await form.submit()
-      const { id } = await lab.ended(page.url().split('/').at(-1) ?? '')
-      expect(await lab.logOf(id)).toContainEqual(expect.stringContaining('from the browser'))
-      sent.push(blobs)
-    }
-    // The small files are one pack, and the large file has two parts.
-    expect(sent).toEqual([3, 0])
-  })
+  it(
+    'the experiment form uploads a code directory, and skips unchanged files the second time',
+    needs.fullRun,
+    async () => {
+      const project = join(lab.folder, 'project')
+      await mkdir(join(project, 'lib'), { recursive: true })
+      await writeFile(join(project, 'lib/größe %0A.txt'), 'from the browser\n')
+      await writeFile(join(project, 'empty'), '')
+      await writeFile(join(project, 'large'), Buffer.alloc(9 * 1024 ** 2, 'weights'))
+      const sent: number[] = []
+      for (const name of ['first', 'second']) {
+        const { page } = await at('/experiments/new')
+        let blobs = 0
+        page.on(
+          'request',
+          (request) => void (blobs += Number(/\/blobs\?|\/uploads\/\w+\?/.test(request.url()))),
+        )
+        const form = new NewExperimentPage(page)
+        await form.fill({ Name: name, Command: 'cat empty lib/*%0A.txt', CPU: '0.5', Memory: '64Mi' })
+        await page.locator('input[webkitdirectory]').setInputFiles(project)
+        await page.locator('main b').getByText('project').waitFor()
+        await form.submit()
+        const { id } = await lab.ended(page.url().split('/').at(-1) ?? '')
+        expect(await lab.logOf(id)).toContainEqual(expect.stringContaining('from the browser'))
+        sent.push(blobs)
+      }
+      // The small files are one pack, and the large file has two parts.
+      expect(sent).toEqual([3, 0])
+    },
+  )
 
   it("shows the git commit and the uncommitted changes of an experiment's code", needs.fullRun, async () => {
     const client = lab.client()
@@ -281,71 +285,75 @@ describe('the console', needs.chromium, () => {
     expect(await spec.innerText()).toContain('name: penguins')
   })
 
-  it('stops, reruns, clones, deletes and restores an experiment, and extends its time limit', async () => {
-    const { id } = await lab.submit({ ...long('sleeper'), retries: 2, grace: '2s', timeout: '1h' })
-    const opened = await at(`/experiments/${id}`, 'sleeper')
-    const { page } = opened
-    const experiment = new ExperimentPage(page)
-    await expect.poll(() => experiment.state(), soon).toBe('Running')
-    await experiment.stop()
-    await expect.poll(() => experiment.state(), later).toBe('Stopped')
+  it(
+    'stops, reruns, clones, deletes and restores an experiment, and extends its time limit',
+    needs.fullRun,
+    async () => {
+      const { id } = await lab.submit({ ...long('sleeper'), retries: 2, grace: '2s', timeout: '1h' })
+      const opened = await at(`/experiments/${id}`, 'sleeper')
+      const { page } = opened
+      const experiment = new ExperimentPage(page)
+      await expect.poll(() => experiment.state(), soon).toBe('Running')
+      await experiment.stop()
+      await expect.poll(() => experiment.state(), later).toBe('Stopped')
 
-    const main = page.getByRole('main')
-    await main.getByRole('button', { name: 'Rerun' }).click()
-    await expect.poll(() => experiment.id, soon).not.toBe(id)
-    const second = experiment.id
-    await main.getByRole('button', { name: 'Extend time limit' }).click()
-    await page.getByRole('dialog').getByLabel('Additional time').fill('30 mins')
-    await page.getByRole('dialog').getByRole('button', { name: 'Extend time limit' }).click()
-    await expect.poll(async () => (await lab.get(second)).limit_seconds, soon).toBe(5400)
-    await lab.client().call('experiments.stop', { params: { experiment: second } })
-    await expect.poll(() => experiment.state(), later).toBe('Stopped')
+      const main = page.getByRole('main')
+      await main.getByRole('button', { name: 'Rerun' }).click()
+      await expect.poll(() => experiment.id, soon).not.toBe(id)
+      const second = experiment.id
+      await main.getByRole('button', { name: 'Extend time limit' }).click()
+      await page.getByRole('dialog').getByLabel('Additional time').fill('30 mins')
+      await page.getByRole('dialog').getByRole('button', { name: 'Extend time limit' }).click()
+      await expect.poll(async () => (await lab.get(second)).limit_seconds, soon).toBe(5400)
+      await lab.client().call('experiments.stop', { params: { experiment: second } })
+      await expect.poll(() => experiment.state(), later).toBe('Stopped')
 
-    await experiment.clone()
-    const form = new NewExperimentPage(page)
-    await expect.poll(() => form.field('Name').inputValue(), soon).toBe('sleeper')
-    expect(await form.field('Command').inputValue()).toBe('sleep 600')
-    expect(await form.field('Memory').inputValue()).toBe('64Mi')
-    expect(await form.field('Retries').inputValue()).toBe('2')
-    await form.fill({
-      Name: 'sleeper-2',
-      Command: 'echo cloned',
-      'Job array': '1-2%1',
-      'Time limit': '10 mins',
-    })
-    await form.field('Priority').selectOption('high')
-    await form.main.getByText('array: 1-2%1').waitFor()
-    await form.submit()
-    await experiment.settled('sleeper-2')
-    const copy = experiment.id
-    expect(copy).not.toBe(id)
-    // Settings without a form field are cloned too.
-    expect(await lab.get(copy)).toMatchObject({
-      limit_seconds: 600,
-      spec: {
-        priority: 'high',
-        grace_seconds: 2,
-        retries: { limit: 2 },
-        array: { indices: [1, 2], limit: 1 },
-      },
-    })
-    await expect.poll(() => experiment.state(), later).toBe('Succeeded')
+      await experiment.clone()
+      const form = new NewExperimentPage(page)
+      await expect.poll(() => form.field('Name').inputValue(), soon).toBe('sleeper')
+      expect(await form.field('Command').inputValue()).toBe('sleep 600')
+      expect(await form.field('Memory').inputValue()).toBe('64Mi')
+      expect(await form.field('Retries').inputValue()).toBe('2')
+      await form.fill({
+        Name: 'sleeper-2',
+        Command: 'echo cloned',
+        'Job array': '1-2%1',
+        'Time limit': '10 mins',
+      })
+      await form.field('Priority').selectOption('high')
+      await form.main.getByText('array: 1-2%1').waitFor()
+      await form.submit()
+      await experiment.settled('sleeper-2')
+      const copy = experiment.id
+      expect(copy).not.toBe(id)
+      // Settings without a form field are cloned too.
+      expect(await lab.get(copy)).toMatchObject({
+        limit_seconds: 600,
+        spec: {
+          priority: 'high',
+          grace_seconds: 2,
+          retries: { limit: 2 },
+          array: { indices: [1, 2], limit: 1 },
+        },
+      })
+      await expect.poll(() => experiment.state(), later).toBe('Succeeded')
 
-    // The watch stream can report the deletion before its response arrives.
-    opened.expect(new RegExp(`status of 404.*${copy}`))
-    await experiment.delete()
-    await experiment.settled('Experiments')
-    await expect.poll(() => new ExperimentsPage(page).names(), soon).not.toContain('sleeper-2')
-    await expect(lab.get(copy)).rejects.toMatchObject({ code: 'not_found' })
-    expect((await lab.get(id)).state).toBe('Stopped')
+      // The watch stream can report the deletion before its response arrives.
+      opened.expect(new RegExp(`status of 404.*${copy}`))
+      await experiment.delete()
+      await experiment.settled('Experiments')
+      await expect.poll(() => new ExperimentsPage(page).names(), soon).not.toContain('sleeper-2')
+      await expect(lab.get(copy)).rejects.toMatchObject({ code: 'not_found' })
+      expect((await lab.get(id)).state).toBe('Stopped')
 
-    await experiment.go('Trash')
-    const restore = main.getByRole('button', { name: 'Restore sleeper-2' })
-    await restore.click()
-    await restore.waitFor({ state: 'detached' })
-    await experiment.go('Experiments')
-    await expect.poll(() => new ExperimentsPage(page).names(), soon).toContain('sleeper-2')
-  })
+      await experiment.go('Trash')
+      const restore = main.getByRole('button', { name: 'Restore sleeper-2' })
+      await restore.click()
+      await restore.waitFor({ state: 'detached' })
+      await experiment.go('Experiments')
+      await expect.poll(() => new ExperimentsPage(page).names(), soon).toContain('sleeper-2')
+    },
+  )
 
   it("shows why a task's previous attempts ended, and links to their logs", async () => {
     const command = 'echo "try $SUBMARINE_ATTEMPT"; [ $SUBMARINE_ATTEMPT = 2 ] || exit 3'
@@ -358,27 +366,31 @@ describe('the console', needs.chromium, () => {
     await page.getByRole('tabpanel', { name: 'Log' }).getByText('try 1').waitFor()
   })
 
-  it("the web console's log viewer redraws a progress bar in place and filters lines", async () => {
-    const command = `echo first; i=0; while :; do i=$((i+1)); printf '\\rstep %s.' $i >&2; sleep 0.2; done`
-    const { id } = await lab.submit({ ...long('bar'), command })
-    const { page } = await at(`/experiments/${id}?tab=log`, 'bar')
-    const log = page.getByRole('tabpanel', { name: 'Log' })
-    const bar = log.getByText(/step \d+/)
-    const shown = await bar.innerText()
-    await expect.poll(() => bar.innerText(), soon).not.toBe(shown)
-    expect(await bar.count()).toBe(1)
-    const filter = async (label: string, text: string) => {
-      await log.getByLabel(label).fill(text)
-      await log.getByLabel(label).press('Enter')
-    }
-    await filter('Only lines that contain', 'FIRST')
-    await bar.waitFor({ state: 'detached' })
-    await log.getByText('first', { exact: true }).waitFor()
-    await filter('Since', '2999-01-01 12:00')
-    await log.getByText('No lines match the filter.').waitFor()
-    await lab.client().call('experiments.stop', { params: { experiment: id } })
-    await lab.ended(id)
-  })
+  it(
+    "the web console's log viewer redraws a progress bar in place and filters lines",
+    needs.fullRun,
+    async () => {
+      const command = `echo first; i=0; while :; do i=$((i+1)); printf '\\rstep %s.' $i >&2; sleep 0.2; done`
+      const { id } = await lab.submit({ ...long('bar'), command })
+      const { page } = await at(`/experiments/${id}?tab=log`, 'bar')
+      const log = page.getByRole('tabpanel', { name: 'Log' })
+      const bar = log.getByText(/step \d+/)
+      const shown = await bar.innerText()
+      await expect.poll(() => bar.innerText(), soon).not.toBe(shown)
+      expect(await bar.count()).toBe(1)
+      const filter = async (label: string, text: string) => {
+        await log.getByLabel(label).fill(text)
+        await log.getByLabel(label).press('Enter')
+      }
+      await filter('Only lines that contain', 'FIRST')
+      await bar.waitFor({ state: 'detached' })
+      await log.getByText('first', { exact: true }).waitFor()
+      await filter('Since', '2999-01-01 12:00')
+      await log.getByText('No lines match the filter.').waitFor()
+      await lab.client().call('experiments.stop', { params: { experiment: id } })
+      await lab.ended(id)
+    },
+  )
 
   it(
     "edits an experiment's description and tags, and deletes several experiments at once",
@@ -487,7 +499,7 @@ describe('the console', needs.chromium, () => {
     for (const id of ids) await lab.client().call('experiments.stop', { params: { experiment: id } })
   })
 
-  it('shows field errors and server-side errors in the experiment form', async () => {
+  it('shows field errors and server-side errors in the experiment form', needs.fullRun, async () => {
     const opened = await at('/experiments/new', 'New experiment')
     const { page } = opened
     const form = new NewExperimentPage(page)
@@ -511,28 +523,32 @@ describe('the console', needs.chromium, () => {
     expect(page.url()).toMatch(/\/experiments\/new$/)
   })
 
-  it('retains a draft experiment, and disables the form fields while its YAML is invalid', async () => {
-    const { page } = await at('/experiments/new', 'New experiment')
-    const form = new NewExperimentPage(page)
-    const name = form.field('Name')
-    await form.fill({ Name: 'half-done', Command: 'true' })
-    await form.go('Experiments')
-    await form.main.locator('header').getByRole('link', { name: 'New experiment' }).click()
-    await expect.poll(() => name.inputValue(), soon).toBe('half-done')
+  it(
+    'retains a draft experiment, and disables the form fields while its YAML is invalid',
+    needs.fullRun,
+    async () => {
+      const { page } = await at('/experiments/new', 'New experiment')
+      const form = new NewExperimentPage(page)
+      const name = form.field('Name')
+      await form.fill({ Name: 'half-done', Command: 'true' })
+      await form.go('Experiments')
+      await form.main.locator('header').getByRole('link', { name: 'New experiment' }).click()
+      await expect.poll(() => name.inputValue(), soon).toBe('half-done')
 
-    const write = async (text: string) => {
-      await form.main.getByRole('textbox', { name: 'Spec as YAML' }).click()
-      await page.keyboard.press('Control+A')
-      await page.keyboard.insertText(text)
-    }
-    await write('name: [')
-    await expect.poll(() => name.isDisabled(), soon).toBe(true)
-    await write('name: better\ncommand: sleep 1')
-    await expect.poll(() => name.inputValue(), soon).toBe('better')
-    expect(await name.isDisabled()).toBe(false)
-    await form.main.getByRole('button', { name: 'Discard draft' }).click()
-    await expect.poll(() => name.inputValue(), soon).toBe('')
-  })
+      const write = async (text: string) => {
+        await form.main.getByRole('textbox', { name: 'Spec as YAML' }).click()
+        await page.keyboard.press('Control+A')
+        await page.keyboard.insertText(text)
+      }
+      await write('name: [')
+      await expect.poll(() => name.isDisabled(), soon).toBe(true)
+      await write('name: better\ncommand: sleep 1')
+      await expect.poll(() => name.inputValue(), soon).toBe('better')
+      expect(await name.isDisabled()).toBe(false)
+      await form.main.getByRole('button', { name: 'Discard draft' }).click()
+      await expect.poll(() => name.inputValue(), soon).toBe('')
+    },
+  )
 
   it('the web console retains list filters across back and forward navigation', needs.fullRun, async () => {
     const ended = await lab.submit({ ...long('gone-well'), command: 'true' })
@@ -574,7 +590,7 @@ describe('the console', needs.chromium, () => {
     opened.expect(/./)
   })
 
-  it('the web console schedules full backups, and shows their result', async () => {
+  it('the web console schedules full backups, and shows their result', needs.fullRun, async () => {
     await lab
       .client()
       .call('storages.put', { params: { storage: 'share' }, body: { type: 'nfs', url: lab.folder } })
@@ -592,33 +608,37 @@ describe('the console', needs.chromium, () => {
     await lab.client().call('storages.delete', { params: { storage: 'share' } })
   })
 
-  it('the web console downloads a valid backup, and explains why it rejects an upgrade package', async () => {
-    const opened = await at('/settings?tab=recovery', 'Settings')
-    const { page } = opened
-    const dialog = page.getByRole('dialog')
-    await page.getByRole('button', { name: 'Download backup' }).click()
-    await dialog.getByLabel('Passphrase', { exact: true }).fill('a long passphrase')
-    await dialog.getByLabel('Confirm passphrase').fill('a long passphrase')
-    const [file] = await Promise.all([
-      page.waitForEvent('download', later),
-      dialog.getByRole('button', { name: 'Download' }).click(),
-    ])
-    const { contents } = await verifyBackup(await file.path(), 'a long passphrase')
-    expect(contents).toMatchObject({ nodes: 3 })
-    await page.getByText(/Last backup: .* by admin/).waitFor()
+  it(
+    'the web console downloads a valid backup, and explains why it rejects an upgrade package',
+    needs.fullRun,
+    async () => {
+      const opened = await at('/settings?tab=recovery', 'Settings')
+      const { page } = opened
+      const dialog = page.getByRole('dialog')
+      await page.getByRole('button', { name: 'Download backup' }).click()
+      await dialog.getByLabel('Passphrase', { exact: true }).fill('a long passphrase')
+      await dialog.getByLabel('Confirm passphrase').fill('a long passphrase')
+      const [file] = await Promise.all([
+        page.waitForEvent('download', later),
+        dialog.getByRole('button', { name: 'Download' }).click(),
+      ])
+      const { contents } = await verifyBackup(await file.path(), 'a long passphrase')
+      expect(contents).toMatchObject({ nodes: 3 })
+      await page.getByText(/Last backup: .* by admin/).waitFor()
 
-    // The agents in these tests have no release signing key.
-    opened.expect(/status of 4\d\d/)
-    await page.getByRole('tab', { name: 'Versions' }).click()
-    await page.getByRole('button', { name: 'Import release' }).click()
-    const upload = { mimeType: 'application/x-tar', buffer: releaseBundle() }
-    await dialog.getByLabel('File').setInputFiles({ name: 'release.tar', ...upload })
-    await dialog.getByRole('button', { name: 'Import' }).click()
-    await dialog.locator('.message', { hasText: 'key' }).waitFor()
-  })
+      // The agents in these tests have no release signing key.
+      opened.expect(/status of 4\d\d/)
+      await page.getByRole('tab', { name: 'Versions' }).click()
+      await page.getByRole('button', { name: 'Import release' }).click()
+      const upload = { mimeType: 'application/x-tar', buffer: releaseBundle() }
+      await dialog.getByLabel('File').setInputFiles({ name: 'release.tar', ...upload })
+      await dialog.getByRole('button', { name: 'Import' }).click()
+      await dialog.locator('.message', { hasText: 'key' }).waitFor()
+    },
+  )
 
   // The remaining tests come last, because they drain and kill agents.
-  it('cordons, renames and drains a node, and shows the resulting events', async () => {
+  it('cordons, renames and drains a node, and shows the resulting events', needs.fullRun, async () => {
     const { page } = await at('/nodes/host-3', 'host-3')
     const agentLog = page.getByRole('region', { name: 'Agent log' })
     await agentLog

@@ -43,10 +43,10 @@ const groups: Record<string, { tests: string; covers: string }> = {
       agent/node/environment/ agent/node/launch/ container/remote/ renderer/kinds/compute/`,
   },
   cluster: {
-    tests: 'test/cluster/**',
+    tests: 'test/cluster/** cli/mirror/*',
     covers: `agent/cluster/ agent/compose/ agent/controllers/ agent/peers/ agent/pki/ agent/net/ agent/gateway/
       agent/tracking/ agent/kinds/endpoint/ agent/kinds/schedule/ agent/api/cluster/ agent/api/workloads/
-      agent/node/runtimes/process/ cli/commands/cluster/ cli/code-upload/ cli/transfer/ client/ sdk/python/`,
+      agent/node/runtimes/process/ cli/commands/cluster/ cli/code-upload/ cli/mirror/ cli/transfer/ client/ sdk/python/`,
   },
   containers: {
     tests: 'test/docker/**',

@@ -27,14 +27,18 @@ export class Site {
   }
 
   /** Starts a cluster whose jobs can use the Python in each of `bins`. `python` is the first. */
-  static async start(size: number, bins: readonly string[]): Promise<Site> {
+  static async start(
+    size: number,
+    bins: readonly string[],
+    project = path.join(import.meta.dirname, 'project'),
+  ): Promise<Site> {
     const hosts = await Hosts.start(size, { share: ['4', '8Gi'] })
     try {
       const prefixes = bins.map((bin) => path.dirname(bin))
       const rules = prefixes.map((prefix) => ({ path: realpathSync(prefix), for: ['user:admin'] }))
       await hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ mounts: rules }))
       for (const name of hosts.names) await buildPythonImage(hosts.machine(name).engine.docker, bins[0] ?? '')
-      await cp(path.join(import.meta.dirname, 'project'), `${hosts.directory}/code`, { recursive: true })
+      await cp(project, `${hosts.directory}/code`, { recursive: true })
       const mounts = prefixes.flatMap((prefix) => ['--mount', `${realpathSync(prefix)}:${prefix}`])
       const options = ['--image', pythonImage, '--cpu', '1', '--memory', '2Gi', ...mounts]
       return new Site(hosts, options, await hosts.cutOff())
