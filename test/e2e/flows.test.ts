@@ -234,4 +234,20 @@ describe('flows in the console', allOf(needs.chromium, commands('python3')), () 
     await click('Submit')
     await shows(/of 6 trials finished/)
   })
+
+  it('retries a job with more memory, and shows the log of its new attempt', async () => {
+    const command =
+      'test -f step && exec echo continued-$(cat step); echo 7 > step; echo saved-$(cat step); exit 1'
+    const { id } = await lab.submit({ name: 'llama', command, resources })
+    await lab.ended(id)
+    await visit.goto(`/experiments/${id}`)
+    await shows('saved-7')
+    await click('Retry')
+    await fill({ Memory: '256Mi' })
+    await submit('Retry')
+    await shows('continued-7')
+    expect((await lab.ended(id)).tasks).toMatchObject([
+      { attempt: 2, resources: { memory: 256 * 1024 ** 2 } },
+    ])
+  })
 })
