@@ -189,7 +189,7 @@ describe('experiment retry', () => {
     await expect(retry({}, memberOf(served, 'admin'))).rejects.toThrow('not a member')
     served.world.addTeam('bio', { ana: 'member' })
     await cli(`experiment retry ${id} -d`, served.world.apiToken('admin', { id: 'leaked' }))
-    served.world.log.propose({ type: 'token.stop_work', id: 'leaked' }, admin)
+    served.world.log.propose({ type: 'token.stop_work', id: 'leaked', sha256: null }, admin)
     expect(row()).toMatchObject({ state: 'Stopped', owner: 'ana' })
     await cli('user disable ana', served.world.logIn())
     await expect(retry({}, memberOf(served, 'admin'))).rejects.toThrow('disabled')

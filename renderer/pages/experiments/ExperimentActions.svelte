@@ -4,6 +4,7 @@
   import CopyPlus from '@lucide/svelte/icons/copy-plus'
   import Pencil from '@lucide/svelte/icons/pencil'
   import Pin from '@lucide/svelte/icons/pin'
+  import Play from '@lucide/svelte/icons/play'
   import RotateCw from '@lucide/svelte/icons/rotate-cw'
   import StepForward from '@lucide/svelte/icons/step-forward'
   import Trash2 from '@lucide/svelte/icons/trash-2'
@@ -77,7 +78,7 @@
   <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
 {/if}
 {#if isJob && canRetryJob(shell.login, experiment)}
-  <Button kind="primary" icon={StepForward} onclick={() => (retrying = true)}>{words.retry}</Button>
+  <Button kind="primary" icon={Play} onclick={() => (retrying = true)}>{words.retry}</Button>
 {/if}
 {#if hasDocument && isFinal(experiment.state) && !experiment.spec.interactive && shell.login.may('experiments.create')}
   <Button icon={RotateCw} busy={again} onclick={() => void repeat()}>{t.rerun}</Button>
