@@ -45,8 +45,8 @@ export const resume = templates({
     (tasks) => `先前的作业没有为以下任务保存文件，它们启动时没有文件：${sampleZh(tasks)}。`,
   ],
   'resume.incomplete': [
-    'Some files of the earlier job were never saved. This job starts with the saved ones.',
-    '先前作业的部分文件未能保存。本作业从已保存的文件开始。',
+    'Some files of the earlier job were deleted, or may not have been saved. This job starts with the remaining ones.',
+    '先前作业的部分文件已被删除，或可能未保存。本作业从其余的文件开始。',
   ],
   'resume.gpus': [
     ({ before, now }: { before: number; now: number }) =>

@@ -172,7 +172,7 @@ async function save(
       scratch,
       previous: lastSync(attempt, { cluster }),
       baseline,
-      sharesPacks: !!workload.spec.resume,
+      sharesPacks: !!attempt.record.restored,
       trash,
       budget: quotaOverdraft * limit - used + (withFiles(row ?? task).artifacts?.bytes ?? 0),
       skip: rules.skip,

@@ -30,7 +30,7 @@
   const columns = [
     { key: 'name', title: words.experiment, cell, grow: true },
     { key: 'state', title: words.state, cell },
-    { key: 'resume', title: t.resumes, cell, grow: true },
+    { key: 'resume', title: t.resumes, cell },
   ]
 </script>
 

@@ -17,6 +17,7 @@ import { uploadedTree } from '../../../state/uploads.ts'
 import { ifQuick, paidBytes } from '../../../store/quota/measure.ts'
 import { type Clashes, clashNotes, findClashes } from '../../../store/trees/clashes.ts'
 import { readManifest } from '../../../store/trees/manifest.ts'
+import { lossCodes } from '../../../state/rules/loss.ts'
 import { TreeReader } from '../../../store/trees/reader.ts'
 import { userOf } from '../../access/actors.ts'
 import type { ServiceDeps } from '../../context.ts'
@@ -179,7 +180,8 @@ function missingFileNotes(pairs: ReturnType<typeof pairTasks>): Message[] {
   // A rank also gets the files of the other ranks.
   const empty = pairs.filter(({ task, tree }) => !tree?.files && (task.rank === undefined || !hasAny))
   const names = empty.slice(0, 5).map(({ task }) => taskName(task))
-  const hasLostFiles = (task?: TaskRow) => !!task?.unsaved || task?.reason?.code === 'outputs_lost'
+  const hasLostFiles = (task?: TaskRow) =>
+    !!task?.unsaved || !!task?.deletions || ['outputs_lost', ...lossCodes].includes(task?.reason?.code ?? '')
   return [
     ...(empty.length ? [message('resume.empty', { names, count: empty.length })] : []),
     ...(pairs.some(({ from }) => hasLostFiles(from)) ? [message('resume.incomplete')] : []),

@@ -186,6 +186,20 @@ it('refuses an edit that changes the number of ranks', async () => {
   ).rejects.toMatchObject({ hint: 'Keep the number of GPUs.' })
 })
 
+it('keeps its files when the earlier job is retried, and in its own retry', async () => {
+  const first = await submit()
+  world.run(first)
+  world.finish(`${first}-worker-0`, { state: 'Stopped', artifacts: saved() })
+  const second = await resume()
+  await startsWith(second)
+  propose({ type: 'workload.stop', id: second })
+  await services.flows.retry(ana, first, undefined, {})
+  expect(storageOf(state(), 'ana').used).toBe(saved().stored)
+  finish(first, [saved({ 'last.pt': 'step 9' })])
+  await services.flows.retry(ana, second, undefined, {})
+  expect(await startsWith(second)).toEqual([saved()])
+})
+
 it('gives each task of an array its own files, and names those that have none', async () => {
   finish(await submit({ array: '1-3' }), [saved({ a: '1' }), saved({ a: '2' })])
   const id = await resume({ array: '2-3' })

@@ -51,7 +51,7 @@ async function checkUnambiguous(cluster: Cluster, row: WorkloadRow): Promise<voi
 export async function findSource(cluster: Cluster, actor: Actor, ref: string): Promise<Source> {
   const found = await findJob(cluster, actor, ref).catch((error: unknown) => {
     if (!failedWith(error, 'not_found')) throw error
-    throw invalidSpecField('/resume', `experiment ${ref} not found`, (error as ProblemError).hint)
+    throw invalidSpecField('/resume', `experiment ${ref} not found`, error.hint)
   })
   const before = passesOnTo(found.row)
   return before ? findSource(cluster, actor, before) : found
