@@ -1,5 +1,4 @@
 // The rights of the login that a private session has. See docs/decisions/0101-session-login.md.
-import type { Action } from './permission.ts'
 
 /** The limits of a session's login. They also bind the jobs that it submits, after the session has ended. */
 export interface SessionLimits {
@@ -12,7 +11,7 @@ export interface SessionLimits {
 
 export const sessionTokenPrefix = 'sdc_session_'
 
-const requestActions: ReadonlySet<Action> = new Set([
+const requestActions = new Set([
   'blob:create',
   'experiment:create',
   'experiment:stop',
@@ -45,18 +44,13 @@ const requestActions: ReadonlySet<Action> = new Set([
 ])
 
 /** A submission needs these for its secrets, its writable volumes and a pipeline's `register` step. */
-const submissionActions: ReadonlySet<Action> = new Set([
-  'secret:use',
-  'volume:edit',
-  'model:create',
-  'model:edit',
-])
+const submissionActions = new Set(['secret:use', 'volume:edit', 'model:create', 'model:edit'])
 
 /** Whether a session's login may call routes that need the action. */
-export const sessionMayRequest = ({ call_endpoints }: SessionLimits, action: Action): boolean =>
+export const sessionMayRequest = ({ call_endpoints }: SessionLimits, action: string): boolean =>
   requestActions.has(action) ||
   (!!call_endpoints && (action === 'endpoint:call' || action === 'endpoint:read'))
 
 /** Whether a session's login may perform the action, at least as part of a submission. */
-export const sessionAllows = (limits: SessionLimits, action: Action): boolean =>
+export const sessionAllows = (limits: SessionLimits, action: string): boolean =>
   sessionMayRequest(limits, action) || submissionActions.has(action)

@@ -1,4 +1,4 @@
-import { type Action, type Actor, type Route, routes } from '../../../contract/index.ts'
+import { type Actor, type Route, routes } from '../../../contract/index.ts'
 import { sessionMayRequest } from '../../../contract/api/session-login.ts'
 import { deniedToSession } from '../../state/session-login.ts'
 
@@ -33,5 +33,5 @@ export function checkSessionRoute(actor: Actor, method: string, route: Pick<Rout
   const isSearch = method === 'POST' && access.endsWith(':read') && access !== 'self:read'
   const isListed =
     method === 'GET' || method === 'HEAD' || isSearch || allowedChanges.has(`${method} ${path}`)
-  if (!isListed || !sessionMayRequest(actor.session, access as Action)) throw deniedToSession()
+  if (!isListed || !sessionMayRequest(actor.session, access)) throw deniedToSession()
 }
