@@ -134,6 +134,7 @@ describe('experiment retry', () => {
     end(1)
     await expect(retry({ resources: { gpu: 2 }, force: true })).rejects.toThrow('from 1 to 2')
     expect((await retry()).task_counts).toEqual({ Queued: 2 })
+    expect((await cli('experiment edit llama --gpu 2')).stderr).toContain('from 1 to 2')
   })
 
   it('builds packages again that no longer exist', async () => {

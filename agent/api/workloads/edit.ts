@@ -1,8 +1,9 @@
 import { type Actor, type Experiment, type ExperimentPatch, isFinal } from '../../../contract/index.ts'
 import { hasChanges } from '../../../contract/workload/changes.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { continuedFrom } from '../../state/rules/attempts.ts'
 import { checkEditable, editBaseOf } from '../../state/rules/pending-edit.ts'
-import { experimentFor, experimentsNamed, isOthersName } from '../access/authorize.ts'
+import { experimentFor, experimentsNamed, isOthersName, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { changedSpec } from './changes.ts'
 import { checkSameRanks } from './resume/checks.ts'
@@ -32,7 +33,8 @@ export async function edit(
   const row = await experimentFor(cluster, actor, 'experiment:edit', await preferActive(cluster, actor, ref))
   checkEditable(cluster.state(), row)
   const request = { base: editBaseOf(row), spec: await changedSpec(deps, actor, row, changes) }
-  checkSameRanks(row.spec, request.spec)
+  const hasFiles = tasksOf(cluster.state(), row).some((task) => continuedFrom(task.past)?.artifacts?.files)
+  checkSameRanks(row.spec, request.spec, hasFiles)
   return proposeUnlessDelaying(deps, actor, row, { ...command, id: row.id, request })
 }
 

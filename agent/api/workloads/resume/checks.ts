@@ -55,13 +55,13 @@ export async function withResume(
 const treesOf = ({ state, row }: Source, spec: ExperimentSpec) =>
   pairTasks(state, row, spec).flatMap(({ tree }) => tree ?? [])
 
-/** Throws ProblemError `invalid_spec` if an edit changes the ranks of a job that resumes another. */
-export function checkSameRanks(before: ExperimentSpec, now: ExperimentSpec): void {
-  const change = before.resume && changeOfRanks(before, now)
+/** Throws ProblemError `invalid_spec` if an edit changes the ranks of a job that resumes another, or has saved files. */
+export function checkSameRanks(before: ExperimentSpec, now: ExperimentSpec, hasFiles: boolean): void {
+  const change = (hasFiles || before.resume) && changeOfRanks(before, now)
   if (change)
     throw invalidSpecField(
       '/resources',
-      `cannot resume ${before.resume}: ${change}`,
+      `cannot resume ${before.resume ?? before.name}: ${change}`,
       'Keep the number of GPUs.',
     )
 }
