@@ -32,6 +32,10 @@ export async function withHistory<T>(
     if (obstacle)
       terminal.err(`warning: The session gets only the last commit, because ${plain(obstacle)}.\n`)
     else if (shared) terminal.err('note: Invited users can read the git history of the current branch.\n')
+    else if (record.withheld[0])
+      terminal.err(
+        `note: The uploaded git history also has excluded files, such as ${plain(record.withheld[0])}.\n`,
+      )
     for (const entry of obstacle ? [] : scanDirectory(clone))
       entries.push({ ...entry, path: `${historyPath}/${entry.path}` })
     return await upload(entries)
@@ -47,7 +51,9 @@ async function recordOf({ root, entries, git: state }: Listing, shared: boolean)
   const record: ProjectRecord = { name: path.basename(root), roots: [], config: {}, withheld: [] }
   if (!state) return record
   // Guests must not commit under the owner's address.
-  for (const key of shared ? [] : ['user.name', 'user.email'])
+  const identity = shared ? [] : ['user.name', 'user.email']
+  // Without the other two, every file from Windows would look changed.
+  for (const key of [...identity, 'core.filemode', 'core.autocrlf'])
     record.config[key] = await textOf(root, 'config', '--get', key)
   if (!isTopLevel(root)) return record
   const roots = await textOf(root, 'rev-list', '--max-parents=0', '--max-count=100', 'HEAD', '--')

@@ -48,8 +48,8 @@ class Repository:
         lines = self.run("for-each-ref", "--format=%(refname) %(objectname)", prefix).split("\n")
         return dict(line[len(prefix) :].split(" ") for line in lines if line)
 
-    def head(self) -> list[str | None]:
-        """Returns the ref of the current branch, and the commit."""
+    def head(self) -> list:
+        """Returns the ref of the current branch, and the commit. Each can be None."""
         return [self.ask("symbolic-ref", "-q", "HEAD"), self.ask("rev-parse", "-q", "--verify", "HEAD")]
 
     def is_ancestor(self, old: str, new: str) -> bool:
@@ -106,8 +106,8 @@ class History:
             shutil.copytree(self.source.path / "info", own.path / "info", dirs_exist_ok=True)
         if self.origin:
             own.ask("remote", "add", "--", "origin", self.origin)
-        for key in "user.name", "user.email":
-            if (value := self.record.get("config", {}).get(key)) and not own.ask("config", key):
+        for key in "user.name", "user.email", "core.filemode", "core.autocrlf":
+            if value := self.record.get("config", {}).get(key):
                 own.run("config", key, value)
 
     def _mark_missing_history(self):
@@ -175,6 +175,10 @@ class History:
         for lines in (
             [f"delete {TRACKING}{name}\n" for name in previous if name not in uploaded],
             [f"update {TRACKING}{name} {new}\n" for name, new in uploaded.items()],
-            [f"update refs/tags/{name} {new}\n" for name, new in self.source.refs("refs/tags/").items() if name not in tags],
+            [
+                f"update refs/tags/{name} {new}\n"
+                for name, new in self.source.refs("refs/tags/").items()
+                if name not in tags
+            ],
         ):
             self.own.run("update-ref", "--stdin", stdin="".join(lines))

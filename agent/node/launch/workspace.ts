@@ -18,11 +18,11 @@ export async function withWorkspace(launch: Launch, { workload: { spec }, task }
     links.push([inside, `${mountsTarget}/${inside}`])
     return { ...bind, target: `${mountsTarget}/${inside}` }
   })
-  // The build of a project can add files to its code.
+  // The build of a project adds files to its code, and a mount point can replace one.
   const build = spec.roles[task.role]?.kernels?.find(({ files }) => files)?.build ?? ''
   const setup = {
     upload: uploadTarget,
-    version: spec.code ? `${spec.code.upload} ${build}` : null,
+    version: spec.code ? [spec.code.upload, build, ...links.map(([inside]) => inside)].join(' ') : null,
     directory: spec.code?.directory ?? '',
     earlier: earlierFilesTarget,
     links,
