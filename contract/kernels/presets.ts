@@ -34,10 +34,13 @@ export const presets = {
     'jupyter-resource-usage=1',
     'jupyterlab_widgets',
     'papermill=2.7',
+    // A workspace needs git, which small images lack.
+    'git',
     'pip',
   ]),
   vscode: preset('vscode', 'VS Code in the browser (code-server), for sessions', [
     'code-server=4.114',
+    'git',
     // The program in front of code-server needs these.
     'python=3.14',
     'psutil',
