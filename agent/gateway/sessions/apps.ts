@@ -74,7 +74,8 @@ function openTunnel({ prefix }: App, socket: Duplex, own: string[]): Promise<num
   return new Promise((resolve, reject) => {
     httpRequest({ path, headers, createConnection: () => socket })
       .on('error', reject)
-      .once('response', ({ statusCode = 0 }) => resolve(statusCode))
+      // Without an upgrade, this request still reads the socket. A second one on it could crash the agent.
+      .once('response', ({ statusCode = 0 }) => resolve(statusCode === 101 ? 0 : statusCode))
       .once('upgrade', () => resolve(101))
       .end()
   })

@@ -32,8 +32,12 @@ async function start() {
   })
   server.on('upgrade', ({ url = '' }, socket) => {
     const port = /\/submarine\/ports\/(\d+)$/.exec(url)?.[1]
+    const switched = 'HTTP/1.1 101 -\r\nconnection: upgrade\r\nupgrade: tcp\r\n\r\n'
+    socket.on('error', () => undefined)
+    if (port === '666')
+      return void socket.once('data', () => socket.end(switched)).write('HTTP/1.1 101 -\r\n\r\n')
     if (port !== '7860' && port !== '22') return void socket.end(`HTTP/1.1 ${port ? 502 : 200} -\r\n\r\n`)
-    socket.write('HTTP/1.1 101 -\r\nconnection: upgrade\r\nupgrade: tcp\r\n\r\n')
+    socket.write(switched)
     if (port === '22') socket.once('data', () => socket.end('SSH-2.0\r\n'))
     else app.emit('connection', socket)
   })
@@ -161,4 +165,14 @@ test('explains a closed port, and one that does not speak HTTP', async () => {
   const page = async (port: number) => text(await get(`/sessions/ses-lab/proxy/${port}/`, own))
   expect(await page(7861)).toContain('No program in this session listens on port 7861.')
   expect(await page(22)).toContain('sent no HTTP response')
+})
+
+test('attack: an editor that sends status 101 without an upgrade cannot crash the agent', async () => {
+  const { get, own } = await start()
+  const answer = await get('/sessions/ses-lab/proxy/666/', {
+    ...own,
+    connection: 'upgrade',
+    upgrade: 'websocket',
+  })
+  expect(await text(answer)).toContain('cannot open ports')
 })
