@@ -16,6 +16,9 @@ export interface DataLocation {
 export const dataUrlExamples =
   's3://BUCKET/KEY, hdfs:///PATH, abfs://CONTAINER@ACCOUNT/PATH, nfs://STORAGE/PATH, https://HOST/PATH or /HOST/PATH'
 
+/** A task gets the credentials of the storages that such URLs in its command or variables name. */
+export const storageUrls = /\b(?:s3a?|hdfs|abfss?|wasbs?):\/\/[\w.@:-]*/g
+
 const schemes: Readonly<Record<string, DataLocation['type']>> = {
   ...{ s3: 's3', s3a: 's3', hdfs: 'hdfs', nfs: 'nfs', http: 'http', https: 'http' },
   ...{ abfs: 'azure', abfss: 'azure', wasb: 'azure', wasbs: 'azure' },

@@ -9,7 +9,7 @@ import {
   type WorkloadSpec,
 } from '../../../contract/index.ts'
 import type { StorageUse } from '../../../contract/data/spec-fields.ts'
-import { parseDataUrl } from '../../../contract/data/url.ts'
+import { parseDataUrl, storageUrls } from '../../../contract/data/url.ts'
 import { type DatasetMount, datasetName } from '../../../contract/kinds/dataset.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
@@ -29,8 +29,6 @@ import { authorizeOwn } from '../../api/access/authorize.ts'
 import { present } from '../../api/present.ts'
 import { findVersion } from '../../api/resources.ts'
 import { namedStorage } from '../../api/data/named-storage.ts'
-
-const storageUrls = /\b(?:s3a?|hdfs|abfss?|wasbs?):\/\/[\w.@:-]*/g
 
 /** Pins datasets to their versions, and adds the host mounts that data needs. Throws ProblemError `invalid_spec` or `forbidden`. */
 export async function withData(

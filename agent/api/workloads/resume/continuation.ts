@@ -6,13 +6,14 @@ import {
   omitFields,
   pickFields,
 } from '../../../../contract/flows/document.ts'
+import { storageUrls } from '../../../../contract/data/url.ts'
 import type { Actor } from '../../../../contract/index.ts'
 import { specToInput } from '../../../../contract/workload/spec-to-input.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import type { WorkloadRow } from '../../../state/state.ts'
 import { userOf } from '../../access/actors.ts'
 import { authorize, workloadTarget } from '../../access/authorize.ts'
-import { findJob } from './source.ts'
+import { cannotResume, findJob } from './source.ts'
 
 /** Another user's spec must not choose the secrets, volumes or queues that a job gets. */
 const harmlessFields = [
@@ -39,7 +40,7 @@ export async function continuation(
   const { row } = await findJob(cluster, actor, ref)
   authorize(actor, 'experiment:create')
   authorize(actor, 'experiment:read', workloadTarget(row))
-  const base = omitFields(settingsOf(row, userOf(actor)), [
+  const base = omitFields(settingsOf(row, userOf(actor), given), [
     // A list replaces the earlier one, because two mounts cannot have the same target.
     ...Object.keys(given).filter((field) => Array.isArray(given[field])),
     ...(given.nodes ? ['roles'] : []),
@@ -55,9 +56,19 @@ export async function continuation(
   }
 }
 
-function settingsOf({ spec, owner, handed_over_from = owner }: WorkloadRow, user: string): Document {
-  const all = omitFields(specToInput(spec), ['description', 'interactive', 'after', 'resume', 'cluster'])
-  return owner === user && handed_over_from === user ? all : pickFields(all, harmlessFields)
+function settingsOf(row: WorkloadRow, user: string, given: Document): Document {
+  const { spec, owner, handed_over_from = owner } = row
+  if (owner === user && handed_over_from === user)
+    return omitFields(specToInput(spec), ['description', 'interactive', 'after', 'resume', 'cluster'])
+  const [url] = Object.values(spec.roles).flatMap(({ command }) => command.join(' ').match(storageUrls) ?? [])
+  if (url && !given.command)
+    throw cannotResume(
+      row,
+      `another user wrote its command, which would get your credentials for ${url.slice(0, 100)}`,
+      `Give the command yourself: \`submarine run --resume ${row.id} -- COMMAND\`.`,
+    )
+  const roles = Object.entries(spec.roles).map(([name, role]) => [name, { ...role, env: {} }] as const)
+  return pickFields(specToInput({ ...spec, roles: Object.fromEntries(roles) }), harmlessFields)
 }
 
 /** The fields of a role would take precedence over the given ones. */

@@ -291,3 +291,25 @@ it('lets a step resume another step, or an earlier job with the name of the pipe
   finish(await step('train'), [saved({ a: '1' })])
   expect(await startsWith(await step('tune'))).toEqual([saved({ a: '1' })])
 })
+
+it('attack: a job that is named after the ID of a deleted one does not take its place in a chain', async () => {
+  const first = await submit()
+  const second = await resume()
+  for (const id of [second, first]) propose({ type: 'workload.stop', id })
+  await remove(first)
+  // If this job resumed the second one, the chain would have no end.
+  finish(await submit({ name: first }))
+  expect(await refusal({ resume: second })).toBe(`experiment ${first} not found`)
+})
+
+it("attack: another user's settings cannot ask for the credentials of a storage", async () => {
+  const id = await submit({ command: 'cat s3://a/b', env: { A: 's3://a/b' }, roles: { worker: {}, ps: {} } })
+  share(id, 'everyone')
+  await services.experiments.continuation(ana, id, {})
+  await expect(services.experiments.continuation(bob, id, {})).rejects.toMatchObject({
+    hint: expect.stringContaining('Give the command'),
+  })
+  const { spec } = await services.experiments.continuation(bob, id, { command: 'true' })
+  expect(JSON.stringify(spec)).not.toContain('s3:')
+  await services.experiments.continuation(bob, id, { command: 'cat s3://a/b' })
+})

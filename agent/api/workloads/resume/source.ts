@@ -3,7 +3,7 @@ import {
   failedWith,
   invalidSpecField,
   isFinal,
-  type ProblemError,
+  ProblemError,
 } from '../../../../contract/index.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { passesOnTo } from '../../../state/rules/resume.ts'
@@ -21,12 +21,14 @@ export const cannotResume = ({ name, id }: WorkloadRow, cause: string, hint?: st
   invalidSpecField('/resume', `cannot resume ${name} (${id}): ${cause}`, hint)
 
 /** Returns the job that a name or ID means for `resume`. Throws ProblemError `not_found`, `forbidden` or `invalid_spec`. */
-export async function findJob(cluster: Cluster, actor: Actor, ref: string): Promise<Source> {
+export async function findJob(cluster: Cluster, actor: Actor, ref: string, isId = false): Promise<Source> {
   const { row, state } = await findExperiment(cluster, actor, 'artifact:read', ref, 'local')
+  // A job that is named after the ID of a deleted one could turn a chain into a cycle.
+  if (isId && row.id !== ref) throw new ProblemError('not_found', `Experiment ${ref} not found.`)
   // Any member can share an experiment with a name that you use.
   if (isOthersName(actor, ref, row)) throw cannotResume(row, 'another user submitted it, so use its ID')
   const result = isFinal(row.state) && row.flow?.progress.result
-  if (result) return findJob(cluster, actor, result)
+  if (result) return findJob(cluster, actor, result, true)
   if (row.flow)
     throw cannotResume(
       row,
@@ -48,11 +50,11 @@ async function checkUnambiguous(cluster: Cluster, row: WorkloadRow): Promise<voi
 }
 
 /** Returns the job whose outputs a new one gets. Throws ProblemError `forbidden` or `invalid_spec`. */
-export async function findSource(cluster: Cluster, actor: Actor, ref: string): Promise<Source> {
-  const found = await findJob(cluster, actor, ref).catch((error: unknown) => {
+export async function findSource(cluster: Cluster, actor: Actor, ref: string, isId = false): Promise<Source> {
+  const found = await findJob(cluster, actor, ref, isId).catch((error: unknown) => {
     if (!failedWith(error, 'not_found')) throw error
     throw invalidSpecField('/resume', `experiment ${ref} not found`, error.hint)
   })
   const before = passesOnTo(found.row)
-  return before ? findSource(cluster, actor, before) : found
+  return before ? findSource(cluster, actor, before, true) : found
 }
