@@ -170,6 +170,31 @@ it('runs a pipeline after its session has ended, without credentials that were a
   expect(() => openForTask(world.log.state, 'node-1', request, { open: () => '' })).toThrow('not given')
 })
 
+it("attack: the owner's retry gives no other secrets to a sweep that a session has written", async () => {
+  await addSecret('given')
+  await addSecret('other')
+  await addSecret('third')
+  const { login } = await start(ana, { secrets: ['given', 'third'] })
+  // A submission checks only the first and the last value.
+  const sweep = { algorithm: 'grid', parameters: { secret: ['given', 'other', 'third'] }, parallel: 3 }
+  async function getsSecret(author: string, retriers: string[]) {
+    const { id } = await submit(author, { secrets: ['{{secret}}'], sweep })
+    const params = { experiment: id }
+    const advance = () => served.services.flowController.reconcile(world.log.state, id, world.now).effect?.()
+    for (const token of retriers) {
+      await as(ana).call('experiments.stop', { params })
+      await advance()
+      await as(token).call('experiments.retry', { params, body: {} })
+    }
+    for (let trial = 0; trial < 3; trial++) await advance()
+    return world.log.state.workloads.some(
+      ({ parent, spec }) => parent === id && spec.secrets?.[0]?.name === 'other',
+    )
+  }
+  expect(await getsSecret(ana, [login, ana])).toBe(true)
+  expect(await getsSecret(login, [ana, ana])).toBe(false)
+})
+
 it('ends the login with the token that started it, and records its jobs for that token and in the audit log', async () => {
   const session = await start(world.apiToken('ana', { id: 'tok-leaked' }))
   const { id } = await submit(session.login)

@@ -92,12 +92,12 @@ function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.r
   for (const one of childrenOf(tx.state, id))
     if (!isKept(row, one)) tx.put('workloads', one.id, { ...one, child: { ...one.child, replaced: true } })
   const reopened = { state: 'Running', reason: null, stop_requested: false, finished_at: null } as const
-  // Like the scopes, the limits are those of the login that retries.
+  // A session's document may hide a request for other secrets, which its owner's retry must not grant.
   const { from_session: _, ...unlimited } = row
   // A corrected document may wait for other jobs, or for none.
   const after = After.safeParse(flow.document.after).data ?? (row.spec.after && [])
   tx.put('workloads', id, {
-    ...unlimited,
+    ...(flow.by_session ? row : unlimited),
     ...reopened,
     ...(after && { awaits_jobs: after.length > 0 }),
     ...trailOf(tx),

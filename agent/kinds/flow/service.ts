@@ -150,7 +150,7 @@ export class FlowService {
     const {
       flow,
       spec: { code, sweep },
-    } = flowOf(actor, document)
+    } = flowOf(actor, document, corrected ? undefined : !!before.by_session)
     await recallChildren(cluster, id)
     if (sweep) checkResumable(cluster.state(), id, sweep, now())
     await cluster.propose({ type: 'workload.retry', id, flow, code, ...(sweep && { sweep }) }, actor)

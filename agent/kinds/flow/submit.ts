@@ -10,7 +10,7 @@ import {
 } from '../../../contract/index.ts'
 import { Code } from '../../../contract/data/sources.ts'
 import { Document, formOf, pickFields, unwrap, uploadsIn } from '../../../contract/flows/document.ts'
-import { userOf } from '../../api/access/actors.ts'
+import { sessionLimitsOf, userOf } from '../../api/access/actors.ts'
 import { invalidSpec } from '../template/expand.ts'
 import type { FlowOf } from '../../state/state.ts'
 import { waitForSpace } from '../../store/space.ts'
@@ -114,7 +114,11 @@ const Head = ExperimentInput.pick({
 })
 
 /** Splits a document into the small spec that the API shows, and the rest. */
-export function flowOf(actor: Actor, document: Document): { spec: WorkloadSpec; flow: FlowOf } {
+export function flowOf(
+  actor: Actor,
+  document: Document,
+  bySession = !!sessionLimitsOf(actor),
+): { spec: WorkloadSpec; flow: FlowOf } {
   const { data: head, error } = Head.safeParse(pickFields(document, Object.keys(Head.shape)))
   if (error) throw invalidSpec(fieldErrors(error))
   const sweep = formOf(document) === 'sweep' ? readSweep(document) : undefined
@@ -131,6 +135,13 @@ export function flowOf(actor: Actor, document: Document): { spec: WorkloadSpec; 
       ...(code && { code }),
       roles: {},
     },
-    flow: { document, uploads: uploadsIn(document), ...(scopes && { scopes }), children: 0, progress },
+    flow: {
+      document,
+      uploads: uploadsIn(document),
+      ...(scopes && { scopes }),
+      ...(bySession && { by_session: true }),
+      children: 0,
+      progress,
+    },
   }
 }

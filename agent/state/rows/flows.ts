@@ -11,6 +11,8 @@ export interface FlowOf {
   readonly uploads: readonly string[]
   /** The scopes of the token that submitted it. Its children get no more access. */
   readonly scopes?: readonly string[]
+  /** Set if a session's login wrote the document. A retry by its owner then keeps that session's limits. */
+  readonly by_session?: true
   /** How many children it has, in memory and in the archive. */
   readonly children: number
   readonly progress: Progress
