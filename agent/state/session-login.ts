@@ -6,13 +6,12 @@ import type { State, TaskRow, WorkloadRow } from './state.ts'
 import type { Transaction } from './transaction.ts'
 import { delegateOf } from './user-ids.ts'
 
-/** Whether no other user, apart from cluster admins, can enter a session. A team's admins can enter the team's sessions. */
+/** Whether no other user, apart from cluster admins, can enter a session. */
 export const isPrivateSession = ({ session, spec, sharing, ...row }: WorkloadRow): boolean =>
   !!session &&
   ![
     session.shared,
     session.tensorboard,
-    spec.team,
     spec.cluster,
     sharing?.shares.length,
     row.had_guests,

@@ -52,6 +52,8 @@ export interface AccessTarget {
   readonly belongsToTeam?: boolean
   /** The teams whose volumes a workload mounts. A share lets no other user enter it. */
   readonly volumeTeams?: readonly string[] | undefined
+  /** Only its owner and cluster admins can enter a private session, because it has the owner's home and login. */
+  readonly isPrivateSession?: boolean
   /** No actor has access to an object in the trash. */
   readonly isTrashed?: boolean
 }
@@ -158,7 +160,7 @@ export function permits(actor: Actor, action: Action, target?: AccessTarget): bo
   if (target?.isTrashed) return false
   switch (actor.kind) {
     case 'user':
-      if (action === 'experiment:exec' && teamExcluding(actor, target)) return false
+      if (action === 'experiment:exec' && !mayEnter(actor, target)) return false
       return inScope(actor, action) && satisfies(actor, requirementOf(action), target)
     case 'task':
       return byTask.has(action) && (action === 'self:read' || target?.workload === actor.workload)
@@ -171,6 +173,11 @@ export function permits(actor: Actor, action: Action, target?: AccessTarget): bo
       return false
   }
 }
+
+const mayEnter = (actor: UserActor, target: AccessTarget = {}): boolean =>
+  target.isPrivateSession
+    ? actor.name === target.owner || actor.role === 'admin'
+    : !teamExcluding(actor, target)
 
 /** Returns a team whose volume keeps a guest from entering a workload. */
 export const teamExcluding = (actor: Actor, { owner, volumeTeams }: AccessTarget = {}): string | undefined =>

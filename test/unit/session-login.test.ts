@@ -12,7 +12,8 @@ import { mayOpenForPeer, openForTask } from '../../agent/state/secret-access.ts'
 import { checkSessionSecret } from '../../agent/state/session-jobs.ts'
 import type { ResourceRow } from '../../agent/state/state.ts'
 import { followCli, runCli } from '../../cli/testing/run-cli.ts'
-import { createClient, parseSpec } from '../../contract/index.ts'
+import { targetOf } from '../../agent/api/access/authorize.ts'
+import { createClient, parseSpec, permits } from '../../contract/index.ts'
 import { commands } from '../setup/needs.ts'
 
 const served = await serve({ nodes: 1 })
@@ -73,12 +74,23 @@ it('gives no login to a session that others can enter, to TensorBoard or to a jo
     await start(ana, {}, { tensorboard: [] }),
     world.runSession('exp-job'),
   ]
-  expect(all.map(({ login }) => isValid(login))).toEqual([true, false, false, false, false])
+  expect(all.map(({ login }) => isValid(login))).toEqual([true, true, false, false, false])
   await expect(
     as(all[2]?.task ?? '').call('experiments.get', { params: { experiment: 'exp-job' } }),
   ).rejects.toMatchObject({
     hint: expect.stringContaining('have no login'),
   })
+})
+
+it("lets a team's admin stop its private session, but not enter it", async () => {
+  world.addTeam('chem', { ana: 'member', ben: 'admin' })
+  const { id } = await start(ana, { team: 'chem' })
+  const ben = await served.services.account.actorOf(world.logIn('ben'))
+  const target = targetOf(world.log.state, { kind: 'experiment', id }, ben)
+  expect([permits(ben, 'experiment:stop', target), permits(ben, 'experiment:exec', target)]).toEqual([
+    true,
+    false,
+  ])
 })
 
 it('acts as a member within the scopes of the token that started the session', async () => {

@@ -101,6 +101,7 @@ export const workloadTarget = (row: WorkloadRow): AccessTarget => ({
   sharing: sharingOf(row),
   workload: row.id,
   isTrashed: !!row.trashed,
+  isPrivateSession: row.session?.shared === false,
   volumeTeams: row.volume_teams,
 })
 
@@ -244,7 +245,7 @@ function experimentNotFound({ trash }: State, actor: Actor, ref: string): Proble
       'not_found',
       `Cannot look up experiment ${ref}: a task's token sees only its own experiment.`,
       {
-        hint: 'Jobs, and sessions with --shared, --team or --cluster, have no login. Use --input to get the outputs of another job, or use a private session.',
+        hint: 'Jobs, and sessions with --shared or --cluster, have no login. Use --input to get the outputs of another job, or use a private session.',
       },
     )
   const [entry] = (actor.kind === 'user' ? trashRefs.find(trash, `owner:${actor.name}`) : [])

@@ -47,5 +47,21 @@ test(
       'git fetch -q lab.submarine:/code idea:idea; git log --format="%an %s" idea',
     )
     expect(stdout).toBe('Ana idea\nAna first\n')
+
+    // The session's login survives a restart of the agent, and is in neither the container's spec nor a volume.
+    await session('submarine run --name from-session -- true')
+    await hosts.killAgent('gpu-1')
+    hosts.restartAgent('gpu-1')
+    await expect
+      .poll(() => session('submarine ps --all'), { timeout: 120_000, interval: 500 })
+      .toContain('from-session')
+    const login = await session('cat $SUBMARINE_LOGIN_FILE')
+    const { docker } = hosts.machine('gpu-1').engine
+    const [container] = await docker.listContainers({ filters: { name: ['sdc-ses-'] } })
+    expect(JSON.stringify(await docker.getContainer(container?.Id ?? '').inspect())).not.toContain(
+      login.trim(),
+    )
+    const volumes = path.join(hosts.directory, 'gpu-1/agent/tasks/.volumes')
+    await expect(exec('grep', ['-rlF', login.trim(), volumes])).rejects.toMatchObject({ code: 1 })
   },
 )
