@@ -3,6 +3,7 @@ import { isFinal, ProblemError, type RoleSpec, taskName, type WorkloadSpec } fro
 import { isDistributed } from '../../contract/workload/distributed.ts'
 import { checkNotHandedOver } from '../../contract/workload/own-name.ts'
 import { runsAgain } from '../../contract/workload/tasks.ts'
+import { workloadRefs } from './references.ts'
 import { intactHolders, replicaCount } from './replication.ts'
 import { withFiles } from './rules/attempts.ts'
 import { lossCodes } from './rules/loss.ts'
@@ -35,9 +36,9 @@ export function tasksToRetry(state: State, row: WorkloadRow, spec: WorkloadSpec,
   const doubts = new Set(
     begun.flatMap((task) => [doubtAboutRanks(row, spec, task), doubtAboutFiles(state, task)]),
   )
-  const why = [...doubts].filter(Boolean).slice(0, 3).join('; ')
+  const why = [doubtAboutReaders(state, row), ...doubts].filter(Boolean).slice(0, 3).join('; ')
   if (why && !force)
-    throw new ProblemError('conflict', `${row.name} may not continue where it ended.`, {
+    throw new ProblemError('conflict', `A retry of ${row.name} may give wrong results.`, {
       errors: [{ pointer: '/force', message: why }],
       hint: `Check \`submarine experiment files ${row.id}\`, and add --force to retry it anyway.`,
     })
@@ -93,11 +94,25 @@ function doubtAboutFiles(state: State, task: TaskRow): string | undefined {
   const tree = withFiles(task).artifacts
   const name = taskName(task)
   if (task.deletions) return `files of ${name} were deleted (see \`submarine trash list\`)`
+  if (task.reason?.code === 'input_damaged') return `${name} has computed its files from a damaged input`
+  if (task.reason?.code === 'outputs_lost') return `the newest files of ${name} were not saved`
   if (tree?.files && !replicaCount(state, tree))
     return `the newest files of ${name} were lost, and only an older sync is left`
   if (!tree && hasRun(task) && lossCodes.has(task.reason?.code ?? ''))
     return `${name} lost its node before any file was saved`
   return undefined
+}
+
+/** An input names a job and not its files, so a task that has yet to start would get those of the new attempt. */
+function doubtAboutReaders({ workloads, tasks }: State, row: WorkloadRow): string | undefined {
+  if (!isFinal(row.state)) return undefined
+  const isPending = (task?: TaskRow) => !!task && !isFinal(task.state) && !task.started_at
+  const reader = workloadRefs
+    .find(workloads, `outputs:${row.id}`)
+    .filter(({ spec }) => spec.inputs?.some(({ experiment }) => experiment === row.id))
+    .find((one) => !one.spec.after?.includes(row.id) && one.tasks.some((id) => isPending(tasks.get(id))))
+  const which = reader?.owner === row.owner ? reader.id : 'of another user'
+  return reader && `the pending job ${which} reads its files, which may be replaced before that job starts`
 }
 
 /** Throws if the number of ranks changes. For a script that is unknown, because it may start its own ranks. */

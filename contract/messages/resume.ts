@@ -67,6 +67,12 @@ export const resume = templates({
       `These uploaded files are used, although the earlier job changed or deleted them: ${sample(paths)}.`,
     (paths) => `先前的作业修改或删除过以下文件，本作业使用上传的版本：${sampleZh(paths)}。`,
   ],
+  'resume.foreign_used': [
+    (paths: Sample) =>
+      `The upload adds these files to the earlier job's checkpoints, and your script may load them: ${sample(paths)}. To leave them out, list them in .submarineignore.`,
+    (paths) =>
+      `上传的以下文件混入了先前作业的检查点，脚本可能会加载它们：${sampleZh(paths)}。如需排除，请将其写入 .submarineignore。`,
+  ],
   'hint.read_only_input': [
     ({ id }: Args<'id'>) =>
       `An \`--input\` is read-only. To continue on a writable copy of those outputs, use \`submarine run --resume ${id}\` instead.`,

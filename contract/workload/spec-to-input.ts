@@ -59,6 +59,12 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
   }
 }
 
+/** Like `specToInput`, for a rerun. Once a job has been placed, its dependencies have succeeded, and may be deleted. */
+export function rerunInput(spec: ExperimentSpec, tasks: readonly { attempt: number }[]): ExperimentInput {
+  const { after: _, ...rest } = spec
+  return specToInput(tasks.some(({ attempt }) => attempt > 0) ? rest : spec)
+}
+
 const countOf = ({ replicas }: RoleSpec) => (replicas === 1 ? {} : { replicas })
 
 function roleText({

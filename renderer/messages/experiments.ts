@@ -64,8 +64,8 @@ export const t = texts({
     (some, all) => `将重新运行 ${all} 个任务中的 ${some} 个。`,
   ],
   retryDoubt: [
-    (why: string) => `The job may not continue where it ended: ${why}.`,
-    (why) => `作业可能无法从结束处继续：${why}。`,
+    (why: string) => `A retry may give wrong results: ${why}.`,
+    (why) => `重试可能得到错误的结果：${why}。`,
   ],
   retryAnyway: ['Retry anyway', '仍然重试'],
   additionalTime: ['Additional time', '增加的时长'],

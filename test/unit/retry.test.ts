@@ -10,6 +10,7 @@ import { buildsOf } from '../../agent/state/references.ts'
 import { continuedFrom } from '../../agent/state/rules/attempts.ts'
 import { notificationsOf, statusOf } from '../../agent/state/rules/notify.ts'
 import { storedBytesOf } from '../../agent/state/storage-totals.ts'
+import { hasRunAgain } from '../../agent/store/trees/inputs.ts'
 import { endRuns } from '../../agent/tracking/maintenance.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import type { ExperimentInput } from '../../contract/index.ts'
@@ -159,6 +160,50 @@ describe('experiment retry', () => {
     propose({ type: 'workload.delete', id: 'first' })
     await retry()
     expect(row()).toMatchObject({ state: 'Queued', awaits_jobs: false })
+    served.world.run(id)
+    expect((await cli('experiment rerun llama')).code).toBe(0)
+  })
+
+  it('does not replace the input of a pending job silently', async () => {
+    await timedOut()
+    const body = { name: 'eval', command: 'true', inputs: ['llama/checkpoint:/model'] }
+    const created = await ana.call('experiments.create', { body })
+    const reader = state().workloads.get(created.id)!
+    expect((await cli('experiment retry llama -d')).stderr).toContain(`pending job ${reader.id} reads`)
+    await retry({ force: true })
+    served.world.run(id)
+    expect(hasRunAgain(task(), reader)).toBe(false)
+    end()
+    expect(hasRunAgain(task(), reader)).toBe(true)
+  })
+
+  it.each(['input_damaged', 'outputs_lost'])('needs force after %s', async (code) => {
+    await timedOut({}, { reason: { code, text: message('exit.none') } })
+    await expect(retry()).rejects.toMatchObject({ errors: [{ pointer: '/force' }] })
+  })
+
+  it('continues a job from before the upgrade with outputs on a storage, unless it is in the trash', async () => {
+    served.world.report('node-1', { state_level: 2 })
+    await timedOut()
+    await expect(retry()).rejects.toThrow('version 0.4')
+    served.world.report('node-1', { state_level: 3 })
+    propose({ type: 'task.moved', task: task().id, sha256: task().artifacts!.sha256, target: 0 })
+    const { artifacts } = task()
+    await cli('experiment delete llama')
+    await expect(retry()).rejects.toMatchObject({ code: 'not_found' })
+    await cli(`trash restore ${state().trash.first()?.id}`)
+    await retry()
+    expect(continuedFrom(task().past)?.artifacts).toEqual(artifacts)
+  })
+
+  it('refuses a job whose image is gone', async () => {
+    await timedOut({ image: 'python:3.12' })
+    const worker = { ...row().spec.roles.worker!, image_digest: `sha256:${'a'.repeat(64)}` }
+    const spec = { ...row().spec, roles: { worker } }
+    id = 'exp-old'
+    propose({ type: 'workload.create', kind: 'experiment', id, owner: 'ana', spec })
+    propose({ type: 'workload.stop', id })
+    await expect(retry()).rejects.toMatchObject({ errors: [{ pointer: '/image' }] })
   })
 
   it('refuses files that have expired, are lost or are unsaved', async () => {

@@ -39,9 +39,12 @@ export function runToJoin(runs: readonly TaskRun[], newcomer: Newcomer): TaskRun
   return named.length === 1 ? named[0] : undefined
 }
 
-/** Scripts often put their start time into a name, as in `net-20260131-1200` or `Jan31_12-00-00`. */
+/**
+ * Scripts often put their start time into a name, as in `net-20260131-1200` or `Jan31_12-00-00`. A date alone could as
+ * well be a seed, or the cutoff of a fold.
+ */
 const withoutTime = (name: string) =>
-  name.replaceAll(/(?<!\d\.?)(?:[A-Z][a-z]{2})?\d\d(?:[-_:./T ]?\d\d){3,}[\d.]*/g, '*')
+  name.replaceAll(/(?<!\d\.?)(?:[A-Z][a-z]{2}|\d\d[-_./]?)\d\d(?:[-_:./T ]?\d\d){3,}[\d.]*/g, '*')
 
 /**
  * Returns the run that this logger had in an earlier attempt, with the same name and `parent`. If it had several, such

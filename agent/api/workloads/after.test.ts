@@ -7,7 +7,7 @@ import { ControllerRunner } from '../../controllers/runner.ts'
 import { ClusterIndex } from '../../scheduler/cluster-index.ts'
 import { system } from '../../state/commands.ts'
 import { childrenOf } from '../../state/flows.ts'
-import { World } from '../testing/world.ts'
+import { admin, World } from '../testing/world.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const bob = { ...ana, name: 'bob' }
@@ -191,6 +191,38 @@ it('fails a sweep without starting a trial if its dependency fails, and lets a r
   expect(reason(id)).toBe(`Waiting for eval (${other}) to succeed.`)
   succeed(other)
   await queued(await firstChild(id))
+})
+
+it('lets an admin retry a pipeline as it is, also after its dependency was deleted', async () => {
+  const scopes = ['experiment:create', 'experiment:read']
+  const id = await submit({ steps: [{ name: 'a' }] }, { ...ana, scopes })
+  succeed(llama)
+  await firstChild(id)
+  stop(id)
+  await eventually(() => row(id)?.state).toBe('Stopped')
+  world.log.propose({ type: 'workload.delete', id: llama }, system)
+  const document = await services.flows.document(ana, id, 'strong')
+  await create({ after: undefined, ...document }, ana, true)
+  await expect(services.flows.retry(admin, id, document)).rejects.toThrow('only ana can change')
+  await services.flows.retry(admin, id, undefined)
+  expect(row(await firstChild(id))).toMatchObject({ owner: 'ana', state: 'Accepted' })
+  expect(row(id)?.flow?.scopes).toEqual(scopes)
+})
+
+it('holds all tasks of an array from a template back, and again in a retry', async () => {
+  const spec = { parameters: [], experiment: { name: 'eval', command: 'true', array: '0-1' } }
+  world.log.propose(
+    { type: 'resource.put', kind: 'template', id: 'ana/eval', version: 1, team: null, description: '', spec },
+    system,
+  )
+  const id = await submit({ template: 'eval' })
+  stop(llama)
+  await failed(id)
+  for (const job of [llama, id]) await services.flows.retry(ana, job, undefined)
+  expect(() => world.run(id)).toThrow('not pending')
+  succeed(llama)
+  await queued(id)
+  expect(world.run(id)).toHaveLength(2)
 })
 
 it('does not take a step that lacks its declared outputs for a success', async () => {

@@ -171,7 +171,7 @@ describe('pipelines', () => {
       'Step train did not succeed: The declared output model.bin',
     )
     archiveAll()
-    expect(await errorOf(services.flows.retry(admin, 'job', undefined))).toContain('only ana')
+    expect(await errorOf(services.flows.retry(admin, 'job', undefined))).toContain('no experiment named job')
     await services.flows.retry(ana, 'job', undefined)
     const train = await complete('train', { files: { 'model.bin': '2' } })
     await reaches('Succeeded')

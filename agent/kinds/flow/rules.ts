@@ -67,7 +67,7 @@ function isKept({ spec: { sweep }, reason }: WorkloadRow, one: ChildRow): boolea
   return hasResult(sweep, one) || !!one.child.pruned
 }
 
-/** Reopens a pipeline or a sweep. Only a workload without tasks can leave a final state, so no late report can interfere. */
+/** Reopens a pipeline or a sweep. */
 function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.retry'>): void {
   const row = tx.getOrThrow('workloads', id, 'experiment')
   if (row.trashed) throw new ProblemError('not_found', `Experiment ${id} not found.`)
@@ -94,13 +94,14 @@ function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.r
   const reopened = { state: 'Running', reason: null, stop_requested: false, finished_at: null } as const
   // A session's document may hide a request for other secrets, which its owner's retry must not grant.
   const { from_session: _, ...unlimited } = row
+  const isByAdmin = tx.actor.startsWith('user:') && tx.actor !== `user:${row.owner}`
   // A corrected document may wait for other jobs, or for none.
   const after = After.safeParse(flow.document.after).data ?? (row.spec.after && [])
   tx.put('workloads', id, {
     ...(flow.by_session ? row : unlimited),
     ...reopened,
     ...(after && { awaits_jobs: after.length > 0 }),
-    ...trailOf(tx),
+    ...trailOf(tx, isByAdmin ? row.via : []),
     spec: { ...row.spec, ...(code && { code }), ...(sweep && { sweep }), ...(after && { after }) },
     flow: { ...flow, children },
   })

@@ -1,6 +1,6 @@
 import { type Actor, type Experiment, limits, ProblemError } from '../../../contract/index.ts'
 import { type Child, samplerName, type SamplerState } from '../../../contract/flows/children.ts'
-import { type Document, formOf } from '../../../contract/flows/document.ts'
+import { type Document, formOf, omitFields } from '../../../contract/flows/document.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import { hasChanges } from '../../../contract/workload/changes.ts'
 import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
@@ -22,6 +22,8 @@ import type { FlowOf } from '../../state/state.ts'
 import { authorize, experimentFor, findExperiment, isOthersName } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { actingOwner } from '../../api/workloads/changes.ts'
 import { retryJob, type RetryRequest } from '../../api/workloads/retry.ts'
 import { viewOf } from '../../api/workloads/submit.ts'
 import { stepsOf } from './documents.ts'
@@ -77,8 +79,9 @@ export class FlowService {
   }
 
   async document(actor: Actor, ref: string, consistency: Consistency): Promise<Document> {
-    const { name, flow, spec, tasks, parent } = await this.#read(actor, ref, consistency)
-    if (flow ?? tasks.length) return flow?.document ?? specToInput(spec)
+    const { name, flow, spec, tasks, parent, awaits_jobs } = await this.#read(actor, ref, consistency)
+    if (flow) return documentToRepeat(flow, awaits_jobs)
+    if (tasks.length) return specToInput(spec)
     throw new ProblemError('conflict', `${name} has no spec of its own.`, {
       hint: `See the spec of ${parent}.`,
     })
@@ -108,8 +111,9 @@ export class FlowService {
       throw new ProblemError('invalid_request', `${name} is a ${spec.type}, so changes belong in its spec.`, {
         hint: `Edit the output of \`submarine experiment spec ${id}\`, and pass it with --file.`,
       })
+    if (isOthersName(actor, ref, found.row) && !(flow && found.row.owner === userOf(actor)))
+      throw notOwnExperiment(found.row)
     if (flow) return this.#retryFlow(actor, id, corrected)
-    if (isOthersName(actor, ref, found.row)) throw notOwnExperiment(found.row)
     if (corrected)
       throw new ProblemError(
         'invalid_request',
@@ -129,13 +133,16 @@ export class FlowService {
       owner,
       parent,
       spec,
+      awaits_jobs,
       flow: before,
     } = await experimentFor(cluster, actor, 'experiment:read', ref)
     const hint = `Use \`submarine experiment ${parent ? `retry ${parent}` : `rerun ${id}`}\`.`
-    if (owner !== userOf(actor))
+    const isOwner = owner === userOf(actor)
+    actingOwner(cluster.state(), actor, { name, owner, spec })
+    if (!isOwner && (corrected || !supportsLevel(cluster.state(), 3)))
       throw new ProblemError(
         'forbidden',
-        `Permission denied: only ${owner} can retry ${name}, because its ${spec.sweep ? 'trials' : 'steps'} run as that user.`,
+        `Permission denied: only ${owner} can ${corrected ? 'change' : 'retry'} ${name}, because its ${spec.sweep ? 'trials' : 'steps'} run as that user.`,
         { hint },
       )
     if (!before || parent)
@@ -144,7 +151,7 @@ export class FlowService {
       })
     const document = corrected
       ? await this.#costly.run(actor, () => prepare(this.#deps, actor, corrected))
-      : before.document
+      : documentToRepeat(before, awaits_jobs)
     if (formOf(document) !== spec.type)
       throw invalidSpec([{ pointer: spec.sweep ? '/sweep' : '/steps', message: `expected a ${spec.type}` }])
     const {
@@ -153,7 +160,18 @@ export class FlowService {
     } = flowOf(actor, document, corrected ? undefined : !!before.by_session)
     await recallChildren(cluster, id)
     if (sweep) checkResumable(cluster.state(), id, sweep, now())
-    await cluster.propose({ type: 'workload.retry', id, flow, code, ...(sweep && { sweep }) }, actor)
+    // An admin must not widen the scopes that the owner gave it.
+    const scopes = !isOwner && before.scopes?.filter((scope) => flow.scopes?.includes(scope) ?? true)
+    await cluster.propose(
+      {
+        type: 'workload.retry',
+        id,
+        flow: { ...flow, ...(scopes && { scopes }) },
+        code,
+        ...(sweep && { sweep }),
+      },
+      actor,
+    )
     return viewOf(cluster.state(), id)
   }
 
@@ -216,3 +234,7 @@ function childView(row: ChildRow): Child {
     pruned,
   }
 }
+
+/** After the wait, the other jobs may be deleted. */
+const documentToRepeat = ({ document }: FlowOf, awaitsJobs: boolean | undefined): Document =>
+  awaitsJobs === false ? omitFields(document, ['after']) : document

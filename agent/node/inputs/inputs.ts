@@ -8,7 +8,7 @@ import { formatInput } from '../../../contract/workload/inputs.ts'
 import { kernelTreeOf } from '../../state/kernels.ts'
 import { readableVersion } from '../../state/models.ts'
 import type { TaskRow } from '../../state/state.ts'
-import { locateInput } from '../../store/trees/inputs.ts'
+import { hasRunAgain, locateInput } from '../../store/trees/inputs.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { cacheKernel } from './kernels/cache.ts'
 import { makeMountPoint } from './mount-points.ts'
@@ -16,6 +16,7 @@ import { StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import type { TreeSource } from '../host/cache/fetch-tree.ts'
+import { appendNotes } from '../attempt/notes.ts'
 import { linkTarget } from '../attempt/folders.ts'
 
 /** Caches the inputs of an attempt and records their mounts. Throws StartFailure. */
@@ -31,6 +32,10 @@ export async function provideInputs(
       const locate = async () => locateInput(blobs, await tasksOf(cluster, input.experiment), input)
       const found = await patiently(locate, context, signal)
       if (!found) throw new Error('The experiment or these outputs were deleted.')
+      if (hasRunAgain(found.task, attempt.workload))
+        await appendNotes(context, attempt.task.id, attempt.task.attempt, [
+          `The input ${formatInput(input)} may have changed: its job has run again since this one was submitted.`,
+        ])
       const target = context.runtime.name !== 'process' ? input.target : linkTarget(input.target)
       await mount(attempt, context, { ...found, target }, source, signal)
     } catch (error) {

@@ -1,9 +1,7 @@
 import { sameMessage } from '../../../contract/messages/catalog.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
-import { uploadedTree } from '../../state/uploads.ts'
-import { type Clashes, clashNotes, findClashes } from '../../store/trees/clashes.ts'
+import { type Clashes, clashNotes, findClashes, lookupIn } from '../../store/trees/clashes.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
-import { TreeReader } from '../../store/trees/reader.ts'
 import { listTree } from '../../store/trees/walk.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
@@ -48,10 +46,14 @@ async function clashesWith(
   signal: AbortSignal,
 ): Promise<Clashes> {
   const state = cluster.state()
-  const upload = workload.spec.code?.upload ?? ''
-  const reader = state.blobs.get(upload)?.tree && (await TreeReader.open(blobs, uploadedTree(state, upload)))
+  const earlier = lookupIn(blobs, state, workload.resumed_upload)
   const code = listTree(folders.of(task.id, task.attempt).code, { signal })
-  return findClashes(code, readManifest(blobs, tree), async (path) => (await reader?.get(path))?.sha256)
+  return findClashes(
+    code,
+    readManifest(blobs, tree),
+    earlier,
+    lookupIn(blobs, state, workload.spec.code?.upload),
+  )
 }
 
 async function report(

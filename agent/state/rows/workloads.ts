@@ -79,6 +79,8 @@ export interface WorkloadRow extends Versioned {
   readonly default_grace_seconds?: number
   /** When its tasks received the outputs of `spec.resume`. */
   readonly resumed_at?: string
+  /** The upload that those outputs were written on top of. It is deleted with its own job. */
+  readonly resumed_upload?: string
   readonly resume_notes?: readonly Message[]
   /** Ids of its tasks, in rank order. */
   readonly tasks: readonly string[]

@@ -4,7 +4,7 @@ import { awaitedBy, waitingReason } from '../awaited.ts'
 import type { CommandOf } from '../commands.ts'
 import type { WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { pinOutputs } from './resume.ts'
+import { pinOutputs, uploadBehind } from './resume.ts'
 import { waits } from './gangs.ts'
 import { tasksOf, updateStatus } from './status.ts'
 
@@ -31,7 +31,12 @@ export function endWait(tx: Transaction, { id, seen, result }: CommandOf<'worklo
   }
   const failure = resume && pinOutputs(tx, row, resume)
   if (failure) return fail(tx, row, failure)
-  const resumed = resume && { resumed_at: tx.at, resume_notes: result.resume_notes ?? [] }
+  const upload = resume && uploadBehind(tx.state, tx.getOrThrow('workloads', resume, 'experiment'))
+  const resumed = resume && {
+    resumed_at: tx.at,
+    ...(upload && { resumed_upload: upload }),
+    resume_notes: result.resume_notes ?? [],
+  }
   setPending(tx, { ...row, ...resumed, spec, awaits_jobs: false, queued_at: tx.at }, null)
 }
 

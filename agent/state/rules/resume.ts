@@ -30,6 +30,14 @@ export function pairTasks({ tasks }: State, earlier: WorkloadRow, spec: Spec) {
   })
 }
 
+/** Returns the upload that a job's outputs were written on top of. It may only pass on those that it has resumed. */
+export function uploadBehind(state: State, row: WorkloadRow): string | undefined {
+  const passesOn = pairTasks(state, row, row.spec).some(
+    ({ from, tree }) => from && tree && withFiles(from).attempt === 0,
+  )
+  return passesOn ? row.resumed_upload : row.spec.code?.upload
+}
+
 /** Returns why a spec cannot start from the outputs of a job that has ended, or undefined if it can. */
 export function obstacleToResume(state: State, earlier: WorkloadRow, spec: Spec): Message | undefined {
   if (expiredOf(state, earlier)?.outputs) return message('resume.expired')

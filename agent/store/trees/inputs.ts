@@ -1,10 +1,17 @@
 import { taskName } from '../../../contract/index.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
-import { withFiles } from '../../state/rules/attempts.ts'
-import type { TaskRow } from '../../state/state.ts'
+import { attemptOf, withFiles } from '../../state/rules/attempts.ts'
+import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import type { Blobs } from '../store.ts'
 import { TreeView } from './view.ts'
 import { checkSaved } from '../../state/unsaved.ts'
+
+/** Whether a task's files come from a later attempt than the one that a reader's owner saw at submission. */
+export function hasRunAgain(task: TaskRow, { spec, created_at }: WorkloadRow): boolean {
+  const { attempt } = withFiles(task)
+  const isLater = (attemptOf(task, attempt)?.started_at ?? '') > created_at
+  return attempt > 1 && isLater && !spec.after?.includes(task.workload)
+}
 
 /**
  * Finds an input in the saved outputs of an experiment's tasks: in the task that its path begins with, or else in the

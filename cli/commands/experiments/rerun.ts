@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { Experiment } from '../../../contract/api/objects.ts'
-import { specToInput } from '../../../contract/workload/spec-to-input.ts'
+import { rerunInput } from '../../../contract/workload/spec-to-input.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import { UsageError } from '../../failure.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
@@ -39,9 +39,10 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
       connected(tool, options, async (connection) => {
         const found = await findToChange(connection.client, id)
         checkNotHandedOver(found)
-        const input = options.failed
-          ? specToInput(failedPart(found))
-          : await documentOf(connection.client, found)
+        const input =
+          options.failed || found.tasks.length
+            ? rerunInput(options.failed ? failedPart(found) : found.spec, found.tasks)
+            : await documentOf(connection.client, found)
         const { resources } = taskFieldsOf(tool.terminal, options)
         // Steps and roles have their own resources, which would take precedence.
         if (

@@ -33,7 +33,10 @@ export function retryVerb(experiment: Command, tool: Tool): void {
     'Continue a failed or stopped job, pipeline or sweep\n\nA job goes on with its files and its run, and its logs are streamed. Tasks, steps and trials that have succeeded do not run again.',
   )
   changeOptions(command.optionsGroup('Job options:'))
-    .option('--force', 'Retry even if files were deleted or lost, or the number of GPUs of a script changes')
+    .option(
+      '--force',
+      'Retry even if files were deleted or lost, a pending job reads them, or the number of GPUs of a script changes',
+    )
     .option('-d, --detach', 'Print the experiment ID and exit without streaming logs')
     .optionsGroup('Pipeline and sweep options:')
     .option('--code <dir>', 'Upload this directory as the new code')

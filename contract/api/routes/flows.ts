@@ -26,7 +26,9 @@ const Retry = JobChanges.extend({
   force: z
     .boolean()
     .optional()
-    .describe('Retry a job even if files were deleted or lost, or the number of GPUs of a script changes.'),
+    .describe(
+      'Retry a job even if files were deleted or lost, a pending job reads them, or the number of GPUs of a script changes.',
+    ),
   document: Document.optional().describe(
     'A corrected pipeline or sweep. Steps and trials that have succeeded do not run again.',
   ),

@@ -20,12 +20,15 @@ export const canStop = (login: Rights, experiment: ExperimentSummary): boolean =
   !isFinal(experiment.state) && !experiment.stop_requested && login.may('experiments.stop', asked(experiment))
 export const canDelete = (login: Rights, experiment: ExperimentSummary): boolean =>
   isFinal(experiment.state) && login.may('experiments.delete', asked(experiment))
-/** Only the owner can retry a pipeline, because its steps run as that user. */
-export const canRetry = (login: Rights & Pick<Login, 'owns'>, experiment: ExperimentSummary): boolean =>
+/** A share is not enough to retry a pipeline, because its steps run as its owner. */
+export const canRetry = (
+  login: Rights & Pick<Login, 'owns' | 'isAdmin'>,
+  experiment: ExperimentSummary,
+): boolean =>
   ['pipeline', 'sweep'].includes(experiment.spec.type) &&
   !experiment.parent &&
   ['Failed', 'Stopped'].includes(experiment.state) &&
-  login.owns(experiment) &&
+  (login.owns(experiment) || login.isAdmin) &&
   login.may('experiments.retry')
 /** The failed tasks of an array can be retried while its other tasks run. */
 export function canRetryJob(login: Rights & Pick<Login, 'owns' | 'isAdmin'>, job: Experiment): boolean {

@@ -1,5 +1,5 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
-import { specToInput } from '../../../contract/workload/spec-to-input.ts'
+import { rerunInput } from '../../../contract/workload/spec-to-input.ts'
 import { downloadsOf } from '../../api/downloads.ts'
 import type { Console } from '../../app/context.ts'
 import { href } from '../../app/routes.ts'
@@ -15,7 +15,10 @@ export async function rerun({ api, notices, router }: Console, experiment: Exper
     const localize_artifacts = spec.localize_artifacts?.map(({ url, target }) => ({ url, target }))
     const body = progress
       ? await api.call('experiments.document', { params: { experiment: id } })
-      : { ...specToInput(spec), ...(await downloadsOf(api, { ...spec, localize_artifacts }, {})) }
+      : {
+          ...rerunInput(spec, experiment.tasks),
+          ...(await downloadsOf(api, { ...spec, localize_artifacts }, {})),
+        }
     const created = await api.call('experiments.create', { body })
     notices.good(t.submittedAgain(name))
     router.go(href('experiment', { id: created.id }))

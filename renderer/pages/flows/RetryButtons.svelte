@@ -25,7 +25,9 @@
     {#if experiment.spec.sweep}<small>{t.resumeHint}</small>
     {:else}
       <small>{t.retryHint}</small>
-      <Button href={href('newPipeline', undefined, { retry: experiment.id })}>{t.editAndRetry}</Button>
+      {#if login.owns(experiment)}
+        <Button href={href('newPipeline', undefined, { retry: experiment.id })}>{t.editAndRetry}</Button>
+      {/if}
     {/if}
     <Button kind="primary" {busy} onclick={() => void retry(experiment)}>{words.retry}</Button>
   </div>

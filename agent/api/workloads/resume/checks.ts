@@ -9,13 +9,13 @@ import {
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message, render } from '../../../../contract/messages/cluster.ts'
 import { encodeName } from '../../../../contract/trees/path.ts'
-import { obstacleToResume, pairTasks } from '../../../state/rules/resume.ts'
+import { obstacleToResume, pairTasks, uploadBehind } from '../../../state/rules/resume.ts'
 import { checkStorage } from '../../../state/rules/storage.ts'
 import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { StoredOutput, TaskRow } from '../../../state/state.ts'
 import { uploadedTree } from '../../../state/uploads.ts'
 import { ifQuick, paidBytes } from '../../../store/quota/measure.ts'
-import { type Clashes, clashNotes, findClashes } from '../../../store/trees/clashes.ts'
+import { type Clashes, clashNotes, findClashes, lookupIn } from '../../../store/trees/clashes.ts'
 import { readManifest } from '../../../store/trees/manifest.ts'
 import { lossCodes } from '../../../state/rules/loss.ts'
 import { TreeReader } from '../../../store/trees/reader.ts'
@@ -136,23 +136,27 @@ async function checkQuota(deps: ServiceDeps, user: string, trees: readonly Store
   checkStorage(deps.cluster.state(), user, added, 'copy of the outputs')
 }
 
-/** Returns the warnings for a spec from `withResume`. An active job is judged by its last sync. */
+/**
+ * Returns the warnings for a spec from `withResume`. An active job is judged by its last sync. Throws ProblemError
+ * `invalid_spec` if a trainer would prefer an uploaded checkpoint.
+ */
 export async function resumeNotes(deps: ServiceDeps, actor: Actor, spec: ExperimentSpec): Promise<Message[]> {
   if (!spec.resume) return []
   const source = await findSource(deps.cluster, actor, spec.resume)
   const gpus = pairRoles(source.row.spec, spec)
     .map(([old, role]) => ({ before: old.resources.gpu, now: role.resources.gpu }))
     .find(({ before, now }) => before !== now)
-  const ofFiles = await ifQuick(fileNotes(deps, spec, treesOf(source, spec).slice(0, maxTreesRead)))
+  const ofFiles = await ifQuick(fileNotes(deps, spec, source))
+  if (ofFiles?.ahead)
+    throw cannotResume(
+      source.row,
+      `the uploaded ${ofFiles.ahead.slice(0, 200).toWellFormed()} has a higher step than its checkpoints, and could be loaded instead. Move it, or list it in .submarineignore`,
+    )
   const missing = isFinal(source.row.state) ? missingFileNotes(pairTasks(source.state, source.row, spec)) : []
-  return [...missing, ...(gpus ? [message('resume.gpus', gpus)] : []), ...(ofFiles ?? [])]
+  return [...missing, ...(gpus ? [message('resume.gpus', gpus)] : []), ...(ofFiles?.notes ?? [])]
 }
 
-async function fileNotes(
-  { blobs, cluster }: ServiceDeps,
-  spec: ExperimentSpec,
-  trees: readonly StoredOutput[],
-) {
+async function fileNotes({ blobs, cluster }: ServiceDeps, spec: ExperimentSpec, source: Source) {
   const state = cluster.state()
   const upload = spec.code?.upload ?? ''
   const mounts = [spec.inputs, spec.mounts, spec.volumes, spec.datasets, spec.models].flatMap<{
@@ -160,19 +164,25 @@ async function fileNotes(
   }>((list) => list ?? [])
   const clashes: Clashes[] = []
   const hidden = new Set<string>()
-  for (const tree of trees) {
+  const earlier = lookupIn(blobs, state, uploadBehind(source.state, source.row))
+  for (const tree of treesOf(source, spec).slice(0, maxTreesRead)) {
     if (state.blobs.get(upload)?.tree)
       clashes.push(
-        await findClashes(readManifest(blobs, uploadedTree(state, upload)), readManifest(blobs, tree)),
+        await findClashes(
+          readManifest(blobs, uploadedTree(state, upload)),
+          readManifest(blobs, tree),
+          earlier,
+        ),
       )
     for (const { target } of mounts)
       if (await (await TreeReader.open(blobs, tree)).get(encodeName(target.slice(1)))) hidden.add(target)
   }
   const names = [...hidden].slice(0, 5)
-  return [
+  const notes = [
     ...clashNotes(clashes),
     ...(hidden.size ? [message('resume.hidden', { names, count: hidden.size })] : []),
   ]
+  return { notes, ahead: clashes.flatMap(({ ahead }) => ahead)[0] }
 }
 
 function missingFileNotes(pairs: ReturnType<typeof pairTasks>): Message[] {

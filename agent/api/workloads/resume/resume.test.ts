@@ -249,6 +249,45 @@ it('reports clashes with the upload at submission, and after a wait', async () =
     ])
 })
 
+const upload = (files: Record<string, string>) => ({ upload: world.uploadTree(files, 'user:ana') })
+const notesOf = async (id: string) =>
+  (await get(id)).resume_notes?.map(({ code, text }) => [code, text?.args?.names])
+
+it('prefers what the job wrote to stale copies and unchanged uploads, also after a link that never ran', async () => {
+  const names = ['a.yaml', 'conf/b.yaml', 'out/args.yaml', 'out/checkpoint-5/net.py', 'state.yaml']
+  const files = (text: string) => Object.fromEntries(names.map((name) => [name, text]))
+  finish(await submit({ code: upload({ 'a.yaml': 'local', 'conf/b.yaml': 'old' }) }), [saved(files('saved'))])
+  for (let link = 0; link < 2; link++) {
+    const id = await resume({ code: upload(files('local')) })
+    await startsWith(id)
+    expect(await notesOf(id)).toEqual([
+      ['resume.outputs_used', names.toSpliced(1, 1)],
+      ['resume.upload_used', ['conf/b.yaml']],
+    ])
+    propose({ type: 'workload.stop', id })
+  }
+})
+
+it('refuses an uploaded checkpoint with a higher step, reports others, and leaves a deleted one out', async () => {
+  const before = { 'out/checkpoint-1/a': '', 'out/checkpoint-70/a': '' }
+  const entries = entriesOf({ 'out/checkpoint-5/a': '' }, 'code/', (text) => world.blobs.add(text))
+  const deleted = { path: 'code/out/checkpoint-70', type: 'deleted', mode: 0, mtime_us: 0, bytes: 0 }
+  const { sha256 } = world.blobs.add(manifestOf([...entries, deleted]))
+  finish(await submit({ code: upload(before) }), [{ ...saved(), sha256 }])
+  for (const name of ['out/checkpoint-10', 'out/checkpoint-9000'])
+    expect(await refusal({ code: upload({ [`${name}/a`]: '' }) })).toContain(`${name} has a higher step`)
+  const code = upload({
+    ...before,
+    'base/checkpoint-9/a': '',
+    'out/checkpoint-2/a': '',
+    'out/checkpoint-5/b': '',
+  })
+  expect(await notesOf(await resume({ code }))).toEqual([
+    ['resume.outputs_used', ['out/checkpoint-70']],
+    ['resume.foreign_used', ['out/checkpoint-2', 'out/checkpoint-5/b']],
+  ])
+})
+
 it('completes omitted settings, and warns of a spec without the GPUs', async () => {
   const id = await submit({ resources: 'gpu=2, memory=2Gi', env: { A: '1' }, timeout: '1m', tags: ['a'] })
   const given = { resources: { memory: '4Gi', 'gpu.model': 'A100' }, tags: ['b'] }
