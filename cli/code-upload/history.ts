@@ -5,7 +5,12 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { historyPath, type ProjectRecord, projectRecordPath } from '../../contract/notebooks/workspace.ts'
+import {
+  excludedPath,
+  historyPath,
+  type ProjectRecord,
+  projectRecordPath,
+} from '../../contract/notebooks/workspace.ts'
 import { encodeName } from '../../contract/trees/path.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
@@ -25,10 +30,13 @@ export async function withHistory<T>(
 ): Promise<T> {
   const record = await recordOf(listing, shared)
   const entries = [fileEntry(projectRecordPath, Buffer.from(JSON.stringify(record)))]
+  // In a shared session, excluding a file takes it away from the guests.
+  const paths = shared ? [] : [...listing.excluded, ...listing.keys].sort()
+  entries.push(fileEntry(excludedPath, Buffer.from(JSON.stringify({ paths }))))
   if (!listing.git) return upload(entries)
   const clone = await mkdtemp(path.join(os.tmpdir(), 'submarine-history-'))
   try {
-    const obstacle = (await obstacleOf(listing, record, shared)) ?? (await cloneTo(clone, listing, shared))
+    const obstacle = (await obstacleOf(listing, shared)) ?? (await cloneTo(clone, listing, shared))
     if (obstacle)
       terminal.err(`warning: The session gets only the last commit, because ${plain(obstacle)}.\n`)
     else if (shared) terminal.err('note: Invited users can read the git history of the current branch.\n')
@@ -64,9 +72,26 @@ async function recordOf({ root, entries, git: state }: Listing, shared: boolean)
   return { ...record, roots: roots.match(/\w+/g) ?? [], withheld: withheld.slice(0, 10_000) }
 }
 
-async function obstacleOf({ root }: Listing, { withheld }: ProjectRecord, shared: boolean) {
+/** Returns why guests must not get the history. A secret that was deleted or untracked is still in it. */
+async function secretIn({ root, entries, isExcluded }: Listing): Promise<string | undefined> {
+  const log = ['log', '-z', '--format=', '--name-only', '--no-renames', '--no-textconv', '--root', '-c']
+  const [files, keys] = await Promise.all([
+    git(root, ...log, 'HEAD', '--'),
+    git(root, ...log, '-G-----BEGIN [A-Z0-9 ]*PRIVATE KEY', 'HEAD', '--'),
+  ])
+  if (!files || !keys) return 'the history could not be searched for secrets'
+  const uploaded = new Set(entries.map((entry) => entry.path))
+  const isWithheld = (file: string) =>
+    !uploaded.has(encodeName(file)) && (isExcluded(file) || existsSync(path.join(root, file)))
+  const secret = [...new Set(fieldsOf(files))].find(isWithheld) ?? fieldsOf(keys)[0]
+  return secret && `invited users could read ${secret} in the history`
+}
+
+async function obstacleOf(listing: Listing, shared: boolean) {
+  const { root } = listing
   if (!isTopLevel(root)) return 'the directory is not the top level of its repository'
-  if (shared && withheld.length) return `invited users could read ${withheld[0]} in the history`
+  const secret = shared && (await secretIn(listing))
+  if (secret) return secret
   const bytes = await textOf(
     root,
     'rev-list',

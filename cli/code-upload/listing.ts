@@ -20,6 +20,8 @@ const [gitignore, dotGit] = [Buffer.from('.gitignore'), Buffer.from('.git')]
 
 /** The paths that an upload leaves out. They are relative to the directory, with "/" between parts. */
 export interface Exclusions {
+  /** Every path that a rule excludes, without those below it. */
+  readonly excluded: string[]
   /** Sockets, pipes and devices. */
   readonly special: string[]
   /** Private keys and the CLI's login file. */
@@ -70,6 +72,7 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
   const own = (isSessionHome ? '/.*\n!/.python-version\n' : '') + textOf(root, '.submarineignore')
   const rules = CodeFilter.atRoot(own, readGitRules(root, env), existsIn(root))
   const exclusions: Exclusions = {
+    excluded: [],
     special: [],
     keys: [],
     credentials: [],
@@ -137,6 +140,7 @@ function filterOf(rules: CodeFilter, directory: string, walk: Walk): ScanFilter 
       else if (exclusion === 'environment') exclusions.environments.push(shown)
       else if (exclusion === 'ignored') addIgnored(at, isDirectory || !directory ? shown : directory, walk)
       else if (!exclusion && isSpecial(child)) exclusions.special.push(at)
+      if (exclusion) exclusions.excluded.push(at)
       return !exclusion
     },
   }

@@ -119,7 +119,7 @@ class History:
             return all(own.ask("cat-file", "-e", one) is not None for one in needed)
 
         for commit, replacement in self.source.refs("refs/replace/").items():
-            if not is_whole(commit):
+            if not is_whole(commit) and commit not in own.refs("refs/replace/"):
                 own.run("update-ref", f"refs/replace/{commit}", replacement)
         for commit in own.refs("refs/replace/").keys() - self.source.refs("refs/replace/").keys():
             if self.source.ask("cat-file", "-e", commit) is not None:
@@ -136,11 +136,14 @@ class History:
         uploaded, previous, branches = self.source.refs("refs/heads/"), own.refs(TRACKING), own.refs("refs/heads/")
         is_busy = any((own.path / name).exists() for name in UNFINISHED)
         branch, commit = own.head()
+        # If the branch of another worktree moved without its files, the next commit there would undo the upload.
+        elsewhere = {os.fsdecode(file.read_bytes()).strip() for file in own.path.glob("worktrees/*/HEAD")}
         for name, new in uploaded.items():
             old, ref = branches.get(name), f"refs/heads/{name}"
             if new in (old, previous.get(name)) or (old and own.is_ancestor(new, old) and old != previous.get(name)):
                 continue
-            may_move = not old or (not is_busy and (old == previous.get(name) or own.is_ancestor(old, new)))
+            is_free = not is_busy and f"ref: {ref}" not in elsewhere
+            may_move = not old or (is_free and (old == previous.get(name) or own.is_ancestor(old, new)))
             if may_move and old and not own.is_ancestor(old, new):
                 # The upload was rebased, or comes from another computer that lacks these commits.
                 own.run("update-ref", f"refs/before-upload/{old}", old)
@@ -154,6 +157,8 @@ class History:
         if (not commit or is_untouched) and not is_busy and own.ask("rev-parse", head[0] or head[1]) == head[1]:
             self._move_index(own.head()[1], head[1])
             own.run(*(["symbolic-ref", "HEAD", head[0]] if head[0] else ["update-ref", "--no-deref", "HEAD", head[1]]))
+        elif branch != head[0]:
+            note("other_branch", *((ref or "a detached HEAD").removeprefix("refs/heads/") for ref in (branch, head[0])))
         self._record_refs(uploaded, previous)
         # `git commit -a` must not delete the files that were left out of the upload.
         tracked = set(own.run("ls-files", "-z", "--deleted").split("\0"))
@@ -165,8 +170,10 @@ class History:
         return head
 
     def _move_index(self, old, new):
-        """Retains the staged changes if it can. The files stay as they are."""
+        """Retains the staged changes, in a stash if they conflict. The files stay as they are."""
         if not old or self.own.ask("read-tree", "-m", "-i", old, new) is None:
+            if stash := old and self.own.ask("stash", "create"):
+                self.own.run("stash", "store", "-m", "Staged before an upload", stash)
             self.own.run("read-tree", new)
 
     def _record_refs(self, uploaded, previous):

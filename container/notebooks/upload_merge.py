@@ -10,7 +10,7 @@ import hashlib
 import os
 import shutil
 import stat
-from collections.abc import Callable, Container
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -62,25 +62,31 @@ class Merge:
         self.deleted = []
         self.directories = {"": root}
 
-    def run(self, base: dict[str, list], superseded: Container[str] = ()) -> dict[str, list]:
-        """Returns the base of the next merge. The workspace's versions of `superseded` are in the upload's history."""
+    def run(self, base: dict[str, list], superseded: Iterable[str] = (), excluded: Iterable[str] = ()) -> dict[str, list]:
+        """Returns the base of the next merge.
+
+        The workspace's versions of `superseded` are in the upload's history. As in rsync, `excluded` paths are not deleted.
+        """
+        base = base | {path: [version_of(self.root / path)[0], base.get(path, MISSING)[1]] for path in superseded}
         uploaded = versions_in(self.source)
         result = dict(uploaded)
         gone = [
             path for path in base if path not in uploaded or (base[path] == DIRECTORY) != (uploaded[path] == DIRECTORY)
         ]
+        protected = set(map(Path, excluded))
+        gone = [path for path in gone if protected.isdisjoint([Path(path), *Path(path).parents])]
         changed = [path for path in uploaded if uploaded[path] != base.get(path)]
         for step, paths in (self._delete, sorted(gone, reverse=True)), (self._update, changed):
             for path in paths:
                 try:
-                    step(path, base.get(path, MISSING), uploaded.get(path, MISSING), path in superseded)
+                    step(path, base.get(path, MISSING), uploaded.get(path, MISSING))
                 except OSError as error:
                     self.note("failed", path, error.strerror or str(error))
                     self.draft.unlink(missing_ok=True)
                     result[path] = base.get(path, MISSING)
         return {path: version for path, version in result.items() if version != MISSING}
 
-    def _delete(self, path, old, new, is_superseded):
+    def _delete(self, path, old, new):
         file = self.root / path
         if not all(is_directory(self.root / parent) for parent in Path(path).parents):
             return
@@ -89,7 +95,7 @@ class Merge:
             shutil.rmtree(file / "__pycache__", ignore_errors=True)
             with suppress(OSError):
                 file.rmdir()
-        elif own[0] in (old[0], None) or (is_superseded and own != DIRECTORY):
+        elif own[0] in (old[0], None):
             file.unlink(missing_ok=True)
             self.deleted.append(path)
         elif new == MISSING:
@@ -108,7 +114,7 @@ class Merge:
             self.directories[path] = place
         return self.directories[path]
 
-    def _update(self, path, old, new, is_superseded):
+    def _update(self, path, old, new):
         if new == DIRECTORY:
             return self._directory(path)
         parent, name = os.path.split(path)
@@ -122,7 +128,7 @@ class Merge:
             self._copy(source, file, keeps_time=old == MISSING)
             if old not in (MISSING, DIRECTORY):
                 self.note("restored", path)
-        elif own != DIRECTORY and (own[0] == old[0] or is_superseded):
+        elif own != DIRECTORY and own[0] == old[0]:
             self._copy(source, file, mode_from=file if own[1] != old[1] and not file.is_symlink() else None)
         else:
             self._keep_both(path, file, new)

@@ -43,7 +43,7 @@ class WorkspaceSetup:
         for path, target in self.setup["links"]:
             with self._step(path):
                 self._link(path, target)
-        notes = sorted(self.notes, key=lambda note: (note[0] != "failed", note[0] != "diverged"))
+        notes = sorted(self.notes, key=lambda note: (note[0] != "failed", note[0] not in ("diverged", "other_branch")))
         if len(notes) > MAX_NOTES:
             notes[MAX_NOTES:] = [["more", "", str(len(notes) - MAX_NOTES)]]
         return {"notes": [{"kind": kind, "name": name[-300:], "detail": detail[-300:]} for kind, name, detail in notes]}
@@ -110,7 +110,8 @@ class WorkspaceSetup:
             with self._step("the git history"):
                 superseded = history.add_objects(was_interrupted)
         merge = Merge(upload, self.root, self.draft, self._note)
-        files = merge.run(self.state.get("files", {}), superseded or ())
+        excluded = read_json(upload / ".submarine/excluded.json").get("paths", ())
+        files = merge.run(self.state.get("files", {}), superseded or (), excluded)
         self.deleted = merge.deleted
         if superseded is not None:
             with self._step("the git history"):

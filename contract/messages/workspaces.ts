@@ -25,6 +25,12 @@ export const workspaces = templates({
     ({ name }) =>
       `分支 ${name} 在工作区和上传内容中均有更改。要合并，请先提交文件，再在该分支上运行 \`git merge upload/${name}\`。`,
   ],
+  'workspace.other_branch': [
+    ({ name, detail }: Note) =>
+      `The workspace stays on ${name}, but its files got the changes of an upload from ${detail}. Check \`git status\` before you commit.`,
+    ({ name, detail }) =>
+      `工作区仍位于 ${name}，但其文件已应用来自 ${detail} 的上传更改。提交前请检查 \`git status\`。`,
+  ],
   'workspace.covered': [
     ({ name, detail }: Note) =>
       `The workspace's own ${name} is at ${detail}, because a mount has taken its place.`,

@@ -10,6 +10,8 @@ export const earlierFilesTarget = '/run/submarine/earlier'
 /** The paths of a bare git repository and of a `ProjectRecord` in the code of a session. Both are optional. */
 export const historyPath = '.submarine/history.git'
 export const projectRecordPath = '.submarine/project.json'
+/** An optional `{ paths }`: the files and directories that exist on the user's computer, but were not uploaded. */
+export const excludedPath = '.submarine/excluded.json'
 
 export const ProjectRecord = z.object({
   /** The name of the uploaded directory. */
@@ -28,7 +30,16 @@ export const MergeReport = z.strictObject({
   notes: z
     .array(
       z.strictObject({
-        kind: z.enum(['conflict', 'retained', 'restored', 'diverged', 'covered', 'failed', 'more']),
+        kind: z.enum([
+          'conflict',
+          'retained',
+          'restored',
+          'diverged',
+          'other_branch',
+          'covered',
+          'failed',
+          'more',
+        ]),
         name: z.string().max(600),
         detail: z.string().max(600),
       }),

@@ -36,7 +36,7 @@ const shellIn = (name: string) => async (script: string) =>
   (await exec('sh', ['-ec', script], { cwd: at(name), env: env() })).stdout.trim()
 const laptop = shellIn('laptop')
 const session = shellIn('code')
-const files = async () => (await session('grep -r --exclude-dir=".?*" "" * | LC_ALL=C sort')).split('\n')
+const files = async () => (await session('grep -rH --exclude-dir=".?*" "" * | LC_ALL=C sort')).split('\n')
 
 beforeEach(async () => {
   root = await mkdtemp(path.join(os.tmpdir(), 'merge-'))
@@ -159,6 +159,37 @@ describe('applying an upload to a workspace', { ...commands('python3', 'git'), t
     expect(printed).toContain('could read .env')
     expect(await session('git status -s; git rev-list --count HEAD')).toBe('1')
     expect(await change('git rm -q .env; git commit -qm three', true)).toEqual([])
-    expect(await session('git status -s; git branch; git rev-list --count HEAD')).toBe('* main\n3')
+    expect(await session('git status -s; git log --all --oneline -- .env')).toBe('')
+    await change('echo !.env >.submarineignore; git add .; git commit -qm four', true)
+    expect(await session('git status -s; git branch; git rev-list --count HEAD')).toBe('* main\n4')
+    await laptop(
+      'printf -- "-----BEGIN %s KEY" PRIVATE >id; git add id; git commit -qm 5; rm id; git commit -qam 6',
+    )
+    await upload(true)
+    expect(printed).toContain('could read id')
+  })
+
+  test.for([
+    ['private', 'a b data/x'],
+    ['shared', 'a'],
+  ])('after files are excluded, a %s workspace has %s', async ([kind, left]) => {
+    await change(`${repository}; mkdir data; echo 1 >data/x`, kind === 'shared')
+    expect(await change('printf "b\\ndata" >.submarineignore', kind === 'shared')).toEqual([])
+    expect((await files()).join(' ').replaceAll(':1', '')).toBe(left)
+  })
+
+  test("applies the revert of a session's commit, and retains staged changes and other worktrees", async () => {
+    await change(`${repository}; git branch side`)
+    await session(`echo 2 | tee a >new; git add .; git commit -qm three; git worktree add -q ../side side
+      echo staged >b; git add b; echo 1 >b`)
+    expect(
+      await change(
+        'git pull -q ../code main; git revert -n HEAD; echo 3 >b; git commit -qam four; git branch -f side',
+      ),
+    ).toEqual(['diverged side'])
+    expect(await files()).toEqual(['a:1', 'b:3'])
+    expect(await session('git status -s; git -C ../side status -s; git show stash^2:b')).toBe('staged')
+    await session('git switch -qc idea')
+    expect(await change('echo 4 >a')).toEqual(['other_branch idea main'])
   })
 })

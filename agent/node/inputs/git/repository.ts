@@ -41,6 +41,8 @@ export async function createRepository(
   const isOnBranch = branch && !(code.url && refs.has(`refs/tags/${branch}`))
   if (isOnBranch) refs.set(`refs/heads/${branch}`, commit)
   const { pack, idx } = objects.pack()
+  // As in git, the checksum is the name. A workspace collects packs, which can differ for one commit.
+  const checksum = pack.subarray(-commit.length / 2).toString('hex')
   // Names from the user are only ever the content of these files, and never a part of a path.
   const files = {
     HEAD: isOnBranch ? `ref: refs/heads/${branch}\n` : `${commit}\n`,
@@ -48,8 +50,8 @@ export async function createRepository(
     config: configOf(record, algorithm),
     index: objects.index([...committed, ...added]),
     'info/exclude': Buffer.from(['/.submarine/', `/${lockFile}`, ...ignored, ''].join('\n'), 'latin1'),
-    [`objects/pack/pack-${commit}.pack`]: pack,
-    [`objects/pack/pack-${commit}.idx`]: idx,
+    [`objects/pack/pack-${checksum}.pack`]: pack,
+    [`objects/pack/pack-${checksum}.idx`]: idx,
   }
   for (const directory of ['refs/heads', 'refs/tags', 'info', 'objects/pack'])
     await mkdir(path.join(root, '.git', directory), { recursive: true })
