@@ -185,7 +185,10 @@ function likeliest(view: CapacityView, shape: Shape, nodeCaps: readonly NodeCapa
 }
 
 function unmetWords(constraint: Constraint): Message {
-  if (isVolumeConstraint(constraint)) return message('volume.elsewhere', { name: constraint.values[1] ?? '' })
+  if (isVolumeConstraint(constraint))
+    return constraint.operator === 'exists'
+      ? message('fit.no_mapped_mounts')
+      : message('volume.elsewhere', { name: constraint.values[1] ?? '' })
   return constraint.attribute === 'kerberos' && constraint.operator === 'exists'
     ? message('fit.no_kinit')
     : message('fit.constraint', { constraint: formatConstraint(constraint) })

@@ -136,6 +136,9 @@ export const volumeConstraint = (row: VolumeRow): Constraint => ({
   values: [row.status.node ?? '', row.spec.team_writable ? row.id : volumeName(row)],
 })
 
+/** The volume constraint that a node can mount team volumes from its disk. */
+export const forTeamVolumes: Constraint = { attribute: 'volume', operator: 'exists', values: [] }
+
 export const isVolumeConstraint = ({ attribute }: Constraint): boolean => attribute === 'volume'
 
 /** Returns the trees that must be retained for a volume. */

@@ -16,7 +16,7 @@ import { volumeUses } from '../../contract/kinds/volume.ts'
 import { derived } from './derived.ts'
 import { pathConstraint, pathKeysOf, storageKey } from './host-paths.ts'
 import { sharingOf } from './visibility.ts'
-import { isPinned, volumeConstraint, type VolumeRow, volumesOf } from './volumes.ts'
+import { forTeamVolumes, isPinned, volumeConstraint, type VolumeRow, volumesOf } from './volumes.ts'
 import type { WorkloadRow, QueueRow, State, TaskRow } from './state.ts'
 import { cacheAffinities } from './datasets.ts'
 
@@ -124,10 +124,11 @@ function withVolumes(workload: Workload, all: readonly VolumeRow[]): Workload {
   const rows = all.filter(({ status }) => !status.shared_root)
   if (!rows.length) return { ...workload, constraints }
   const pins = rows.filter(({ status }) => isPinned(status)).map(volumeConstraint)
+  const needs = rows.some(({ spec }) => spec.team_writable) ? [forTeamVolumes] : []
   const volumes = rows
     .toSorted((a, b) => b.status.bytes - a.status.bytes)
     .map(({ id, status }) => ({ id, node: status.node, isPinned: isPinned(status) }))
-  return { ...workload, volumes, constraints: [...constraints, ...pins] }
+  return { ...workload, volumes, constraints: [...constraints, ...pins, ...needs] }
 }
 
 /** Whether a workload is not in the queue yet, because it waits for a build or for other jobs. */

@@ -115,6 +115,10 @@ export const Inventory = z
         cgroup: z.string(),
         runtimes: z.array(z.string()),
         cdi: z.boolean().optional().describe('Whether Docker supports the Container Device Interface (CDI).'),
+        id_mapped_mounts: z
+          .boolean()
+          .optional()
+          .describe('Whether containers can mount team volumes from the node’s disk. Default: true.'),
       })
       .nullable(),
     runtimes: z.array(RuntimeName),

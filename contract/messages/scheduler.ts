@@ -189,6 +189,10 @@ export const scheduler = templates({
       `the node is ${arch}, but ${image} is built for ${supported.join(' and ')}`,
     ({ arch, image, supported }) => `节点架构为 ${arch}，而 ${image} 适用于 ${supported.join('、')}`,
   ],
+  'fit.no_mapped_mounts': [
+    'a team volume needs an agent that runs as root, and ID-mapped mounts (Linux 5.15 with ext4, XFS or Btrfs)',
+    '团队存储卷需要以 root 运行的代理，以及 ID 映射挂载（Linux 5.15，且使用 ext4、XFS 或 Btrfs）',
+  ],
   'fit.no_kinit': [
     'kinit is not installed (package krb5-user), so the task cannot get its Kerberos ticket',
     '未安装 kinit（krb5-user 软件包），任务无法获取 Kerberos 票据',

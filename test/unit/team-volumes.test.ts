@@ -1,8 +1,10 @@
 import { beforeEach, expect, it } from 'vitest'
 import { admin, GiB } from '../../agent/api/testing/world.ts'
 import { allowedBytes } from '../../agent/node/volumes/save.ts'
+import { meets } from '../../agent/state/rules/constraints.ts'
 import { storageOf, teamStorageOf } from '../../agent/state/rules/storage.ts'
 import { volumeKey, volumeOf, type VolumeRow } from '../../agent/state/volumes.ts'
+import { workloadOf } from '../../agent/state/workloads.ts'
 import { publishUserUsage } from '../../agent/store/quota/measure.ts'
 import { publishTeamUsage } from '../../agent/store/upkeep/disk-usage.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
@@ -54,6 +56,22 @@ it('refuses a team volume without a quota, without a GID on shared storage, and 
   await expect(create('vision')).rejects.toThrow('team set vision --gid')
   world().report('node-1', { state_level: 2 })
   await expect(create('vision')).rejects.toThrow('version 0.4')
+})
+
+it('places a team volume only on a node that has ID-mapped mounts', async () => {
+  const docker = {
+    version: '',
+    api: '',
+    storage_driver: '',
+    cgroup: '',
+    runtimes: [],
+    id_mapped_mounts: false,
+  }
+  world().report('node-1', { state_level: 3, docker })
+  const id = await submit('ana')
+  const constraints = workloadOf(state(), id)?.constraints ?? []
+  const unfit = state().nodes.filter((node) => !constraints.every((one) => meets(node, one)))
+  expect([...unfit.keys()]).toEqual(['node-1'])
 })
 
 it('takes a team volume from a removed member, even from its creator', async () => {

@@ -148,3 +148,7 @@ export function gone(error: unknown): undefined {
   if (statusOf(error) === 404) return undefined
   throw error
 }
+
+/** Whether the UIDs in the engine's containers differ from the host's. */
+export const hasOwnUsers = ({ SecurityOptions }: EngineFacts): boolean =>
+  SecurityOptions?.some((option) => /^name=(userns|rootless)/.test(option)) ?? false

@@ -5,7 +5,7 @@ import type { State, WorkloadRow } from '../../state/state.ts'
 import { whyNotMountable } from '../../state/team-volumes.ts'
 import { type VolumeRow, volumeTeam } from '../../state/volumes.ts'
 import { type Launch, StartFailure } from '../attempt/runtime.ts'
-import { mountAs } from './mapped-mount.ts'
+import { mountAs } from '../host/mounts/mapped-mount.ts'
 
 /** Repeats the check of the submission, because a retry can come much later. Throws StartFailure. */
 export function checkMountable(state: State, workload: WorkloadRow, use: VolumeUse, row: VolumeRow): void {

@@ -26,7 +26,7 @@ import { isMounted, type SyncContext, VolumeSync } from './sync.ts'
 import { localFiles, type VolumeFiles } from './volume-files.ts'
 import { fetchTree } from '../host/cache/fetch-tree.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
-import { teamFilesId } from './mapped-mount.ts'
+import { teamFilesId } from '../host/mounts/mapped-mount.ts'
 import { checkMountable, mountForMember, withGroup } from './team-mounts.ts'
 
 export interface VolumesOptions

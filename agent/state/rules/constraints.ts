@@ -10,7 +10,10 @@ import { hasCached, isCacheConstraint } from '../datasets.ts'
  * selects.
  */
 export function meets(node: NodeRow, constraint: Constraint): boolean {
-  if (isVolumeConstraint(constraint)) return node.id === constraint.values[0]
+  if (isVolumeConstraint(constraint))
+    return constraint.operator === 'exists'
+      ? node.inventory?.docker?.id_mapped_mounts !== false
+      : node.id === constraint.values[0]
   if (isCacheConstraint(constraint)) return hasCached(node, constraint.values[0])
   if (isPathConstraint(constraint)) return pathStatusOn(node, constraint) === 'found'
   if (!constraint.attribute.startsWith('gpu.'))

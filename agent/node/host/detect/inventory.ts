@@ -2,7 +2,8 @@ import os from 'node:os'
 import si from 'systeminformation'
 import type { Gpu, Inventory, RuntimeName } from '../../../../contract/index.ts'
 import { measureDisk, tasksFolder } from '../../../store/space.ts'
-import type { DockerEngine } from '../docker-engine.ts'
+import { type DockerEngine, hasOwnUsers } from '../docker-engine.ts'
+import { canMapIds } from '../mounts/mapped-mount.ts'
 import { ask } from '../tool.ts'
 
 export interface DetectOptions {
@@ -40,7 +41,7 @@ export async function detectInventory(options: DetectOptions): Promise<Inventory
     system(),
     chip(),
     options.gpus(),
-    options.engine ? detectDocker(options.engine).catch(() => null) : null,
+    options.engine ? detectDocker(options.engine, options.dataDir).catch(() => null) : null,
     kerberosVersion(),
   ])
   return {
@@ -70,7 +71,7 @@ async function kerberosVersion(): Promise<string | undefined> {
   return /^Kerberos 5 version (\S+)/m.exec(output ?? '')?.[1]
 }
 
-async function detectDocker(engine: DockerEngine): Promise<DockerFacts> {
+async function detectDocker(engine: DockerEngine, dataDir: string): Promise<DockerFacts> {
   engine.reset()
   const { version, api } = await engine.version()
   const info = await engine.refresh()
@@ -82,6 +83,7 @@ async function detectDocker(engine: DockerEngine): Promise<DockerFacts> {
     cgroup: `v${info.CgroupVersion ?? '1'} (${info.CgroupDriver})`,
     runtimes: Object.keys(info.Runtimes ?? {}).sort(),
     ...(info.CDISpecDirs?.length ? { cdi: true } : {}),
+    ...(!hasOwnUsers(info) && (await canMapIds(tasksFolder(dataDir))) ? {} : { id_mapped_mounts: false }),
   }
 }
 

@@ -31,7 +31,13 @@ import { removeStep } from './build-step.ts'
 import { linkHomeCache } from './cache.ts'
 import { countersOf } from './counters.ts'
 import { checkDevices, deviceGroups } from './devices.ts'
-import { type DockerEngine, type EngineFacts, messageOf, statusOf } from '../../host/docker-engine.ts'
+import {
+  type DockerEngine,
+  type EngineFacts,
+  hasOwnUsers,
+  messageOf,
+  statusOf,
+} from '../../host/docker-engine.ts'
 import { execIn } from './exec.ts'
 import { footprintOf } from './footprint.ts'
 import { ended, exitOf, foundOf, inspectListed } from './found.ts'
@@ -483,9 +489,6 @@ export class DockerRuntime implements Runtime {
     return this.#options.devices?.() ?? { gpus: [], minors: new Map() }
   }
 }
-
-const hasOwnUsers = ({ SecurityOptions }: EngineFacts): boolean =>
-  SecurityOptions?.some((option) => /^name=(userns|rootless)/.test(option)) ?? false
 
 /** Whether the task can use a reusable network namespace. Root cannot: it could modify /etc/hosts and /etc/resolv.conf. */
 const joinsOthers = ({ gang, peers, asks }: Launch) =>

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync } from 'node:fs'
 import { type FileHandle, mkdir, open, writeFile } from 'node:fs/promises'
-import { systemCall } from '../../store/system-calls.ts'
+import { systemCall } from '../../../store/system-calls.ts'
 
 /** On a node's disk, the files of team volumes have this UID and GID. No user can be given it. */
 export const teamFilesId = 2_147_483_647
@@ -17,6 +17,23 @@ const attribute = { noSetuid: 2n, noDevices: 4n, idMap: 0x100000n, private: 0x40
 /** Mounts a team volume on the new directory `pin`, where its files appear to belong to `uid`. Needs root and Linux 5.12. */
 export async function mountAs(uid: number, directory: string, pin: string): Promise<void> {
   await mkdir(pin)
+  await mapTree(uid, directory, pin)
+}
+
+const mappable = new Set<string>()
+
+/** Whether `mountAs` works on a directory's file system. Only a success is cached, because a failure may pass. */
+export async function canMapIds(directory: string): Promise<boolean> {
+  if (!mappable.has(directory) && process.getuid?.() === 0)
+    await mapTree(0, directory).then(
+      () => mappable.add(directory),
+      () => undefined,
+    )
+  return mappable.has(directory)
+}
+
+/** Without `pin`, the mount is never attached. */
+async function mapTree(uid: number, directory: string, pin?: string): Promise<void> {
   const namespace = await namespaceFor(uid)
   let tree: number | undefined
   try {
@@ -24,7 +41,7 @@ export async function mountAs(uid: number, directory: string, pin: string): Prom
     const added = attribute.idMap | attribute.noSetuid | attribute.noDevices
     const settings = BigUint64Array.of(added, 0n, attribute.private, BigInt(namespace.fd))
     systemCall(call.mountSetattr, tree, '', flag.emptyPath, settings, settings.byteLength)
-    systemCall(call.moveMount, tree, '', flag.workingDirectory, pin, flag.emptySource)
+    if (pin) systemCall(call.moveMount, tree, '', flag.workingDirectory, pin, flag.emptySource)
   } finally {
     if (tree !== undefined) closeSync(tree)
     await namespace.close()

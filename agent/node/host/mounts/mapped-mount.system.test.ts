@@ -3,10 +3,10 @@ import { chmod, mkdir, mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { needs } from '../../../test/setup/needs.ts'
-import { unpin } from '../host/mounts/pins.ts'
-import { giveTo } from '../host/ownership.ts'
-import { mountAs, teamFilesId } from './mapped-mount.ts'
+import { needs } from '../../../../test/setup/needs.ts'
+import { unpin } from './pins.ts'
+import { giveTo } from '../ownership.ts'
+import { canMapIds, mountAs, teamFilesId } from './mapped-mount.ts'
 
 const commit = 'git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m change'
 
@@ -27,6 +27,7 @@ test("lets members change each other's files from mktemp, cp -p, tar and git", n
       encoding: 'utf8',
     })
   }
+  expect([await canMapIds(root), await canMapIds('/proc')]).toEqual([true, false])
   await run(0, 'touch by-root')
   await run(
     1500,
