@@ -62,10 +62,12 @@ class Merge:
         self.deleted = []
         self.directories = {"": root}
 
-    def run(self, base: dict[str, list], superseded: Iterable[str] = (), excluded: Iterable[str] = ()) -> dict[str, list]:
+    def run(
+        self, base: dict[str, list], superseded: Iterable[str] = (), excluded: Iterable[str] = ()
+    ) -> dict[str, list]:
         """Returns the base of the next merge.
 
-        The workspace's versions of `superseded` are in the upload's history. As in rsync, `excluded` paths are not deleted.
+        The workspace's versions of `superseded` are in the upload's history. As in rsync, `excluded` paths stay.
         """
         base = base | {path: [version_of(self.root / path)[0], base.get(path, MISSING)[1]] for path in superseded}
         uploaded = versions_in(self.source)
