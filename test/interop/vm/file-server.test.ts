@@ -4,15 +4,17 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Experiment, User } from '../../../contract/index.ts'
 import { eventually } from '../../cluster/lab.ts'
+import { User as Member } from '../storage/users.ts'
 import { image, type Site, startCluster } from './site.ts'
 import { needsVm } from './vm.ts'
 
 /** Squashed root cannot enter /nfs/lab/group, which is above the volumes. */
 const prepare = `cd "$ROOT"
   chroot . sh -ec 'groupadd -g 2001 vision; useradd -u 1500 -G vision,sudo ana; systemctl enable nfs-server'
+  chroot . sh -ec 'groupadd -g 3000 speech; useradd -u 1601 -G speech bo; useradd -u 1602 -G speech cy'
   mkdir -p nfs/lab nfs/trusted nfs/guest srv/lab/closed srv/lab/home
   install -d -m 750 -g 2001 srv/lab/group
-  install -d -m 1777 srv/lab/group/volumes srv/guest
+  install -d -m 1777 srv/lab/group/volumes srv/lab/teams srv/guest
   install -d -m 700 srv/trusted
   install -d -m 700 -o 1500 -g 1500 srv/lab/home/ana
   echo thesis >srv/lab/home/ana/notes
@@ -118,6 +120,47 @@ describe("a lab's file server", needsVm, () => {
       'only the home volume is left',
       async () => /^\S+admin\.home\.\w+$/.test(await left()),
       60,
+    )
+  })
+
+  /** Creates a member of team speech, who is logged in. */
+  async function createMember(name: string, uid: string): Promise<Member> {
+    const created = await site.succeed('user', 'create', name, '--uid', uid, '-o', 'json')
+    const first = (JSON.parse(created) as { one_time_password: string }).one_time_password
+    await site.succeed('team', 'add', 'speech', name)
+    const ca = `${site.cli.cwd}/ca.pem`
+    await writeFile(ca, await site.vm.run('cat /var/lib/submarine/tls/ca.pem'))
+    const member = new Member({ ...site.cli.env, SUBMARINE_CONFIG: `${site.cli.cwd}/${name}.json` })
+    await member.ok(
+      ['login', `${site.vm.address}:7460`, '--ca', ca, '--user', name, '--password-stdin'],
+      first,
+    )
+    await member.ok(['account', 'passwd', '--password-stdin'], `${first}\na long enough password\n`)
+    return member
+  }
+
+  it("lets members change each other's files in a team volume, if the server knows their group", async () => {
+    await site.succeed('volume', 'storage', '/nfs/lab/teams')
+    await site.succeed('team', 'set', 'speech', '--gid', '3001')
+    await site.succeed('cluster', 'quota', 'set', 'team:speech', '--storage', '1Gi')
+    const [bo, cy] = [await createMember('bo', '1601'), await createMember('cy', '1602')]
+    const create = ['volume', 'set', 'lab', '--team', 'speech', '--team-writable']
+    // Debian's server runs with --manage-gids, so it ignores the groups that a client claims.
+    expect(await bo.fails(create)).toMatch(/test write.*3001/s)
+    await site.succeed('team', 'set', 'speech', '--gid', '3000')
+    await bo.ok(create)
+
+    const inVolume = (script: string) => line(`cd /lab; umask 077; ${script}`, ['--volume', 'bo/lab:/lab'])
+    await bo.ok(inVolume('mkdir cache; echo one >cache/model'))
+    await cy.ok(inVolume('echo two >>cache/model; mkdir new; mv cache new/; echo three >new/notes'))
+    expect(await bo.ok(inVolume('cat new/cache/model new/notes; rm new/notes'))).toContain('one\ntwo\nthree')
+    await site.succeed('team', 'remove', 'speech', 'cy')
+    await cy.fails(inVolume('true'))
+    await bo.ok(['volume', 'delete', 'lab', '--permanent', '--yes'])
+    await eventually(
+      'the files of both are deleted',
+      async () => !(await site.vm.run('ls -A /srv/lab/teams')),
+      120,
     )
   })
 
