@@ -88,6 +88,24 @@ export class LabPage {
     return this.notebook.locator('.jp-OutputArea-output', { hasText: text }).first().waitFor()
   }
 
+  /** Types a command into a new terminal, and returns what that prints. Throws if the command fails. */
+  async shell(command: string): Promise<string> {
+    const opening = this.page.waitForEvent('websocket', (socket) => socket.url().includes('/terminals/'))
+    const [socket] = await Promise.all([opening, this.menu('File', 'New', 'Terminal')])
+    let output = ''
+    // The terminal draws on a canvas, which a test cannot read.
+    const ended = socket.waitForEvent('framereceived', ({ payload }) => {
+      output += String((JSON.parse(String(payload)) as unknown[])[1])
+      return /status=\d/.test(output)
+    })
+    await this.page.locator('.xterm-screen:visible').click()
+    await this.page.keyboard.insertText(`${command}; echo status=$?`)
+    await this.page.keyboard.press('Enter')
+    await ended
+    if (!output.includes('status=0')) throw new Error(`The command failed:\n${output}`)
+    return output
+  }
+
   /** Saves a new notebook. */
   async saveAs(name: string): Promise<void> {
     await this.save()
