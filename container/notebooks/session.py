@@ -35,8 +35,8 @@ may_scan = mode != "home"
 # The page shows each text until the user dismisses its key.
 notices = {}
 open_ports = []
-_mounts = [one.mountpoint for one in psutil.disk_partitions(all=True) if one.mountpoint.startswith("/code/")]
-if mode == "home" and _mounts:
+_partitions = psutil.disk_partitions(all=True) if mode == "home" else []
+if _mounts := [one.mountpoint for one in _partitions if one.mountpoint.startswith("/code/")]:
     notices["mounts"] = f"Mounts with a relative target are outside your home directory: {', '.join(_mounts[:5])}"
 
 _key = digest(os.environ["SUBMARINE_TOKEN"].encode()).encode()
