@@ -30,8 +30,8 @@ host, port, idle_seconds, mode = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 base_url = f"/sessions/{os.environ['SUBMARINE_EXPERIMENT_ID']}/"
 page_scripts = Path(__file__).with_name("session-page")
 workspace = Workspace(Path.home() if mode == "home" else Path("/code"))
-# A scan gives a history to notebooks that JupyterLab did not save. A home volume may have many from other projects.
-may_scan = mode != "home"
+# A scan finds the notebooks that JupyterLab did not save. Only a session on a compute cluster would lose them.
+may_scan = mode != "home" and "SUBMARINE_WORKSPACE" not in os.environ
 # The page shows each text until the user dismisses its key.
 notices = {}
 open_ports = []

@@ -121,6 +121,8 @@ def start_editor():
 
 
 async def main():
+    # VS Code reports no saves, so only a scan gives its new notebooks a history.
+    session.may_scan = session.mode != "home"
     editor = await start_editor()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, editor.terminate)
     await asyncio.start_server(on_connection, session.host, session.port)
