@@ -131,6 +131,13 @@ it("charges a team volume once, to the team, and lists other members' jobs befor
   expect(await usage()).toEqual([0, 2 * GiB])
 })
 
+it('does not leave a team volume to a removed member when the team is deleted', async () => {
+  await cli('admin', 'team remove vision ana')
+  await expect(cli('admin', 'team delete vision --force --yes')).rejects.toThrow('would go to ana')
+  await cli('admin', 'team delete vision --hand-over-to user:mallory --yes')
+  expect(volume().owner).toBe('mallory')
+})
+
 it("keeps a team volume's name in a handover, and leaves it to its owner when the team is deleted", async () => {
   await cli('admin', 'admin hand-over volume ana/data --to team:vision --owner mallory --yes')
   const id = await submit('ana')

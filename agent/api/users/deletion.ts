@@ -10,6 +10,8 @@ import { hasPersonalWork, workOf } from '../../state/rules/resources.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 import { storedBytesOf } from '../../state/storage-totals.ts'
+import { accessTo } from '../../state/team-volumes.ts'
+import { liveVolumes, volumeTeam } from '../../state/volumes.ts'
 import { allWorkloads } from '../../store/metadata/archive.ts'
 import { authorize } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -45,15 +47,17 @@ export async function planAccountDeletion(
     dependants:
       kind === 'user'
         ? endpointsNeeding(after, name)
-        : active.map((one) => ({
-            target: `team ${name}`,
-            reason: 'active',
-            kind: one.kind,
-            name: one.name,
-            owner: one.owner,
-            blocks: true,
-            can_force: true,
-          })),
+        : active
+            .map((one): Dependant => ({
+              target: `team ${name}`,
+              reason: 'active',
+              kind: one.kind,
+              name: one.name,
+              owner: one.owner,
+              blocks: true,
+              can_force: true,
+            }))
+            .concat(volumesOfFormerMembers(state, name)),
     fingerprint: '',
     released: () => ({ items: [] }),
     async apply() {
@@ -79,6 +83,22 @@ const endpointsNeeding = (after: State, user: string): Dependant[] =>
       blocks: true,
       can_force: false,
       hint: `A team's endpoint needs an owner. Stop it, or hand it over with \`submarine admin hand-over endpoint ${id} --to team:${team} --owner MEMBER\`. To hand over all work, use \`--hand-over-to\`.`,
+    }))
+
+/** Without its team, a volume belongs to its owner, who must not get back the files that they lost with their membership. */
+const volumesOfFormerMembers = (state: State, team: string): Dependant[] =>
+  liveVolumes(state)
+    .filter((row) => volumeTeam(row) === team && !accessTo(state, team, row.owner))
+    .sort((a, b) => (a.id < b.id ? -1 : 1))
+    .map(({ kind, id, owner }) => ({
+      target: `team ${team}`,
+      reason: 'active',
+      kind,
+      name: id,
+      owner,
+      blocks: true,
+      can_force: false,
+      hint: `Volume ${id} would go to ${owner}, who is not in the team. Use \`--hand-over-to\`, or delete the volume first.`,
     }))
 
 function checkDeletable(state: State, kind: AccountKind, name: string, now: number): void {

@@ -27,7 +27,7 @@ async function start() {
   const app = createServer(({ headers, url }, response) => {
     const cookies = ['xsrf=1; Path=/; Domain=nb.lab', 'login=2; HttpOnly', 'submarine_login=forged']
     response
-      .writeHead(200, { 'set-cookie': cookies, location: headers['x-go-to'] ?? '' })
+      .writeHead(200, { 'set-cookie': cookies, location: String(headers['x-go-to'] ?? '') })
       .end(JSON.stringify({ ...headers, url }))
   })
   server.on('upgrade', ({ url = '' }, socket) => {

@@ -50,7 +50,7 @@ export interface SaveOptions extends CaptureOptions, WalkOptions, LiveOptions {
   readonly retainMs?: number
   /** A directory that is younger than this many ms is left out as a whole while a file in it is still changing. */
   readonly fillMs?: number
-  /** Another job may retain `previous`. Its packs are fetched, because packing unchanged files anew would store them twice. */
+  /** Another job may retain `previous`. Its packs are fetched, because packing unchanged files again would store them twice. */
   readonly sharesPacks?: boolean
   /** The directory holds only additions to `previous`, whose other entries stay. */
   readonly isAddition?: boolean
