@@ -47,7 +47,7 @@ export async function startAppSite(cleanup: AsyncDisposableStack) {
   return { hosts, browser, context, consolePage }
 }
 
-async function installEditor(hosts: Hosts, editor: Editor): Promise<void> {
+export async function installEditor(hosts: Hosts, editor: Editor): Promise<void> {
   await hosts.cli(['environment', 'import', await presetPack(editor)])
   await hosts.cli(['environment', 'settings', `--${editor}`, `admin/${editor}`])
 }

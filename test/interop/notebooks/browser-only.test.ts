@@ -3,7 +3,7 @@ import path from 'node:path'
 import type { FrameLocator, Locator, Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { allOf, commands, needs } from '../../setup/needs.ts'
-import { appImage, appPackages, type AppSite, startAppSite } from './app-site.ts'
+import { appImage, appPackages, type AppSite, installEditor, startAppSite } from './app-site.ts'
 import { LabPage } from './lab-page.ts'
 
 const programs = allOf(needs.engine, needs.chromium, commands('micromamba', 'debootstrap'))
@@ -156,6 +156,38 @@ loss = numpy.loadtxt("results/loss.txt"); plt.plot(loss); print("total", loss.su
     await lab.shell('! touch inputs/fit/loss.txt && submarine logs fit')
     await lab.page.locator('.jp-DirListing-item', { hasText: 'curves.ipynb' }).dblclick()
     await lab.notebook.locator('.jp-RenderedImage img').waitFor()
+  })
+
+  it('retains the edit but not the input when the project is uploaded again', async () => {
+    await stop()
+    await start('gpu-1', { code: project })
+    await lab.shell('grep "2 1" train.py && test ! -e inputs/fit/loss.txt')
+    await stop()
+  })
+
+  it('says where a relative input is in a session that shows the home volume', async () => {
+    await button('Start session').click()
+    await dialog().getByLabel('Inputs').fill('fit/loss.txt:loss.txt')
+    await button('Start session', dialog()).click()
+    await open(button('Open notebook'))
+    await lab.notice('/code/loss.txt')
+    expect(await lab.shell('cat /code/loss.txt')).toContain('8 4 2 1')
+    await lab.page.close()
+  })
+
+  it('opens a port of a VS Code session with a link from the CLI', async () => {
+    await installEditor(site.hosts, 'vscode')
+    const options = ['--editor', 'vscode', '--code', project, '--mount', appPackages]
+    const editor = await site.context.newPage()
+    await editor.goto(await site.hosts.cli(['notebook', 'start', 'code', ...options]))
+    await editor.locator('.explorer-folders-view').getByText('train.py').waitFor()
+    await editor.keyboard.press('Control+Shift+Backquote')
+    await editor.locator('.xterm-rows').getByText('$').waitFor()
+    await editor.keyboard.type('python gradio_app.py & streamlit run streamlit_app.py\n')
+    const app = await site.context.newPage()
+    await app.goto(await site.hosts.cli(['notebook', 'open', 'code', '--port', '7860']))
+    await useGradio(app)
+    await upload(await newTab(editor.getByRole('link', { name: 'Open port 8501' })))
   })
 
   it("attack: does not serve another program's port on the host's network, even with the same UID", async () => {
