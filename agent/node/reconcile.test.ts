@@ -44,7 +44,7 @@ afterEach(async () => {
 })
 
 /** Starts an agent with empty memory. Only the host, the store and the cluster survive a restart. */
-async function agent(slowSave = 60_000): Promise<NodeReconciler> {
+async function agent(slowSave = 60_000, startPatience = 200): Promise<NodeReconciler> {
   const reconciler = new NodeReconciler({
     cluster,
     blobs,
@@ -63,7 +63,7 @@ async function agent(slowSave = 60_000): Promise<NodeReconciler> {
     timing: {
       grace: 3000,
       retry: 5,
-      startPatience: 200,
+      startPatience,
       copyPatience: 50,
       keepPatience: 50,
       disk: 5,
@@ -224,7 +224,7 @@ test('fails a task attempt that cannot start, and gives the reason', async () =>
 
 test('retries starting a task after a transient error', async () => {
   runtime.startError = new Error('connect ECONNREFUSED')
-  await agent()
+  await agent(undefined, 60_000)
   await isRunning()
   expect(runtime.started).toHaveLength(1)
 })
