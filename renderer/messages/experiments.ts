@@ -75,7 +75,7 @@ export const t = texts({
   dependencies: ['Dependencies', '依赖的实验'],
   editRequest: ['Change request', '更改请求'],
   positionRule: [
-    'A pending job is queued as of now if it asks for more resources, more time, a higher priority or another queue.',
+    'A pending job loses its queue position if it asks for more resources, more time, a higher priority or another queue.',
     '等待中的作业如果请求更多资源、更长时间、更高优先级或其他队列，将从现在起重新排队。',
   ],
   requestEdited: [(name: string) => `Updated ${name}`, (name) => `已更新 ${name}`],
@@ -84,7 +84,7 @@ export const t = texts({
     (name) => `已更新 ${name}，其排队位置不变`,
   ],
   positionReset: [
-    (name: string) => `Updated ${name}, which is queued as of now`,
+    (name: string) => `Updated ${name}, which has lost its queue position`,
     (name) => `已更新 ${name}，它将从现在起重新排队`,
   ],
   safeCopy: ['last safe copy {when}', '最近的安全副本：{when}'],

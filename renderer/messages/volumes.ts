@@ -20,7 +20,7 @@ export const t = texts({
     "Only the space that is used counts against the team's storage quota.",
     '只有已用空间计入团队的存储配额。',
   ],
-  ofTeam: [(team: string) => `Writable by team ${team}`, (team) => `团队 ${team} 可写`],
+  ofTeam: ['Team volume', '团队存储卷'],
   used: ['Used', '已用'],
   state: ['State', '状态'],
   idle: ['Idle', '空闲'],

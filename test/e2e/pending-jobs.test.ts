@@ -25,7 +25,7 @@ it(
     expect(await cli(`run --dry-run ${options}`)).toContain('Waiting for llama')
     await cli(`run --detach ${options}`)
     expect(await cli('experiment edit llama --timeout 1h')).toContain('keeps its queue position')
-    expect(await cli('experiment extend llama 1h')).toContain('queued as of now')
+    expect(await cli('experiment extend llama 1h')).toContain('lost its queue position')
     const edit = "import submarine; submarine.get_experiment('eval').edit(resources={'cpu': 0.2})"
     execFileSync('python3', ['-Bc', edit], { env: { ...process.env, ...env, PYTHONPATH: 'sdk/python' } })
 

@@ -270,8 +270,10 @@ const isSubmittedBy = (actor: Actor, { owner, handed_over_from = owner }: Worklo
 function ofOneName(actor: Actor, action: Action, rows: readonly WorkloadRow[]): WorkloadRow[] {
   const own = rows.filter((row) => isSubmittedBy(actor, row))
   const found = [...(own.length ? own : rows)].sort((a, b) => (a.created_at < b.created_at ? 1 : -1))
-  if (action.endsWith(':read')) return found.slice(0, 1)
-  if (!['experiment:exec', 'experiment:stop'].includes(action)) return found
+  // A project's session often has the name of its jobs, and must not hide them.
+  const jobs = found.every((row) => row.session) ? found : found.filter((row) => !row.session)
+  if (action.endsWith(':read')) return jobs.slice(0, 1)
+  if (!['experiment:exec', 'experiment:stop'].includes(action)) return jobs
   const live = found.filter(({ state }) => !isFinal(state))
   return live.length ? live : found.slice(0, 1)
 }

@@ -120,6 +120,15 @@ it('refuses a dependency that is unknown, unreadable or cannot succeed', async (
   expect(await refusal({})).toContain('version 0.4')
 })
 
+it('takes a name for the job, although a newer session has it too', async () => {
+  succeed(llama)
+  world.addSession('ana', 'llama')
+  const id = await submit({ inputs: ['llama/final:/model'] })
+  expect(row(id)?.spec).toMatchObject({ after: [llama], inputs: [{ experiment: llama }] })
+  const next = await submit({ name: 'llama', timeout: '1h' })
+  expect((await services.experiments.extend(ana, 'llama', 60)).id).toBe(next)
+})
+
 it('fails a whole chain, with reasons that do not grow', async () => {
   const first = await submit()
   let last = first

@@ -71,7 +71,8 @@ async function namesMeaning(cluster: Cluster, experiments: readonly WorkloadRow[
   const names = new Set<string>()
   for (const { id, name, owner } of experiments) {
     const { rows } = await experimentsNamed(cluster, system, name)
-    if (rows.find((row) => row.owner === owner)?.id === id) names.add(name)
+    const own = rows.filter((row) => row.owner === owner)
+    if ((own.find((row) => !row.session) ?? own[0])?.id === id) names.add(name)
   }
   return names
 }

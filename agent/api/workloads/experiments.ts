@@ -11,7 +11,7 @@ import { sizeOfSpec } from '../../state/rules/limits.ts'
 import { authorize, authorizeOwn, experimentFor, findExperiment, mayRead } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { hasChanges } from '../../../contract/workload/changes.ts'
-import { edit } from './edit.ts'
+import { edit, preferActive } from './edit.ts'
 import { extend } from './extension.ts'
 import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from '../paging.ts'
@@ -92,7 +92,7 @@ export function createExperiments(deps: ServiceDeps) {
     async extend(actor: Actor, ref: string, seconds: number): Promise<Experiment> {
       // The new total is computed from the current limit, so the state must not be stale.
       await cluster.barrier()
-      const row = await experimentFor(cluster, actor, 'experiment:edit', ref)
+      const row = await experimentFor(cluster, actor, 'experiment:edit', await preferActive(cluster, actor, ref))
       return extend(deps, actor, row, seconds)
     },
     async stop(

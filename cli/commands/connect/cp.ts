@@ -12,7 +12,7 @@ import type { Terminal } from '../../terminal.ts'
 import { type CommonOptions, connected, type Tool } from '../../tool.ts'
 import { onlyRunning } from './exec.ts'
 import { orInterrupt } from '../experiments/follow.ts'
-import { findResult, findRunning, findTask } from '../experiments/resolve.ts'
+import { findResult, findRunning, findTask, preferSession } from '../experiments/resolve.ts'
 
 interface CpOptions extends Pick<CommonOptions, 'context'> {
   task?: string
@@ -83,7 +83,7 @@ async function upload(
   const local = path.resolve(terminal.cwd, source)
   const stats = await stat(local).catch(() => undefined)
   if (!stats) throw new UsageError(`Cannot copy ${source}: no such file or directory.`)
-  const found = await findRunning(connection.client, to.experiment)
+  const found = await findRunning(connection.client, await preferSession(connection.client, to.experiment))
   const contentsOnly = stats.isDirectory() && meansContents(source.replaceAll(path.sep, '/'))
   await copy(terminal, connection, taskOf(found, options), (files) =>
     files.upload(local, contentsOnly, to.path),
@@ -98,7 +98,7 @@ async function download(
   options: CpOptions,
 ) {
   // A name means the newest experiment, so that a finished run's outputs are not mistaken for an older run's files.
-  const found = await findResult(terminal, connection.client, from.experiment)
+  const found = await findResult(terminal, connection.client, await preferSession(connection.client, from.experiment))
   const destination = await destinationFor(terminal, from.path, given)
   const tasks = options.task === undefined ? found.tasks : [findTask(found, options.task)]
   if (found.saving)

@@ -5,7 +5,7 @@ import { taskName } from '../../../contract/workload/tasks.ts'
 import { learnMembers } from '../../connection/open.ts'
 import { Exit, exitCode, UsageError } from '../../failure.ts'
 import { type CommonOptions, connected, type Tool } from '../../tool.ts'
-import { findRunning, findTask } from '../experiments/resolve.ts'
+import { findRunning, findTask, preferSession } from '../experiments/resolve.ts'
 import { runShell } from './shell.ts'
 
 interface ExecOptions extends Pick<CommonOptions, 'context'> {
@@ -36,7 +36,7 @@ export function execVerb(parent: Command, tool: Tool): void {
       const command = commandOf(verb, words)
       const options = verb.opts<ExecOptions>()
       return connected(tool, options, async (connection) => {
-        const found = await findRunning(connection.client, id)
+        const found = await findRunning(connection.client, await preferSession(connection.client, id))
         const task = options.task === undefined ? onlyRunning(found) : findTask(found, options.task)
         await learnMembers(connection)
         finish(tool, await runShell(tool.terminal, connection.client, task, { command }), taskName(task))

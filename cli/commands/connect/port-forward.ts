@@ -14,7 +14,7 @@ import { tlsOptions } from '../../../client/pool.ts'
 import { describeFailure, UsageError } from '../../failure.ts'
 import { connected, type Tool } from '../../tool.ts'
 import { onlyRunning } from './exec.ts'
-import { findRunning, findTask } from '../experiments/resolve.ts'
+import { findRunning, findTask, preferSession } from '../experiments/resolve.ts'
 
 /** Adds `port-forward`, which works like `kubectl port-forward`. */
 export function portForwardVerb(parent: Command, tool: Tool): void {
@@ -32,7 +32,7 @@ export function portForwardVerb(parent: Command, tool: Tool): void {
       const pairs = words.map(readPorts)
       return connected(tool, options, async (connection) => {
         if (!pairs.length) return forwardSession(tool, connection, id)
-        const found = await findRunning(connection.client, id)
+        const found = await findRunning(connection.client, await preferSession(connection.client, id))
         const task = options.task === undefined ? onlyRunning(found) : findTask(found, options.task)
         const body = { action: 'experiment:exec', object: { kind: 'experiment', id: found.id } } as const
         if (!(await connection.client.call('auth.can_i', { body })).allowed)

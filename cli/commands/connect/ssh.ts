@@ -8,7 +8,7 @@ import { Exit, exitCode, UsageError } from '../../failure.ts'
 import { hostSuffix, sshSettings, writeSshConfig } from '../../ssh/config.ts'
 import { connected, type Tool } from '../../tool.ts'
 import { commandOf, onlyRunning } from './exec.ts'
-import { findRunning, findTask } from '../experiments/resolve.ts'
+import { findRunning, findTask, preferSession } from '../experiments/resolve.ts'
 
 interface SshOptions {
   task?: string
@@ -53,10 +53,7 @@ function ssh(tool: Tool, host: string, command: string[], options: SshOptions): 
   const [id = '', named = options.task] = host.replace(/\.submarine$/, '').split('+')
   return connected(tool, options, async (connection) => {
     const { client } = connection
-    const session = id.includes('/')
-      ? await client.call('sessions.get', { params: { session: id } })
-      : undefined
-    const found = await findRunning(client, session?.id ?? id)
+    const found = await findRunning(client, await preferSession(client, id))
     const task = named === undefined ? onlyRunning(found) : findTask(found, named)
     const body = { action: 'experiment:exec', object: { kind: 'experiment', id: found.id } } as const
     if (!(await client.call('auth.can_i', { body })).allowed)

@@ -287,7 +287,7 @@ function editVerb(experiment: Command, tool: Tool): void {
 
 const positionNotes = {
   kept: 'The job keeps its queue position.\n',
-  reset: 'The job is queued as of now, because it asks for more or has changed its queue.\n',
+  reset: 'The job has lost its queue position, because it asks for more or has changed its queue.\n',
 }
 const positionNote = ({ queue_position }: Experiment) => (queue_position ? positionNotes[queue_position] : '')
 

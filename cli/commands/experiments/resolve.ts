@@ -32,6 +32,20 @@ export async function findToChange(client: Client, idOrName: string): Promise<Ex
   return found
 }
 
+/** Returns the ID of the user's active session with this name, or else `idOrName`, which would mean a job first. */
+export async function preferSession(client: Client, idOrName: string): Promise<string> {
+  try {
+    const { id, state } = await client.call('sessions.get', {
+      params: { session: idOrName },
+      query: { consistency: 'local' },
+    })
+    return state === 'stopped' || state === 'failed' ? idOrName : id
+  } catch (error) {
+    if (error instanceof ProblemError && error.status < 429) return idOrName
+    throw error
+  }
+}
+
 /** Like `findToChange`, but for a name it prefers the newest running experiment. */
 export async function findRunning(client: Client, idOrName: string): Promise<Experiment> {
   const newest = await findToChange(client, idOrName)

@@ -33,9 +33,9 @@
 {#snippet used(one: Volume)}{bytes(one.used_bytes)}{one.size < unlimitedVolumeBytes
     ? ` / ${bytes(one.size)}`
     : ''}{/snippet}
-{#snippet status({ state, conflicts, team, team_writable }: Volume)}
+{#snippet status({ state, conflicts, team_writable }: Volume)}
   <Badge tone={tones[state]}>{t[state]}</Badge>
-  {#if team && team_writable}<Badge tone="neutral">{t.ofTeam(team)}</Badge>{/if}
+  {#if team_writable}<div><Badge tone="neutral">{t.ofTeam}</Badge></div>{/if}
   {#if conflicts.length}<Badge tone="warn">{t.conflicts(conflicts.length)}</Badge>{/if}
 {/snippet}
 {#snippet location(one: Volume)}
