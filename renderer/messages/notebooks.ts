@@ -101,6 +101,7 @@ export const t = texts({
   gpus: ['Number of GPUs', 'GPU 数量'],
   image: ['Container image', '容器镜像'],
   mounts: ['Mounts', '挂载'],
+  volumes: ['Volumes', '存储卷'],
   inputs: ['Inputs (outputs of experiments)', '输入（实验的输出）'],
   models: ['Models', '模型'],
   code: ['Code', '代码'],

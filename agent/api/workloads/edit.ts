@@ -41,6 +41,8 @@ export async function edit(
 /** Runs from one directory share a name. If only one of them is active, the user means that one. */
 export async function preferActive(cluster: Cluster, actor: Actor, ref: string): Promise<string> {
   const { rows } = await experimentsNamed(cluster, actor, ref)
-  const [only, second] = rows.filter((row) => !row.session && !isFinal(row.state) && !isOthersName(actor, ref, row))
+  const [only, second] = rows.filter(
+    (row) => !row.session && !isFinal(row.state) && !isOthersName(actor, ref, row),
+  )
   return only && !second ? only.id : ref
 }

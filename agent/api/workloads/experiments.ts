@@ -92,7 +92,12 @@ export function createExperiments(deps: ServiceDeps) {
     async extend(actor: Actor, ref: string, seconds: number): Promise<Experiment> {
       // The new total is computed from the current limit, so the state must not be stale.
       await cluster.barrier()
-      const row = await experimentFor(cluster, actor, 'experiment:edit', await preferActive(cluster, actor, ref))
+      const row = await experimentFor(
+        cluster,
+        actor,
+        'experiment:edit',
+        await preferActive(cluster, actor, ref),
+      )
       return extend(deps, actor, row, seconds)
     },
     async stop(

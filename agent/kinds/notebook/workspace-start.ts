@@ -33,7 +33,7 @@ export async function workspaceStart(
   const earlier = await earlierSession(deps, owner, input, !!volume || !!input.code)
   if (!volume && !earlier && !input.code && !input.shared) return undefined
   const last: SessionDefaults = input.code
-    ? {}
+    ? { environment: volume?.status.last_start?.environment }
     : (volume?.status.last_start ?? { code: earlier?.workload.spec.code })
   const fields = present({
     code: input.code ?? (state.blobs.has(last.code?.upload ?? '') ? last.code : undefined),

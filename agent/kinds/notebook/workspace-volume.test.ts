@@ -74,6 +74,11 @@ test('gives a start without code the workspace, image and packages of the last o
   expect(second.spec.roles['lab']?.kernels?.map(({ name }) => name)).toEqual(kernels?.map(({ name }) => name))
 })
 
+test('keeps the image when new code is uploaded', async () => {
+  await start({ code: codeOf({ a: '1' }), environment: { image: 'lab/torch:2' } })
+  expect((await start({ code: codeOf({ a: '2' }) })).environment).toBe('lab/torch:2')
+})
+
 test('keeps the workspaces of private and shared sessions apart', async () => {
   await services.resources('volume').put(ana, 'shared-workspace.lab', {})
   const own = await start({ environment, code: codeOf({ a: '1' }) })

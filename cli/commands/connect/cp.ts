@@ -98,7 +98,11 @@ async function download(
   options: CpOptions,
 ) {
   // A name means the newest experiment, so that a finished run's outputs are not mistaken for an older run's files.
-  const found = await findResult(terminal, connection.client, await preferSession(connection.client, from.experiment))
+  const found = await findResult(
+    terminal,
+    connection.client,
+    await preferSession(connection.client, from.experiment),
+  )
   const destination = await destinationFor(terminal, from.path, given)
   const tasks = options.task === undefined ? found.tasks : [findTask(found, options.task)]
   if (found.saving)

@@ -2,6 +2,7 @@
   import type { Session } from '../../../contract/notebooks/session.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
+  import { localized } from '../../messages/localized.ts'
   import { t } from '../../messages/notebooks.ts'
   import Button from '../../ui/Button.svelte'
   import { bytes } from '../../ui/format.ts'
@@ -32,8 +33,8 @@
 <div class="conflicts" role="status">
   <div>
     {#each session.warnings ?? [] as warning, at (at)}<p>
-        <strong>{session.name}</strong>
-        {sentence(warning)}
+        <strong>{session.name}:</strong>
+        {localized(warning)}
       </p>{/each}
     {#each conflicts as { volume, id, node, saved } (`${volume} ${id}`)}
       <p>

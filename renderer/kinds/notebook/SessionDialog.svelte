@@ -28,6 +28,7 @@
       cpu: '2',
       memory: '8Gi',
       gpu: '0',
+      volumes: '',
     },
     ...{ cluster: '', environment: '', image: '', mounts: '', models: '', inputs: '', shared: '', calls: '' },
   })
@@ -66,6 +67,7 @@
       example: 'python:3.12',
     },
     mounts: { label: t.mounts, optional: true, example: '/data' },
+    volumes: { label: t.volumes, optional: true, example: 'ana/lab:/lab' },
     models: { label: t.models, optional: true, example: 'resnet@champion' },
     inputs: { label: t.inputs, optional: true, example: 'train/checkpoints:/model' },
   })
@@ -82,6 +84,7 @@
       environment: form.environment || (image ? { image } : undefined),
       cluster: form.cluster || undefined,
       mounts: listFrom(form.mounts),
+      volumes: listFrom(form.volumes),
       ...kernelOf(kernel),
       models: listFrom(form.models),
       inputs: listFrom(form.inputs),

@@ -125,6 +125,7 @@
 <style>
   small {
     display: block;
+    min-width: min(14rem, 18vw);
     margin: 0;
     white-space: normal;
   }
