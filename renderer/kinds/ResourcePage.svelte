@@ -92,9 +92,9 @@
 </script>
 
 {#snippet name(one: Resource)}
-  {#if detail}<a href={searchOf({ [kind]: one.id })}>{one.id}</a>{:else}{kind === 'compute'
-      ? one.name
-      : one.id}{/if}{#if one.data_missing}&nbsp;<Badge tone="warn">{t.dataMissing}</Badge
+  {#if detail}<a href={searchOf({ [kind]: one.id })}>{one.id}</a>{:else}<span class="name"
+      >{kind === 'compute' ? one.name : one.id}</span
+    >{/if}{#if one.data_missing}&nbsp;<Badge tone="warn">{t.dataMissing}</Badge
     >{/if}{#if one.description}<small>{one.description}</small>{/if}
 {/snippet}
 {#snippet version(one: Resource)}{one.version}{/snippet}
@@ -201,6 +201,11 @@
 {/if}
 
 <style>
+  /* The names of workspaces differ only at the end. */
+  .name {
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
   small {
     display: block;
     margin: 0;
