@@ -249,6 +249,7 @@ async function terminal() {
     SUBMARINE_API: served.origin,
     SUBMARINE_TOKEN: task,
     SUBMARINE_LOGIN_FILE: path.join(root, 'login'),
+    SUBMARINE_SESSION: 'llama',
     SUBMARINE_CONSOLE: 'https://lab.example',
   }
   return { cwd: HOME, env }
@@ -258,9 +259,9 @@ it('submits the home directory without its hidden entries, and links to the publ
   const options = await terminal()
   const preview = await runCli(['run', '--dry-run', '--', 'true'], options)
   expect(preview.stdout + preview.stderr).toMatch(/Would upload 1 file.*\n.*train\.py/)
-  const run = followCli(['run', '--name', 'first', '--', 'true'], options)
+  const run = followCli(['run', '--', 'true'], options)
   await run.saw('Console: ')
-  await as(ana).call('experiments.stop', { params: { experiment: 'first' } })
+  await as(ana).call('experiments.stop', { params: { experiment: 'llama-job' } })
   expect((await run.ended).stderr).toContain('Console: https://lab.example/experiments/exp-')
   expect(await runCli(['env'], options)).toMatchObject({ code: 0, stdout: '' })
 })

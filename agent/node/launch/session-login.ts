@@ -20,7 +20,7 @@ const commandPath = '/usr/local/bin/submarine'
 /** The token is in a read-only file, because variables show up in `docker inspect`, logs and saved notebooks. */
 export async function withSessionLogin(
   launch: Launch,
-  { record }: Attempt,
+  { record, workload }: Attempt,
   context: RunnerContext,
 ): Promise<Launch> {
   if (!record.login) return launch
@@ -51,7 +51,11 @@ export async function withSessionLogin(
     { source: process.execPath, target: nodePath, readOnly: true },
     ...(isTaken ? [] : [{ source: path.join(directory, 'submarine'), target: commandPath, readOnly: true }]),
   ]
-  const env = { ...launch.env, SUBMARINE_LOGIN_FILE: `${sessionPath}/login` }
+  const env = {
+    ...launch.env,
+    SUBMARINE_LOGIN_FILE: `${sessionPath}/login`,
+    SUBMARINE_SESSION: workload.name,
+  }
   return { ...launch, env, kernels: { ...kernels, binds } }
 }
 

@@ -261,7 +261,7 @@ export function specOf(terminal: Terminal, command: string[], options: RunOption
   // A line in quotes is meant for a shell, as in a spec.
   const isLine = command.length === 1 && /\s/.test(command[0] ?? '') && !options.entrypoint
   return {
-    name: options.name ?? nameFrom(terminal.cwd),
+    name: options.name ?? defaultName(terminal),
     ...(command.length ? { command: isLine ? (command[0] ?? '') : command } : {}),
     ...(options.nodes ? { nodes: options.nodes } : {}),
     ...(options.type ? { type: options.type } : {}),
@@ -284,6 +284,11 @@ export function specOf(terminal: Terminal, command: string[], options: RunOption
     ...(options.interactive || options.tty ? { interactive: true } : {}),
     ...schedulingOf(options),
   }
+}
+
+/** All sessions work in /code or at home, so these directories would give the jobs of all projects one name. */
+function defaultName({ cwd, env: { HOME, SUBMARINE_SESSION: session } }: Terminal): string {
+  return nameFrom(session && [HOME, '/code'].includes(cwd) ? `${session}-job` : cwd)
 }
 
 /** Derives a name from the last part of a path, replacing invalid characters with "-". */
