@@ -33,7 +33,7 @@ workspace = Workspace(Path.home() if mode == "home" else Path("/code"))
 # A scan finds the notebooks that JupyterLab did not save. Only a session on a compute cluster would lose them.
 may_scan = mode != "home" and "SUBMARINE_WORKSPACE" not in os.environ
 # The page shows each text until the user dismisses its key.
-notices = {}
+notices: dict[str, str | bool | None] = {}
 open_ports = []
 _partitions = psutil.disk_partitions(all=True) if mode == "home" else []
 if _mounts := [one.mountpoint for one in _partitions if one.mountpoint.startswith("/code/")]:

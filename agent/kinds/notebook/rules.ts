@@ -15,7 +15,7 @@ import { hasUnreviewedShares, isReserved, resolveId } from '../../state/ownershi
 import { earlierFilesTarget } from '../../../contract/notebooks/workspace.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { workspaceOf } from '../../state/workspaces.ts'
-import { liftHomeSize, withWorkspace } from './workspace-volume.ts'
+import { liftHomeSize, withWorkspace } from './rules/workspace-volume.ts'
 
 export const notebookRules: Rules<NotebookCommand> = {
   'session.create': createSession,

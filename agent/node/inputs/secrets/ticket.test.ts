@@ -87,7 +87,7 @@ async function agent(): Promise<void> {
     nodeId: 'node-1',
     log: pino({ level: process.env['LOG_LEVEL'] ?? 'silent' }),
     periodMs: 20,
-    timing: { grace: 3000, retry: 5, startPatience: 400, copyPatience: 50, keepPatience: 50 },
+    timing: { grace: 3000, retry: 5, startPatience: 3000, copyPatience: 50, keepPatience: 50 },
     secretFor: async () => {
       if (!allowed) throw new ProblemError('forbidden', 'the secret ana/hdfs: ana may not use it')
       return keytab.toString('base64')

@@ -1,16 +1,16 @@
 // The rules for the volume that a session works in. See docs/decisions/0100-workspaces.md.
-import { ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
-import { resourceName } from '../../../contract/kinds/define.ts'
-import { defaultVolumeBytes, homeVolume, unlimitedVolumeBytes } from '../../../contract/kinds/volume.ts'
-import { workspaceTarget } from '../../../contract/notebooks/workspace.ts'
-import type { CommandOf } from '../../state/commands.ts'
-import { isReserved } from '../../state/ownership.ts'
-import { put } from '../../state/rules/resources.ts'
-import { setStatus } from '../../state/rules/volume-use.ts'
-import type { State } from '../../state/state.ts'
-import type { Transaction } from '../../state/transaction.ts'
-import { volumeOf, type VolumeRow, volumesOf } from '../../state/volumes.ts'
-import { workspaceOf } from '../../state/workspaces.ts'
+import { ProblemError, type WorkloadSpec } from '../../../../contract/index.ts'
+import { resourceName } from '../../../../contract/kinds/define.ts'
+import { defaultVolumeBytes, homeVolume, unlimitedVolumeBytes } from '../../../../contract/kinds/volume.ts'
+import { workspaceTarget } from '../../../../contract/notebooks/workspace.ts'
+import type { CommandOf } from '../../../state/commands.ts'
+import { isReserved } from '../../../state/ownership.ts'
+import { put } from '../../../state/rules/resources.ts'
+import { setStatus } from '../../../state/rules/volume-use.ts'
+import type { State } from '../../../state/state.ts'
+import type { Transaction } from '../../../state/transaction.ts'
+import { volumeOf, type VolumeRow, volumesOf } from '../../../state/volumes.ts'
+import { workspaceOf } from '../../../state/workspaces.ts'
 
 type Creation = CommandOf<'session.create'>
 
