@@ -170,6 +170,7 @@ export const endpointKind = defineKind({
     path: z.string().describe("The endpoint's path on the gateway of every node."),
     protocols: z.array(z.enum(servingProtocols)),
     model_task: ModelTask.nullable().describe('What the model does, if that is known.'),
+    vision: z.boolean().describe('Whether the model is known to take images in chat messages.'),
     context_tokens: z
       .int()
       .nullable()

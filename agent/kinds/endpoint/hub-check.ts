@@ -5,9 +5,8 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { recognize } from '../model/format.ts'
 import { readDirectory } from '../model/inspect/directory.ts'
 import type { ModelFiles } from '../model/inspect/files.ts'
-import { inspectGguf } from '../model/inspect/gguf.ts'
 import { profileOf } from '../model/inspect/hugging-face.ts'
-import { type ServedModel, mayBeDirectory, usesRuntime, withProfile } from './served-model.ts'
+import { type ServedModel, ggufProfile, mayBeDirectory, usesRuntime, withProfile } from './served-model.ts'
 import { planOf } from './template.ts'
 import { userOf } from '../../api/access/actors.ts'
 
@@ -30,7 +29,7 @@ export async function checkBeforeDownload(
   const { format, file } = await recognize(entries, () => Promise.resolve(true))
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
   let model: ServedModel = { id: title, title, version: 0, format, file, bytes }
-  if (format === 'gguf' && file !== null) model = withProfile(model, await inspectGguf(files, file))
+  if (format === 'gguf' && file !== null) model = withProfile(model, await ggufProfile(files, file, source))
   if (format === 'other' && entries.some(({ path }) => path.endsWith('.keras'))) return
   // A checkpoint has .pt files too.
   const isAmbiguous = format === 'torchscript'

@@ -60,6 +60,7 @@ export function withModelOptions(role: RoleSpec, choice: Choice): RoleSpec {
   const env = {
     ...(runtime.name === 'llama.cpp' && llamaVariables(choice)),
     ...present({
+      LLAMA_ARG_MMPROJ: model.profile?.projector && `{model_dir}/${model.profile.projector.file}`,
       MODEL_TASK: task,
       MODEL_BASE: model.base && '{base_model}',
       MODEL_CONTEXT: context?.toString(),

@@ -11,6 +11,7 @@ import { inspectGguf } from '../model/inspect/gguf.ts'
 import { profileOf } from '../model/inspect/hugging-face.ts'
 import { packagesFor } from '../model/inspect/packages.ts'
 import type { ModelProfile } from '../model/inspect/profile.ts'
+import { withProjector } from '../model/inspect/projector.ts'
 import { refusal } from './refusal.ts'
 import { findBase, findModel } from './find-model.ts'
 
@@ -51,6 +52,17 @@ export function taskFor(source: Deployment, { profile }: ServedModel): ModelTask
 export const withProfile = (model: ServedModel, profile: ModelProfile | undefined): ServedModel =>
   profile ? { ...model, profile, file: profile.file, bytes: profile.bytes } : model
 
+/** Inspects a GGUF model, with the projector that llama.cpp will load. Throws ProblemError `invalid_spec`. */
+export async function ggufProfile(
+  files: ModelFiles,
+  file: string,
+  source: Deployment,
+): Promise<ModelProfile | undefined> {
+  const profile = await inspectGguf(files, file)
+  const isLlama = usesRuntime(source) && (source.runtime ?? 'llama.cpp') === 'llama.cpp'
+  return profile && isLlama ? withProjector(files, profile) : profile
+}
+
 /**
  * Inspects a registered model, and finds its base model if it needs one. The actor and the endpoint's owner must be able
  * to read that too. Throws ProblemError `invalid_spec` if the files are unusable or the base model is missing.
@@ -63,7 +75,7 @@ export async function inspectModel(
   model: ResolvedModel,
 ): Promise<ServedModel> {
   if (model.format === 'gguf' && model.file !== null)
-    return withProfile(model, await inspectGguf(await filesOf(deps, model), model.file))
+    return withProfile(model, await ggufProfile(await filesOf(deps, model), model.file, source))
   if (!usesRuntime(source) || !['transformers', 'other', 'sklearn', 'onnx'].includes(model.format))
     return model
   const files = await filesOf(deps, model)

@@ -52,6 +52,7 @@ function statusView(state: State, row: EndpointRow) {
     path: `/endpoints/${row.id}`,
     protocols: [...(servingRevision(row)?.template.protocols ?? [])],
     model_task: servingRevision(row)?.template.task ?? null,
+    vision: servingRevision(row)?.template.vision ?? false,
     context_tokens: servingRevision(row)?.template.context ?? null,
     revision: row.status.target,
     stable_revision: row.status.stable,

@@ -147,6 +147,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     protocols: source.protocol ? [source.protocol] : protocolsOf(runtime, task),
     ...present({ port: source.port, task, context, base: model?.base }),
     ...(model && usesRuntime(source) && present({ fingerprint: fingerprintOf(model) })),
+    ...(task === 'chat' && present({ vision: model?.profile?.vision })),
     health_path: source.health_path ?? runtime.health_path,
     spec: withServer(
       await withKernels(deps, actor, fetched, owner, preset),

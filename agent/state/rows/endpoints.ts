@@ -12,6 +12,8 @@ export interface Template {
   readonly runtime: string
   readonly protocols: readonly ServingProtocol[]
   readonly task?: ModelTask
+  /** Set if a chat message can have images. */
+  readonly vision?: true
   /** The longest sequence of a request, in tokens. */
   readonly context?: number
   /** The base model as `OWNER/NAME@VERSION`, and its subdirectory to load. */

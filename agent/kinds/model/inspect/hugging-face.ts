@@ -30,10 +30,18 @@ export function profileOf(own: ModelDirectory, base?: ModelDirectory): ModelProf
       modules.some((name) => !name.startsWith('sentence_transformers.')) ||
       ('auto_map' in config && !isBuiltIn(type, architecture)),
     chatTemplate,
+    vision: (!!chatTemplate && hasImageEncoder(config)) || undefined,
     hasProcessor,
     adapter: adapter && adapterOf(adapter),
   }
 }
+
+const hasImageEncoder = (config: Fields) =>
+  !!(
+    config['vision_config'] ??
+    config['img_processor'] ??
+    fieldsOf(config['thinker_config'])['vision_config']
+  )
 
 /** A custom class can claim a known type, as JinaBert does. The built-in class would load it with random weights. */
 function isBuiltIn(type: string | undefined, architecture: string): boolean {

@@ -20,6 +20,10 @@ export interface ModelProfile {
   readonly quantization?: string | undefined
   readonly needsRemoteCode?: boolean
   readonly chatTemplate?: string
+  /** Set if the model takes images beside text. */
+  readonly vision?: true | undefined
+  /** The multimodal projector that llama.cpp loads with a GGUF model. */
+  readonly projector?: { readonly file: string; readonly bytes: number }
   /** Whether the model itself has a tokenizer or processor. */
   readonly hasProcessor?: boolean
   /** `isPlain`: the adapter has only LoRA matrices. */
