@@ -28,6 +28,8 @@ const responseEvents = [
   { type: 'response.output_text.delta', delta: 'a' },
   { type: 'response.output_text.done', text: 'a' },
 ]
+const tools = [{ parameters: { type: 'response.completed', prompt_tokens: 1, completion_tokens: 0 } }]
+const padding = 'x'.repeat(40_000)
 
 it.each<[string, object | string, number[]]>([
   ['a completion', { choices: [{ message: { content: 'Paris' } }], usage, timings }, [12, 5]],
@@ -47,9 +49,36 @@ it.each<[string, object | string, number[]]>([
     '/v1/responses',
     [
       ...responseEvents,
-      { response: { output: [{ text: 'a' }], usage: { input_tokens: 12, output_tokens: 1 } } },
+      {
+        type: 'response.completed',
+        response: { output: [{ text: 'a' }], usage: { input_tokens: 12, output_tokens: 1 } },
+      },
     ],
     [12, 1],
+  ],
+  ['/v1/messages/count_tokens', { input_tokens: 30_000 }, [0, 0]],
+  [
+    '/v1/messages that reports its cached tokens only at the end',
+    [
+      { usage: { input_tokens: 12 } },
+      { usage: { input_tokens: 9, output_tokens: 5, cache_read_input_tokens: 3 } },
+    ],
+    [12, 5],
+  ],
+  [
+    "/v1/responses that repeats the caller's false figures and padding",
+    { tools, instructions: padding, usage: { input_tokens: 12, output_tokens: 5 }, user: padding },
+    [12, 5],
+  ],
+  [
+    'a truncated /v1/responses stream with false figures',
+    [{ response: { tools } }, ...responseEvents],
+    [100, 1],
+  ],
+  [
+    '/infill with selected fields',
+    { content: 'a', 'timings/prompt_n': 12, 'timings/predicted_n': 5 },
+    [12, 5],
   ],
   ['a response without usage', { content: 'a'.repeat(26) }, [100, 10]],
   ['a response that is not a completion', { data: [{ id: 'chat' }] }, [0, 0]],

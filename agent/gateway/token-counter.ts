@@ -3,8 +3,10 @@ export interface Tokens {
   readonly completion: number
 }
 
-/** How much of the start and of the end of a response is retained. A replica can send a body of any size. */
+/** A response is scanned in windows of about this size. A replica can send a body of any size. */
 const windowBytes = 16 * 1024
+/** Windows overlap by more than the size of a `usage` object. */
+const overlapBytes = 1024
 /** No figure of one response counts for more than this. */
 const maxTokens = 10_000_000
 /** A request can contain encoded images, whose size says little about their tokens. */
@@ -12,21 +14,39 @@ const maxEstimatedPrompt = 32_768
 /** The rule of thumb for English text. */
 const bytesPerToken = 4
 
-// Model output cannot imitate these fields, because quotes inside a JSON string are escaped.
+/** llama.cpp's `response_fields` turns nested names into paths. */
 const figureField =
-  /"((?:prompt|completion|input|output|total|cache_read_input)_tokens|(?:prompt|cache|predicted)_n)": ?(\d+)/g
+  /"(?:timings\/)?((?:prompt|completion|input|output|total|cache_(?:read|creation)_input)_tokens|(?:prompt|cache|predicted)_n)": ?(\d+)/g
+/** What each field counts, and the fields that report the cached part of the prompt separately. */
+const meanings: Record<string, readonly [keyof Tokens | 'total', ...string[]]> = {
+  prompt_tokens: ['prompt'],
+  input_tokens: ['prompt', 'cache_read_input_tokens', 'cache_creation_input_tokens'],
+  prompt_n: ['prompt', 'cache_n'],
+  completion_tokens: ['completion'],
+  output_tokens: ['completion'],
+  predicted_n: ['completion'],
+  total_tokens: ['total'],
+}
+/** The whole response of a route that only counts tokens, such as /v1/messages/count_tokens. */
+const countOnly = /^\{("object": ?"[\w.]+", ?)?"input_tokens"/
 const contentLine = /"(?:content|reasoning(?:_content)?|text|thinking|arguments|partial_json)": ?"[^"].*/g
 /** The last events of /v1/responses repeat the content, so only its deltas count. */
 const deltaLine = /"delta": ?"[^"].*/g
+const lastEvent = /\n(?:event: ?|data: ?\{"type": ?")response\.(?:completed|incomplete)/
 
 /**
  * Counts the tokens of one response of OpenAI's API or of Anthropic's /v1/messages, in bounded memory. It prefers the
  * figures in `usage` and in llama.cpp's `timings`. Each streamed event with content counts as at least one token.
+ *
+ * The largest figure counts, because a caller can add false ones: /v1/responses repeats the request's tools as JSON.
  */
 export class TokenCounter {
   readonly #isStream: boolean
-  #head = ''
-  #tail = ''
+  readonly #reported: { prompt?: number; completion?: number; total?: number } = {}
+  #window = ''
+  #hasContent = false
+  /** Whether the last event of a /v1/responses stream has begun. No earlier event has true figures. */
+  #hasLastEvent = false
   /** The start of the line that the next chunk continues. */
   #line = ''
   #content = contentLine
@@ -40,9 +60,8 @@ export class TokenCounter {
   add(chunk: Buffer): void {
     const text = chunk.toString('latin1')
     this.#bytes += chunk.length
-    if (this.#head.length < windowBytes) this.#head += text
-    else this.#tail += text
-    if (this.#tail.length > 2 * windowBytes) this.#tail = this.#tail.slice(-windowBytes)
+    this.#window += text
+    if (this.#window.length > windowBytes) this.#scan()
     if (!this.#isStream) return
     // A replica that sends single bytes must not make each of them cost a scan of the line.
     if (!text.includes('\n')) {
@@ -58,25 +77,45 @@ export class TokenCounter {
 
   /** Returns whole numbers from 0 to ten million. Content without figures is estimated from the sizes. */
   total(requestBytes: number): Tokens {
-    const text = this.#head + this.#tail
-    const last = new Map<string | undefined, number>()
-    for (const [, name, digits] of text.matchAll(figureField)) last.set(name, Number(digits))
-    // These two formats report the cached part of the prompt separately.
-    const sum = (name: string, cached: string) =>
-      last.has(name) ? (last.get(name) ?? 0) + (last.get(cached) ?? 0) : undefined
-    const completion = last.get('completion_tokens') ?? last.get('output_tokens') ?? last.get('predicted_n')
-    const prompt =
-      last.get('prompt_tokens') ??
-      sum('input_tokens', 'cache_read_input_tokens') ??
-      sum('prompt_n', 'cache_n') ??
-      // A reranker may report only the total.
-      (completion === undefined ? last.get('total_tokens') : undefined)
+    if (this.#bytes < overlapBytes && countOnly.test(this.#window)) return { prompt: 0, completion: 0 }
+    this.#scan()
+    const { prompt, completion, total } =
+      this.#content === deltaLine && !this.#hasLastEvent ? {} : this.#reported
     const estimate = (bytes: number) =>
-      this.#events || text.search(contentLine) >= 0 ? Math.ceil(bytes / bytesPerToken) : 0
-    const written = completion ?? (this.#isStream || last.size ? 0 : estimate(this.#bytes))
+      this.#events || this.#hasContent ? Math.ceil(bytes / bytesPerToken) : 0
+    // A reranker may report only the total, and repeats its documents.
+    const read = prompt || (completion === undefined ? total : undefined)
+    const written = completion ?? (this.#isStream || total ? 0 : estimate(this.#bytes))
     return {
-      prompt: Math.min(maxTokens, prompt ?? Math.min(maxEstimatedPrompt, estimate(requestBytes))),
+      prompt: Math.min(maxTokens, read || Math.min(maxEstimatedPrompt, estimate(requestBytes))),
       completion: Math.min(maxTokens, Math.max(written, this.#events)),
+    }
+  }
+
+  #scan(): void {
+    const text = this.#window
+    this.#window = text.slice(-overlapBytes)
+    this.#hasContent ||= text.search(contentLine) >= 0
+    this.#hasLastEvent ||= this.#content === deltaLine && lastEvent.test(text)
+    const figures = new Map<string | undefined, number>()
+    let objectEnd = 0
+    for (const { 1: name, 2: digits, index } of text.matchAll(figureField)) {
+      if (index >= objectEnd) {
+        this.#record(figures)
+        figures.clear()
+        objectEnd = text.indexOf('}', index) + 1 || text.length
+      }
+      figures.set(name, Number(digits))
+    }
+    this.#record(figures)
+  }
+
+  /** Takes the figures of one JSON object. */
+  #record(figures: ReadonlyMap<string | undefined, number>): void {
+    for (const [name, value] of figures) {
+      const [kind, ...cached] = meanings[name ?? ''] ?? []
+      const sum = cached.reduce((all, part) => all + (figures.get(part) ?? 0), value)
+      if (kind) this.#reported[kind] = Math.max(this.#reported[kind] ?? 0, sum)
     }
   }
 }
