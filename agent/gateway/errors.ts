@@ -44,6 +44,8 @@ export function sendError(response: ServerResponse, path: string, error: Gateway
   if (status === 401) response.setHeader('www-authenticate', 'Bearer')
   if (/^\/invocations\b/.test(path)) sendJson(response, status, { error_code, message })
   else if (/^\/v2\b/.test(path)) sendJson(response, status, { error: message })
+  else if (/^\/v1\/messages\b/.test(path))
+    sendJson(response, status, { type: 'error', error: { message, type, code } })
   else sendJson(response, status, { error: { message, type, param: null, code } })
 }
 

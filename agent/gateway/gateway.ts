@@ -14,6 +14,7 @@ import { GatewayError, sendJson, toGatewayError } from './errors.ts'
 import { ownHeaders } from './headers.ts'
 import { Holding } from './holding.ts'
 import type { Meter } from './meter.ts'
+import { hasOneModel, modelList, modelView } from './model-list.ts'
 import { forward } from './proxy.ts'
 import { Router } from './router.ts'
 import type { Upstream } from './upstream.ts'
@@ -93,7 +94,8 @@ export class Gateway {
       )
     const { actor, token } = await this.#access.caller(call)
     call.defer(this.#slots.take(actor))
-    if (!call.named && openAiRoutes.models.test(line)) return this.#listModels(call, actor)
+    const models = openAiRoutes.models.test(line) && (await this.#models(call, actor))
+    if (models) return sendJson(call.response, 200, models)
     const body = await this.#bodies.read(call, actor.name)
     const endpoint = await (call.named
       ? this.#access.endpoint(actor, call.named)
@@ -115,14 +117,13 @@ export class Gateway {
     throw new GatewayError(400, 'missing_model', message)
   }
 
-  async #listModels({ path, response }: Call, actor: Caller): Promise<void> {
-    const view = ({ id, owner, created_at }: EndpointRow) => {
-      return { id, object: 'model', created: Math.floor(Date.parse(created_at) / 1000), owned_by: owner }
-    }
+  /** Returns the response to a GET of /v1/models, or undefined if the endpoint's own server must give it. */
+  async #models({ path, named }: Call, actor: Caller): Promise<object | undefined> {
+    const only = named ? await this.#access.endpoint(actor, named) : undefined
+    if (only && !hasOneModel(only)) return undefined
     const id = /^\/v1\/models\/([^?]+)/.exec(path)?.[1]?.replace(/%2f/i, '/')
-    if (id) sendJson(response, 200, view(await this.#access.model(actor, id)))
-    else
-      sendJson(response, 200, { object: 'list', data: modelsOf(this.#deps.cluster.state(), actor).map(view) })
+    if (!id) return modelList(only ? [only] : modelsOf(this.#deps.cluster.state(), actor))
+    return modelView(only?.id.endsWith(`/${id}`) ? only : await this.#access.model(actor, id))
   }
 
   /** Tries replicas until one takes the request, and holds the request while there is none. */

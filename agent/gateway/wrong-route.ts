@@ -10,6 +10,7 @@ const tasksOfRoute = new Map<string, readonly ModelTask[]>([
   ['/v1/completions', generative],
   ['/v1/responses', generative],
   ['/v1/messages', generative],
+  ['/v1/messages/count_tokens', generative],
   ['/v1/embeddings', ['embedding']],
   ['/v1/rerank', ['reranking']],
   // Some language models take audio.

@@ -97,6 +97,18 @@ export function movedModel(state: State, row: EndpointRow): Revision['model'] | 
 export const servingRevision = (row: EndpointRow): Revision | undefined =>
   revisionOf(row, row.status.stable ?? row.status.target)
 
+/** Returns the revisions that can get requests: two during an update or a canary split. */
+export const revisionsInUse = (row: EndpointRow): Revision[] =>
+  row.status.revisions.filter(
+    ({ revision }) => revision === row.status.stable || revision === mainRevision(row),
+  )
+
+/** Returns the tokens that a request can use whichever revision answers it, if that is known. */
+export function contextOf(row: EndpointRow): number | undefined {
+  const known = revisionsInUse(row).flatMap(({ context, template }) => context ?? template.context ?? [])
+  return known.length ? Math.min(...known) : undefined
+}
+
 /** A ready replica, as the gateway connects to it. */
 export interface Backend {
   readonly task: string

@@ -150,6 +150,7 @@ const Revision = z.object({
   image: z.string().nullable(),
   resources: Resources.optional().describe('The resources of each replica.'),
   defaulted: Defaulted.optional(),
+  context_tokens: z.int().optional().describe('The context length that its replicas have reported.'),
   traffic_percent: z.int().describe('The share of requests that it is meant to get.'),
   failure: Reason.nullable().describe('Why its last replica failed, until another one is ready.'),
   created_at: Time,
@@ -174,7 +175,9 @@ export const endpointKind = defineKind({
     context_tokens: z
       .int()
       .nullable()
-      .describe('The context length, if it is known. vLLM lowers it if the GPUs have too little memory.'),
+      .describe(
+        'The tokens that one request can use, if known. It is an estimate until a replica has started.',
+      ),
     revision: z.int().describe('The revision that was deployed last.'),
     stable_revision: z.int().nullable().describe('The last revision whose rollout completed.'),
     ready_replicas: z.int(),

@@ -7,7 +7,7 @@ import { defaultSettings, type EndpointSettings } from '../../../contract/kinds/
 import { TokenReader } from '../../api/access/actors.ts'
 import { World } from '../../api/testing/world.ts'
 import { type EndpointRow, endpointOf } from '../../state/endpoints.ts'
-import type { Failure, State, TaskRow, WorkloadRow } from '../../state/state.ts'
+import type { Failure, State, TaskRow, Template, WorkloadRow } from '../../state/state.ts'
 import { Gateway, type GatewayDeps } from '../gateway.ts'
 import { GatewayListener } from '../listener.ts'
 import { PortForwards } from '../port-forward.ts'
@@ -18,6 +18,7 @@ interface EndpointOptions extends Partial<EndpointSettings> {
   readonly team?: string
   readonly protocols?: readonly string[]
   readonly task?: string
+  readonly template?: Partial<Template>
   readonly args?: string[]
   readonly failure?: Failure
   /** The target revision. The stable revision is always 1. */
@@ -124,13 +125,14 @@ export class Rig {
       team = null,
       protocols = ['openai'],
       task,
+      template,
       failure,
       target = 1,
       ...spec
     } = options
     const revisions = [1, 2].map((revision) => ({
       revision,
-      template: { protocols, task, source: spec },
+      template: { protocols, task, source: spec, ...template },
       failure,
     }))
     const row = {

@@ -14,6 +14,22 @@ async function serving(fields: object = {}, nodes = 1): Promise<Simulation> {
 const live = (sim: Simulation) =>
   sim.view('chat').replicas.filter(({ state }) => ['pending', 'starting', 'ready'].includes(state))
 
+test('shows the shortest context that the replicas in use have reported, also after they stop', async () => {
+  const sim = await Simulation.create()
+  async function contextAfter(fields: object, reported: number) {
+    sim.reportedContext = reported
+    await sim.serve('chat', fields)
+    sim.run(10)
+    return sim.view('chat').context_tokens
+  }
+  expect(await contextAfter({}, 8000)).toBe(8000)
+  expect(await contextAfter({ min_replicas: 2 }, 9000)).toBe(8000)
+  expect(await contextAfter({ stopped: true }, 9000)).toBe(8000)
+  expect(await contextAfter({}, 9000)).toBe(9000)
+  expect(await contextAfter({ ...v2, canary_percent: 10 }, 4000)).toBe(4000)
+  expect(await contextAfter(broken, 9000)).toBe(9000)
+})
+
 describe('rollouts', () => {
   test('updates a serving endpoint one replica at a time without reducing its ready replicas', async () => {
     const sim = await serving({ min_replicas: 3 })

@@ -2,6 +2,7 @@ import type { StoredReason } from '../../../contract/index.ts'
 import type { Endpoint } from '../../../contract/kinds/endpoint.ts'
 import { message, reasonView } from '../../../contract/messages/cluster.ts'
 import {
+  contextOf,
   type EndpointRow,
   isLive,
   type Replica,
@@ -53,7 +54,7 @@ function statusView(state: State, row: EndpointRow) {
     protocols: [...(servingRevision(row)?.template.protocols ?? [])],
     model_task: servingRevision(row)?.template.task ?? null,
     vision: servingRevision(row)?.template.vision ?? false,
-    context_tokens: servingRevision(row)?.template.context ?? null,
+    context_tokens: contextOf(row) ?? null,
     revision: row.status.target,
     stable_revision: row.status.stable,
     ready_replicas: replicas.filter((one) => one.state === 'ready').length,
@@ -101,7 +102,10 @@ const replicaView = ({ nodes }: State, { workload, task, revision, state }: Repl
   ready_at: task.server?.since ?? null,
 })
 
-function revisionView(row: EndpointRow, { revision, model, template, failure, created_at }: Revision) {
+function revisionView(
+  row: EndpointRow,
+  { revision, model, template, failure, context, created_at }: Revision,
+) {
   const { image = null, resources, defaulted } = Object.values(template.spec.roles)[0] ?? {}
   return {
     revision,
@@ -112,6 +116,7 @@ function revisionView(row: EndpointRow, { revision, model, template, failure, cr
     image,
     resources,
     defaulted,
+    context_tokens: context,
     traffic_percent: trafficOf(row, revision),
     failure: failure && !failure.recovered ? reasonView(failure.reason) : null,
     created_at,

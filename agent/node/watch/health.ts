@@ -8,6 +8,9 @@ import type { Found } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { portTaken } from '../launch/server.ts'
+import { endpointOf, revisionOf } from '../../state/endpoints.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { askContext } from './server-context.ts'
 
 const maxFailedProbes = 3
 
@@ -71,11 +74,29 @@ class Health {
     const { cluster, reports, node } = this.#context
     const { id: task, attempt } = this.#attempt.task
     if ((reports.current(task, attempt)?.server?.ready ?? false) === ready) return true
-    const command = { type: 'task.server', task, attempt, port: this.#server.port, ready } as const
+    const context = ready && (await this.#modelContext())
+    const command = {
+      type: 'task.server',
+      task,
+      attempt,
+      port: this.#server.port,
+      ready,
+      ...(context && { context }),
+    } as const
     return cluster.propose(command, { kind: 'node', node }).then(
       () => true,
       () => false,
     )
+  }
+
+  /** Returns the context length of a replica that speaks OpenAI's API, in tokens. */
+  async #modelContext(): Promise<number | undefined> {
+    const state = this.#context.cluster.state()
+    const { replica } = this.#attempt.workload
+    const row = replica && endpointOf(state, replica.endpoint)
+    const isModel = row && revisionOf(row, replica.revision)?.template.protocols.includes('openai')
+    if (!isModel || !supportsLevel(state, 3)) return undefined
+    return askContext((signal) => this.#ports.dial(this.#server.port, signal))
   }
 
   async #untilReady(signal: AbortSignal): Promise<StoredReason | undefined> {

@@ -20,8 +20,8 @@ export type AttemptCommand =
   | { type: 'task.adopt'; workload: string; from: string; node: string }
   /** Reports how long a task, or its GPUs if it has any, has been idle. 0 means that it is busy again. */
   | { type: 'task.idle'; task: string; attempt: number; idle_seconds: number }
-  /** Reports whether the server of an attempt passes its health check. */
-  | { type: 'task.server'; task: string; attempt: number; port: number; ready: boolean }
+  /** Reports whether the server of an attempt passes its health check. `context` is a model server's, in tokens. */
+  | { type: 'task.server'; task: string; attempt: number; port: number; ready: boolean; context?: number }
 
 /**
  * Marks an attempt as lost. With `unstarted`, this applies only if the node never announced the start. With `resumes`,

@@ -32,6 +32,8 @@ export interface Revision {
   readonly model: { readonly id: string; readonly version: number; readonly file: string | null } | null
   /** Why the model version that an alias has moved to cannot be served. Such a revision fails without a replica. */
   readonly refused?: string
+  /** The tokens that one request can use, as its replicas have reported. It overrides the template's estimate. */
+  readonly context?: number
   readonly created_at: string
   /** Whether its rollout has ever completed. */
   readonly served: boolean

@@ -24,6 +24,8 @@ const system: Actor = { kind: 'system' }
 export class Simulation {
   /** The requests in flight, by endpoint name. */
   readonly requests = new Map<string, number>()
+  /** The context length that new replicas report, in tokens. */
+  reportedContext: number | undefined
   readonly world: World
   readonly service: EndpointService
   #loads!: LoadTable
@@ -141,6 +143,7 @@ export class Simulation {
       attempt: task.attempt,
       port: 80,
       ready: true,
+      ...(this.reportedContext && { context: this.reportedContext }),
     } as const
     this.propose(ready, { kind: 'node', node: task.node ?? '' })
   }
