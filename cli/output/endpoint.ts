@@ -34,9 +34,15 @@ const replicaColumns: Column<Endpoint['replicas'][number]>[] = [
 ]
 
 /** Formats an endpoint's URLs. A server of OpenAI's API is also served under the gateway's `/v1`. */
-export function urlLines({ id, path, protocols }: Endpoint, gateway: string): [string, string][] {
-  const shared: [string, string] = ['OpenAI URL', `${gateway}/v1 (model "${id}")`]
-  return [['URL', gateway + path], ...(protocols.includes('openai') ? [shared] : [])]
+export function urlLines(
+  { id, path, protocols }: Endpoint,
+  { gateway, bundle }: ExampleAccess,
+): [string, string][] {
+  const lines: [string, string][] = [['URL', gateway + path]]
+  if (!protocols.includes('openai')) return lines
+  lines.push(['OpenAI URL', `${gateway}/v1 (model "${id}")`])
+  if (bundle) lines.push(['CA bundle', bundle])
+  return lines
 }
 
 /** Formats what the cluster has read from the model's files, and the size of a replica. */
@@ -47,13 +53,18 @@ export function modelLines({
   stable_revision,
   revision,
 }: Endpoint): [string, string][] {
-  const { runtime, base, file, resources } =
-    revisions.find((one) => one.revision === (stable_revision ?? revision)) ?? {}
+  const {
+    runtime,
+    base,
+    file,
+    resources,
+    context_tokens: reported,
+  } = revisions.find((one) => one.revision === (stable_revision ?? revision)) ?? {}
   const lines = {
     Task: model_task && `${model_task} (runtime ${runtime})`,
     Directory: runtime !== 'llama.cpp' && model_task && file,
     'Base model': base,
-    Context: context_tokens && `${runtime === 'vllm' ? 'up to ' : ''}${context_tokens} tokens`,
+    Context: context_tokens && `${runtime === 'vllm' && !reported ? 'up to ' : ''}${context_tokens} tokens`,
     Resources: resources && `${sizeText(resources)} per replica`,
   }
   return Object.entries(lines).flatMap(([label, text]) => (text ? [[label, plain(text)]] : []))
@@ -75,7 +86,7 @@ export function endpointDetails(endpoint: Endpoint, access: ExampleAccess, stats
         stats ? `${stats.in_flight} in flight, about ${requests?.toFixed()} in the last hour` : '-',
       ],
       ['Protocols', protocols.join(', ') || '-'],
-      ...urlLines(endpoint, access.gateway),
+      ...urlLines(endpoint, access),
     ]),
     table(revisionColumns, revisions),
     ...(replicas.length ? [table(replicaColumns, replicas)] : []),

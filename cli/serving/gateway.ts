@@ -1,9 +1,10 @@
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { createParser } from 'eventsource-parser'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import type { ExampleAccess } from '../../contract/serving/examples.ts'
 import { errorMessageIn } from '../../contract/serving/results.ts'
+import { caBundle } from '../../contract/tracking/wandb.ts'
 import { configPath } from '../connection/config.ts'
 import { makeDirectory } from '../connection/directory.ts'
 import type { Connection } from '../connection/open.ts'
@@ -20,8 +21,8 @@ const firewallHint = "Check that no firewall blocks the gateway's port."
 /** Finds a gateway that curl and Python can use from this machine. */
 export async function exampleAccess(terminal: Terminal, connection: Connection): Promise<ExampleAccess> {
   const { url, urls } = await connection.client.call('gateway.get', {})
-  const { origin, ...ca } = await verifiedOrigin(terminal, connection, url, urls)
-  return { gateway: origin, ...ca }
+  const { origin, ca } = await verifiedOrigin(terminal, connection, url, urls)
+  return { gateway: origin, ca, bundle: ca && (await saveBundle(terminal, ca)) }
 }
 
 /**
@@ -58,6 +59,15 @@ export async function saveCa(terminal: Terminal, name: string, pem: string): Pro
     .then(() => writeFile(file, pem))
     .catch(() => terminal.err(`warning: Cannot save the CA certificate as ${file}.\n`))
   return file
+}
+
+/** Clients verify other servers with the returned file too, so it adds the file `trusted` to the CAs that they trust so far. */
+export async function saveBundle(terminal: Terminal, trusted: string): Promise<string> {
+  const { SSL_CERT_FILE, REQUESTS_CA_BUNDLE, CURL_CA_BUNDLE } = terminal.env
+  const files = [trusted, SSL_CERT_FILE, REQUESTS_CA_BUNDLE, CURL_CA_BUNDLE].flatMap((file) => file ?? [])
+  const texts = await Promise.all(files.map((file) => readFile(file, 'utf8').catch(() => '')))
+  const name = path.basename(trusted).replace(/^ca-(.*)\.pem$/, '$1-bundle')
+  return saveCa(terminal, name, caBundle([...texts, ...systemCas()]))
 }
 
 /** Sends a request with the user's login token. There is no deadline, because a model may have to start first. */

@@ -15,6 +15,8 @@ export interface ExampleAccess {
   readonly key?: string | undefined
   /** The path of the cluster's CA certificate on the client's machine. Ignored for plain HTTP. */
   readonly ca?: string | undefined
+  /** The path of a file with that CA and the public ones, for programs that also call other servers. */
+  readonly bundle?: string | undefined
   /** The model's input for `/invocations`. Default: a placeholder, which the user must replace. */
   readonly inputs?: unknown
 }

@@ -144,6 +144,10 @@ export const t = texts({
     "Clients must trust the cluster's CA. Save its certificate as `ca.pem`.",
     '客户端必须信任集群的 CA。请将其证书保存为 `ca.pem`。',
   ],
+  chatClients: [
+    'To connect a chat page or a coding assistant, see /docs/guide/chat-and-coding.',
+    '如需连接聊天页面或编程助手，请参阅 /docs/guide/chat-and-coding。',
+  ],
   downloadCa: ['Download CA certificate', '下载 CA 证书'],
   runtimes: ['Serving runtimes', '服务运行时'],
   editRuntime: ['Edit runtime', '编辑运行时'],

@@ -189,10 +189,13 @@ async function howToCall(terminal: Terminal, connection: Connection, endpoint: E
     isCanary(endpoint)
       ? `Revision ${revision} of ${id} gets ${canary_percent}% of the requests.\n`
       : `Endpoint ${id} is ${state} (revision ${revision}).\n`,
-    properties([...(isCanary(endpoint) ? [] : modelLines(endpoint)), ...urlLines(endpoint, access.gateway)]),
+    properties([...(isCanary(endpoint) ? [] : modelLines(endpoint)), ...urlLines(endpoint, access)]),
     ...(call ? [`${call}\n`] : []),
     `${curlExample(endpoint, { ...access, inputs, key: key?.token })}\n`,
     `${isPlaceholder ? 'Replace "inputs" with values for your model. ' : ''}${key ? `This key expires on ${key.expires_at?.slice(0, 10)}. ` : ''}To create a key: submarine endpoint api-key create NAME\n`,
+    ...(endpoint.model_task === 'chat'
+      ? ['To connect a chat page or a coding assistant, see /docs/guide/chat-and-coding in the console.\n']
+      : []),
   ].join('\n')
 }
 

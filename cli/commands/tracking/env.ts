@@ -1,12 +1,10 @@
-import { readFile } from 'node:fs/promises'
-import path from 'node:path'
 import { type Command, Option } from 'commander'
 import { mlflowVariables } from '../../../contract/tracking/mlflow.ts'
-import { caBundle, ownWandbVariable, wandbVariables } from '../../../contract/tracking/wandb.ts'
+import { ownWandbVariable, wandbVariables } from '../../../contract/tracking/wandb.ts'
 import { memberOrigins } from '../../../client/address.ts'
 import { systemCas } from '../../../client/pool.ts'
 import { print } from '../../output/print.ts'
-import { saveCa, verifiedOrigin } from '../../serving/gateway.ts'
+import { saveBundle, saveCa, verifiedOrigin } from '../../serving/gateway.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { createTemporaryToken } from '../serving/api-key.ts'
 import { usesSessionLogin } from '../../connection/open.ts'
@@ -28,15 +26,6 @@ function forWandb(terminal: Tool['terminal'], origin: string, token: string, bun
   }
   const variables = { ...wandbVariables(origin, token), WANDB_ERROR_REPORTING: 'false' }
   return bundle ? { ...variables, SSL_CERT_FILE: bundle, REQUESTS_CA_BUNDLE: bundle } : variables
-}
-
-/** Clients verify other servers with the returned file too, so it adds the file `trusted` to the CAs that they trust so far. */
-async function saveBundle(terminal: Tool['terminal'], trusted: string): Promise<string> {
-  const { SSL_CERT_FILE, REQUESTS_CA_BUNDLE, CURL_CA_BUNDLE } = terminal.env
-  const files = [trusted, SSL_CERT_FILE, REQUESTS_CA_BUNDLE, CURL_CA_BUNDLE].flatMap((file) => file ?? [])
-  const texts = await Promise.all(files.map((file) => readFile(file, 'utf8').catch(() => '')))
-  const name = path.basename(trusted).replace(/^ca-(.*)\.pem$/, '$1-bundle')
-  return saveCa(terminal, name, caBundle([...texts, ...systemCas()]))
 }
 
 export function envVerb(program: Command, tool: Tool): void {

@@ -36,6 +36,7 @@
 </script>
 
 <div class="stack">
+  {#if endpoint.model_task === 'chat'}<p><RichText text={t.chatClients} /></p>{/if}
   <Card title={t.apiKey}>
     {#snippet aside()}<Button small disabled={Boolean(key)} onclick={() => void createKey()}
         >{t.createKey}</Button
