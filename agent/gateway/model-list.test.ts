@@ -23,6 +23,11 @@ it('gives no context length before vLLM has chosen one', async () => {
   expect(await get('/v1/models/chat')).not.toHaveProperty('context_length')
 })
 
+it('tells clients that a vision model takes images', async () => {
+  rig.endpoint('ana/chat', { template: { vision: true } })
+  expect(await get('/v1/models/chat')).toHaveProperty('architecture.input_modalities', ['text', 'image'])
+})
+
 it('lets a server that may have several models list them itself', async () => {
   await rig.replica('ana/chat')
   for (const options of [{}, { template: { runtime: 'vllm' }, args: ['--lora-modules', 'a=/a'] }]) {

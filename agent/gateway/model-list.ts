@@ -6,17 +6,20 @@ export function modelView(row: EndpointRow) {
   // Until vLLM has started, only an upper bound is known.
   const isKnown = revisionsInUse(row).some(({ context, template }) => context || template.runtime !== 'vllm')
   const tokens = isKnown ? contextOf(row) : undefined
+  const hasVision = revisionsInUse(row).every(({ template }) => template.vision)
   return {
     id: row.id,
     object: 'model',
     created: Math.floor(Date.parse(row.created_at) / 1000),
     owned_by: row.owner,
     task: servingRevision(row)?.template.task,
-    // The names of vLLM, OpenRouter, Groq and llama.cpp.
+    ...(hasVision && { architecture: { input_modalities: ['text', 'image'], output_modalities: ['text'] } }),
+    // The names of vLLM, OpenRouter, Groq, Anthropic and llama.cpp.
     ...(tokens && {
       max_model_len: tokens,
       context_length: tokens,
       context_window: tokens,
+      max_input_tokens: tokens,
       meta: { n_ctx: tokens },
     }),
   }
