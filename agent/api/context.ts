@@ -31,6 +31,7 @@ import type { OutputStorage } from '../store/output-storage.ts'
 import type { ReplicationStatus } from '../store/upkeep/replication-status.ts'
 import type { Upstream } from '../node/runtimes/docker/images/upstream.ts'
 import type { UnsavedAccess } from '../node/outputs/unsaved/access.ts'
+import type { HostModels } from './data/host-models.ts'
 
 /** One step of a submission. It returns the changed spec, or nothing if it only checks. Throws ProblemError. */
 export type SpecStep = (
@@ -66,6 +67,7 @@ export interface ServiceDeps {
   readonly space: Space
   readonly submitters: Pick<Submitters, 'validate' | 'check' | 'sweep'>
   readonly sandboxes: Sandboxes
+  readonly hostModels: Pick<HostModels, 'ask'>
   readonly outputStorage: OutputStorage
   /** Checks a password. Without a hash (unknown user), it takes the same time and returns false. */
   readonly verifyPassword: (password: string, hashed: string | undefined) => Promise<boolean>

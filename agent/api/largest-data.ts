@@ -114,7 +114,9 @@ async function findSources(
 
 function sourcesOf(state: State, row: ResourceRow): Source[] {
   if (row.kind === 'model')
-    return (row as ModelRow).status.versions.map(({ version, tree }) => ({ version, tree }))
+    return (row as ModelRow).status.versions.flatMap(({ version, tree, source }) =>
+      source.kind === 'host' ? [] : { version, tree },
+    )
   if (row.kind === 'volume') {
     const { tree, conflicts } = (row as VolumeRow).status
     const copies = conflicts.flatMap(({ generation, tree }) => (tree ? [{ conflict: generation, tree }] : []))

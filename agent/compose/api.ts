@@ -27,6 +27,7 @@ import { createServices } from './services.ts'
 import type { Stores } from './stores.ts'
 import { releaseKey } from './upgrade.ts'
 import type { Wire } from './peers.ts'
+import { HostModels } from '../api/data/host-models.ts'
 import { Sandboxes } from '../api/data/sandboxes.ts'
 import { referToServers } from '../http/tie-breaker.ts'
 import { serverAddresses } from '../state/servers.ts'
@@ -113,6 +114,7 @@ export async function openApi(
     tracking,
     space: space.withStateDisk(),
     submitters,
+    hostModels: new HostModels(cluster, new PathResolver(folder.path)).serve(),
     sandboxes: new Sandboxes(cluster, sandbox, sealing.open).serve(),
     verifyPassword,
     hashPassword,

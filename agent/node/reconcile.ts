@@ -138,7 +138,7 @@ export class NodeReconciler {
       log,
     })
     this.#paths = new PathResolver(dataDir)
-    this.#pathReporter = new PathReporter({ cluster, resolver: this.#paths, log })
+    this.#pathReporter = new PathReporter({ cluster, resolver: this.#paths, blobs: options.blobs, log })
     const [records, folders] = [this.#records, this.#directories]
     const host = { node: options.nodeId, tasks: folders.root, scratch: this.#scratch, timing: this.#timing }
     this.#volumes = new Volumes({

@@ -160,3 +160,9 @@ export function whyUnavailable(state: Rows, row: EndpointRow): StoredReason {
   if (!waiting && failure && !failure.recovered) return failure.reason
   return waiting?.task.reason ?? { code: 'starting', text: message('endpoint.is_starting') }
 }
+
+/** Returns the model and the base model that a revision mounts, as `OWNER/NAME@VERSION`. */
+export const modelsOf = ({ model, template }: Pick<Revision, 'model' | 'template'>): string[] => [
+  ...(model ? [`${model.id}@${model.version}`] : []),
+  ...(template.base ? [template.base.ref] : []),
+]

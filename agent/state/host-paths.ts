@@ -15,14 +15,21 @@ export const pathKey = (path: string, user = ''): string => `${user}:${path}`
 export const storageKey = (root: string): string => pathKey(root, '*')
 export const isStorageKey = (key: string): boolean => key.startsWith('*:')
 
-export function parsePathKey(key: string): { user: string; path: string } {
-  const at = key.indexOf(':')
-  return { user: key.slice(0, at), path: key.slice(at + 1) }
+/** `model` is the version whose files the path must have. A host path cannot contain a colon. */
+export function parsePathKey(key: string): { user: string; path: string; model: string | undefined } {
+  const [user = '', path = '', model] = key.split(':')
+  return { user, path, model }
 }
 
 /** Returns the keys of the host paths that a workload mounts. */
-export const pathKeysOf = (row: Pick<WorkloadRow, 'spec' | 'owner' | 'runs_as'>): string[] =>
-  (row.spec.mounts ?? []).map(({ path }) => pathKey(path, row.spec.user === 'root' ? '' : hostUserOf(row)))
+export const pathKeysOf = (row: Pick<WorkloadRow, 'spec' | 'owner' | 'runs_as'>): string[] => [
+  ...(row.spec.mounts ?? []).map(({ path }) =>
+    pathKey(path, row.spec.user === 'root' ? '' : hostUserOf(row)),
+  ),
+  ...(row.spec.models ?? []).flatMap(({ path, model }) =>
+    path ? `${pathKey(path, hostUserOf(row))}:${model}` : [],
+  ),
+]
 
 /** Returns the constraint that a node has the host path. Users cannot write it themselves. */
 export const pathConstraint = (key: string): Constraint => ({
@@ -50,12 +57,17 @@ export function whyUnavailable(
   path: string,
   user = '',
 ): Message {
+  if (isAboutFile(status)) {
+    const at = status.indexOf('/')
+    return whyUnavailable(status.slice(0, at) as Exclude<PathStatus, 'found'>, status.slice(at), user)
+  }
   if (!isDetailed(status))
     return message(status === 'denied' && !user ? 'path.denied_root' : `path.${status}`, { path })
   const [, uid = '', groups = '', foreign] = status.split(':')
   return message('path.needs_identity', { path, user, uid, groups, isForeign: !!foreign })
 }
 
+const isAboutFile = (status: string): status is `${string}/${string}` => status.includes('/')
 const isDetailed = (status: string): status is `denied:${string}:${string}` => status.startsWith('denied:')
 
 /** Returns a node's problems with file systems: those that do not respond, and storage of volumes that it lacks. */

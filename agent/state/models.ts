@@ -8,6 +8,7 @@ import { userActorOf } from './user-ids.ts'
 export interface StoredVersion extends Readonly<
   Omit<ModelVersion, 'model' | 'aliases' | 'files' | 'bytes' | 'missing'>
 > {
+  /** For a host path, its files have no content. */
   readonly tree: StoredTree
   /** Covers the names and content of the files, but not their times or how they are stored. */
   readonly digest: string
@@ -73,6 +74,40 @@ export function readableVersion(state: State, user: string, ref: string): Stored
   return row && mayReadModel(state, user, row) ? selectVersion(row, version) : undefined
 }
 
+/** Like `readableVersion`, without an access check. */
+export function versionOf(state: Resources, ref: string): StoredVersion | undefined {
+  const { model, version } = splitModelRef(ref)
+  const row = modelOf(state, model)
+  return row && selectVersion(row, version)
+}
+
+/** Returns the host path of a version whose files the cluster does not store. */
+export const hostPathOfVersion = (version: StoredVersion | undefined): string | undefined =>
+  version?.source.kind === 'host' ? version.source.path : undefined
+
+/** Adds the host paths to a spec's pinned models, for the scheduler and the container policy. */
+export function withModelPaths<Spec extends Pick<WorkloadSpec, 'models'>>(
+  state: Resources,
+  spec: Spec,
+): Spec {
+  const models = spec.models?.map(({ path: _, ...mount }) => {
+    const path = hostPathOfVersion(versionOf(state, mount.model))
+    return path ? { ...mount, path } : mount
+  })
+  return models ? { ...spec, models } : spec
+}
+
+/** Throws ProblemError `invalid_spec` if a model on a host path is meant for a compute cluster. */
+export function checkModelLocation(state: Resources, ref: string, cluster: string | undefined): void {
+  const path = cluster && hostPathOfVersion(versionOf(state, ref))
+  if (path)
+    throw new ProblemError(
+      'invalid_spec',
+      `Model ${ref} is on the host path ${path}, which compute cluster ${cluster} cannot mount.`,
+      { hint: 'Upload the model, or run on your own nodes with --cluster local.' },
+    )
+}
+
 export const mayBeGated = ({ status }: ModelRow): boolean =>
   status.versions.some(({ source, is_ungated }) => source.kind === 'hub' && !is_ungated)
 
@@ -93,12 +128,13 @@ export function versionView(
 }
 
 /** Throws ProblemError `invalid_spec` if a spec mounts a model that its owner cannot read. */
-export function checkModels(state: State, { models = [] }: WorkloadSpec, owner: string): void {
+export function checkModels(state: State, { models = [], cluster }: WorkloadSpec, owner: string): void {
   for (const [at, { model }] of models.entries())
     if (!readableVersion(state, owner, model))
       throw new ProblemError('invalid_spec', `Model ${model} does not exist, or ${owner} cannot read it.`, {
         errors: [{ pointer: `/models/${at}`, message: `model ${model} not found` }],
       })
+  for (const { model } of models) checkModelLocation(state, model, cluster)
 }
 
 /** The files of a new version. `tree.stored` counts against the storage quota of the model's owner. */

@@ -36,7 +36,9 @@ export function upcomingImage(state: State, node: string, task: TaskRow): string
 export function storedInputsOf(state: State, id: string): Pick<StoredOutput, 'bytes' | 'holders'>[] {
   const { spec, owner = '' } = state.workloads.get(id) ?? {}
   if (!spec) return []
-  const models = (spec.models ?? []).map(({ model }) => readableVersion(state, owner, model)?.tree)
+  const models = (spec.models ?? [])
+    .filter(({ path }) => !path)
+    .map(({ model }) => readableVersion(state, owner, model)?.tree)
   const uploads = dataUploadsOf(spec).map((sha256) => {
     const row = state.blobs.get(sha256)
     return row && { bytes: row.tree?.bytes ?? row.bytes, holders: row.holders }

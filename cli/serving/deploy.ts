@@ -15,12 +15,13 @@ export async function modelFor(
 ): Promise<string> {
   if (from === undefined) return ref
   const { terminal, connection } = context
-  const { model, version } = from.startsWith('hf://')
-    ? await importFromHub(terminal, connection, name, {
-        source: from,
-        endpoint: { ...Deployment.parse(body), name: endpoint },
-      })
-    : await registerModel(context, name, from)
+  const { model, version } =
+    typeof from === 'string' && from.startsWith('hf://')
+      ? await importFromHub(terminal, connection, name, {
+          source: from,
+          endpoint: { ...Deployment.parse(body), name: endpoint },
+        })
+      : await registerModel(context, name, from)
   terminal.err(`Using model ${model}@${version}.\n`)
   return `${model}@${version}`
 }

@@ -6,14 +6,29 @@ import { ModelRef, splitModelRef } from '../../contract/kinds/model.ts'
 import { parseHubSource } from '../../contract/serving/hub.ts'
 import { encodeName } from '../../contract/trees/path.ts'
 import { UsageError, ifMissing } from '../failure.ts'
-import { isLocalPath, loggedModelPrefix } from '../commands/serving/register-model.ts'
+import {
+  type HostSource,
+  hostSource,
+  isLocalPath,
+  loggedModelPrefix,
+} from '../commands/serving/register-model.ts'
 import { listDirectory, type Listing } from '../code-upload/listing.ts'
 import { showListing } from '../code-upload/notices.ts'
 import type { Terminal } from '../terminal.ts'
 import { nameFrom } from '../commands/experiments/run.ts'
 
 /** A registered model (`ref`), or a source to register under `name` (`from`). A local source is an absolute path. */
-export type ModelSource = { name: string } & ({ ref: string; from?: never } | { from: string; ref?: never })
+export type ModelSource = { name: string } & (
+  { ref: string; from?: never } | { from: string | HostSource; ref?: never }
+)
+
+/** Names a model on the nodes after its file, directory or repository. Ollama's files have only a digest. */
+export function hostModelSource(from: HostSource, endpoint?: string): ModelSource {
+  const name = path.posix
+    .basename(from.url.replace(/\/(snapshots\/[0-9a-f]{40}|checkpoint-\d+)\/?$/, ''))
+    .replace(/^models--(.*?--)?|(-\d{5}-of-\d{5})?\.[a-z]+$/g, '')
+  return { name: nameFrom(name.startsWith('sha256-') ? (endpoint ?? name.slice(0, 19)) : name), from }
+}
 
 /**
  * Resolves the argument of `submarine serve`. The output of a run has no name of its own, so it is named after the
@@ -26,6 +41,7 @@ export async function findModelSource(
   endpoint?: string,
 ): Promise<ModelSource> {
   if (given.startsWith('hf://')) return { name: nameFrom(parseHubSource(given).repository), from: given }
+  if (given.startsWith('nfs://')) return hostModelSource(hostSource(given), endpoint)
   if (loggedModelPrefix.test(given))
     return {
       name:
@@ -64,11 +80,12 @@ export async function listCode(
   terminal: Terminal,
   directory: string,
   script: string | undefined,
-  model: string | undefined,
+  model: ModelSource['from'],
   options: { forceUpload?: boolean; output: string },
 ): Promise<Listing> {
   const all = await listDirectory(terminal, directory, options.forceUpload)
-  const local = model && path.isAbsolute(model) ? await realpath(model).catch(() => model) : undefined
+  const local =
+    typeof model === 'string' && path.isAbsolute(model) ? await realpath(model).catch(() => model) : undefined
   const prefix = local && `${encodeName(path.relative(all.root, local).replaceAll(path.sep, '/'))}/`
   // The script and its modules may be in the model's directory, and so may the files that install the project.
   const isCode = (at: string) => at.endsWith('.py') || (prefix === '/' && projectFile.test(at))

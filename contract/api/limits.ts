@@ -133,6 +133,10 @@ export const limits = {
   /** Files and directories of one model version, and its manifest. */
   modelEntries: 10_000,
   modelManifestBytes: 16 * MiB,
+  /** Files and directories of a model on a host path. Each file is a mount. */
+  hostModelEntries: 500,
+  /** A file of such a model that can be downloaded. */
+  hostModelDownloadBytes: MiB,
   /** The descriptions, tags and lineage of all of one user's model versions, as JSON. */
   modelMetadataBytes: 4 * MiB,
   /** Imports from hf:// that one user runs on one agent, and the files of one. */

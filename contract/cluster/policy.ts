@@ -309,7 +309,11 @@ export const AllowedMount = z
 export type AllowedMount = z.infer<typeof AllowedMount>
 
 /** Returns an error for each request that the policy does not allow for this user. */
-export function policyFaults(asks: ContainerAsks, policy: ContainerPolicy, who: PolicySubject): FieldError[] {
+export function policyFaults(
+  asks: ContainerAsks & { models?: readonly { path?: string | undefined }[] | undefined },
+  policy: ContainerPolicy,
+  who: PolicySubject,
+): FieldError[] {
   const isFor = (subjects: readonly string[]) => isAmong(subjects, who)
   const faults: FieldError[] = []
   const refuse = (pointer: string, what: string, where: string) =>
@@ -323,6 +327,9 @@ export function policyFaults(asks: ContainerAsks, policy: ContainerPolicy, who: 
     else if (rule.read_only && !read_only)
       refuse(`/mounts/${at}`, `to write to the host path ${path}`, '"mounts", with read_only: false')
   }
+  for (const [at, { path }] of (asks.models ?? []).entries())
+    if (path && !mountRulesFor(policy, who).some((rule) => isWithin(path, rule.path)))
+      refuse(`/models/${at}`, `to mount the host path ${path}`, '"mounts"')
   for (const [at, path] of (asks.devices ?? []).entries())
     if (!policy.devices.some((rule) => rule.path === path && isFor(rule.for)))
       refuse(`/devices/${at}`, `to use the device ${path}`, '"devices"')

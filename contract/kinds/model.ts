@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { limits } from '../api/limits.ts'
 import { readMount } from '../cluster/policy.ts'
+import { DataUrl } from '../data/url.ts'
 import { ArtifactPath, line, Name, Sha256, text, Time } from '../grammar/text.ts'
 import type { Invalid } from '../messages/validation.ts'
 import { parsedBy } from '../workload/scheduling-input.ts'
@@ -58,6 +59,11 @@ const SystemPackages = z
 export const ModelSource = z
   .discriminatedUnion('kind', [
     z.object({ kind: z.literal('upload') }),
+    z.object({
+      kind: z.literal('host'),
+      path: z.string().describe('The file or directory on the nodes. The cluster has no copy.'),
+      node: z.string().describe('Name of the node on which the files were listed.'),
+    }),
     z.object({
       kind: z.literal('experiment'),
       experiment: z.string().describe('ID of the experiment.'),
@@ -143,6 +149,7 @@ export type Model = z.output<typeof modelKind.resource>
 export const ModelMount = z.strictObject({
   model: z.string().describe('Stored as OWNER/NAME@VERSION.'),
   target: z.string(),
+  path: z.string().optional().describe('The host path, for a model on the nodes or on NFS.'),
 })
 export type ModelMount = z.output<typeof ModelMount>
 
@@ -167,6 +174,7 @@ export const ModelRegistration = ModelVersionFields.extend({
   from: z.union(
     [
       z.strictObject({ upload: Sha256.describe('A tree created with /api/v2/trees.') }),
+      z.strictObject({ url: DataUrl.describe('/HOST/PATH or nfs://STORAGE/PATH. Nothing is copied.') }),
       z.strictObject({
         experiment: Name,
         path: ArtifactPath.optional().describe('A file or directory. Default: all outputs.'),
@@ -176,7 +184,7 @@ export const ModelRegistration = ModelVersionFields.extend({
         path: ArtifactPath.optional().describe('A file, a directory or the name of a logged model.'),
       }),
     ],
-    { error: 'expected {upload: …}, {experiment: …, path: …} or {run: …, path: …}' },
+    { error: 'expected {upload: …}, {url: …}, {experiment: …, path: …} or {run: …, path: …}' },
   ),
 }).meta({ id: 'ModelRegistration' })
 export type ModelRegistration = z.output<typeof ModelRegistration>

@@ -17,6 +17,11 @@ export const mounts = templates({
     ({ path }) => `尚未检查 ${path}`,
   ],
   'path.missing': [({ path }: Path) => `${path} does not exist`, ({ path }) => `${path} 不存在`],
+  'path.changed': [
+    ({ path }: Path) =>
+      `${path} has changed since the model was registered (register a new version to use it)`,
+    ({ path }) => `${path} 在模型注册后已更改（请注册新版本以使用它）`,
+  ],
   'path.denied': [
     ({ path }: Path) =>
       `permission denied for ${path} (ask an admin to add the directory's group to your user)`,

@@ -50,6 +50,7 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
     ...(array ? { array: arrayText(array) } : {}),
     ...(network && !hasPeers(spec) ? { network } : {}),
     ...dataToInput(rest),
+    ...(spec.models && { models: spec.models.map(({ model, target }) => ({ model, target })) }),
     ...(spec.inputs && { inputs: spec.inputs.map(({ named: _name, ...input }) => input) }),
     ...(alone
       ? worker.replicas === 1

@@ -29,6 +29,20 @@ export const t = texts({
   source: ['Source', '来源'],
   upload: ['Upload', '上传'],
   hub: ['Hugging Face', 'Hugging Face 仓库'],
+  hostPath: ['Host path', '宿主机路径'],
+  path: ['Path', '路径'],
+  hostPathHint: [
+    'A file or directory on the nodes, or nfs://STORAGE/PATH. Nothing is copied.',
+    '节点上的文件或目录，或 nfs://STORAGE/PATH。不会复制任何文件。',
+  ],
+  staysAt: [
+    (path: string) => `The files stay at ${path} on the nodes. Only files up to 1 MiB can be opened here.`,
+    (path) => `文件保留在节点的 ${path}。此处只能打开不超过 1 MiB 的文件。`,
+  ],
+  listedOn: [
+    (node: string) => `(host path, listed on ${node})`,
+    (node) => `（宿主机路径，文件列表来自 ${node}）`,
+  ],
   outputs: ['Outputs', '输出'],
   outputsHint: [
     'An experiment, optionally with the path of a file or directory.',

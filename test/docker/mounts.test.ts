@@ -52,6 +52,25 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await site.as('mallory').call('mounts.list', {})).toEqual({ items: [] })
   })
 
+  it("mounts only a model's own files, read-only, and only for a user who can read them", async () => {
+    const script = `mkdir -p model/sub; echo old > blob; echo key > lab/key; echo x > model/sub/labels; ln -s ../blob model/weights
+      chmod -R a+rwX model blob; touch -r blob lab/key`
+    await exec('sh', ['-ec', script], { cwd: at('nfs') })
+    const register = (name: string) =>
+      site.as('ana').call('models.register', { params: { model: 'net' }, body: { from: { url: at(name) } } })
+    await expect(register('data/lab/inner')).rejects.toThrow('it needs group 4242')
+    await register('data/model')
+    await writeFile(at('nfs/model/later'), '')
+    const command =
+      'cd /models/net; echo * sub/*; (echo new > weights || echo > more) 2> /dev/null || cat weights'
+    expect((await output(command, { models: ['net'] })).slice(-2)).toEqual(['sub weights sub/labels', 'old'])
+
+    await exec('ln', ['-sf', '../lab/key', at('nfs/model/weights')])
+    const { id } = await site.submit('ana', command, undefined, { models: ['net'] })
+    await pendingFor(id, `permission denied for ${at('data/model/weights')}`)
+    await site.as('ana').call('experiments.stop', { params: { experiment: id }, body: {} })
+  })
+
   it('lists and mounts a host path with the CLI', async () => {
     const env = { SUBMARINE_ADDRESS: site.lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: site.tokens.ana }
     expect((await runCli(['storage', 'mount', 'list'], { env })).stdout).toMatch(/data +read-write +host-1/)

@@ -28,6 +28,8 @@ import { type ClusterDouble, LogDouble } from './cluster-double.ts'
 import { layerOf, savedArchive } from './image-archives.ts'
 import { releaseKey } from './releases.ts'
 import { BlobsDouble, SpaceDouble, StreamsDouble } from './store-double.ts'
+import { PathResolver } from '../../node/host/mounts/resolver.ts'
+import { HostModels } from '../data/host-models.ts'
 import { Sandboxes } from '../data/sandboxes.ts'
 import { ReplicationStatus } from '../../store/upkeep/replication-status.ts'
 import { OutputStorage } from '../../store/output-storage.ts'
@@ -119,6 +121,7 @@ export class World {
       replication: new ReplicationStatus(agent, tracking),
       space: this.space,
       submitters: { validate: async () => undefined, check: async () => [], sweep: async () => undefined },
+      hostModels: new HostModels(agent, new PathResolver()),
       sandboxes: new Sandboxes(agent, undefined, async (sealed, context) => open(this.key, sealed, context)),
       outputStorage: new OutputStorage(agent, async (sealed, context) => open(this.key, sealed, context)),
       // This double stores passwords without hashing them.

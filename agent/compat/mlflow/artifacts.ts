@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { limits } from '../../../contract/index.ts'
 import { comparePaths, nameOf } from '../../../contract/trees/path.ts'
 import { fileDownload } from '../../api/tree-files.ts'
+import { checkStored } from '../../kinds/model/host-path.ts'
 import { existing } from '../../kinds/model/state.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { invalid, notFound } from './errors.ts'
@@ -16,7 +17,7 @@ const Located = z.string().max(2000).transform(locate)
 const file = { '*': Located }
 
 const openVersion = (context: Context, { model, version }: { model: string; version: string }) =>
-  TreeView.open(context.deps.blobs, existing(findModel(context, model), version).tree)
+  TreeView.open(context.deps.blobs, checkStored(existing(findModel(context, model), version)).tree)
 
 async function childrenOf(context: Context, at: Location) {
   // Clients do not ask for a second page.

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { line } from '../../../contract/index.ts'
 import { ModelAlias, ModelVersionFields, ModelVersionPatch } from '../../../contract/kinds/model.ts'
+import { checkStored } from '../../kinds/model/host-path.ts'
 import { existing } from '../../kinds/model/state.ts'
 import { selectVersion, type VersionContent } from '../../state/models.ts'
 import { invalid } from './errors.ts'
@@ -40,7 +41,7 @@ async function contentOf(context: Context, uri: string): Promise<VersionContent>
   const { tree, source, recheckRun }: VersionContent =
     'run' in at
       ? await context.runFiles.asVersion(context.actor, at.run, at.path)
-      : existing(findModel(context, at.model), at.version)
+      : checkStored(existing(findModel(context, at.model), at.version))
   return {
     tree,
     source: source.kind === 'run' ? { ...source, uri } : source,

@@ -1,6 +1,6 @@
 import { missingData } from '../../../contract/cluster/backup.ts'
 import { type Actor, permits, ProblemError } from '../../../contract/index.ts'
-import { modelTarget } from '../../../contract/kinds/model.ts'
+import { type ModelSource, modelTarget } from '../../../contract/kinds/model.ts'
 import { HubSource, parseHubSource } from '../../../contract/serving/hub.ts'
 import { authorizeOwn } from '../../api/access/authorize.ts'
 import { findResource } from '../../api/resources.ts'
@@ -37,8 +37,9 @@ export function findModel(actor: Actor, state: State, owner: string, ref: string
 }
 
 /**
- * Returns the model that an adapter or checkpoint was trained from: one that its experiment mounted, or an import of the
- * hub's repository. Throws ProblemError `invalid_spec`, which names the hf:// source if an import would help.
+ * Returns the model that an adapter or checkpoint was trained from: one that its experiment mounted, one on that host
+ * path, or an import of the hub's repository.
+ * Throws ProblemError `invalid_spec`, which names the hf:// source if an import would help.
  */
 export function findBase(
   actor: Actor,
@@ -51,8 +52,14 @@ export function findBase(
   const mounted = origin?.kind === 'experiment' ? origin.models : []
   const source = HubSource.safeParse(`hf://${base}`).data
   const ref = source
-    ? importOf(actor, state, owner, source)
+    ? trustedVersion(actor, state, owner, (from) => isImportOf(source, from))
     : (mounted.find((one) => modelTarget(one) === base.replace(/\/$/, '')) ??
+      trustedVersion(
+        actor,
+        state,
+        owner,
+        (from) => from.kind === 'host' && from.path === base.replace(/\/$/, ''),
+      ) ??
       (mounted.length === 1 && !base ? mounted[0] : undefined))
   if (ref) return findModel(actor, state, owner, ref)
   const need = adapter ? 'is an adapter' : 'has no tokenizer or processor'
@@ -66,13 +73,27 @@ export function findBase(
     `${model.id} ${need}, and ${problem}`,
     source
       ? `Import it with \`submarine model register NAME --from ${source}\`, or use --base-model.`
-      : 'Add --base-model with the model that you trained from: a registered model, hf://ORG/REPO or ./DIRECTORY.',
+      : 'Add --base-model with the model that you trained from: a registered model, hf://ORG/REPO or ./DIRECTORY. Register a directory on the nodes with `submarine model register NAME --host-path PATH`.',
+  )
+}
+
+function isImportOf(source: string, from: ModelSource): boolean {
+  const { repository, revision, pattern } = parseHubSource(source)
+  return (
+    from.kind === 'hub' &&
+    from.repository.toLowerCase() === repository.toLowerCase() &&
+    (from.path ?? '') === pattern &&
+    (revision === 'main' || from.commit === revision)
   )
 }
 
 /** Another member's model is never chosen, because they could change or withdraw it. */
-function importOf(actor: Actor, state: State, owner: string, source: string): string | undefined {
-  const { repository, revision, pattern } = parseHubSource(source)
+function trustedVersion(
+  actor: Actor,
+  state: State,
+  owner: string,
+  matches: (source: ModelSource) => boolean,
+): string | undefined {
   const isTrusted = (user: string) => user === owner || userActorOf(state, user)?.role === 'admin'
   return allModels(state)
     .filter((row) => isTrusted(row.owner) && mayReadModel(state, owner, row))
@@ -81,12 +102,7 @@ function importOf(actor: Actor, state: State, owner: string, source: string): st
     .flatMap(({ id, status }) => {
       const found = status.versions.findLast(
         ({ source: from, created_by, tree }) =>
-          from.kind === 'hub' &&
-          from.repository.toLowerCase() === repository.toLowerCase() &&
-          (from.path ?? '') === pattern &&
-          (revision === 'main' || from.commit === revision) &&
-          isTrusted(created_by) &&
-          tree.holders.length > 0,
+          matches(from) && isTrusted(created_by) && tree.holders.length > 0,
       )
       return found ? [`${id}@${found.version}`] : []
     })[0]

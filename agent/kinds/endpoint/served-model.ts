@@ -3,8 +3,8 @@ import type { Actor } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ModelTask } from '../../../contract/serving/tasks.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { modelOf, type ResolvedModel, selectVersion } from '../../state/models.ts'
-import { TreeView } from '../../store/trees/view.ts'
+import { hostPathOfVersion, type ResolvedModel, versionOf } from '../../state/models.ts'
+import { openVersion } from '../model/host-path.ts'
 import { nameIn, readDirectory } from '../model/inspect/directory.ts'
 import { type ModelFiles, storedFiles } from '../model/inspect/files.ts'
 import { inspectGguf } from '../model/inspect/gguf.ts'
@@ -27,13 +27,12 @@ export interface ServedModel extends ResolvedModel {
   readonly title?: string
 }
 
-type Deps = Pick<ServiceDeps, 'cluster' | 'blobs'>
+type Deps = Pick<ServiceDeps, 'cluster' | 'blobs' | 'hostModels'>
 
-async function filesOf({ cluster, blobs }: Deps, { id, version }: ResolvedModel): Promise<ModelFiles> {
-  const row = modelOf(cluster.state(), id)
-  const stored = row && selectVersion(row, String(version))
+async function filesOf(deps: Deps, owner: string, { id, version }: ResolvedModel): Promise<ModelFiles> {
+  const stored = versionOf(deps.cluster.state(), `${id}@${version}`)
   if (!stored) throw refusal('/model', `model ${id}@${version} was deleted`, 'See `submarine model list`.')
-  return storedFiles(await TreeView.open(blobs, stored.tree))
+  return storedFiles(await openVersion(deps, owner, stored, { checksAll: true }))
 }
 
 /** Whether a deployment leaves it to a runtime to load the model. */
@@ -75,10 +74,14 @@ export async function inspectModel(
   model: ResolvedModel,
 ): Promise<ServedModel> {
   if (model.format === 'gguf' && model.file !== null)
-    return withProfile(model, await ggufProfile(await filesOf(deps, model), model.file, source))
-  if (!usesRuntime(source) || !['transformers', 'other', 'sklearn', 'onnx'].includes(model.format))
+    return withProfile(model, await ggufProfile(await filesOf(deps, owner, model), model.file, source))
+  if (!usesRuntime(source) || !['transformers', 'other', 'sklearn', 'onnx'].includes(model.format)) {
+    // Opening a host path checks its files.
+    if (hostPathOfVersion(versionOf(deps.cluster.state(), `${model.id}@${model.version}`)))
+      await filesOf(deps, owner, model)
     return model
-  const files = await filesOf(deps, model)
+  }
+  const files = await filesOf(deps, owner, model)
   const own = mayBeDirectory(source, model) && (await readDirectory(files))
   if (!own) return forPythonServer(files, source, model)
   const served = { ...model, format: 'transformers' as const }
@@ -90,7 +93,7 @@ export async function inspectModel(
     ? findModel(actor, state, owner, source.base_model)
     : findBase(actor, state, owner, model, own)
   const ref = `${found.id}@${found.version}`
-  const base = await readDirectory(await filesOf(deps, found))
+  const base = await readDirectory(await filesOf(deps, owner, found))
   // The path may become part of a shell command.
   if (!base || base.path !== nameIn(base.path) || base.adapter || !(own.hasProcessor || base.hasProcessor))
     throw refusal(

@@ -12,9 +12,10 @@ import { authorize } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { EndpointCommand } from './commands.ts'
+import type { EndpointRow } from '../../state/endpoints.ts'
 import type { ResolvedModel } from '../../state/models.ts'
 import { findModel } from './find-model.ts'
-import { checkDelegated, type Release } from './rules/revisions.ts'
+import { checkDelegated, checkDelegatedModels, type Release } from './rules/revisions.ts'
 import { followAlias } from './follow.ts'
 import { inspectModel } from './served-model.ts'
 import { templateOf } from './template.ts'
@@ -65,7 +66,13 @@ export class EndpointService extends ResourceService<'endpoint'> {
       requested.model === undefined
         ? undefined
         : findModel(actor, this.#deps.cluster.state(), owner, requested.model)
+    const checkModel = (ref: string | undefined) => {
+      if (ref && before && userOf(actor) !== owner)
+        checkDelegatedModels(this.#deps.cluster.state(), before as EndpointRow, [ref])
+    }
+    checkModel(found && `${found.id}@${found.version}`)
     const model = found && (await inspectModel(this.#deps, actor, owner, requested, found))
+    checkModel(model?.base?.ref)
     const source = {
       ...requested,
       ...(model && { model: `${model.id}@${selectorOf(requested, model)}` }),

@@ -13,7 +13,7 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import { checkCode, checkTeam, withImportedImages, withSecrets } from '../../api/workloads/submit.ts'
 import { endpointOf, mainRevision } from '../../state/endpoints.ts'
-import { readableVersion } from '../../state/models.ts'
+import { checkModelLocation, readableVersion } from '../../state/models.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { checkCallEndpoints } from './call-endpoints.ts'
@@ -70,6 +70,8 @@ export function planOf(state: State, actor: Actor, request: DeployRequest) {
     )
   const chosen = chooseRuntime(state, source, model, gpusOf(source))
   const compute = clusterOf(state, actor, request)
+  if (model) checkModelLocation(state, `${model.id}@${model.version}`, compute)
+  if (model?.base) checkModelLocation(state, model.base.ref, compute)
   // An MLflow model needs the packages that it was trained with, which MLflow's own image may lack.
   const prefersDefault =
     chosen.name === 'mlflow' && chosen.origin === 'built-in' && !source.environment && !compute

@@ -11,6 +11,12 @@ async function detect(files: Record<string, string>, more: object[] = []) {
 }
 
 const pointer = 'version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 5\n'
+/** Numbered from 0, as in gpt-oss. */
+const shards = ['model-00000-of-00001.safetensors', 'model-00001-of-00001.safetensors'] as const
+const sharded = {
+  'config.json': '{}',
+  'model.safetensors.index.json': JSON.stringify({ weight_map: { a: shards[0], b: shards[1] } }),
+}
 const link = (path: string, target: string) => ({ path, type: 'symlink', target, bytes: 0 })
 
 describe('detectFormat', () => {
@@ -25,6 +31,9 @@ describe('detectFormat', () => {
     ],
     [{ 'config.json': '{}', 'model.safetensors': 'x', 'pytorch_model.bin': pointer }, 'transformers', null],
     [{ 'config.json': '{}', 'onnx/model.onnx': 'x', 'onnx/big.onnx': 'xx' }, 'onnx', 'onnx/model.onnx'],
+    [{ ...sharded, [shards[0]]: 'x', [shards[1]]: 'x' }, 'transformers', null],
+    [{ ...sharded, 'consolidated.safetensors': 'x' }, 'transformers', null],
+    [{ 'sha256-6a07': 'GGUF' }, 'gguf', 'sha256-6a07'],
     [{ 'forest.joblib': 'xx', 'scaler.pkl': 'x' }, 'sklearn', 'forest.joblib'],
     [{ 'net.pt': 'PK..net/constants.pkl' }, 'torchscript', 'net.pt'],
     [{ 'net.pt': 'PK..net/data.pkl' }, 'other', 'net.pt'],
@@ -39,7 +48,12 @@ describe('detectFormat', () => {
     [{ 'a.gguf': '<html>' }, 'a.gguf is not a GGUF file.'],
     [{ 'a.gguf': pointer }, 'a.gguf is a Git LFS pointer'],
     [{ 'config.json': '{}', 'model.safetensors': pointer }, 'model.safetensors is a Git LFS pointer'],
-    [{ 'a-00002-of-00003.gguf': 'GGUF' }, 'one of 3 shards, but the model has only 1'],
+    [{ 'a-00002-of-00003.gguf': 'GGUF' }, 'a-00001-of-00003.gguf is missing. The model has 3 shards.'],
+    [{ ...sharded, [shards[0]]: 'x' }, `${shards[1]} is missing`],
+    [
+      { 'config.json': '{}', 'model-00001-of-00002.safetensors': 'x' },
+      'one of 2 shards, but the model has only 1',
+    ],
   ])('rejects a model with the files %j', async (files, error) => {
     await expect(detect(files)).rejects.toThrow(error)
   })

@@ -1,9 +1,15 @@
 import { buffer } from 'node:stream/consumers'
+import { setImmediate } from 'node:timers/promises'
 import { ggufShard } from '../../../contract/hub/selection.ts'
 import { ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import type { ModelVersion } from '../../../contract/kinds/model.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
 import type { TreeView } from '../../store/trees/view.ts'
+
+/** The files of a version, in the cluster's storage or on a host path. */
+export type ModelView = Pick<TreeView, 'list' | 'find'> & {
+  readonly content: Pick<TreeView['content'], 'read'>
+}
 
 type Detected = Pick<ModelVersion, 'format' | 'file'>
 /** A format, and the files that hold the weights. */
@@ -12,6 +18,9 @@ type Sized = Pick<TreeEntry, 'path' | 'bytes'>
 
 const mostEntries = 2000
 const mostSymlinks = 200
+/** The index of a mixture of experts can list 100,000 tensors, so it is scanned in slices. */
+const maxIndexBytes = 32 * 1024 ** 2
+const sliceBytes = 256 * 1024
 const weightFile = /\.(gguf|safetensors|bin|onnx|pkl|pickle|joblib|skops|pt|pth|torchscript|ckpt|h5|plan)$/i
 
 const invalid = (detail: string, hint: string) => new ProblemError('invalid_request', detail, { hint })
@@ -21,7 +30,7 @@ const invalid = (detail: string, hint: string) => new ProblemError('invalid_requ
  * files could be the model, it prefers the top level, then the name `model.*`, then the largest file.
  * Throws ProblemError `invalid_request` if the model is empty or its weights are evidently unusable.
  */
-export async function detectFormat(view: TreeView): Promise<Detected> {
+export async function detectFormat(view: ModelView): Promise<Detected> {
   const { weights, ...detected } = await recognize(await filesOf(view), (entry) => isTorchScript(view, entry))
   // Only an empty or tiny file is read, so large models cost nothing here.
   for (const entry of weights.filter(({ bytes }) => bytes < 1024).slice(0, 16)) {
@@ -33,11 +42,20 @@ export async function detectFormat(view: TreeView): Promise<Detected> {
       )
   }
   if (detected.format === 'gguf') await checkGguf(view, weights)
+  if (detected.format === 'transformers') await checkShards(view, weights)
+  // Ollama names its GGUF files by their digest.
+  if (
+    detected.format === 'other' &&
+    detected.file &&
+    weights[0] &&
+    (await head(view, weights[0])).startsWith('GGUF')
+  )
+    return { ...detected, format: 'gguf' }
   return detected
 }
 
 /** Returns the files nearest to the top level. */
-export async function filesOf(view: TreeView): Promise<TreeEntry[]> {
+export async function filesOf(view: ModelView): Promise<TreeEntry[]> {
   const files: TreeEntry[] = []
   const directories = ['']
   let [entries, symlinks] = [0, 0]
@@ -106,27 +124,63 @@ export async function recognize<File extends Sized>(
   return only ? single('other', only) : { format: 'other', file: null, weights }
 }
 
-async function checkGguf(view: TreeView, shards: readonly TreeEntry[]): Promise<void> {
+const missingShard = (name: string, total: number) =>
+  invalid(
+    `${name} is missing. The model has ${total} shards.`,
+    'Finish the download, and register the directory that contains all shards.',
+  )
+
+/** Only the index is reliable: some models number their shards from 0, or have fewer than their names say. */
+async function checkShards(view: ModelView, weights: readonly TreeEntry[]): Promise<void> {
+  const present = new Set(weights.map(({ path }) => path))
+  const whole = weights[0]?.path.endsWith('.bin') ? 'pytorch_model.bin' : 'model.safetensors'
+  if (present.has(whole)) return
+  const index = await view.find(`${whole}.index.json`)
+  if (!index?.bytes) {
+    const [shard, total] = /^.*-\d+-of-(\d+)\.\w+$/.exec(weights[0]?.path ?? '') ?? []
+    if (present.size < Number(total))
+      throw invalid(
+        `${shard} is one of ${Number(total)} shards, but the model has only ${present.size}.`,
+        'Finish the download.',
+      )
+    return
+  }
+  const data = await buffer(
+    view.content.read(index, { start: 0, end: Math.min(index.bytes, maxIndexBytes) - 1 }),
+  )
+  const listed = new Set<string>()
+  for (let at = 0; at < data.length && listed.size < mostEntries; at += sliceBytes) {
+    const text = data.toString('latin1', at, at + sliceBytes + 300)
+    for (const [, name = ''] of text.matchAll(/: ?"([\w.-]{1,250}\.(?:safetensors|bin))"/g)) listed.add(name)
+    await setImmediate()
+  }
+  // A converted model often keeps the index of the original, which names none of its files.
+  if (listed.isDisjointFrom(present)) return
+  for (const name of listed.difference(present))
+    if (!(await view.find(name))) throw missingShard(name, listed.size)
+}
+
+async function checkGguf(view: ModelView, shards: readonly TreeEntry[]): Promise<void> {
   const [first] = shards
   if (!first) return
   const expected = Number(ggufShard.exec(first.path)?.[2] ?? 1)
-  if (shards.length < expected)
-    throw invalid(
-      `${first.path} is one of ${expected} shards, but the model has only ${shards.length}.`,
-      'Register the directory that contains all shards.',
-    )
+  const present = new Set(shards.map(({ path }) => path.toLowerCase()))
+  for (let at = 1; at <= expected; at++) {
+    const name = first.path.replace(ggufShard, `-${String(at).padStart(5, '0')}-of-$2.gguf`)
+    if (!present.has(name.toLowerCase())) throw missingShard(name, expected)
+  }
   if (!(await head(view, first)).startsWith('GGUF'))
     throw invalid(`${first.path} is not a GGUF file.`, 'The file is corrupt. Download or convert it again.')
 }
 
 /** `torch.save` also writes a zip file, but without constants.pkl. A zip file lists its members at its end. */
-async function isTorchScript(view: TreeView, entry: TreeEntry): Promise<boolean> {
+async function isTorchScript(view: ModelView, entry: TreeEntry): Promise<boolean> {
   if (!(await head(view, entry)).startsWith('PK')) return false
   const tail = { start: Math.max(0, entry.bytes - 256 * 1024), end: entry.bytes - 1 }
   return (await buffer(view.content.read(entry, tail))).includes('/constants.pkl')
 }
 
-const head = async (view: TreeView, entry: TreeEntry): Promise<string> =>
+const head = async (view: ModelView, entry: TreeEntry): Promise<string> =>
   (await buffer(view.content.read(entry, { start: 0, end: Math.min(entry.bytes, 32) - 1 }))).toString(
     'latin1',
   )

@@ -30,8 +30,10 @@ import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
-import { TreeView } from '../../store/trees/view.ts'
-import { detectFormat } from './format.ts'
+import type { TreeView } from '../../store/trees/view.ts'
+import { userOf } from '../../api/access/actors.ts'
+import { detectFormat, type ModelView } from './format.ts'
+import { contentOnHost, openVersion } from './host-path.ts'
 import { isStorageHolder } from '../../state/output-storage.ts'
 import { existing } from './state.ts'
 import { paidBytes } from '../../store/quota/measure.ts'
@@ -43,7 +45,13 @@ type From = Exclude<ModelRegistration['from'], { run: string }>
  * model; the caller checks their access to the files. Throws ProblemError, such as `invalid_request` for unusable files.
  */
 export async function addVersion(
-  { cluster, blobs, tracking, now = Date.now }: Pick<ServiceDeps, 'cluster' | 'blobs' | 'tracking' | 'now'>,
+  {
+    cluster,
+    blobs,
+    tracking,
+    hostModels,
+    now = Date.now,
+  }: Pick<ServiceDeps, 'cluster' | 'hostModels' | 'blobs' | 'tracking' | 'now'>,
   actor: Actor,
   ref: string,
   { tree, source, outputs, is_ungated, reuses_tree, recheckRun }: VersionContent,
@@ -51,7 +59,7 @@ export async function addVersion(
   idempotencyKey?: string,
 ): Promise<ModelVersion> {
   const { id, before } = await authorizePut(cluster, actor, 'model', ref, fields.team ?? null)
-  const view = await TreeView.open(blobs, tree)
+  const view = await openVersion({ cluster, blobs, hostModels }, userOf(actor), { tree, source })
   const { digest, ...size } = await summaryOf(readManifest(blobs, tree))
   const whole = { ...tree, ...size, as_of: new Date(now()).toISOString() }
   const system_packages = 'experiment' in source && systemPackagesOf(cluster.state(), source.experiment ?? '')
@@ -59,7 +67,8 @@ export async function addVersion(
   const content = {
     tree: whole,
     source: lineage,
-    digest,
+    // The manifest of a host path has times in place of the content.
+    digest: source.kind === 'host' ? hash('sha256', source.path + tree.sha256) : digest,
     ...(is_ungated && { is_ungated }),
     ...(await detectFormat(view)),
   }
@@ -95,9 +104,13 @@ export async function addVersion(
   return versionView(row, existing(row, version))
 }
 
-/** Returns the files of an upload or of an experiment's outputs, if the actor may read them. No content is copied. */
+/** Returns the files of an upload, a host path or an experiment's outputs, if the actor may read them. No content is copied. */
 export const contentOf = (deps: ServiceDeps, actor: Actor, from: From): Promise<VersionContent> =>
-  'upload' in from ? uploaded(deps, actor, from.upload) : fromExperiment(deps, actor, from)
+  'upload' in from
+    ? uploaded(deps, actor, from.upload)
+    : 'url' in from
+      ? contentOnHost(deps, actor, from.url)
+      : fromExperiment(deps, actor, from)
 
 async function uploaded({ cluster }: ServiceDeps, actor: Actor, sha256: string) {
   const { blobs } = cluster.state()
@@ -212,7 +225,7 @@ async function summaryOf(entries: AsyncIterable<TreeEntry>) {
   return { digest: digest.digest('hex'), files, bytes }
 }
 
-async function readmeOf(view: TreeView): Promise<string | undefined> {
+async function readmeOf(view: ModelView): Promise<string | undefined> {
   const entry = await view.find('README.md')
   if (entry?.type !== 'file' || !entry.bytes) return undefined
   const end = Math.min(entry.bytes, limits.modelCard) - 1

@@ -57,7 +57,7 @@ function register(tx: Transaction, command: CommandOf<'model.register'>): { vers
   return { version }
 }
 
-/** An upload has no lineage of its own, so equal files make it a repeat, unless the earlier ones were lost with their nodes. */
+/** An upload or a host path has no lineage of its own, so equal files make it a repeat, unless the earlier ones were lost with their nodes. */
 const repeats = (
   { nodes }: State,
   last: StoredVersion,
@@ -67,7 +67,9 @@ const repeats = (
   !('uri' in source) &&
   last.digest === digest &&
   last.tree.holders.some((node) => nodes.has(node)) &&
-  (source.kind === 'upload' || JSON.stringify(source) === JSON.stringify(last.source))
+  (source.kind === 'upload' ||
+    source.kind === 'host' ||
+    JSON.stringify(source) === JSON.stringify(last.source))
 
 function ensureModel(tx: Transaction, { id, fields, readme = '' }: CommandOf<'model.register'>): ModelRow {
   const before = modelOf(tx.state, id)

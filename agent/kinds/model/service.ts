@@ -37,10 +37,17 @@ import {
   type TreeQuery,
 } from '../../api/tree-files.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { type ModelRow, type VersionContent, versionView } from '../../state/models.ts'
+import {
+  checkModelLocation,
+  type ModelRow,
+  type VersionContent,
+  versionView,
+  withModelPaths,
+} from '../../state/models.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
+import { downloadFromHost } from './host-path.ts'
 import { addVersion, contentOf } from './register.ts'
 import { existing } from './state.ts'
 import { applyPlan, type PlannedDeletion } from '../../api/deletion/plan.ts'
@@ -178,7 +185,8 @@ export class ModelService {
 
   /** Returns a file, or a directory as a tar file. */
   async download(actor: Actor, ref: VersionRef, path = ''): Promise<Download> {
-    const { view, entry } = await this.#open(actor, ref, path)
+    const { view, entry, source } = await this.#open(actor, ref, path)
+    if (source.kind === 'host') return downloadFromHost(this.#deps, actor, { tree: view.tree, source }, entry)
     return entry?.type === 'file'
       ? fileDownload(view, entry)
       : archiveDownload(view, path, nameOf(path || ref.model))
@@ -186,12 +194,12 @@ export class ModelService {
 
   async #open(actor: Actor, ref: VersionRef, path: string | undefined) {
     const row = await findModel(this.#deps.cluster, actor, ref.model, 'read')
-    const { tree, version } = existing(row, ref.version)
+    const { tree, version, source } = existing(row, ref.version)
     const view = await TreeView.open(this.#deps.blobs, tree)
     const entry = path ? await view.find(path) : undefined
     if (path && !entry)
       throw new ProblemError('not_found', `${path.slice(0, 200)} not found in model ${row.id}@${version}.`)
-    return { view, entry }
+    return { view, entry, source }
   }
 
   #written(actor: Actor, id: string, version: number): ModelVersion {
@@ -234,5 +242,6 @@ export async function withModels(
       const errors = [{ pointer: `/models/${at}`, message: `model ${mount.model} not found` }]
       throw new ProblemError('invalid_spec', error.message, { errors, hint: error.hint })
     }
-  return { ...spec, models }
+  for (const { model } of models) checkModelLocation(cluster.state(), model, spec.cluster)
+  return withModelPaths(cluster.state(), { ...spec, models })
 }

@@ -45,7 +45,7 @@ export async function provideInputs(
     }
 }
 
-/** Like `provideInputs`, for models. `reportProgress` receives the progress of a download. */
+/** Like `provideInputs`, for stored models. `reportProgress` receives the progress of a download. */
 export async function provideModels(
   attempt: Attempt,
   context: RunnerContext,
@@ -54,7 +54,7 @@ export async function provideModels(
   signal: AbortSignal,
 ) {
   const { owner, spec } = attempt.workload
-  for (const { model, target } of spec.models ?? [])
+  for (const { model, target } of spec.models?.filter(({ path }) => !path) ?? [])
     try {
       // Access may have been revoked while the task was pending.
       const { tree } = readableVersion(context.cluster.state(), owner, model) ?? {}

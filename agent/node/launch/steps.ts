@@ -9,6 +9,7 @@ import { withKernels } from './kernels.ts'
 import { withPythonServer } from './python-server.ts'
 import { appendNotes } from '../attempt/notes.ts'
 import { withHostAccess } from './host-access.ts'
+import { withHostModels } from './host-models.ts'
 import { secretsOf } from '../inputs/secrets/secrets.ts'
 import { withServer } from './server.ts'
 import { withQuery } from './sql.ts'
@@ -51,6 +52,7 @@ export const launchSteps: readonly LaunchStep[] = [
   withKernels,
   withPythonServer,
   withImageBuild,
+  withHostModels,
   withVolumes,
   withSessionLogin,
   // This step checks the mounts of all earlier ones for overlaps.

@@ -88,11 +88,13 @@ export function itemFinders(
           earlierOutputs(search, tree),
     ),
     ...inputs.map((input) => () => inputItem(search, input)),
-    ...models.map(
-      ({ model }) =>
-        () =>
-          modelItem(search, model),
-    ),
+    ...models
+      .filter(({ path }) => !path)
+      .map(
+        ({ model }) =>
+          () =>
+            modelItem(search, model),
+      ),
     ...datasets.map((dataset) => () => datasetItem(search, dataset)),
     ...localize_artifacts.map(
       ({ upload = '' }) =>

@@ -117,10 +117,19 @@ export interface NodeRow extends Versioned {
 
 /**
  * Whether a host path can be mounted, or why not. `denied:UID:GID,GID` names what would give access; both may be empty.
- * `:foreign` follows if the path belongs to another user of the cluster.
+ * `:foreign` follows if the path belongs to another user of the cluster. For a model, the absolute path of the file at
+ * fault may follow a status.
  */
 export type PathStatus =
-  'found' | 'missing' | 'denied' | `denied:${string}:${string}` | 'symlink' | 'forbidden' | 'unresponsive'
+  | 'found'
+  | 'missing'
+  | 'denied'
+  | `denied:${string}:${string}`
+  | 'symlink'
+  | 'forbidden'
+  | 'unresponsive'
+  | 'changed'
+  | `${string}/${string}`
 
 export interface Cordon {
   readonly by: string

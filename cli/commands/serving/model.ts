@@ -18,7 +18,7 @@ import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb
 import { oneOf, repeated, tagOption } from '../options.ts'
 import { collect } from '../pages.ts'
 import type { KindCommand } from '../kind-command.ts'
-import { registerModel } from './register-model.ts'
+import { type HostSource, hostSource, registerModel } from './register-model.ts'
 import { downloadTo, fileColumns, trimmed } from '../data/tree-files.ts'
 import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 
@@ -84,6 +84,7 @@ function deleteVerb(group: Command, tool: Tool): void {
 
 function sourceText(source: ModelSource): string {
   if (source.kind === 'upload') return 'upload'
+  if (source.kind === 'host') return `host path ${source.path} (listed on ${source.node})`
   if (source.kind === 'run')
     return source.logged_model ? `models:/${source.logged_model}` : `runs:/${source.run}/${source.path ?? ''}`
   if (source.kind === 'hub')
@@ -147,16 +148,23 @@ const withTags = (tags: Model['tags'], { tag = [] }: EditOptions): Model['tags']
 function registerVerb(group: Command, tool: Tool): void {
   const command = verb(group, 'register', 'Add a version to a model, and create the model if needed')
     .argument(...nameArgument)
-    .requiredOption(
+    .option(
       '--from <source>',
-      'EXPERIMENT[/PATH], runs:/RUN/PATH, ./FILE, ./DIRECTORY or hf://ORG/REPO',
+      'EXPERIMENT[/PATH], runs:/RUN/PATH, ./FILE, ./DIRECTORY, nfs://STORAGE/PATH or hf://ORG/REPO',
     )
+    .option('--host-path <path>', 'Use this file or directory on the nodes, without copying it', hostSource)
     .option('--alias <alias>', 'Point an alias to the version (repeatable)', repeated)
     .option('--team <name>', 'Let the members of a team use the new model')
   editOptions(command).action(
-    (name: string, options: EditOptions & { from: string; alias?: string[]; team?: string }) =>
+    (
+      name: string,
+      options: EditOptions & { from?: string; hostPath?: HostSource; alias?: string[]; team?: string },
+    ) =>
       connected(tool, options, async (connection) => {
         const { terminal } = tool
+        const from = options.from ?? options.hostPath
+        if (!from || (options.from && options.hostPath))
+          throw new UsageError('Specify either --from or --host-path.')
         const { description, stage, alias: aliases, team } = options
         const fields = {
           description,
@@ -166,7 +174,7 @@ function registerVerb(group: Command, tool: Tool): void {
           tags: withTags({}, options),
           card: await cardOf(tool, options),
         }
-        const version = await registerModel({ terminal, connection }, name, options.from, fields)
+        const version = await registerModel({ terminal, connection }, name, from, fields)
         print(terminal, options.output, version, () => details(version))
       }),
   )

@@ -2,6 +2,8 @@ import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { fieldErrors } from '../../../contract/api/problem-schema.ts'
+import { parseDataUrl } from '../../../contract/data/url.ts'
+import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { refPattern } from '../../../contract/kinds/define.ts'
 import { type ModelVersion, ModelVersionFields } from '../../../contract/kinds/model.ts'
 import { importFromHub } from '../../connection/hub-import.ts'
@@ -12,6 +14,8 @@ import type { Terminal } from '../../terminal.ts'
 import { scanModel } from '../../transfer/model-files.ts'
 import { UploadCache } from '../../transfer/upload-cache.ts'
 import { uploadEntries } from '../../transfer/upload.ts'
+
+const largeModelBytes = 1024 ** 3
 
 export interface RegisterContext {
   readonly terminal: Terminal
@@ -24,11 +28,23 @@ export const isLocalPath = (from: string): boolean => path.isAbsolute(from) || /
 /** Matches the start of MLflow's URIs `runs:/RUN/PATH` and `models:/MODEL_ID`. */
 export const loggedModelPrefix = /^(runs:\/|models:\/(?=m-[0-9a-f]{32}))/
 
-/** Registers a version from a local path, `hf://…`, `runs:/…` or `EXPERIMENT[/PATH]`. Unchanged files return the latest version. */
+/** Files that stay on the nodes: a host path, or an nfs:// URL. */
+export interface HostSource {
+  readonly url: string
+}
+
+/** Parses the value of --host-path. Throws UsageError. */
+export function hostSource(url: string): HostSource {
+  const parsed = /^(\/|nfs:)/.test(url) ? parseDataUrl(url) : { error: 'expected an absolute path' }
+  if ('error' in parsed) throw new UsageError(`Invalid host path ${plain(url)}: ${parsed.error}.`)
+  return { url }
+}
+
+/** Registers a version from a local or host path, `hf://…`, `runs:/…` or `EXPERIMENT[/PATH]`. Unchanged files return the latest version. */
 export async function registerModel(
   context: RegisterContext,
   name: string,
-  from: string,
+  from: string | HostSource,
   fields: ModelVersionFields = {},
 ): Promise<ModelVersion> {
   // Validate first, so that a typing error does not cost an upload.
@@ -40,6 +56,10 @@ export async function registerModel(
   const { error } = ModelVersionFields.safeParse(fields)
   if (error) throw new ProblemError('invalid_request', undefined, { errors: fieldErrors(error, []) })
   const { terminal, connection } = context
+  if (typeof from !== 'string' || from.startsWith('nfs://')) {
+    const body = { ...fields, from: typeof from === 'string' ? hostSource(from) : from }
+    return connection.client.call('models.register', { params: { model: name }, body })
+  }
   if (from.startsWith('hf://')) return importFromHub(terminal, connection, name, { ...fields, source: from })
   const local = path.resolve(terminal.cwd, from)
   const source = isLocalPath(from) ? await uploaded(context, local) : outputOf(from)
@@ -54,7 +74,13 @@ export async function registerModel(
 
 async function uploaded({ terminal, connection }: RegisterContext, local: string) {
   const cache = new UploadCache(terminal.env, `model ${local}`)
-  return { upload: (await uploadEntries(terminal, connection, scanModel(local), cache)).sha256 }
+  const entries = scanModel(local)
+  const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
+  if (bytes >= largeModelBytes)
+    terminal.err(
+      `hint: This uploads ${formatBytes(bytes)}. If ${plain(local)} is on a node or on NFS, press Ctrl-C and name it with --host-path, which copies nothing.\n`,
+    )
+  return { upload: (await uploadEntries(terminal, connection, entries, cache)).sha256 }
 }
 
 function outputOf(from: string) {

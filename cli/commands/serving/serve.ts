@@ -20,10 +20,11 @@ import { baseSourceOf, deploy, modelFor } from '../../serving/deploy.ts'
 import { exampleAccess, exampleInputs } from '../../serving/gateway.ts'
 import { awaitRollout, isCanary } from '../../serving/rollout.ts'
 import { settingOptions, settingsOf } from '../../serving/settings.ts'
-import { findModelSource, listCode } from '../../serving/sources.ts'
+import { findModelSource, hostModelSource, listCode } from '../../serving/sources.ts'
 import type { Terminal } from '../../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { createTrialKey } from './api-key.ts'
+import { type HostSource, hostSource } from './register-model.ts'
 import { integerOption } from '../options.ts'
 import { nameFrom } from '../experiments/run.ts'
 import { queueOptions, schedulingOf, type SchedulingOptions } from '../experiments/scheduling-options.ts'
@@ -32,6 +33,7 @@ import { codeOf, codeOptions, type DataOptions, download } from '../experiments/
 
 interface ServeOptions extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
   name?: string
+  hostPath?: HostSource
   runtime?: string
   task?: string
   baseModel?: string
@@ -52,6 +54,7 @@ with "-". Otherwise they replace the command.
 
 Examples:
   submarine serve hf://sentence-transformers/all-MiniLM-L6-v2
+  submarine serve --host-path /data/models/qwen3-32b-q4_k_m.gguf --gpu 1
   submarine serve my-finetune/checkpoint-500
   submarine serve ./smol.gguf --name chat --gpu 1 -- --ctx-size 8192
   submarine serve resnet@champion --script serve.py --environment vision
@@ -65,10 +68,11 @@ export function serveVerb(program: Command, tool: Tool): void {
   )
     .argument(
       '[model]',
-      'NAME[@VERSION|@ALIAS], ./FILE, ./DIRECTORY, EXPERIMENT/PATH, runs:/RUN/PATH or hf://ORG/REPO',
+      'NAME[@VERSION|@ALIAS], ./FILE, ./DIRECTORY, EXPERIMENT/PATH, runs:/RUN/PATH, nfs://STORAGE/PATH or hf://ORG/REPO',
     )
     .argument('[args...]', 'Arguments for the runtime, or a command')
     .usage('[options] [MODEL] [-- ARG…]')
+    .option('--host-path <path>', 'Serve this file or directory on the nodes, without copying it', hostSource)
     .option('--name <name>', 'Endpoint name (default: the name of the model or image)')
     .option('--runtime <name>', "Serving runtime (default: chosen from the model's files)")
     .addOption(
@@ -116,10 +120,14 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
   // Validate first, so that a typing error does not cost an upload.
   const { data: body, error } = endpointKind.input.safeParse({ ...fieldsOf(terminal, command, args), script })
   if (error) throw new ProblemError('invalid_spec', undefined, { errors: fieldErrors(error, []) })
-  if (!model && !(body.environment ?? body.command ?? script ?? body.runtime))
+  const { hostPath } = options
+  if (model && hostPath) throw new UsageError('Specify either a model or --host-path.')
+  if (!model && !hostPath && !(body.environment ?? body.command ?? script ?? body.runtime))
     throw new UsageError('No model specified.', 'Specify a model, or use --image to run your own server.')
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
-    const source = model ? await findModelSource(terminal, connection.client, model, options.name) : undefined
+    const source = model
+      ? await findModelSource(terminal, connection.client, model, options.name)
+      : hostPath && hostModelSource(hostPath, options.name)
     const remote = codeOf(options)
     if (remote) body.code = await download(terminal, connection.client, { code: remote })
     const listing =

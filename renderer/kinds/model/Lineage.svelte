@@ -35,6 +35,7 @@
     <a href="https://huggingface.co/{source.repository}/tree/{source.commit}" target="_blank" rel="noreferrer"
       >{source.repository}</a
     >
+  {:else if source.kind === 'host'}<code>{source.path}</code> {t.listedOn(source.node)}
   {:else}{t.upload}{/if}
 {/snippet}
 {#snippet inputs()}

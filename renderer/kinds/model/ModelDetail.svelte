@@ -44,7 +44,7 @@
     return {
       list: (path, page) => api.call('models.files', request(path, page)),
       fileUrl: ({ path }) => url(path),
-      archiveUrl: url,
+      ...(chosen?.source.kind !== 'host' && { archiveUrl: url }),
     }
   }
 </script>
@@ -78,7 +78,11 @@
         </select>
         {#key chosen.version}
           {#if tab === 'lineage'}<Lineage version={chosen} />
-          {:else}<FileBrowser source={sourceOf(chosen.version)} label={model.name} {empty} />{/if}
+          {:else}{#if chosen.source.kind === 'host'}<p>{t.staysAt(chosen.source.path)}</p>{/if}<FileBrowser
+              source={sourceOf(chosen.version)}
+              label={model.name}
+              {empty}
+            />{/if}
         {/key}
       </div>
     {/if}

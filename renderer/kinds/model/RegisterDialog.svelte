@@ -22,14 +22,16 @@
   }
   const { close, logged, ...given }: Props = $props()
   const { api, notices, router } = getConsole()
-  let form = $state(untrack(() => ({ model: '', outputs: '', source: '', token: '', ...given })))
+  let form = $state(untrack(() => ({ model: '', outputs: '', url: '', source: '', token: '', ...given })))
   const options = [
     { key: 'outputs', title: words.experiment },
     { key: 'upload', title: t.upload },
+    { key: 'url', title: t.hostPath },
     { key: 'source', title: t.hub },
   ] as const
   const fields = {
     outputs: { outputs: { label: t.outputs, at: '/from', hint: t.outputsHint, example: 'run/model.pt' } },
+    url: { url: { label: t.path, at: '/from', hint: t.hostPathHint, example: '/data/models/qwen.gguf' } },
     source: {
       source: { label: t.repository, example: 'hf://org/repo' },
       token: { label: t.token, hint: t.tokenHint, optional: true, type: 'password' },
@@ -44,6 +46,8 @@
 
   async function register(params: { model: string }) {
     if (logged) return api.call('models.register', { params, body: { from: logged } })
+    if (from === 'url')
+      return api.call('models.register', { params, body: { from: { url: form.url.trim() } } })
     if (from === 'source') {
       const body = { source: form.source.trim(), token: form.token.trim() || undefined }
       while (!progress?.version)

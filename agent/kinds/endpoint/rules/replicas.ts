@@ -9,6 +9,7 @@ import {
   scaledDown,
   trafficOf,
 } from '../../../state/endpoints.ts'
+import { withModelPaths } from '../../../state/models.ts'
 import { publicName } from '../../../state/public-name.ts'
 import { replicaSpec } from './replica-spec.ts'
 import type { Revision } from '../../../state/state.ts'
@@ -50,7 +51,7 @@ export function addReplica(
     throw new ProblemError('forbidden', `The endpoint's owner, ${owner}, can no longer run workloads.`)
   const wanted = getRevision(row, revision)
   if (wanted.refused) throw new ProblemError('invalid_spec', wanted.refused)
-  const spec = replicaSpec(row, wanted)
+  const spec = withModelPaths(tx.state, replicaSpec(row, wanted))
   checkActive(tx.state, owner, sizeOfSpec(spec))
   const replica = `rep-${Date.parse(tx.at).toString(36)}-${tx.index.toString(36)}`
   create(tx, { type: 'workload.create', kind: 'replica', id: replica, spec, owner })

@@ -5,13 +5,14 @@ import type { CommandOf } from '../../../state/commands.ts'
 import {
   endpointOf,
   type EndpointRow,
+  modelsOf,
   movedModel,
   revisionOf,
   servingRevision,
 } from '../../../state/endpoints.ts'
-import { readableVersion } from '../../../state/models.ts'
+import { hostPathOfVersion, readableVersion, versionOf } from '../../../state/models.ts'
 import { resourceKey, resourceTarget } from '../../../state/references.ts'
-import type { EndpointStatus, Ref, Revision } from '../../../state/state.ts'
+import type { EndpointStatus, Ref, Revision, State } from '../../../state/state.ts'
 import { trailOf } from '../../../state/token-trail.ts'
 import type { Transaction } from '../../../state/transaction.ts'
 import { recheckAccess } from '../../../state/rules/sharing.ts'
@@ -158,9 +159,18 @@ export function checkDelegated(requested: Deployment, before: Deployment, owner:
   }
 }
 
+/** A model on a host path is read with the owner's UID, so it counts as a mount. `refs` are pinned versions. */
+export function checkDelegatedModels(state: State, row: EndpointRow, refs: readonly string[]): void {
+  const current = revisionOf(row, row.status.target)
+  const granted = current ? modelsOf(current) : []
+  if (refs.some((ref) => !granted.includes(ref) && hostPathOfVersion(versionOf(state, ref))))
+    throw new ProblemError('forbidden', `Only ${row.owner} can add a model on a host path to this endpoint.`)
+}
+
 /** The owner may have removed a secret, a mount or a private model before giving another user write access. */
 function checkRestorable({ state, who }: Transaction, row: EndpointRow, { template, model }: Revision): void {
   checkDelegated(template.source, row.spec, row.owner)
+  checkDelegatedModels(state, row, modelsOf({ template, model }))
   const isCurrent = model?.id === revisionOf(row, row.status.target)?.model?.id
   if (model && !isCurrent && !readableVersion(state, who, `${model.id}@${model.version}`))
     throw new ProblemError('forbidden', `Model ${model.id} was deleted, or is not shared with you.`)

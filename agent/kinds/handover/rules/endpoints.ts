@@ -8,11 +8,12 @@ import { computeOf } from '../../../state/computes.ts'
 import {
   allEndpoints,
   type EndpointRow,
+  modelsOf,
   replicaSharing,
   replicasOf,
   revisionOf,
 } from '../../../state/endpoints.ts'
-import { modelOf } from '../../../state/models.ts'
+import { modelOf, withModelPaths } from '../../../state/models.ts'
 import { resourceOf, resourceTarget } from '../../../state/references.ts'
 import { isApproved, policyOf } from '../../../state/rules/policy.ts'
 import type { ResourceRow, Revision, State } from '../../../state/state.ts'
@@ -36,7 +37,13 @@ export function currentRevisions(row: ResourceRow): Revision[] {
   return revisions.filter(({ revision }) => revision === stable || revision === target)
 }
 
-function policyFault(state: State, spec: WorkloadSpec, user: UserActor): Message | undefined {
+function policyFault(
+  state: State,
+  revision: Pick<Revision, 'model' | 'template'>,
+  user: UserActor,
+): Message | undefined {
+  const models = modelsOf(revision).map((model) => ({ model, target: '' }))
+  const spec = withModelPaths(state, { ...revision.template.spec, models })
   const isAllowed =
     Object.values(spec.roles).every(({ image }) => !image || isApproved(state, image, user.name)) &&
     !policyFaults(spec, policyOf(state), subjectOf(user)).length
@@ -50,7 +57,7 @@ function whyCannotRun(state: State, { model, template }: Revision, user: UserAct
     computeOf(state, template.spec.cluster ?? ''),
   ].find((row) => row && !permits(user, `${row.kind}:read`, resourceTarget(row)))
   if (closed) return message('handover.needs', { user: user.name, name: `${closed.kind} ${closed.id}` })
-  return policyFault(state, template.spec, user)
+  return policyFault(state, { model, template }, user)
 }
 
 export const whyEndpointStays = (
@@ -101,7 +108,7 @@ export function movedEndpoint(tx: Transaction, next: ResourceRow, before: Resour
   const revisions = status.revisions.map(({ template, ...revision }) => {
     const source = withSharedSecrets(template.source, template.spec)
     // A rollback must not bring back a mount or an image that the giver has lost.
-    const fault = policyFault(tx.state, template.spec, giver)
+    const fault = policyFault(tx.state, { ...revision, template }, giver)
     return {
       ...revision,
       ...(fault && { refused: 'The policy did not allow this revision for its former owner.' }),

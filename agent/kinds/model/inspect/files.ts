@@ -1,7 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import type { HubFile } from '../../../../contract/hub/repository.ts'
-import type { TreeView } from '../../../store/trees/view.ts'
-import { filesOf } from '../format.ts'
+import { filesOf, type ModelView } from '../format.ts'
 
 /** The files of a model, in the registry or still on the hub. Their content is untrusted. */
 export interface ModelFiles {
@@ -11,7 +10,7 @@ export interface ModelFiles {
   read(path: string, most: number): Promise<Buffer>
 }
 
-export async function storedFiles(view: TreeView): Promise<ModelFiles> {
+export async function storedFiles(view: ModelView): Promise<ModelFiles> {
   const entries = new Map((await filesOf(view)).map((entry) => [entry.path, entry]))
   return {
     sizes: new Map(entries.values().map(({ path, bytes }) => [path, bytes])),

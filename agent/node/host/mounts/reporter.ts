@@ -7,10 +7,11 @@ import type { PathStatus } from '../../../state/rows/cluster.ts'
 import { policyOf } from '../../../state/rules/policy.ts'
 import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { State } from '../../../state/state.ts'
-import { uidOf } from '../../../state/user-ids.ts'
+import { versionOf } from '../../../state/models.ts'
+import type { Blobs } from '../../../store/store.ts'
 import { storageRoots } from '../../../state/volumes.ts'
 import { period } from '../../../time/time-scale.ts'
-import { groupsOf } from './groups.ts'
+import { identityOf, registeredFiles } from './model-request.ts'
 import type { PathResolver } from './resolver.ts'
 import { statusOf } from './statuses.ts'
 import type { PathRequest } from './walker.ts'
@@ -18,6 +19,7 @@ import type { PathRequest } from './walker.ts'
 export interface PathReporterOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'onApplied'>
   readonly resolver: Pick<PathResolver, 'resolve'>
+  readonly blobs: Pick<Blobs, 'open'>
   readonly log: Pick<Logger, 'debug'>
 }
 
@@ -41,7 +43,9 @@ export class PathReporter {
     const timer = setInterval(() => this.#wake('all'), period(15_000))
     const unsubscribe = cluster.onApplied(({ changed }) => {
       const { workloads } = cluster.state()
-      const hasMounts = [...(changed.get('workloads') ?? [])].some((id) => workloads.get(id)?.spec.mounts)
+      const hasMounts = [...(changed.get('workloads') ?? [])]
+        .flatMap((id) => workloads.get(id) ?? [])
+        .some((row) => pathKeysOf(row).length)
       if (hasMounts || changed.has('policy') || changed.get('nodes')?.has(cluster.self.node))
         this.#wake('new')
     })
@@ -101,10 +105,8 @@ export class PathReporter {
         continue
       }
       const root = allowed.find((rule) => isWithin(path, rule.path))?.path
-      const user = name
-        ? { uid: uidOf(state, name), groups: (await groupsOf(state, name)).groups }
-        : undefined
-      if (root) requests.set(key, { root, path, user })
+      const user = name ? await identityOf(state, name) : undefined
+      if (root) requests.set(key, { root, path, user, ...(await this.#modelOf(state, key)) })
     }
     // A path that the policy no longer allows counts as found, so that its task is placed and fails with that reason.
     const statuses = new Map<string, PathStatus>(keys.map((key) => [key, 'found']))
@@ -117,13 +119,27 @@ export class PathReporter {
     }
     return statuses
   }
+
+  /** Once a model's files are found, only its path is watched. Every start checks the files again. */
+  async #modelOf(state: State, key: string): Promise<Pick<PathRequest, 'model'>> {
+    const { cluster, blobs, log } = this.#options
+    const version = versionOf(state, parsePathKey(key).model ?? '')
+    if (!version || state.nodes.get(cluster.self.node)?.paths?.[key] === 'found') return {}
+    try {
+      return { model: { files: await registeredFiles(blobs, version.tree) } }
+    } catch (err) {
+      // The task's start tries again, and reports the error.
+      log.debug({ err }, 'failed to read the file list of a model')
+      return {}
+    }
+  }
 }
 
 /** Returns the keys of the allowed directories, of the storage of volumes, and of the paths that the oldest active workloads of each user mount. */
 function wantedPaths(state: State): Set<string> {
   const allowed = policyOf(state).mounts.map(({ path }) => pathKey(path))
   const active = [...state.workloads.values()]
-    .filter((row) => row.spec.mounts && !isFinal(row.state))
+    .filter((row) => (row.spec.mounts ?? row.spec.models) && !isFinal(row.state))
     .toSorted((a, b) => (a.created_at + a.id < b.created_at + b.id ? -1 : 1))
   const mounted = [...Map.groupBy(active, ({ owner }) => owner).values()].flatMap((rows) =>
     [...new Set(rows.flatMap(pathKeysOf))].slice(0, limits.hostPathsPerUser),

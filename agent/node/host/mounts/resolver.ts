@@ -9,6 +9,9 @@ import { readLayout } from '../../../store/data-directory/store-directory.ts'
 import { unlessAborted } from '../../../store/peer-io.ts'
 import type { PathRequest, PathResult, WalkerInput, WalkerLine } from './walker.ts'
 
+/** `data` is the range that a request for a model asked for. */
+type Resolved = PathResult & { readonly data?: Buffer }
+
 /** How long a path that did not respond is not tried again, in multiples of the timeout. */
 const restTimeouts = 3
 
@@ -30,11 +33,12 @@ export class PathResolver {
   }
 
   /** Returns a result for each request, in order. Throws if the child process fails or `signal` aborts. */
-  async resolve(requests: readonly PathRequest[], signal: AbortSignal): Promise<PathResult[]> {
+  async resolve(requests: readonly PathRequest[], signal: AbortSignal): Promise<Resolved[]> {
     const forbidden = [...systemDirectories, ...(this.#dataDir ? [await realpath(this.#dataDir)] : [])]
-    const results = new Map<PathRequest, PathResult>()
+    const results = new Map<PathRequest, Resolved>()
     const isOpen = (one: PathRequest) =>
-      !results.has(one) && ![...this.#stuck].some((stuck) => isWithin(one.path, stuck))
+      !results.has(one) &&
+      ![...this.#stuck].some((stuck) => isWithin(one.path, stuck) || (one.model && stuck === `${one.path}:`))
     const walk = async () => {
       for (let open = requests.filter(isOpen); open.length; open = open.filter(isOpen)) {
         signal.throwIfAborted()
@@ -65,7 +69,7 @@ export class PathResolver {
   }
 
   /** Returns the results up to the first request that gets stuck. */
-  #run(input: WalkerInput, signal: AbortSignal): Promise<PathResult[]> {
+  #run(input: WalkerInput, signal: AbortSignal): Promise<Resolved[]> {
     const child = spawn(process.execPath, [shippedFiles.pathWalker], {
       env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin' },
       stdio: ['pipe', 'pipe', 'ignore'],
@@ -81,8 +85,9 @@ export class PathResolver {
     }
     signal.addEventListener('abort', kill)
     child.stdin.on('error', () => undefined).end(JSON.stringify(input))
-    const { promise, resolve, reject } = Promise.withResolvers<PathResult[]>()
-    const results: PathResult[] = []
+    const { promise, resolve, reject } = Promise.withResolvers<Resolved[]>()
+    const results: Resolved[] = []
+    const chunks: Buffer[] = []
     let timer: NodeJS.Timeout | undefined
     let hasGivenUp = false
     const giveUp = (at: string) => {
@@ -100,7 +105,8 @@ export class PathResolver {
       const line = JSON.parse(text) as WalkerLine
       clearTimeout(timer)
       if ('at' in line) timer = setTimeout(giveUp, this.#timeoutMs, line.at)
-      else results.push(line)
+      else results.push(chunks.length ? { ...line, data: Buffer.concat(chunks.splice(0)) } : line)
+      if ('base64' in line) chunks.push(Buffer.from(line.base64, 'base64'))
     })
     child.on('error', reject).on('close', (code) => {
       if (code === 0) resolve(results)

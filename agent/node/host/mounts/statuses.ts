@@ -1,11 +1,18 @@
+import { encodeName } from '../../../../contract/trees/path.ts'
 import type { PathStatus } from '../../../state/rows/cluster.ts'
 import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { State } from '../../../state/state.ts'
 import { isSystemId } from './host-account.ts'
 import type { PathRequest, PathResult } from './walker.ts'
 
-/** Returns the status to store. A denial gets the UID and the groups that would give the user access, unless they are the system's or another user's. */
-export function statusOf(state: State, { user }: PathRequest, { status, owner }: PathResult): PathStatus {
+/** Returns the status to store. */
+export function statusOf(state: State, request: PathRequest, result: PathResult): PathStatus {
+  const status = withIdentity(state, request, result)
+  return result.file ? `${status}/${encodeName(result.file).slice(1, 1024)}` : status
+}
+
+/** A denial gets the UID and the groups that would give the user access, unless they are the system's or another user's. */
+function withIdentity(state: State, { user }: PathRequest, { status, owner }: PathResult): PathStatus {
   if (!user || !owner || !supportsLevel(state, 2)) return status
   const { uid, gid, mode, isDirectory } = owner
   const groups = user.groups ?? []

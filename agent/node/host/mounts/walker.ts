@@ -7,6 +7,7 @@ import type { PathStatus } from '../../../state/rows/cluster.ts'
 import { agentUid, asUser, type Identity } from './as-user.ts'
 import { type Hidden, isExposed, pinWithout } from './hide.ts'
 import { openVolume, type VolumeRequest, type VolumeResult } from './volume-steps.ts'
+import { type ModelAccess, type ModelRequest, type ModelResult, visitModel } from './model-steps.ts'
 
 export interface PathRequest {
   /** The directory that the policy allows, and the path at or below it. */
@@ -19,6 +20,8 @@ export interface PathRequest {
   readonly read_only?: boolean
   /** Makes the result a volume in `root`. */
   readonly volume?: VolumeRequest
+  /** Makes the result the files of a model. */
+  readonly model?: ModelRequest
 }
 
 export interface PathResult extends VolumeResult {
@@ -32,6 +35,9 @@ export interface PathResult extends VolumeResult {
   readonly hidden?: readonly string[]
   /** Why it could not be pinned. */
   readonly error?: string
+  readonly model?: ModelResult
+  /** The path of the model's file that the status is about. */
+  readonly file?: string
 }
 
 export interface WalkerInput {
@@ -42,8 +48,8 @@ export interface WalkerInput {
   readonly hidden: readonly Hidden[]
 }
 
-/** Each request prints the paths that it is about to touch, and then its result. */
-export type WalkerLine = { readonly at: string } | PathResult
+/** Each request prints the paths that it is about to touch, the data that it reads in base64, and then its result. */
+export type WalkerLine = { readonly at: string; readonly base64?: string } | PathResult
 
 /** Opens a location without reading it. Node has no constant for it; see open(2). */
 const O_PATH = 0o10000000
@@ -57,7 +63,15 @@ class Refused extends Error {
   }
 }
 
-const print = (line: WalkerLine) => fs.writeSync(1, `${JSON.stringify(line)}\n`)
+class FileRefused extends Error {
+  readonly result: PathResult
+  constructor(result: PathResult) {
+    super(result.status)
+    this.result = result
+  }
+}
+
+const print = (line: WalkerLine) => fs.writeFileSync(1, `${JSON.stringify(line)}\n`)
 const partsOf = (path: string) => path.split('/').filter((part) => part !== '' && part !== '.')
 const isWithin = (path: string, directory: string) => `${path}/`.startsWith(directory.replace(/\/?$/, '/'))
 
@@ -75,6 +89,12 @@ class Walk {
 
   get real(): string {
     return fs.readlinkSync(`/proc/self/fd/${this.fd}`)
+  }
+
+  /** The location below the allowed directory's own name, which is the same on every node. */
+  get target(): string {
+    const [name = '', real = ''] = this.#root?.names ?? []
+    return name + this.real.slice(real.length)
   }
 
   /** From here on, the walk cannot leave the current location. */
@@ -139,7 +159,7 @@ function openEntry(entry: string): number {
 const ping = (fd: number) => void fs.statfsSync(`/proc/self/fd/${fd}`)
 
 async function resolve(walk: Walk, request: PathRequest, input: WalkerInput): Promise<PathResult> {
-  const { root, path, user, volume } = request
+  const { root, volume } = request
   print({ at: root })
   walk.follow(root)
   walk.confine(root)
@@ -153,11 +173,63 @@ async function resolve(walk: Walk, request: PathRequest, input: WalkerInput): Pr
     }
     return { status: 'found', isDirectory: true, ...(await openVolume(storage, volume)) }
   }
+  const found = descend(walk, request, input, (at) => print({ at }))
+  if (!request.model || !found.real) return found
+  const access = modelAccess(request, input)
+  const { error, ...model } = visitModel(
+    access,
+    request.path,
+    !!found.isDirectory,
+    request.model,
+    request.pin,
+  )
+  return { status: 'found', model, ...(error && { error }) }
+}
+
+/** Each file gets a walk of its own. One that hangs blocks `PATH:`, which means the model but no mount. */
+function modelAccess(request: PathRequest, input: WalkerInput): ModelAccess {
+  const { root, user } = request
+  const at = `${request.path}:`
+  return {
+    root,
+    user,
+    send: (data) => print({ at, base64: data.toString('base64') }),
+    changed() {
+      throw new Refused('changed')
+    },
+    open(path, work) {
+      const walk = new Walk()
+      try {
+        print({ at })
+        if (!isWithin(path, root)) throw new Refused('forbidden')
+        walk.follow(root)
+        walk.confine(root)
+        const { status } = descend(walk, { root, path, user }, input)
+        // The directory around a file is only listed, so it may also contain the agent's data directory.
+        if (status !== 'found' && !(at.startsWith(`${path}/`) && fs.fstatSync(walk.fd).isDirectory()))
+          throw new Refused(status)
+        return work(walk.fd, walk.target)
+      } catch (error) {
+        throw new FileRefused({ ...failure(walk, error), file: path })
+      } finally {
+        walk.closeTo(0)
+      }
+    },
+  }
+}
+
+/** Walks from the allowed directory to the path. */
+function descend(
+  walk: Walk,
+  { root, path, user }: PathRequest,
+  input: WalkerInput,
+  announce?: (at: string) => void,
+): PathResult {
   let at = root
   // With the agent's permissions, a mount would bypass the mode of the directories above it.
   asUser(user, () => {
     for (const part of partsOf(path.slice(root.length))) {
-      print({ at: (at += `/${part}`) })
+      announce?.((at += `/${part}`))
       walk.follow(part)
       ping(walk.fd)
     }
@@ -208,20 +280,25 @@ function pin(fd: number, target: string, found: PathResult, isReadOnly?: boolean
   }
 }
 
+function failure(walk: Walk, error: unknown): PathResult {
+  if (error instanceof FileRefused) return error.result
+  if (error instanceof Refused) return { status: error.status }
+  const { code = '' } = error as NodeJS.ErrnoException
+  if (['EACCES', 'EPERM'].includes(code)) return denied(walk.fd)
+  return {
+    status: ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'EINVAL'].includes(code) ? 'missing' : 'unresponsive',
+  }
+}
+
 async function handle(request: PathRequest, input: WalkerInput): Promise<PathResult> {
   const walk = new Walk()
   try {
     const result = await resolve(walk, request, input)
-    return request.pin && result.status === 'found' && !result.refusal
+    return request.pin && result.status === 'found' && !result.refusal && !request.model
       ? pin(walk.fd, request.pin, result, request.read_only)
       : result
   } catch (error) {
-    if (error instanceof Refused) return { status: error.status }
-    const { code = '' } = error as NodeJS.ErrnoException
-    if (['EACCES', 'EPERM'].includes(code)) return denied(walk.fd)
-    return {
-      status: ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'EINVAL'].includes(code) ? 'missing' : 'unresponsive',
-    }
+    return failure(walk, error)
   } finally {
     walk.closeTo(0)
   }

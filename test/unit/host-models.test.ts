@@ -1,0 +1,133 @@
+import { execFileSync } from 'node:child_process'
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { admin } from '../../agent/api/testing/world.ts'
+import { serve, type Served } from '../../agent/http/testing/served.ts'
+import { storageParts } from '../../agent/state/rules/storage.ts'
+import { hostModelSource } from '../../cli/serving/sources.ts'
+import { type Actor, ContainerPolicy, parseSpec } from '../../contract/index.ts'
+import { endpointKind } from '../../contract/kinds/endpoint.ts'
+import { specToInput } from '../../contract/workload/spec-to-input.ts'
+
+const [ana, ben] = ['ana', 'ben'].map((name) => ({ kind: 'user', name, role: 'member' })) as [Actor, Actor]
+const latest = { model: 'ana/net', version: 'latest' }
+const snapshot = `models--org--net/snapshots/${'a'.repeat(40)}`
+
+describe('a model on a host path', { timeout: 60_000 }, () => {
+  let served: Served
+  let root: string
+
+  /** In the script, `put` creates files. */
+  const sh = (script: string) =>
+    execFileSync(
+      'sh',
+      [
+        '-ec',
+        `umask 022; chmod 755 .; put() { for f; do mkdir -p "$(dirname "$f")"; echo GGUF > "$f"; done; }; ${script}`,
+      ],
+      { cwd: root },
+    )
+  const register = (name: string, model = 'net') =>
+    served.services.models.register(ana, model, { from: { url: `${root}/${name}` } })
+  const files = async () =>
+    (await served.services.models.files(ana, latest, { page_size: 100 })).items.map((one) => one.path)
+  const deploy = (actor: Actor, model: string, more: object = { command: ['serve'] }) =>
+    served.services.endpoints.put(
+      actor,
+      'ana/chat',
+      endpointKind.input.parse({ model, environment: { image: 'server' }, ...more }),
+    )
+  const submit = (actor: Actor) =>
+    served.services.experiments.create(
+      actor,
+      { name: 'x', command: 'true', models: ['ana/net'] },
+      { dryRun: false },
+    )
+  const share = (kind: 'model' | 'endpoint', name: string) =>
+    served.services
+      .resources(kind)
+      .share(ana, name, { visibility: 'private', shares: [{ with: 'user:ben', level: 'write' }] })
+
+  beforeEach(async () => {
+    served = await serve({ nodes: 1 })
+    for (const name of ['ana', 'ben']) served.world.addUser(name)
+    root = await mkdtemp(path.join(tmpdir(), 'host-models-'))
+    const policy = ContainerPolicy.parse({ mounts: [{ path: root, for: ['user:ana'] }] })
+    await served.services.policy.set(admin, policy)
+  })
+  afterEach(() => Promise.all([served.close(), rm(root, { recursive: true })]))
+
+  test('includes the shards and the projector of a GGUF file, but no other model', async () => {
+    sh('put m/a-00001-of-00002.gguf m/a-00002-of-00002.gguf m/mmproj-a.gguf m/b.gguf m/mmproj-b.gguf')
+    await expect(register('m')).rejects.toThrow('2 GGUF models: a-00001-of-00002.gguf, b.gguf')
+    expect(await register('m/a-00002-of-00002.gguf')).toMatchObject({ file: 'a-00001-of-00002.gguf' })
+    expect(await files()).toEqual(['a-00001-of-00002.gguf', 'a-00002-of-00002.gguf', 'mmproj-a.gguf'])
+    sh(`put ${snapshot}/Q8_0/a.gguf ${snapshot}/mmproj-F16.gguf`)
+    await register(`${snapshot}/Q8_0/a.gguf`)
+    expect(await files()).toEqual(['Q8_0/a.gguf', 'mmproj-F16.gguf'])
+  })
+
+  test.each([
+    ['true', 'm does not exist'],
+    ['mkfifo m', 'm is a special file'],
+    ['put m/a; ln -s /etc/passwd m/README.md', 'README.md goes through a symlink that leaves'],
+    ['put m/a; ln -s gone m/b', 'm/b does not exist'],
+    ['mkdir m; cd m; touch $(seq 501)', 'more than 500 files'],
+  ])('is refused after `%s`', async (script, error) => {
+    sh(script)
+    await expect(register('m')).rejects.toThrow(error)
+  })
+
+  test('needs a new version when its weights or their symlinks change, but not its logs', async () => {
+    sh('put a b m/train.log; touch -r a b; ln -s ../a m/weights')
+    await register('m')
+    expect(await register('m')).toMatchObject({ version: 1 })
+    sh('echo more >> m/train.log; put m/new')
+    await deploy(ana, 'net')
+    for (const change of ['ln -sf ../b m/weights', 'ln -sf ../a m/weights; touch -d 2020-01-01 a']) {
+      sh(change)
+      await expect(deploy(ana, 'net')).rejects.toThrow('m/weights has changed since the model was registered')
+    }
+    expect(await register('m')).toMatchObject({ version: 2 })
+  })
+
+  test('takes no storage, and stays on the host when it is deleted', async () => {
+    sh('put m/a m/b; truncate -s 1G m/a')
+    expect(await register('m')).toMatchObject({ bytes: 1024 ** 3 + 5, files: 2 })
+    const { models } = served.services
+    expect(storageParts(served.world.log.state, 'ana').models).toBeLessThan(1000)
+    expect(await models.download(ana, latest, 'b')).toMatchObject({ bytes: 5 })
+    await expect(models.download(ana, latest)).rejects.toThrow('the cluster has no copy')
+    await models.delete(ana, latest, { permanent: true })
+    expect(await readdir(`${root}/m`)).toEqual(['a', 'b'])
+  })
+
+  test('gives the users that it is shared with no access that the policy denies', async () => {
+    sh('put m/a m/b')
+    await register('m')
+    await share('model', 'net')
+    expect(parseSpec(specToInput((await submit(ana)).spec))).not.toHaveProperty('errors')
+    await expect(submit(ben)).rejects.toThrow('does not allow ben')
+    await expect(served.services.models.download(ben, latest, 'a')).rejects.toThrow('does not allow ben')
+    await deploy(ana, 'net', { model: undefined, command: ['serve'] })
+    await share('endpoint', 'chat')
+    await expect(deploy(ben, 'ana/net')).rejects.toThrow('Only ana can add a model on a host path')
+  })
+
+  test('is the base of an adapter that names its path', async () => {
+    sh(`put base/model.safetensors base/tokenizer.json lora/adapter_model.safetensors lora/checkpoint-1/optimizer.pt
+      echo '{"model_type": "llama", "architectures": ["LlamaForCausalLM"]}' > base/config.json
+      echo '{"peft_type": "LORA", "base_model_name_or_path": "${root}/base"}' > lora/adapter_config.json`)
+    await register('base', 'base')
+    expect(await register('lora')).toMatchObject({ files: 2 })
+    expect(JSON.stringify(await deploy(ana, 'net', { runtime: 'transformers' }))).toContain('ana/base@1')
+  })
+})
+
+test.each([
+  [`/hub/${snapshot}/`, 'net'],
+  ['/data/qwen2.5-7b', 'qwen2.5-7b'],
+  ['nfs://lab/net-00001-of-00002.gguf', 'net'],
+])('names the model at %s %s', (url, name) => expect(hostModelSource({ url }).name).toBe(name))
