@@ -68,7 +68,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     await exec('ln', ['-sf', '../lab/key', at('nfs/model/weights')])
     const { id } = await site.submit('ana', command, undefined, { models: ['net'] })
     await pendingFor(id, `permission denied for ${at('data/model/weights')}`)
-    await site.as('ana').call('experiments.stop', { params: { experiment: id }, body: {} })
+    await site.as('ana').call('experiments.stop', { params: { experiment: id } })
   })
 
   it('lists and mounts a host path with the CLI', async () => {

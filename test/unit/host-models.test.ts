@@ -52,6 +52,7 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
 
   beforeEach(async () => {
     served = await serve({ nodes: 1 })
+    served.world.report('node-1', { state_level: 3, runtimes: ['docker'] })
     for (const name of ['ana', 'ben']) served.world.addUser(name)
     root = await mkdtemp(path.join(tmpdir(), 'host-models-'))
     const policy = ContainerPolicy.parse({ mounts: [{ path: root, for: ['user:ana'] }] })
