@@ -1,5 +1,6 @@
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import { curlExample, type ExampleAccess, pythonExample } from '../../contract/serving/examples.ts'
+import { memoryText } from '../../contract/serving/memory.ts'
 import type { EndpointStats } from '../../contract/serving/stats.ts'
 import { sizeText } from './defaults.ts'
 import { type Column, plain, properties, table } from './table.ts'
@@ -45,6 +46,10 @@ export function urlLines(
   return lines
 }
 
+/** Returns the advice on the size of the revision that was deployed last. */
+export const sizeNotes = ({ revisions, revision }: Endpoint): string[] =>
+  revisions.find((one) => one.revision === revision)?.notes?.map(({ message }) => plain(message)) ?? []
+
 /** Formats what the cluster has read from the model's files, and the size of a replica. */
 export function modelLines({
   model_task,
@@ -58,14 +63,17 @@ export function modelLines({
     base,
     file,
     resources,
+    memory,
     context_tokens: reported,
   } = revisions.find((one) => one.revision === (stable_revision ?? revision)) ?? {}
   const lines = {
     Task: model_task && `${model_task} (runtime ${runtime})`,
     Directory: runtime !== 'llama.cpp' && model_task && file,
     'Base model': base,
-    Context: context_tokens && `${runtime === 'vllm' && !reported ? 'up to ' : ''}${context_tokens} tokens`,
+    Context: context_tokens && `${runtime === 'vllm' && !reported ? 'about ' : ''}${context_tokens} tokens`,
     Resources: resources && `${sizeText(resources)} per replica`,
+    'Each GPU': memory?.gpu && memoryText(memory.gpu),
+    'Host memory': model_task && memory && memoryText(memory.host),
   }
   return Object.entries(lines).flatMap(([label, text]) => (text ? [[label, plain(text)]] : []))
 }
@@ -80,6 +88,7 @@ export function endpointDetails(endpoint: Endpoint, access: ExampleAccess, stats
       ['State', reason ? `${state}: ${plain(reason.message)}` : state],
       ['Model', plain(model ?? '-')],
       ...modelLines(endpoint),
+      ...sizeNotes(endpoint).map((note): [string, string] => ['Note', note]),
       ['Ready', replicaCount(endpoint)],
       [
         'Requests',

@@ -24,6 +24,7 @@ def parse_options():
     options = parser.parse_args()
     options.task, options.base = os.environ.get("MODEL_TASK"), os.environ.get("MODEL_BASE")
     options.context = int(os.environ.get("MODEL_CONTEXT") or 0)
+    options.gpu_fraction = float(os.environ.get("MODEL_GPU_FRACTION") or 0)
     options.trust_remote_code = os.environ.get("MODEL_TRUST_REMOTE_CODE") == "1"
     return options
 

@@ -4,6 +4,7 @@ import { Reason } from '../api/reason.ts'
 import { ArtifactPath, line, Name, text, Time } from '../grammar/text.ts'
 import { RunKernel } from '../kernels/kernel.ts'
 import { CallEndpoints } from '../serving/call-endpoints.ts'
+import { MemoryEstimate } from '../serving/memory.ts'
 import { servingProtocols } from '../serving/protocols.ts'
 import { ModelTask } from '../serving/tasks.ts'
 import { PriorityClass } from '../workload/scheduling.ts'
@@ -151,6 +152,11 @@ const Revision = z.object({
   resources: Resources.optional().describe('The resources of each replica.'),
   defaulted: Defaulted.optional(),
   context_tokens: z.int().optional().describe('The context length that its replicas have reported.'),
+  memory: MemoryEstimate.optional().describe('The estimated memory of each replica, in bytes.'),
+  notes: z
+    .array(Reason)
+    .optional()
+    .describe('Advice on its size, such as how many GPUs would hold the model.'),
   traffic_percent: z.int().describe('The share of requests that it is meant to get.'),
   failure: Reason.nullable().describe('Why its last replica failed, until another one is ready.'),
   created_at: Time,

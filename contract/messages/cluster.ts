@@ -19,6 +19,7 @@ import { remote } from './remote.ts'
 import { resume } from './resume.ts'
 import { servers } from './servers.ts'
 import { scheduler } from './scheduler.ts'
+import { sizing } from './sizing.ts'
 import { supervision } from './supervision.ts'
 import { transfers } from './transfers.ts'
 import { unsaved } from './unsaved.ts'
@@ -52,6 +53,7 @@ export const { message, render } = catalog({
   ...remote,
   ...resume,
   ...servers,
+  ...sizing,
   ...supervision,
   ...warnings,
   ...doctor,

@@ -1,176 +1,97 @@
-import { formatBytes, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
-import { resourceOf } from '../../../contract/grammar/resources.ts'
-import type { Deployment } from '../../../contract/kinds/endpoint.ts'
-import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
-import type { ModelTask } from '../../../contract/serving/tasks.ts'
-import { suitableNodes } from '../../api/workloads/default-resources.ts'
-import { subjectsOf } from '../../state/rules/billing.ts'
-import { quotaOf } from '../../state/rules/fair-share.ts'
-import type { State } from '../../state/state.ts'
-import { isLanguageTask } from '../model/inspect/profile.ts'
-import { givenContext } from './model-options.ts'
-import type { ServedModel } from './served-model.ts'
+import type { RoleSpec } from '../../../contract/index.ts'
+import { gpuFraction, type MemoryUse, totalBytes } from '../../../contract/serving/memory.ts'
+import { present } from '../../api/present.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { Template } from '../../state/state.ts'
+import { refusal } from './refusal.ts'
+import { usesRuntime } from './served-model.ts'
+import { measuresContext, notesOf, tooLarge } from './sizing/advice.ts'
+import { defaultCpus, devicesOf } from './sizing/capacity.ts'
+import { MiB, type Sizing } from './sizing/estimator.ts'
+import { LlamaEstimator } from './sizing/llama.ts'
+import { contextNear, MemoryPlan, memoryStep } from './sizing/plan.ts'
+import { noPromptCache } from './sizing/prompt-cache.ts'
+import { vllmCommand } from './sizing/vllm.ts'
 
-const GiB = 1024 ** 3
-/** The memory of the driver's context and buffers on each GPU, and of its libraries on the host, in bytes. */
-const gpuOverhead = GiB
-const step = 64 * 1024 ** 2
-const roundedUp = (bytes: number) => Math.max(1, Math.ceil(bytes / step)) * step
-/** No default context is shorter, unless the model's is. */
-const leastContext = 4096
-/** The largest KV cache in host memory that is reserved by default. It is also assumed for GPUs of unknown size. */
-const defaultCache = { host: 8 * GiB, unknown: 2 * GiB }
-/** llama.cpp's buffers for each token of an embedding model, whose batch is as long as its context. */
-const batchTokenBytes = 256 * 1024
-
-interface Sizing {
-  readonly state: State
-  /** Has one role, `server`. The nodes of a compute cluster are unknown. */
-  readonly spec: WorkloadSpec
-  readonly owner: string
-  readonly source: Deployment
-  readonly runtime: ServingRuntime
-  readonly model: ServedModel
-  readonly task: ModelTask | undefined
-}
-
-interface Need {
-  readonly kind: 'memory' | 'GPU memory'
-  /** The option that sets it. */
-  readonly option: string
-  readonly given: number | undefined
-  /** The bytes of the model that must fit. */
-  readonly weights: number
-  readonly estimate: number
-  readonly context?: number | undefined
-  readonly available: readonly { readonly name: string; readonly bytes: number }[]
+interface Sized {
+  readonly role: RoleSpec
+  /** In tokens. */
+  readonly context: number | undefined
+  readonly estimate: NonNullable<Template['estimate']>
 }
 
 /**
- * Returns the context in tokens, and the role with the CPUs, memory and GPU memory that the model is estimated to need,
- * unless the deployment sets them. Throws ProblemError `never_fits` if an estimate fits no node, and `invalid_spec` if a
- * set value is below the weights.
+ * Gives a role the CPUs, memory and GPU memory that its model is estimated to need, unless the deployment sets them, and
+ * the options that keep the runtime within them. Throws ProblemError `never_fits` if an estimate fits no node, and
+ * `invalid_spec` if a set value cannot work.
  */
-export function sizedFor(sizing: Sizing): { role: RoleSpec; context: number | undefined } {
-  const role = sizing.spec.roles['server'] as RoleSpec
-  const gpus = role.resources.gpu
-  const [host, device] = needsOf(sizing, role)
-  const { context, cache } = contextOf(sizing, role, cacheBudget(sizing, role, gpus ? device : host))
-  const sized = (need: Need, bytes: number) =>
-    settle(sizing, { ...need, estimate: roundedUp(need.estimate + bytes), ...(bytes && { context }) })
-  const perGpu = device && sized(device, cache / gpus)
-  const memory = sized(host, gpus ? 0 : cache)
-  const cpu =
-    gpus || !role.defaulted?.includes('cpu') ? role.resources.cpu : defaultCpus(sizing, role, memory)
-  const gpu = perGpu && device.given === undefined ? { gpu: { ...role.gpu, memory: perGpu } } : {}
-  // vLLM measures the free memory itself, and uses the longest context that fits.
-  const shown =
-    sizing.runtime.name === 'vllm' && context ? givenContext(role) || sizing.model.profile?.context : context
-  return { role: { ...role, resources: { ...role.resources, cpu, memory }, ...gpu }, context: shown }
-}
-
-/** Returns the needs without the KV cache: of the host, and of each GPU if their sizes are known. */
-function needsOf(
-  { state, spec, source: { resources }, runtime, model }: Sizing,
-  role: RoleSpec,
-): [Need, Need?] {
-  const rows = spec.cluster ? [] : [...state.nodes.values()]
-  const gpus = role.resources.gpu
-  const loaded = model.bytes * runtime.memory_factor
-  const keys = typeof resources === 'string' ? resources.split(/[,=]/) : Object.keys(resources ?? {})
-  const host: Need = {
-    kind: 'memory',
-    option: '--memory',
-    given: keys.some((key) => resourceOf(key.trim()) === 'memory') ? role.resources.memory : undefined,
-    weights: gpus ? 0 : model.bytes,
-    estimate: loaded + runtime.memory_overhead + gpus * gpuOverhead,
-    available: rows.flatMap(({ name, allocatable }) =>
-      allocatable ? [{ name, bytes: allocatable.memory }] : [],
-    ),
+export function sizedFor(sizing: Sizing): Sized {
+  const { role, runtime, source } = sizing
+  const plan = new MemoryPlan(sizing)
+  const { host: bare, gpu, env: placement } = plan.estimate()
+  const cache = plan.promptCache()
+  const host = { ...bare, prompt_cache: cache?.bytes ?? 0 }
+  checkSplit(plan)
+  checkMemory(plan, host, gpu)
+  const { given, limit } = plan.hostMemory
+  const memory = given ?? Math.min(limit, Math.max(1, Math.ceil(totalBytes(host) / memoryStep)) * memoryStep)
+  const perGpu =
+    plan.device && !role.gpu?.mig && Math.min(plan.gpuLimit, Math.ceil(totalBytes(gpu) / MiB) * MiB)
+  const fraction = fractionOf(sizing)
+  // Repacked weights are copies, which the kernel cannot drop and read again.
+  const paging = totalBytes(bare) > memory && { LLAMA_ARG_REPACK: '0' }
+  const llama = runtime.name === 'llama.cpp' && { ...(cache?.env ?? noPromptCache), ...paging }
+  return {
+    role: {
+      ...role,
+      resources: { ...role.resources, cpu: defaultCpus(sizing, memory), memory },
+      ...(perGpu && { gpu: { ...role.gpu, memory: perGpu } }),
+      ...(runtime.name === 'vllm' && usesRuntime(source) && { command: vllmCommand(sizing, fraction) }),
+      env: { ...placement, ...llama, ...present({ MODEL_GPU_FRACTION: fraction }), ...role.env },
+    },
+    context: (measuresContext(plan) ? contextNear(plan.estimator, Infinity) : plan.context) || undefined,
+    estimate: {
+      memory: { host: rounded(host), ...(totalBytes(gpu) > 0 && { gpu: rounded(gpu) }) },
+      notes: notesOf(plan, host),
+    },
   }
-  const devices = rows.flatMap(({ name, inventory }) =>
-    (inventory?.gpus ?? [])
-      .filter((gpu) => gpu.model.toLowerCase().includes(role.gpu?.model?.toLowerCase() ?? ''))
-      .map((gpu) => ({ name: `${gpu.model} on ${name}`, bytes: gpu.memory ?? 0 })),
-  )
-  // A MIG profile has a fixed size, and a GPU that uses the host's memory reports none.
-  if (spec.cluster || !gpus || role.gpu?.mig || devices.some(({ bytes }) => !bytes)) return [host]
-  const device: Need = {
-    kind: 'GPU memory',
-    option: '--gpu-memory',
-    given: role.gpu?.share ?? role.gpu?.memory,
-    weights: model.bytes / gpus,
-    estimate: loaded / gpus + gpuOverhead,
-    available: devices,
-  }
-  return [host, device]
 }
 
-/** Returns the bytes that the KV cache may take. */
-function cacheBudget(sizing: Sizing, { resources: { gpu } }: RoleSpec, need: Need | undefined): number {
-  if (sizing.runtime.name === 'vllm') return 0
-  if (need?.given !== undefined) return (need.given - need.estimate) * Math.max(1, gpu)
-  if (!need?.available.length) return defaultCache.unknown
-  const sizes = need.available.map(({ bytes }) => bytes)
-  // A replica holds its GPUs alone. The smallest that fits decides, so that the context excludes none of them.
-  if (gpu) {
-    const fitting = sizes.filter((bytes) => bytes * 0.9 > need.estimate)
-    return fitting.length ? (Math.min(...fitting) * 0.9 - need.estimate) * gpu : 0
-  }
-  // During an update, the old and the new replica run side by side.
-  return Math.min(
-    defaultCache.host,
-    Math.min(Math.max(...sizes), quotaFor(sizing, 'memory')) / 2 - need.estimate - step,
+const rounded = (use: MemoryUse) =>
+  Object.fromEntries(Object.entries(use).map(([part, bytes]) => [part, Math.round(bytes)])) as MemoryUse
+
+function checkSplit({ estimator, sizing: { role, runtime, model } }: MemoryPlan): void {
+  if (estimator.canSplit?.(role.resources.gpu) ?? true) return
+  const valid = [1, 2, 3, 4, 5, 6, 7, 8].filter((gpus) => estimator.canSplit?.(gpus))
+  throw refusal(
+    '/resources',
+    `runtime ${runtime.name} cannot split ${model.title ?? model.id} over ${role.resources.gpu} GPUs, because its layers do not divide evenly and its architecture has no pipeline parallelism`,
+    `Set --gpu to one of: ${valid.join(', ')}.`,
   )
 }
 
-/** Returns the context, and the size of its KV cache in bytes. */
-function contextOf({ runtime, model: { profile }, task }: Sizing, role: RoleSpec, budget: number) {
-  const isBatched = runtime.name === 'llama.cpp' && (task === 'embedding' || task === 'reranking')
-  if (!profile || !(isLanguageTask(task) || isBatched)) return { context: undefined, cache: 0 }
-  const perToken = profile.tokenBytes + (isBatched ? batchTokenBytes : 0)
-  const most = profile.context ?? leastContext
-  const fitting = Math.floor(budget / Math.max(1, perToken) / 1024) * 1024
-  const given = givenContext(role)
-  const chosen = Math.min(most, Math.max(leastContext, fitting), isBatched ? 2 * leastContext : Infinity)
-  const context = given === undefined ? chosen : given || most
-  return { context, cache: context * perToken }
+/** A size that the user has set overrides the estimate, as long as the weights can be loaded. */
+function checkMemory(plan: MemoryPlan, host: MemoryUse, gpu: MemoryUse): void {
+  const {
+    estimator,
+    hostMemory,
+    sizing: { runtime, role },
+  } = plan
+  const isLlama = estimator instanceof LlamaEstimator
+  const isPartial = runtime.partial_load && (!isLlama || estimator.options.isMapped)
+  const minBytes = ({ weights }: MemoryUse) => (isPartial ? 0 : weights / (runtime.memory_factor || 1))
+  // llama.cpp has no limit of its own, so only the estimate keeps it within a share.
+  if ((plan.device || isLlama ? totalBytes(gpu) : minBytes(gpu)) > plan.gpuLimit)
+    throw tooLarge(plan, 'gpu', gpu)
+  const needed = hostMemory.given === undefined ? totalBytes(host) : role.resources.gpu ? 0 : minBytes(host)
+  if (needed > hostMemory.limit) throw tooLarge(plan, 'host', host)
 }
 
-const quotaFor = ({ state, spec, owner }: Sizing, kind: 'cpu' | 'memory') =>
-  Math.min(
-    ...subjectsOf({ owner, team: spec.team ?? null }).map(
-      (one) => quotaOf(state, one)?.limits[kind] ?? Infinity,
-    ),
-  )
-
-/** A neural network gets 4 CPUs, or 8 if it is large, but at most half of a node or of a quota. */
-function defaultCpus(sizing: Sizing, role: RoleSpec, memory: number): number {
-  const { state, spec, model } = sizing
-  if (!model.profile || spec.cluster) return role.resources.cpu
-  const sizes = suitableNodes(state, spec, role).map(({ allocatable }) =>
-    allocatable && allocatable.memory >= memory ? allocatable.cpu : 0,
-  )
-  const half = Math.floor(Math.min(Math.max(0, ...sizes), quotaFor(sizing, 'cpu')) / 2)
-  return Math.max(role.resources.cpu, Math.min(model.bytes > 2 * GiB ? 8 : 4, half))
-}
-
-function settle({ runtime, model }: Sizing, need: Need): number {
-  const { kind, option, given, weights, estimate } = need
-  const isGpu = kind === 'GPU memory'
-  const figures = `Model ${model.title ?? `${model.id}@${model.version}`} is ${formatBytes(model.bytes)} and needs about ${formatBytes(estimate)} of ${kind}${isGpu ? ' per GPU' : ''} with runtime ${runtime.name}${need.context ? ` and a context of ${need.context} tokens` : ''}`
-  if (given !== undefined) {
-    if (given >= weights || runtime.partial_load) return given
-    throw new ProblemError('invalid_spec', `${figures}, but only ${formatBytes(given)} is requested.`, {
-      hint: `Request more, or omit ${option} to use the estimate.`,
-    })
-  }
-  const [largest] = need.available.toSorted((a, b) => b.bytes - a.bytes)
-  if (!largest || estimate <= largest.bytes) return estimate
-  const remedy = isGpu ? 'Split it over more GPUs with --gpu, or use' : 'Use'
-  throw new ProblemError(
-    'never_fits',
-    `${figures}, but the largest ${isGpu ? 'GPU' : 'node'} (${largest.name}) has ${formatBytes(largest.bytes)}.`,
-    { hint: `${remedy} a smaller or quantized model. To override the estimate, set ${option}.` },
-  )
+/** Returns the fraction of a shared GPU that the runtime may use. Nodes of version 0.3 cannot fill in the placeholder. */
+function fractionOf(sizing: Sizing): string | undefined {
+  const share = sizing.role.gpu?.share
+  if (!share || sizing.spec.cluster) return undefined
+  return supportsLevel(sizing.state, 3)
+    ? '{gpu_fraction}'
+    : gpuFraction(share, devicesOf(sizing).at(-1)?.bytes)
 }

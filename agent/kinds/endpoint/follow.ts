@@ -1,14 +1,30 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { endpointOf, movedModel, revisionOf } from '../../state/endpoints.ts'
+import type { Revision } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { findModel } from './find-model.ts'
-import { fingerprintOf, inspectModel } from './served-model.ts'
+import { fingerprintOf, inspectModel, type ServedModel } from './served-model.ts'
 import { templateOf } from './template.ts'
+
+/** Version 0.3 stored no estimate, and hashed other fields, so the model of such a revision is inspected again. */
+async function currentFingerprint(
+  { template, model, refused }: Revision,
+  inspect: (model: NonNullable<Revision['model']>) => Promise<ServedModel>,
+): Promise<string | undefined> {
+  if (template.estimate || !template.fingerprint || !model || refused) return template.fingerprint
+  try {
+    return fingerprintOf({ ...(await inspect(model)), ...(template.base && { base: template.base }) })
+  } catch (error) {
+    // The new version must not fail because the old one has become unusable.
+    if (error instanceof ProblemError && error.status < 500) return template.fingerprint
+    throw error
+  }
+}
 
 /**
  * Deploys the version that an endpoint's alias now points to. The template stays, unless the version has another task,
- * architecture or base model. If it cannot be served, its revision fails, and the stable one keeps serving.
+ * size, architecture or base model. If it cannot be served, its revision fails, and the stable one keeps serving.
  */
 export async function followAlias(deps: ServiceDeps, id: string): Promise<void> {
   const state = deps.cluster.state()
@@ -18,10 +34,11 @@ export async function followAlias(deps: ServiceDeps, id: string): Promise<void> 
   if (!row || !moved || !target || !actor) return
   const { owner, team } = row
   const source = { ...target.template.source, model: row.spec.model }
+  const inspect = async (one: { id: string; version: number }) =>
+    inspectModel(deps, actor, owner, source, findModel(actor, state, owner, `${one.id}@${one.version}`))
   const resolve = async () => {
-    const found = findModel(actor, state, owner, `${moved.id}@${moved.version}`)
-    const model = await inspectModel(deps, actor, owner, source, found)
-    const isSame = fingerprintOf(model) === target.template.fingerprint
+    const model = await inspect(moved)
+    const isSame = fingerprintOf(model) === (await currentFingerprint(target, inspect))
     if (!isSame && target.template.runs_as)
       throw new ProblemError(
         'conflict',

@@ -46,15 +46,6 @@ export function protocolsOf(
   return [modelTasks[task].path.startsWith('/v1/') ? 'openai' : 'mlflow']
 }
 
-/** Returns the context that the role's own arguments or variables set. 0 means the model's full context. */
-export function givenContext({ command, env }: RoleSpec): number | undefined {
-  const words = command.flatMap((word) => (word.startsWith('--') ? word.split('=') : word))
-  const names = words.includes('llama-server') ? /^(-c|--ctx[-_]size)$/ : /^--max[-_]model[-_]len$/
-  const at = words.findLastIndex((word) => names.test(word))
-  const text = at < 0 ? (env['LLAMA_ARG_CTX_SIZE'] ?? env['MODEL_CONTEXT']) : words[at + 1]
-  return /^\d{1,9}$/.test(text ?? '') ? Number(text) : undefined
-}
-
 export function withModelOptions(role: RoleSpec, choice: Choice): RoleSpec {
   const { source, runtime, model, task, context } = choice
   const env = {
@@ -70,9 +61,9 @@ export function withModelOptions(role: RoleSpec, choice: Choice): RoleSpec {
   }
   const { profile } = model
   if (runtime.name !== 'vllm' || !profile || !usesRuntime(source)) return { ...role, env }
-  const own = runtime.command.map((word) =>
-    profile.adapter ? word.replace('{model}', '{base_model}') : word,
-  )
+  const own = role.command
+    .slice(0, role.command.length - (source.args?.length ?? 0))
+    .map((word) => (profile.adapter ? word.replace('{model}', '{base_model}') : word))
   const added = vllmArguments(choice, profile).filter(
     ([name = '']) => !own.includes(name) || name === '--served-model-name',
   )

@@ -128,8 +128,8 @@ async function forPythonServer(
 /** Two versions with the same fingerprint are served with the same options. It is undefined if none depend on the files. */
 export function fingerprintOf({ profile, base, packages, file }: ServedModel): string | undefined {
   if (!profile && !packages && !file?.endsWith('.keras')) return undefined
-  return hash('sha256', JSON.stringify([{ ...profile, file: null, bytes: null }, base, packages])).slice(
-    0,
-    16,
-  )
+  // Another quantization needs another estimate, but a longer header does not.
+  const bytes = profile ? Math.round(profile.bytes / 2 ** 26) : null
+  const traits = [{ ...profile, file: null, bytes, tensors: undefined }, base, packages]
+  return hash('sha256', JSON.stringify(traits)).slice(0, 16)
 }

@@ -117,6 +117,10 @@ function revisionView(
     resources,
     defaulted,
     context_tokens: context,
+    memory: template.estimate?.memory,
+    notes: template.estimate?.notes.map((text) =>
+      reasonView({ code: text.key.replace('sizing.', ''), text }),
+    ),
     traffic_percent: trafficOf(row, revision),
     failure: failure && !failure.recovered ? reasonView(failure.reason) : null,
     created_at,

@@ -28,6 +28,7 @@ import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { checkSupport, chooseRuntime } from './choose-runtime.ts'
 import { refusal } from './refusal.ts'
 import { sizedFor } from './fit.ts'
+import { noPromptCache } from './sizing/prompt-cache.ts'
 import { availableImage } from './runtime-image.ts'
 import { withPreset } from './preset.ts'
 import { protocolsOf, withModelOptions } from './model-options.ts'
@@ -81,9 +82,19 @@ export function planOf(state: State, actor: Actor, request: DeployRequest) {
   const spec = specOf(state, request, runtime, compute)
   if (!model) return { runtime, spec, task: source.task }
   const task = taskFor(source, model)
-  const { role, context } = sizedFor({ state, spec, owner, source, runtime, model, task })
+  const requested = spec.roles['server'] as RoleSpec
+  const { role, context, estimate } = sizedFor({
+    state,
+    spec,
+    role: requested,
+    owner,
+    source,
+    runtime,
+    model,
+    task,
+  })
   const server = withModelOptions(role, { source, runtime, model, task, context })
-  return { runtime, spec: { ...spec, roles: { server } }, task, context }
+  return { runtime, spec: { ...spec, roles: { server } }, task, context, estimate }
 }
 
 /** Returns 0 for invalid resources, which `specOf` reports. */
@@ -98,7 +109,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   const { id, owner, source, model } = request
   await cluster.barrier()
   const state = cluster.state()
-  const { runtime, spec: requested, task, context } = planOf(state, actor, request)
+  const { runtime, spec: requested, task, context, estimate } = planOf(state, actor, request)
   // A user who may edit the endpoint may keep its code.
   const revisions = endpointOf(state, id)?.status.revisions ?? []
   if (!revisions.some(({ template }) => template.spec.code?.upload === requested.code?.upload))
@@ -147,7 +158,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     source: { ...source, ...present({ code: fetched.code }) },
     runtime: runtime.name,
     protocols: source.protocol ? [source.protocol] : protocolsOf(runtime, task),
-    ...present({ port: source.port, task, context, base: model?.base }),
+    ...present({ port: source.port, task, context, estimate, base: model?.base }),
     ...(model && usesRuntime(source) && present({ fingerprint: fingerprintOf(model) })),
     ...(task === 'chat' && present({ vision: model?.profile?.vision })),
     health_path: source.health_path ?? runtime.health_path,
@@ -190,7 +201,7 @@ function specOf(
       environment: environment ?? (runtime.image === null ? undefined : { image: runtime.image }),
       entrypoint: runtime.entrypoint ?? undefined,
       command: commandOf(source, runtime),
-      env: { ...runtime.env, ...source.env },
+      env: { ...(!model && runtime.name === 'llama.cpp' && noPromptCache), ...runtime.env, ...source.env },
     }),
   )
   if ('errors' in parsed) throw new ProblemError('invalid_spec', undefined, { errors: parsed.errors })

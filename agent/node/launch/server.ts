@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { message } from '../../../contract/messages/cluster.ts'
+import { gpuFraction } from '../../../contract/serving/memory.ts'
 import { isFree } from '../host/sockets.ts'
 import { type Launch, StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
@@ -8,7 +9,7 @@ import type { RunnerContext } from '../attempt/context.ts'
 export const portTaken = (port: number) =>
   new StartFailure('port_taken', message('server.port_taken', { port }))
 
-/** Gives the launch of a server its port and address. Throws StartFailure if its fixed port is taken. */
+/** Gives the launch of a server its port, address and GPU fraction. Throws StartFailure if its fixed port is taken. */
 export async function withServer(launch: Launch, attempt: Attempt, context: RunnerContext): Promise<Launch> {
   if (!attempt.server) return launch
   const isOwn = (await context.runtime.hasOwnNetwork?.(launch.asks)) ?? false
@@ -20,7 +21,9 @@ export async function withServer(launch: Launch, attempt: Attempt, context: Runn
   }
   // On the host's network, any other address would let the LAN bypass the gateway.
   const host = isOwn ? '0.0.0.0' : '127.0.0.1'
-  const fill = (text: string) => text.replaceAll('{host}', host).replaceAll('{port}', String(port))
+  const fraction = () => fractionOf(attempt, context)
+  const fill = (text: string) =>
+    text.replaceAll('{host}', host).replaceAll('{port}', String(port)).replaceAll('{gpu_fraction}', fraction)
   const env = Object.entries(launch.env).map(([name, value]) => [name, fill(value)] as const)
   return {
     ...launch,
@@ -29,6 +32,13 @@ export async function withServer(launch: Launch, attempt: Attempt, context: Runn
     entrypoint: launch.entrypoint?.map(fill),
     env: { ...Object.fromEntries(env), PORT: String(port) },
   }
+}
+
+/** The shared GPUs of a cluster can differ in size, so only the placement decides a share's fraction. */
+function fractionOf({ task }: Attempt, { cluster, node }: RunnerContext): string {
+  const gpus = cluster.state().nodes.get(node)?.inventory?.gpus ?? []
+  const sizes = gpus.map(({ uuid, memory }) => (task.gpus.includes(uuid) && memory) || 0)
+  return gpuFraction(task.gpu?.share, Math.max(0, ...sizes))
 }
 
 /** Stays below Linux's ephemeral ports, one of which an outgoing connection could take while the model loads. */

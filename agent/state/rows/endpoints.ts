@@ -1,5 +1,7 @@
 import type { PolicySubject, StoredReason, WorkloadSpec } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import type { MemoryEstimate } from '../../../contract/serving/memory.ts'
 import type { ServingProtocol } from '../../../contract/serving/protocols.ts'
 import type { ModelTask } from '../../../contract/serving/tasks.ts'
 
@@ -16,6 +18,7 @@ export interface Template {
   readonly vision?: true
   /** The longest sequence of a request, in tokens. */
   readonly context?: number
+  readonly estimate?: { readonly memory: MemoryEstimate; readonly notes: readonly Message[] }
   /** The base model as `OWNER/NAME@VERSION`, and its subdirectory to load. */
   readonly base?: { readonly ref: string; readonly file: string | null }
   /** Set if the options depend on the model's files. A version with another fingerprint needs another template. */

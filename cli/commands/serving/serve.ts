@@ -11,7 +11,7 @@ import { UsageError } from '../../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../../kernels/options.ts'
 import { previewProject } from '../../kernels/preview.ts'
 import { chosenFilesText } from '../../output/chosen-files.ts'
-import { modelLines, urlLines } from '../../output/endpoint.ts'
+import { modelLines, sizeNotes, urlLines } from '../../output/endpoint.ts'
 import { defaultsNote } from '../../output/defaults.ts'
 import { print } from '../../output/print.ts'
 import { properties } from '../../output/table.ts'
@@ -155,6 +155,7 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
     const deployed = await deploy(context, name, body)
     const server = deployed.revisions.find(({ revision }) => revision === deployed.revision) ?? {}
     terminal.err(defaultsNote({ server }))
+    for (const note of sizeNotes(deployed)) terminal.err(`note: ${note}\n`)
     if (options.detach) return print(terminal, options.output, deployed, () => `${deployed.id}\n`)
     const endpoint = await awaitRollout(terminal, connection, deployed)
     if (body.code && !isPreviewed) terminal.err(await replicaFilesText(connection, endpoint))

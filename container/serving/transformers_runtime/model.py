@@ -24,11 +24,17 @@ class Model:
     def __init__(self, options: Namespace) -> None:
         if options.gpus and not torch.cuda.is_available():
             raise Refusal(f"PyTorch {torch.__version__} cannot use this GPU. Use an --environment with a build for it.")
+        if options.gpu_fraction:
+            for index in range(options.gpus):
+                torch.cuda.set_per_process_memory_fraction(options.gpu_fraction, index)
+        # With a device map, the weights never fill host memory. It needs Accelerate.
+        is_mapped = options.gpus > 1 or (options.gpus and transformers.utils.is_accelerate_available())
+        self.device_map = {"device_map": "auto" if options.gpus > 1 else "cuda:0"} if is_mapped else {}
         self.gpus, self.task, self.base = options.gpus, options.task, options.base
         self.device = "cuda" if options.gpus else "cpu"
         self.trust = {"trust_remote_code": options.trust_remote_code}
-        # The arguments of a pipeline. A model that is split over GPUs has its devices already.
-        self.placement = {**self.trust, **({} if options.gpus > 1 else {"device": self.device})}
+        # The arguments of a pipeline. A model with a device map has its devices already.
+        self.placement = {**self.trust, **({} if self.device_map else {"device": self.device})}
         self.is_adapter = Path(options.model, "adapter_config.json").exists()
         if self.is_adapter and not self.base:
             raise Refusal("The model is an adapter, and has no base model. Add --base-model.")
@@ -70,7 +76,7 @@ class Model:
             config=config,
             output_loading_info=True,
             ignore_mismatched_sizes=bool(labels),
-            **({"device_map": "auto"} if self.gpus > 1 else {}),
+            **self.device_map,
             **self.dtype,
             **self.trust,
         )
@@ -82,7 +88,7 @@ class Model:
             print(f"The model uses {model.dtype}. On many CPUs, `-- --dtype float32` is faster, with twice the memory.")
         if self.is_adapter:
             model = self._with_adapter(model, saved)
-        return (model if self.gpus > 1 else model.to(self.device)).eval()
+        return (model if self.device_map else model.to(self.device)).eval()
 
     def _with_adapter(self, model, saved):
         from peft import PeftModel

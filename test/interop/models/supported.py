@@ -34,6 +34,8 @@ def generators():
 
 
 found = dict(generators())
+poolers = {*registry._EMBEDDING_MODELS, *registry._SEQUENCE_CLASSIFICATION_MODELS}
+classes = {name: registry.ModelRegistry._try_load_model_cls(name) for name in poolers} | found
 supported = {
     "transformers": {
         "version": transformers.__version__,
@@ -48,6 +50,7 @@ supported = {
         "version": vllm.__version__,
         "generation": line(found),
         "lora": line(name for name, model in found.items() if model and interfaces.supports_lora(model)),
+        "no_pipeline": line(name for name, model in classes.items() if model and not interfaces.supports_pp(model)),
         "embedding": line(registry._EMBEDDING_MODELS),
         "reranking": line(registry._SEQUENCE_CLASSIFICATION_MODELS),
         "quantization": line(QUANTIZATION_METHODS),

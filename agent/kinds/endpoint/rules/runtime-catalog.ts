@@ -39,11 +39,9 @@ export const builtInRuntimes = new Map(
       command: words(
         'llama-server --model {model} --alias {name},{owner}/{name} --host {host} --port {port}',
       ),
-      // Its defaults ignore a container's limits: the host's CPUs, and 8 GiB of cached prompts.
       env: {
+        // The default ignores a container's limit.
         LLAMA_ARG_THREADS: '{cpus}',
-        LLAMA_ARG_CACHE_RAM: '0',
-        LLAMA_ARG_CTX_CHECKPOINTS: '2',
         // Each open connection occupies a thread, and the health check needs one too.
         LLAMA_ARG_THREADS_HTTP: '128',
         LLAMA_ARG_ENDPOINT_METRICS: '1',
@@ -53,7 +51,8 @@ export const builtInRuntimes = new Map(
       health_path: '/health',
       protocols: ['openai'],
       formats: ['gguf'],
-      memory_overhead: 1.5 * GiB,
+      memory_factor: 1,
+      memory_overhead: GiB / 2,
       partial_load: true,
     },
     vllm: {
@@ -67,6 +66,7 @@ export const builtInRuntimes = new Map(
       health_path: '/health',
       protocols: ['openai'],
       formats: ['transformers'],
+      memory_factor: 1,
       memory_overhead: 6 * GiB,
       needs_gpu: true,
     },
@@ -78,6 +78,7 @@ export const builtInRuntimes = new Map(
       health_path: '/health',
       protocols: ['openai', 'mlflow'],
       formats: ['transformers'],
+      memory_factor: 1.1,
       memory_overhead: 2 * GiB,
     },
     mlflow: {

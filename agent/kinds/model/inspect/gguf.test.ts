@@ -33,5 +33,5 @@ test.each([
     sizes: new Map([['m.gguf', data.length]]),
     read: async (_: string, most: number) => data.subarray(0, most),
   }
-  expect(await inspectGguf(files, 'm.gguf')).toMatchObject({ task: 'chat', context: 2048, tokenBytes: 0 })
+  expect(await inspectGguf(files, 'm.gguf')).toMatchObject({ task: 'chat', context: 2048 })
 })

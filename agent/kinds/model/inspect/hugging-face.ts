@@ -1,3 +1,4 @@
+import { configLayout, textConfigOf } from './config-layout.ts'
 import { type Fields, fieldsOf, type ModelDirectory, nameIn } from './directory.ts'
 import { firstCount, type ModelProfile } from './profile.ts'
 import { transformersHas } from './supported.ts'
@@ -13,7 +14,7 @@ export function profileOf(own: ModelDirectory, base?: ModelDirectory): ModelProf
   const usesTransformers = modules[0]?.endsWith('.Transformer') ?? true
   const type = (usesTransformers && nameIn(config['model_type'])) || undefined
   const quantization = fieldsOf(config['quantization_config'])
-  const text = { ...config, ...fieldsOf(config['text_config'] ?? config['llm_config']) }
+  const text = textConfigOf(config)
   return {
     file: own.path || null,
     task: taskOf({ ...own, config, chatTemplate }, architecture),
@@ -22,7 +23,7 @@ export function profileOf(own: ModelDirectory, base?: ModelDirectory): ModelProf
     context: firstCount(
       ...['max_position_embeddings', 'n_positions', 'max_seq_len', 'seq_length'].map((key) => text[key]),
     ),
-    tokenBytes: tokenBytesOf(text),
+    layout: configLayout(text),
     type,
     // MLX writes only the number of bits.
     quantization: nameIn(quantization['quant_method']) || ('bits' in quantization ? 'mlx' : undefined),
@@ -47,19 +48,6 @@ const hasImageEncoder = (config: Fields) =>
 function isBuiltIn(type: string | undefined, architecture: string): boolean {
   const start = type?.split(/[-_]/)[0] ?? ''
   return transformersHas('all', type) && architecture.toLowerCase().startsWith(start)
-}
-
-function tokenBytesOf(config: Fields): number {
-  const count = (...keys: string[]) => firstCount(...keys.map((key) => config[key]))
-  const heads = count('num_attention_heads', 'n_head', 'n_heads') ?? 1
-  const size = count('head_dim') ?? (count('hidden_size', 'n_embd', 'd_model') ?? 0) / heads
-  const latent = count('kv_lora_rank')
-  const values = latent
-    ? latent + (count('qk_rope_head_dim') ?? 0)
-    : 2 * size * (count('num_key_value_heads') ?? heads)
-  // The cache of the other kinds of layer does not grow with the context.
-  const full = Object.values(fieldsOf(config['layer_types'])).filter((kind) => kind === 'full_attention')
-  return 2 * values * (full.length || (count('num_hidden_layers', 'n_layer', 'n_layers', 'num_layers') ?? 0))
 }
 
 function adapterOf(config: Fields): ModelProfile['adapter'] {

@@ -1,5 +1,32 @@
 import type { ModelTask } from '../../../../contract/serving/tasks.ts'
 
+/** llama.cpp loads no model with more layers. */
+export const maxLayers = 512
+
+/** What one layer remembers of a sequence. */
+export interface LayerCache {
+  /** The number of values in the KV cache for each token, over all heads. */
+  readonly keys: number
+  readonly values: number
+  /** The length of a sliding window, in tokens. */
+  readonly window?: number | undefined
+  /** The size of a recurrent layer's state. */
+  readonly stateBytes?: number
+}
+
+/** The dimensions that decide a model's use of memory. Unknown ones are 0. */
+export interface ModelLayout {
+  readonly layers: readonly LayerCache[]
+  /** The hidden size. */
+  readonly width: number
+  readonly vocabulary: number
+  readonly heads: number
+  readonly kvHeads?: number
+  /** The other sizes that tensor parallelism must divide evenly. */
+  readonly splitSizes?: readonly number[]
+  readonly isFloat32?: boolean
+}
+
 /** The serving requirements that are read from a model's files. */
 export interface ModelProfile {
   /** The file or subdirectory to load. null: the whole directory. */
@@ -12,8 +39,9 @@ export interface ModelProfile {
   readonly bytes: number
   /** The longest sequence, in tokens. */
   readonly context: number | undefined
-  /** The size of the KV cache for each token, at 16 bits per value. */
-  readonly tokenBytes: number
+  readonly layout: ModelLayout
+  /** The size of each tensor of a GGUF model in bytes, by name. */
+  readonly tensors?: ReadonlyMap<string, number>
   /** Transformers' `model_type`. Undefined if Transformers does not load the model. */
   readonly type?: string | undefined
   /** The method, such as `awq`. */

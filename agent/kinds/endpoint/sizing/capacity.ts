@@ -1,0 +1,66 @@
+// The nodes and GPUs that a replica could get, whether or not they are free.
+import { resourceOf } from '../../../../contract/grammar/resources.ts'
+import { suitableNodes } from '../../../api/workloads/default-resources.ts'
+import { subjectsOf } from '../../../state/rules/billing.ts'
+import { isKind } from '../../../state/rules/capacity.ts'
+import { quotaOf } from '../../../state/rules/fair-share.ts'
+import { GiB, type Sizing } from './estimator.ts'
+
+const nodesOf = ({ state, spec, role }: Sizing, gpu = role.resources.gpu) =>
+  spec.cluster ? [] : suitableNodes(state, spec, { ...role, resources: { ...role.resources, gpu } })
+
+const quotaFor = ({ state, spec, owner }: Sizing, kind: 'cpu' | 'memory') =>
+  Math.min(
+    ...subjectsOf({ owner, team: spec.team ?? null }).map(
+      (one) => quotaOf(state, one)?.limits[kind] ?? Infinity,
+    ),
+  )
+
+/** Returns the suitable GPUs, smallest first. `count` GPUs of the same node are at least as large. 0 bytes: unknown. */
+export function devicesOf(sizing: Sizing) {
+  return nodesOf(sizing, 1)
+    .flatMap(({ name: node, gpus, inventory }) =>
+      (inventory?.gpus ?? [])
+        .filter((gpu) => gpus.includes(gpu.uuid) && isKind(gpu, sizing.role.gpu ?? {}))
+        .sort((a, b) => (b.memory ?? 0) - (a.memory ?? 0))
+        .map(({ model, memory }, at) => ({ node, model, bytes: memory ?? 0, count: at + 1 })),
+    )
+    .sort((a, b) => a.bytes - b.bytes)
+}
+
+/** Describes the host memory of a replica, in bytes. */
+export function hostMemoryOf(sizing: Sizing) {
+  const {
+    role,
+    source: { resources },
+  } = sizing
+  const keys = typeof resources === 'string' ? resources.split(/[,=]/) : Object.keys(resources ?? {})
+  const given = keys.some((key) => resourceOf(key.trim()) === 'memory') ? role.resources.memory : undefined
+  const [node] = nodesOf(sizing).sort((a, b) => (b.allocatable?.memory ?? 0) - (a.allocatable?.memory ?? 0))
+  const largest = node?.allocatable?.memory
+  const whole = Math.min(largest ?? Infinity, quotaFor(sizing, 'memory'))
+  // During an update, the old and the new replica run side by side. A node's other GPUs need memory too.
+  const part = Math.min(0.5, role.resources.gpu / (node?.gpus.length || 1) || 1)
+  return {
+    given,
+    node: node?.name,
+    limit: given ?? largest ?? Infinity,
+    /** Returns how much a replica may take with its caches, if it cannot run with less than `needed`. */
+    budget(needed: number): number {
+      if (given !== undefined) return given
+      if (!largest) return needed + 2 * GiB
+      return whole * part > needed ? whole * part : needed + (whole - needed) * part
+    },
+  }
+}
+
+/** A neural network gets 4 CPUs, or 8 if it is large, but at most half of a node or of a quota. */
+export function defaultCpus(sizing: Sizing, memory: number): number {
+  const { role, model } = sizing
+  if (!model.profile || role.resources.gpu || !role.defaulted?.includes('cpu')) return role.resources.cpu
+  const sizes = nodesOf(sizing).map(({ allocatable }) =>
+    allocatable && allocatable.memory >= memory ? allocatable.cpu : 0,
+  )
+  const half = Math.floor(Math.min(Math.max(0, ...sizes), quotaFor(sizing, 'cpu')) / 2)
+  return Math.max(role.resources.cpu, Math.min(model.bytes > 2 * GiB ? 8 : 4, half))
+}

@@ -1,0 +1,44 @@
+import { z } from 'zod'
+import { formatBytes } from '../grammar/bytes.ts'
+
+const MemoryUse = z
+  .object({
+    weights: z.number(),
+    kv_cache: z.number(),
+    prompt_cache: z.number().describe('The most that saved conversations and their checkpoints can take.'),
+    overhead: z.number().describe('The server, the driver and their buffers.'),
+  })
+  .meta({ id: 'MemoryUse' })
+export type MemoryUse = z.output<typeof MemoryUse>
+
+/** The estimated memory of a replica, in bytes. */
+export const MemoryEstimate = z.object({
+  host: MemoryUse,
+  gpu: MemoryUse.optional().describe('The use of the fullest GPU.'),
+})
+export type MemoryEstimate = z.output<typeof MemoryEstimate>
+
+export const totalBytes = (use: MemoryUse): number =>
+  use.weights + use.kv_cache + use.prompt_cache + use.overhead
+
+const partNames = {
+  weights: 'weights',
+  kv_cache: 'KV cache',
+  prompt_cache: 'prompt cache',
+  overhead: 'overhead',
+}
+
+/** Returns a text such as `18 GiB weights + 4 GiB KV cache + 1.3 GiB overhead`. */
+export const memoryText = (use: MemoryUse, names = partNames): string =>
+  MemoryUse.keyof()
+    .options.flatMap((part) => (use[part] ? `${formatBytes(use[part])} ${names[part]}` : []))
+    .join(' + ')
+
+/** PyTorch's limit does not count the driver's context, which takes about this many bytes of a share. */
+const contextBytes = 512 * 1024 ** 2
+
+/** Returns the fraction of a GPU's memory that a server may allocate within a share. Both sizes are in bytes. */
+export function gpuFraction(share: number | undefined, total: number | undefined): string {
+  if (!share || !total) return '1'
+  return String(Math.max(1, Math.floor((1000 * Math.max(share / 2, share - contextBytes)) / total)) / 1000)
+}
