@@ -209,7 +209,7 @@ describe('the context and resources of a language model', () => {
 
   test('refuses a context whose KV cache fits no GPU', async () => {
     const refusal = refusalOf(serve(modelWith(llama), { ...gpu, args: ['--max-model-len=262144'] }))
-    expect(await refusal).toMatch(/33.* GiB of GPU memory .* context of 262144 tokens/)
+    expect(await refusal).toMatch(/34 GiB of GPU memory .* context of 262144 tokens/)
   })
 })
 

@@ -191,18 +191,18 @@ test("gives serving replicas a deterministic job spec with their queue's maximum
 
 describe('memory estimates', () => {
   test("sizes a serving replica's default memory request from its model, split across its GPUs", async () => {
-    expect((await roleOf({ resources: 'cpu=2' }, model('gguf', 10)))?.resources.memory).toBe(13.5 * GiB)
+    expect((await roleOf({ resources: 'cpu=2' }, model('gguf', 10)))?.resources.memory).toBe(10.5 * GiB)
     expect((await roleOf({ resources: 'gpu=2' }, model('transformers', 30)))?.gpu).toEqual({
-      memory: 19 * GiB,
+      memory: 17 * GiB,
     })
   })
 
   test('rejects a model that fits no node or GPU, and reports the sizes', async () => {
     await expect(deploy({}, model('gguf', 100))).rejects.toThrow(
-      'Model ana/m@1 is 100 GiB and needs about 122 GiB of memory with runtime llama.cpp, but the largest node (host-1) has 64 GiB.',
+      'Model ana/m@1 is 100 GiB and needs about 101 GiB of memory with runtime llama.cpp, but the largest node (host-1) has 64 GiB.',
     )
     await expect(deploy({ resources: 'gpu=1' }, model('transformers', 30))).rejects.toThrow(
-      /37 GiB of GPU memory per GPU .* \(L4 on host-1\) has 24 GiB/,
+      /32 GiB of GPU memory per GPU .* \(L4 on host-1\) has 24 GiB/,
     )
   })
 

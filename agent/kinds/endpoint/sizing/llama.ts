@@ -156,7 +156,7 @@ function weightsOf({ role, model, runtime: { memory_factor } }: Sizing, count: n
   const rest = (model.bytes - sum([...tensors.values()])) * memory_factor
   const isHeader = tensors.size > 0 && rest < 32 * MiB
   const layers = Array.from({ length: count + 1 }, () => ({
-    dense: isHeader ? 0 : rest / (count + 1),
+    dense: isHeader ? 0 : Math.floor(rest / (count + 1)),
     experts: 0,
   }))
   let input = 0
