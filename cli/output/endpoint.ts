@@ -53,6 +53,7 @@ export const sizeNotes = ({ revisions, revision }: Endpoint): string[] =>
 /** Formats what the cluster has read from the model's files, and the size of a replica. */
 export function modelLines({
   model_task,
+  vision,
   context_tokens,
   revisions,
   stable_revision,
@@ -67,7 +68,7 @@ export function modelLines({
     context_tokens: reported,
   } = revisions.find((one) => one.revision === (stable_revision ?? revision)) ?? {}
   const lines = {
-    Task: model_task && `${model_task} (runtime ${runtime})`,
+    Task: model_task && `${model_task}${vision ? ' with images' : ''} (runtime ${runtime})`,
     Directory: runtime !== 'llama.cpp' && model_task && file,
     'Base model': base,
     Context: context_tokens && `${runtime === 'vllm' && !reported ? 'about ' : ''}${context_tokens} tokens`,

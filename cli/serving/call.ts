@@ -1,8 +1,9 @@
 import path from 'node:path'
 import { type Command, Option } from 'commander'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
+import { mayTakeImages } from '../../contract/serving/chat.ts'
 import { callExample, exampleRequest, inputOptions } from '../../contract/serving/examples.ts'
-import { inputsOf, jsonBody, type ModelInput, modelRequest, taskOf } from '../../contract/serving/requests.ts'
+import { chatBody, inputsOf, type ModelInput, modelRequest, taskOf } from '../../contract/serving/requests.ts'
 import { type ModelResult, readResult, type ScoredLabel } from '../../contract/serving/results.ts'
 import { type ModelTask, modelTasks } from '../../contract/serving/tasks.ts'
 import type { Connection } from '../connection/open.ts'
@@ -78,7 +79,7 @@ async function callModel(
     throw new UsageError(`The inputs of endpoint ${endpoint.id} are not known.`, 'Use --data or --path.')
   const [input, target] = [await inputOf(terminal, endpoint, task, options), pathOf(endpoint, options.path)]
   if (task === 'chat' && options.output === 'table') {
-    const body = JSON.stringify({ ...jsonBody(task, endpoint.id, input), stream: true })
+    const body = JSON.stringify({ ...(await chatBody(endpoint.id, input)), stream: true })
     return printResponse(terminal, await callEndpoint(connection, target, body), true)
   }
   const { body, contentType } = await modelRequest(task, endpoint.id, input)
@@ -98,6 +99,7 @@ async function inputOf(
   const { prompt: text, document: documents, label: labels, file } = options
   const given = Object.entries({ text, file, documents, labels }).filter(([, value]) => value !== undefined)
   const needed = inputsOf(task)
+  if (task === 'chat' && file !== undefined && mayTakeImages(endpoint)) needed.push('file')
   if (given.map(([name]) => name).join() !== needed.join()) {
     const names = needed.map((name) => inputOptions[name]).join(' and ')
     const what = `Endpoint ${endpoint.id} has the task ${task}, which takes ${modelTasks[task].input} with ${names}.`

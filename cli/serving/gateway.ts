@@ -3,6 +3,7 @@ import path from 'node:path'
 import { createParser } from 'eventsource-parser'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import type { ExampleAccess } from '../../contract/serving/examples.ts'
+import { readChatPart } from '../../contract/serving/chat.ts'
 import { errorMessageIn } from '../../contract/serving/results.ts'
 import { caBundle } from '../../contract/tracking/wandb.ts'
 import { configPath } from '../connection/config.ts'
@@ -102,11 +103,6 @@ export async function exampleInputs(
   }
 }
 
-interface ChatChunk {
-  choices?: { delta?: { content?: string | null } }[]
-  error?: { message?: string }
-}
-
 /** Calls an endpoint through the gateway. Without a body, it sends a GET. Throws Exit for an error status. */
 export async function callEndpoint(
   connection: Connection,
@@ -121,26 +117,49 @@ export async function callEndpoint(
   throw new Exit(exitCode.failure, `error: HTTP ${response.status}: ${errorMessageIn(await response.text())}`)
 }
 
-/** Prints a response as it arrives. With `asChat`, prints only the text of a streamed chat completion. */
+/**
+ * Prints a response as it arrives. With `asChat`, prints only the answer of a streamed chat completion, and its reasoning
+ * to stderr. Throws Exit if the model reaches its token limit before it answers.
+ */
 export async function printResponse(terminal: Terminal, response: Response, asChat: boolean): Promise<void> {
-  let last = '\n'
-  const write = (text: string) => {
-    terminal.out(text)
-    last = text || last
-  }
+  const answer = lineWriter(terminal.out)
+  const reasoning = lineWriter((text) => terminal.err(terminal.paint('dim', text)))
+  const seen = { answer: false, limit: false }
   const chat = createParser({
     onEvent({ data }) {
-      const { choices, error } = (data === '[DONE]' ? {} : JSON.parse(data)) as ChatChunk
-      if (error) throw new Error(error.message)
-      write(choices?.[0]?.delta?.content ?? '')
+      const part = readChatPart(data === '[DONE]' ? {} : JSON.parse(data))
+      if (part.error !== undefined) throw new Error(part.error)
+      seen.limit ||= part.isTruncated
+      reasoning.write(part.reasoning)
+      const content = seen.answer ? part.content : part.content.replace(/^\n+/, '')
+      if (!content) return
+      seen.answer = true
+      reasoning.endLine()
+      answer.write(content)
     },
   })
   const isChat = asChat && response.headers.get('content-type')?.startsWith('text/event-stream')
   try {
     for await (const text of response.body?.pipeThrough(new TextDecoderStream()) ?? [])
       if (isChat) chat.feed(text)
-      else write(text)
+      else answer.write(text)
   } finally {
-    if (!last.endsWith('\n')) terminal.out('\n')
+    reasoning.endLine()
+    answer.endLine()
   }
+  if (seen.limit && !seen.answer)
+    throw new Exit(
+      exitCode.failure,
+      'error: The model reached its token limit before it answered. Shorten the prompt, or serve the model with a longer context.',
+    )
+  if (seen.limit)
+    terminal.err('warning: The answer is incomplete, because the model reached its token limit.\n')
+}
+
+function lineWriter(print: (text: string) => void) {
+  let last = '\n'
+  const write = (text: string) => {
+    if (text) print((last = text))
+  }
+  return { write, endLine: () => write(last.endsWith('\n') ? '' : '\n') }
 }

@@ -1,5 +1,6 @@
 // Builds the request that fits a model's task, for the CLI, the console and the example code.
 import type { Endpoint } from '../kinds/endpoint.ts'
+import { chatContent } from './chat.ts'
 import { type ModelTask, modelTasks } from './tasks.ts'
 
 /** A model's input. For question answering, `text` is the question, and the one document is the context. */
@@ -67,9 +68,23 @@ export async function modelRequest(task: ModelTask, model: string, input: ModelI
     const encoded = new Response(form)
     return { path, contentType: encoded.headers.get('content-type') ?? '', body: await encoded.blob() }
   }
+  if (task === 'chat')
+    return {
+      path,
+      contentType: 'application/json',
+      body: new Blob([JSON.stringify(await chatBody(model, input))]),
+    }
   if (file && !hasParameters(task)) return { path, contentType: 'application/octet-stream', body: file }
   const json = jsonBody(task, model, file ? { ...input, text: await base64Of(file) } : input)
   return { path, contentType: 'application/json', body: new Blob([JSON.stringify(json)]) }
+}
+
+/** Returns the JSON body for one chat message, whose file is an image. */
+export async function chatBody(model: string, { text = '', file }: ModelInput): Promise<object> {
+  // Servers recognize the format by the content.
+  const type = /\.(png|gif|webp|bmp)$/.exec(file?.name.toLowerCase() ?? '')?.[1] ?? 'jpeg'
+  const images = file ? [`data:image/${type};base64,${await base64Of(file)}`] : []
+  return { model, messages: [{ role: 'user', content: chatContent(text, images) }] }
 }
 
 async function base64Of(file: File): Promise<string> {

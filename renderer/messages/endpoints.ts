@@ -106,6 +106,35 @@ export const t = texts({
   you: ['You', '您'],
   send: ['Send', '发送'],
   clear: ['Clear', '清空'],
+  attachImage: ['Attach image', '添加图片'],
+  removeImage: [(name: string) => `Remove ${name}`, (name) => `移除 ${name}`],
+  imagesHint: [
+    (side: number) => `Paste or drop images here. Large images are scaled down to ${side} pixels.`,
+    (side) => `可在此粘贴或拖入图片。较大的图片会缩小到 ${side} 像素。`,
+  ],
+  noImages: ['This model takes only text.', '此模型仅支持文本。'],
+  tooManyImages: [
+    (max: number) => `A chat can have at most ${max} images. Remove one, or clear the chat.`,
+    (max) => `一次对话最多包含 ${max} 张图片。请移除图片或清空对话。`,
+  ],
+  unreadableImage: [
+    (name: string) => `Cannot read ${name} as an image. Use JPEG, PNG, WebP or GIF.`,
+    (name) => `无法读取图片 ${name}。请使用 JPEG、PNG、WebP 或 GIF 格式。`,
+  ],
+  reasoning: ['Reasoning', '思考过程'],
+  reasoningProgress: [
+    (length: number) => `Reasoning… (${length} characters)`,
+    (length) => `正在思考…（${length} 个字符）`,
+  ],
+  truncated: [
+    'The answer is incomplete, because the model reached its token limit.',
+    '模型已达到 token 上限，回答不完整。',
+  ],
+  truncatedReasoning: [
+    'The model reached its token limit before it answered. Clear the chat, or serve the model with a longer context.',
+    '模型在回答前已达到 token 上限。请清空对话，或使用更长的上下文部署模型。',
+  ],
+  noAnswer: ['The model stopped before it answered.', '模型在回答前已停止。'],
   waiting: [
     'Waiting for a response. An idle endpoint starts a replica first.',
     '正在等待响应。空闲的服务端点需要先启动副本。',

@@ -21,7 +21,11 @@ require('node:http').createServer(async (request, response) => {
     const form = await new Response(body, { headers: { 'content-type': request.headers['content-type'] } }).formData()
     return send({ text: form.get('file').size + ' bytes of speech' })
   }
-  const { input, documents, inputs, parameters, params = parameters } = JSON.parse(body)
+  const { input, documents, inputs, parameters, params = parameters, messages } = JSON.parse(body)
+  if (messages) {
+    const content = messages[0].content[0].image_url?.url ?? null
+    return send({ choices: [{ message: { content, reasoning: 'Hmm.' }, finish_reason: content ? 'stop' : 'length' }] })
+  }
   if (input === 'long') return send({ error: { message: 'The input has too many tokens.' } }, 400)
   if (input) return send({ data: [input].flat().map((text, index) => ({ index, embedding: [text.length, 0.5] })) })
   if (documents) return send({ results: documents.map((text, index) => ({ index, relevance_score: text.length })) })
@@ -123,6 +127,9 @@ describe('calling a model by its task', allOf(needs.chromium, needs.python), () 
  assert endpoints.rerank("ranker", "q", ["a", "best"])[0] == {"index": 1, "score": 4, "text": "best"}
  assert endpoints.transcribe("whisper", b"12345") == "5 bytes of speech"
  assert endpoints.predict("clip", b"123", candidate_labels=["cat"])[0]["label"] == "cat of 3 bytes"
+ assert endpoints.chat("embedder", "Look", images=[b"123"]) == "data:image/jpeg;base64,MTIz"
+ try: raise AssertionError(endpoints.chat("embedder", "Think"))
+ except submarine.SubmarineError as error: assert error.code == "token_limit"
  try: endpoints.embed("nothing", "a")
  except submarine.SubmarineError as error: print(error.code, error.status)`
     expect((await new PythonScript(script, at).succeeded()).stdout).toBe('model_not_found 404\n')

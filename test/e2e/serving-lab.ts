@@ -1,6 +1,6 @@
 /**
  * A small model server for Node.js. It streams a fixed chat answer, which never ends if the question is "count", and
- * answers other requests with their body and the model's files.
+ * answers other requests with their body and the model's files. The question "think" gets only reasoning.
  */
 export const serverScript = `
 const [host, port, model] = process.argv.slice(2)
@@ -14,7 +14,14 @@ require('node:http').createServer(async (request, response) => {
   if (question === 'fail') return response.writeHead(400).end('{"error":{"message":"The prompt is too long."}}')
   const send = (chunk) => response.write('data: ' + JSON.stringify(chunk) + '\\n\\n')
   response.writeHead(200, { 'content-type': 'text/event-stream' })
-  const answer = question === 'count' ? '<b>one</b> of ' + body.messages.length : 'The capital of France is Paris.'
+  if (question === 'think') {
+    send({ choices: [{ delta: { content: null, reasoning: 'Let me think.' }, finish_reason: 'length' }] })
+    return response.end()
+  }
+  send({ choices: [{ delta: { reasoning_content: 'Let me see.' } }] })
+  const images = Array.isArray(question) && 'Got ' + question.map((part) => part.image_url?.url.slice(0, 15) ?? part.text)
+  const history = text.includes('Let me') ? 'the reasoning' : body.messages.length
+  const answer = question === 'count' ? '<b>one</b> of ' + history : images || 'The capital of France is Paris.'
   for (const content of answer.split(/(?= )/)) send({ choices: [{ delta: { content } }] })
   if (question === 'count') return response.on('close', () => console.log('cancelled'))
   send({ choices: [], usage: { prompt_tokens: 12, completion_tokens: 7 } })

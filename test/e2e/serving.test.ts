@@ -122,7 +122,9 @@ describe('serving in the console', needs.chromium, () => {
     await ask('fail')
     await shows('The prompt is too long.')
     await expect.poll(() => field('Message').inputValue()).toBe('fail')
-    // The history has the first exchange, but not the failed question.
+    await ask('think')
+    await shows('reached its token limit before it answered')
+    // The history has the first exchange, but neither its reasoning nor the unanswered questions.
     await ask('count')
     await shows('<b>one</b> of 3')
     await expectAccessible()
@@ -132,6 +134,34 @@ describe('serving in the console', needs.chromium, () => {
     await shows('POST /invocations')
     await shows('cancelled')
     await expectAccessible()
+  })
+
+  it('the chat sends chosen, pasted and dropped images as JPEG, and folds the reasoning', async () => {
+    await tab('Chat')
+    const chooser = visit.page.waitForEvent('filechooser')
+    await shell.main.getByRole('button', { name: 'Attach image' }).press('Enter')
+    const screen = { name: 'screen.png', mimeType: 'image/png', buffer: await visit.page.screenshot() }
+    await (await chooser).setFiles([screen, file('notes.txt', 'text')])
+    await shows('Cannot read notes.txt as an image.')
+    await field('Message').evaluate(async (input) => {
+      const canvas = new OffscreenCanvas(3072, 200)
+      canvas.getContext('2d')?.fillRect(0, 0, 1000, 200)
+      const data = new DataTransfer()
+      data.items.add(new File([await canvas.convertToBlob({ type: 'image/webp' })], 'wide.webp'))
+      input.dispatchEvent(new ClipboardEvent('paste', { clipboardData: data, bubbles: true }))
+      input.dispatchEvent(new DragEvent('drop', { dataTransfer: data, bubbles: true }))
+    })
+    await shell.main.getByRole('button', { name: 'Remove wide.webp' }).nth(1).press('Enter')
+    await visit.page.keyboard.type('Compare')
+    await expectAccessible()
+    await visit.page.keyboard.press('Enter')
+    await shows('Got data:image/jpeg,data:image/jpeg,Compare')
+    const sent = shell.main.getByRole('log').getByAltText('wide.webp')
+    await expect.poll(() => sent.evaluate((image: HTMLImageElement) => image.naturalWidth)).toBe(1536)
+
+    expect(await shell.main.getByText('Let me see.').isVisible()).toBe(false)
+    await shell.main.getByText('Reasoning', { exact: true }).press('Enter')
+    await shows('Let me see.')
   })
 
   it('the web console creates an API key that can call a serving endpoint', async () => {

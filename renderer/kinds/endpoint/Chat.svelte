@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { createParser } from 'eventsource-parser'
+  import ImagePlus from '@lucide/svelte/icons/image-plus'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/endpoints.ts'
   import Button from '../../ui/Button.svelte'
@@ -7,61 +7,83 @@
   import ProblemView from '../../ui/ProblemView.svelte'
   import TextFields from '../../ui/TextFields.svelte'
   import { EndpointCall } from './call.svelte.ts'
-  import { parseJson } from './form.ts'
+  import { maxImageSide } from './chat-images.ts'
+  import ChatExchange from './ChatExchange.svelte'
+  import ChatImages from './ChatImages.svelte'
+  import { Conversation } from './conversation.svelte.ts'
 
-  interface Chunk {
-    choices?: { delta?: { content?: string }; message?: { content?: string } }[]
-    error?: { message?: string }
-  }
-  const { id }: { id: string } = $props()
+  const { id, takesImages }: { id: string; takesImages: boolean } = $props()
   const call = new EndpointCall(getConsole().api)
-  let messages = $state<{ role: 'user' | 'assistant'; content: string }[]>([])
-  let form = $state({ prompt: '' })
-  let failure = $state<string>()
+  const chat = new Conversation(call)
+  let form: HTMLFormElement
+  let picker = $state<HTMLInputElement>()
+  const prompt = $derived({
+    label: t.message,
+    error: chat.imageError,
+    ...(takesImages && { hint: t.imagesHint(maxImageSide) }),
+  })
 
-  function read(json: string) {
-    const { choices, error } = (parseJson(json) ?? {}) as Chunk
-    messages.at(-1)!.content += (choices?.[0]?.delta ?? choices?.[0]?.message)?.content ?? ''
-    failure ??= error?.message
+  function send(event: SubmitEvent) {
+    event.preventDefault()
+    void chat.send(id)
   }
 
-  async function send(event: SubmitEvent) {
+  function attach(event: Event, files: FileList | null | undefined) {
+    if (!files?.length) return
     event.preventDefault()
-    if (call.running || !form.prompt.trim()) return
-    const content = form.prompt
-    const body = { model: id, messages: [...messages, { role: 'user', content }], stream: true }
-    messages.push({ role: 'user', content }, { role: 'assistant', content: '' })
-    form.prompt = ''
-    failure = undefined
-    const parser = createParser({ onEvent: ({ data }) => read(data) })
-    await call.send(id, { path: '/v1/chat/completions', body }, (text) => parser.feed(text))
-    // Errors, and the answers of servers that cannot stream, are one JSON document.
-    read(call.text)
-    if (call.status && call.status >= 400) failure ??= call.text.slice(0, 1000)
-    if (messages.at(-1)!.content) return
-    // Chat templates refuse an empty answer, so the question returns to the field.
-    messages.splice(-2)
-    form.prompt ||= content
+    if (takesImages) chat.attach(files)
+    else chat.imageError = t.noImages
+    // Otherwise the same file could not be chosen again.
+    if (picker) picker.value = ''
+  }
+
+  function paste(event: ClipboardEvent) {
+    // Office programs copy text together with a picture of it.
+    if (!event.clipboardData?.types.includes('text/rtf')) attach(event, event.clipboardData?.files)
+  }
+
+  function remove(at: number) {
+    chat.draft.images.splice(at, 1)
+    chat.imageError = undefined
+    form.querySelector('input')?.focus()
   }
 </script>
 
 <Card>
-  <form class="stack" onsubmit={(event) => void send(event)}>
+  <form
+    class="stack"
+    bind:this={form}
+    onsubmit={send}
+    onpaste={paste}
+    ondragover={(event) => event.preventDefault()}
+    ondrop={(event) => attach(event, event.dataTransfer?.files)}
+  >
     <div class="stack" role="log" aria-label={t.chat} aria-busy={call.running}>
-      {#each messages as { role, content }, at (at)}
-        <div>
-          <strong>{role === 'user' ? t.you : id}</strong>
-          <p class="plain-text">{content || t.waiting}</p>
-        </div>
+      {#each chat.exchanges as exchange, at (at)}
+        <ChatExchange model={id} {exchange} isRunning={call.running && at === chat.exchanges.length - 1} />
       {/each}
     </div>
     {#if call.problem}<ProblemView problem={call.problem} />{/if}
-    {#if failure}<ProblemView problem={{ message: t.response(call.status ?? 0), hint: `${failure}` }} />{/if}
-    <TextFields bind:form fields={{ prompt: { label: t.message } }} />
+    {#if chat.failure}<ProblemView
+        problem={{ message: t.response(call.status ?? 0), hint: chat.failure }}
+      />{/if}
+    <TextFields bind:form={chat.draft} fields={{ prompt }} />
+    <ChatImages images={chat.draft.images} onremove={remove} />
     <div class="toolbar">
       <Button kind="primary" type="submit" busy={call.running}>{t.send}</Button>
+      {#if takesImages}
+        <Button icon={ImagePlus} onclick={() => picker?.click()}>{t.attachImage}</Button>
+        <input
+          bind:this={picker}
+          type="file"
+          accept="image/*"
+          multiple
+          hidden
+          onchange={(event) => attach(event, picker?.files)}
+        />
+      {/if}
       {#if call.running}<Button onclick={call.stop}>{t.stop}</Button>
-      {:else if messages.length}<Button onclick={() => (messages = [])}>{t.clear}</Button>{/if}
+      {:else if chat.exchanges.length}<Button onclick={() => (chat.exchanges = [])}>{t.clear}</Button>{/if}
     </div>
   </form>
 </Card>

@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Snippet } from 'svelte'
   import type { Endpoint, EndpointPatch } from '../../../contract/kinds/endpoint.ts'
+  import { mayTakeImages } from '../../../contract/serving/chat.ts'
   import { taskOf } from '../../../contract/serving/requests.ts'
   import { askDesktop, inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
@@ -84,7 +85,7 @@
   {/snippet}
   {#snippet children(tab)}
     {#if tab === 'overview'}<Overview {endpoint} rollBack={mayEdit ? rollBack : undefined} />
-    {:else if tab === 'chat'}<Chat {id} />
+    {:else if tab === 'chat'}<Chat {id} takesImages={mayTakeImages(endpoint)} />
     {:else if tab === 'try' && task && task !== 'chat'}{#key `${id} ${task}`}<TaskForm {id} {task} />{/key}
     {:else if tab === 'try'}<TryIt {endpoint} />
     {:else if tab === 'logs'}<ReplicaLog {endpoint} />

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Sequence
 from urllib.parse import quote
 
+from ._errors import SubmarineError
 from ._transport import Request, Transport
 
 
@@ -17,11 +18,31 @@ class ModelCalls:
 
     _transport: Transport
 
-    def chat(self, name: str, messages: str | Sequence[dict[str, Any]], **options: Any) -> str:
-        """Returns the answer to one message, or to a list in OpenAI's form. `options` are such as `max_tokens`."""
+    def chat(
+        self,
+        name: str,
+        messages: str | Sequence[dict[str, Any]],
+        *,
+        images: Sequence[bytes | str | os.PathLike[str]] = (),
+        **options: Any,
+    ) -> str:
+        """Returns the answer to one message, or to a list in OpenAI's form, without the model's reasoning.
+
+        `images` are added to the last message, each given as its content or its path. `options` are such as
+        `max_tokens`. Raises SubmarineError "token_limit" if the model reaches that limit while it is still reasoning.
+        """
         history = [{"role": "user", "content": messages}] if isinstance(messages, str) else list(messages)
-        reply = self._post("/v1/chat/completions", {"model": name, "messages": history, **options})
-        return str(reply["choices"][0]["message"]["content"] or "")
+        if images:
+            history[-1] = _with_images(history[-1], images)
+        choice = self._post("/v1/chat/completions", {"model": name, "messages": history, **options})["choices"][0]
+        message = choice["message"]
+        answer = str(message.get("content") or "")
+        if not (message.get("reasoning_content") or message.get("reasoning")):
+            return answer
+        if not answer.strip() and choice.get("finish_reason") == "length":
+            problem = f"{name} reached its token limit while reasoning. Raise max_tokens, or shorten the prompt."
+            raise SubmarineError("token_limit", problem)
+        return answer.lstrip("\n")
 
     def embed(self, name: str, texts: str | Sequence[str], **options: Any) -> Any:
         """Returns a list of floats for one text, or such a list for each of several texts."""
@@ -59,6 +80,14 @@ class ModelCalls:
 
     def _post(self, path: str, body: Any, content_type: str | None = None) -> Any:
         return self._transport.send(Request("POST", path, body, content_type=content_type, is_for_gateway=True))
+
+
+def _with_images(message: dict[str, Any], images: Sequence[bytes | str | os.PathLike[str]]) -> dict[str, Any]:
+    # Servers recognize the format by the content.
+    urls = [f"data:image/jpeg;base64,{_encoded(Path(one) if isinstance(one, str) else one)}" for one in images]
+    content = message["content"]
+    parts = [{"type": "text", "text": content}] if isinstance(content, str) else content
+    return {**message, "content": [*({"type": "image_url", "image_url": {"url": url}} for url in urls), *parts]}
 
 
 def _encoded(value: Any) -> Any:
