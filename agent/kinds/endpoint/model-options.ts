@@ -7,6 +7,7 @@ import { type ModelTask, modelTasks } from '../../../contract/serving/tasks.ts'
 import { present } from '../../api/present.ts'
 import { isLanguageTask, type ModelProfile } from '../model/inspect/profile.ts'
 import { loraRanks } from './choose-runtime.ts'
+import { reasoningArguments } from './reasoning.ts'
 import { type ServedModel, usesRuntime } from './served-model.ts'
 
 interface Choice {
@@ -95,6 +96,10 @@ function vllmArguments({ source, model, task }: Choice, profile: ModelProfile): 
       ['--lora-modules', '{name}={model}', '{owner}/{name}={model}'],
       ['--max-lora-rank', String(loraRanks.find((rank) => rank >= adapter.rank))],
     )
+  const hasOwnTemplate = source.args?.some((word) => /^--chat[-_]template(=|$)/.test(word))
+  if (isLanguageTask(task) && !hasOwnTemplate) options.push(...reasoningArguments(profile))
+  // Otherwise a caller could make the replica fetch any URL of the lab's network. No host has this name.
+  if (profile.vision) options.push(['--allowed-media-domains', 'send-a-data-url.invalid'])
   const parser = toolParsers.find(([family, marker]) => family.test(type) && chatTemplate.includes(marker))
   if (parser && isLanguageTask(task))
     options.push(['--enable-auto-tool-choice'], ['--tool-call-parser', parser[2]])

@@ -28,6 +28,7 @@ except (ImportError, AttributeError):
 from . import checks
 from .chat_requests import check_content, check_fields
 from .http_server import error_body, exit_if_gpu_failed, model_list
+from .reasoning import reasoning_template
 
 
 class Loader(model_manager.ModelLoader):
@@ -43,8 +44,13 @@ class Loader(model_manager.ModelLoader):
         tokenizer, template = getattr(processor, "tokenizer", processor), str(processor.chat_template)
         # Many families and fine-tunes write tool calls as Qwen 2 does, but the library goes by the architecture.
         is_like_qwen = "<|im_start|>" in template and "<tool_call>" in template and "<function=" not in template
-        if is_like_qwen and not utils.get_response_template(processor, self.model.config()):
+        known = utils.get_response_template(processor, self.model.config())
+        # A model that was distilled from another family has Qwen's architecture, but not its prompts.
+        is_foreign = known and "<|im_start|>" in str(known.get("start_anchor")) and "<|im_start|>" not in template
+        if is_like_qwen and not known:
             tokenizer.response_template = utils.get_response_template(None, transformers.Qwen2Config())
+        elif (is_foreign or not known) and isinstance(processor.chat_template, str):
+            tokenizer.response_template = reasoning_template(tokenizer, template, self.model.config())
         return processor
 
     def _load_model(self, model_id, **_):
@@ -67,7 +73,8 @@ class Limits(_Handler):
         check_content(messages, body.get("tools"), takes_images, self.generation_state.max_model_len)
         if not engine.processor.chat_template:
             raise Refusal("This model has no chat template. Use POST /v1/completions.")
-        if body.get("tools") and not utils.get_response_template(engine.processor, engine.model_config):
+        fields = (utils.get_response_template(engine.processor, engine.model_config) or {}).get("fields", {})
+        if body.get("tools") and "tool_calls" not in fields:
             raise Refusal("Transformers cannot read the tool calls of this model. Send no tools, or use another model.")
         return super().render_messages(engine, messages, body)
 

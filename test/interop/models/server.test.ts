@@ -7,6 +7,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { shippedFiles } from '../../../agent/daemon/shipped-files.ts'
 import { TokenCounter } from '../../../agent/gateway/token-counter.ts'
+import { readChatPart } from '../../../contract/serving/chat.ts'
 import type { ModelTask } from '../../../contract/serving/tasks.ts'
 import { freePorts } from '../../cluster/lab.ts'
 import { allOf, commands, outside } from '../../setup/needs.ts'
@@ -119,6 +120,21 @@ describe('the Transformers server', { ...requirements, timeout: 300_000 }, () =>
     }
     const messages = messagesWith({ type: 'text', text: 'Hi' })
     await server.refuses({ messages, chat_template_kwargs: { chat_template: 'x' } }, /must be one of/)
+    await server.refuses({ messages, tools: [{ type: 'function', function: { name: 'f' } }] }, /tool calls/)
+  })
+
+  it("returns the reasoning apart from the answer, also with another family's prompts", async () => {
+    const model = await runScript<string>(python, cwd, 'reasoner.py')
+    const server = await start('chat', '/v1/chat/completions', `--model=${model}`)
+    const messages = [{ role: 'user', content: '?' }]
+    const expected = { reasoning: 'Let me see.', content: 'Paris.' }
+    expect(readChatPart(await server.answer({ messages }))).toMatchObject(expected)
+    const unfinished = readChatPart(await server.answer({ messages, max_tokens: 1 }))
+    expect(unfinished).toEqual({ reasoning: 'Let me', content: '', isTruncated: true })
+    const events = await (await server.send({ messages, stream: true })).text()
+    const parts = events.match(/(?<=^data: )\{.*/gm)?.map((json) => readChatPart(JSON.parse(json)))
+    for (const key of ['reasoning', 'content'] as const)
+      expect(parts?.map((part) => part[key]).join('')).toBe(expected[key])
     await server.refuses({ messages, tools: [{ type: 'function', function: { name: 'f' } }] }, /tool calls/)
   })
 

@@ -14,6 +14,7 @@ import { addVersion, contentOf } from '../../../agent/kinds/model/register.ts'
 import { presets } from '../../../contract/kernels/presets.ts'
 import { downloadUv } from '../../../resources/agent-package/uv.ts'
 import { commands } from '../../setup/needs.ts'
+import { reasoningSamples } from '../large-models/reasoning-samples.ts'
 import { exec } from '../serving/cluster.ts'
 import { downloadFiles, smolRepository } from '../serving/programs.ts'
 
@@ -125,6 +126,13 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
       const files = { 'config.json': config, 'tokenizer.json': '{}', 'chat_template.jinja': marker }
       lines[parser] = await commandOf(parser, files, { trust_remote_code: true })
     }
+    for (const [name, model_type, template, output] of reasoningSamples) {
+      const config = JSON.stringify({ architectures: ['LlamaForCausalLM'], model_type, vision_config: {} })
+      const files = { 'config.json': config, 'tokenizer.json': '{}', 'chat_template.jinja': template }
+      lines[name] = await commandOf(name, files)
+      await mkdir(path.join(directory, name))
+      await writeFile(path.join(directory, name, 'sample.json'), JSON.stringify({ template, output }))
+    }
     const lora = JSON.stringify({ peft_type: 'LORA', r: 48, lora_alpha: 16, target_modules: ['q_proj'] })
     await mkdir(path.join(directory, 'lora'))
     await writeFile(path.join(directory, 'lora/adapter_config.json'), lora)
@@ -162,6 +170,18 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
 
   it.each(toolParsers.map(([, , parser]) => parser))('accepts the tool-call parser %s', (parser) => {
     expect(results[parser]).toMatchObject({ parser, remote_code: true })
+  })
+
+  it.each(reasoningSamples)(
+    'separates the reasoning of %s from its answer',
+    (name, _type, _template, output) => {
+      const parts = [output.includes('Hmm.') ? 'Hmm.' : '', 'Paris.']
+      expect(results[name]).toMatchObject({ whole: parts, streamed: parts })
+    },
+  )
+
+  it("fetches no URL for a vision model's caller", () => {
+    expect(results['gemma-4']).toMatchObject({ url_error: expect.stringContaining('send-a-data-url') })
   })
 
   // https://github.com/vllm-project/vllm/issues/2847

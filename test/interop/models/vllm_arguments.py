@@ -7,12 +7,16 @@ import json
 import sys
 from pathlib import Path
 
+from transformers import AutoTokenizer
 from vllm.config.lora import LoRAConfig
 from vllm.engine.arg_utils import AsyncEngineArgs
 from vllm.entrypoints.cli.serve import ServeSubcommand
 from vllm.entrypoints.common.cli_args import validate_api_server_args
+from vllm.entrypoints.openai.chat_completion.protocol import ChatCompletionRequest
 from vllm.lora.peft_helper import PEFTHelper
 from vllm.model_executor.models import registry
+from vllm.multimodal.media.connector import MediaConnector
+from vllm.parser.parser_manager import ParserManager
 from vllm.tool_parsers import ToolParserManager
 from vllm.utils.argparse_utils import FlexibleArgumentParser
 
@@ -20,6 +24,30 @@ from vllm.utils.argparse_utils import FlexibleArgumentParser
 registry._run_in_subprocess = lambda inspect: inspect()
 parser, serve = FlexibleArgumentParser(), ServeSubcommand()
 serve.subparser_init(parser.add_subparsers(dest="subparser"))
+
+
+def parse_sample(args, template, output):
+    """Returns the reasoning and the answer that vLLM finds in a model's output, as a whole and as a stream."""
+    tokenizer = AutoTokenizer.from_pretrained(Path(args.model).with_name("chat"))
+    # OLMo writes its tags as ordinary text.
+    if "olmo" not in args.model:
+        tags = "<think> </think> <tool_call> </tool_call> [THINK] [/THINK] [TOOL_CALLS] [ARGS] <|channel> <channel|>"
+        tokenizer.add_tokens(tags.split())
+    kind = ParserManager.get_parser(args.tool_call_parser, args.reasoning_parser, True, tokenizer=tokenizer)
+    messages, options = [{"role": "user", "content": "Hi"}], args.default_chat_template_kwargs or {}
+    request = ChatCompletionRequest(messages=messages)
+    prompt = tokenizer.apply_chat_template(messages, chat_template=template, add_generation_prompt=True, **options)["input_ids"]
+    ids = tokenizer.encode(output)
+    whole, stream = (kind(tokenizer, chat_template_kwargs=options) for _ in range(2))
+    whole.set_prompt_token_ids(prompt)
+    deltas = [
+        stream.parse_delta(tokenizer.decode(one), [one], request, prompt, finished=at == len(ids))
+        for at, one in enumerate(ids, 1)
+    ]
+    return {
+        "whole": [text or "" for text in whole.parse(output, request, model_output_token_ids=ids)[:2]],
+        "streamed": ["".join(getattr(one, key, "") or "" for one in deltas) for key in ("reasoning", "content")],
+    }
 
 
 def check(command):
@@ -33,6 +61,12 @@ def check(command):
     for adapter in args.lora_modules or []:
         PEFTHelper.from_local_dir(adapter.path, None).validate_legal(LoRAConfig(max_lora_rank=args.max_lora_rank))
         result.setdefault("adapters", []).append(adapter.name)
+    if (sample := Path(args.model, "sample.json")).exists():
+        result.update(parse_sample(args, **json.loads(sample.read_text())))
+        try:
+            MediaConnector(allowed_media_domains=args.allowed_media_domains).fetch_image("http://127.0.0.1:1/a.png")
+        except ValueError as error:
+            result["url_error"] = str(error)
     if Path(args.model, "config.json").exists():
         config = AsyncEngineArgs.from_cli_args(args).create_model_config()
         result.update(runner=config.runner_type, context=config.max_model_len, architecture=config.architecture)
