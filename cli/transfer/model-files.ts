@@ -1,5 +1,6 @@
-import { readFileSync, realpathSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import path from 'node:path'
+import { projectorsOf } from '../../contract/hub/projectors.ts'
 import { encodeName } from '../../contract/trees/path.ts'
 import { largestKeyFile, UploadRules } from '../../contract/workload/upload-rules.ts'
 import { UsageError } from '../failure.ts'
@@ -29,6 +30,27 @@ export function scanModel(given: string, followLinks?: boolean): LocalEntry[] {
   return [...scanDirectory(root, filter)].map((entry) =>
     entry.type === 'symlink' ? followed(root, entry, fix) : entry,
   )
+}
+
+/** Lists the projector that belongs to a local GGUF file, if it has one. `notify` tells the user about the choice. */
+export function scanProjector(given: string, notify: (text: string) => void): LocalEntry[] {
+  const isFile = (file: string) => statSync(file, { throwIfNoEntry: false })?.isFile()
+  if (!/\.gguf$/i.test(given) || !isFile(given)) return []
+  const { dir, base } = path.parse(given)
+  const [best] = projectorsOf(
+    base,
+    reading(dir, () => readdirSync(dir)),
+  )
+  if (!best || best.path === base || !isFile(path.join(dir, best.path))) return []
+  if (!best.isCertain) {
+    notify(
+      `Skipping the projector ${plain(best.path)}, which may belong to another model. To use it, name it mmproj-${plain(base)}.\n`,
+    )
+    return []
+  }
+  notify(`Including the projector ${plain(best.path)}.\n`)
+  const file = path.join(dir, best.path)
+  return [followed(realpathSync(dir), fileAt(file, encodeName(best.path)), 'Replace the symlink with a copy')]
 }
 
 /** A repository in the Hugging Face cache has its files in `snapshots/COMMIT`, and the commit in `refs/main`. */

@@ -67,9 +67,21 @@ describe('selectFiles', () => {
   it('requires the user to choose one GGUF quantization of a model, then selects all its shards', () => {
     const all = 'm-Q8_0-00001-of-00002.gguf m-Q8_0-00002-of-00002.gguf m-Q4_K_M.gguf mmproj-f16.gguf'
     expect(() => select(all)).toThrow('several GGUF models: m-Q8_0*.gguf, m-Q4_K_M.gguf')
-    const shards = 'm-Q8_0-00001-of-00002.gguf m-Q8_0-00002-of-00002.gguf'
+    const shards = 'm-Q8_0-00001-of-00002.gguf m-Q8_0-00002-of-00002.gguf mmproj-f16.gguf'
     expect(select(all, 'm-Q8_0*.gguf')).toBe(shards)
     expect(select(all, 'm-Q8_0-00001-of-00002.gguf')).toBe(shards)
+  })
+
+  it.each([
+    ['g-Q8_0.gguf', 'mmproj-F16.gguf', 'mmproj-BF16.gguf mmproj-F32.gguf g-UD-Q4_K_XL.gguf'],
+    ['Q8_0/g-Q8_0-00001-of-00001.gguf', 'mmproj-BF16.gguf', 'mmproj-F32.gguf'],
+    ['ggml-model-Q8_0.gguf', 'mmproj-model-f16.gguf', 'ggml-model-f16.gguf'],
+    ['g-7B.Q8_0.gguf', 'g-7B.mmproj-f16.gguf', 'g-7B.mmproj-Q8_0.gguf'],
+    ['g-7b-Q8_0.gguf', 'g-7b-mmproj-Q4_0.gguf', 'g-13b-Q4_0.gguf g-13b-mmproj-f16.gguf'],
+    ['tuned-Q8_0.gguf', 'mmproj/mmproj-base-f16.gguf', 'other/mmproj-f16.gguf'],
+  ])('selects %s with the projector %s', (model, projector, others) => {
+    for (const pattern of [model, '*Q8_0*'])
+      expect(select(`${others} ${projector} ${model}`, pattern)).toBe(`${model} ${projector}`)
   })
 
   it('matches a file pattern with many wildcards quickly', () => {

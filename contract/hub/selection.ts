@@ -1,5 +1,6 @@
 import { ProblemError } from '../api/problem.ts'
 import { isBelow, nameOf, parentOf } from '../trees/path.ts'
+import { isProjector, projectorsOf } from './projectors.ts'
 
 interface Named {
   readonly path: string
@@ -17,7 +18,8 @@ const withoutShard = (path: string) => path.replace(ggufShard, '*.gguf')
 
 /**
  * Returns the files that a pattern selects, and the prefix to remove from their paths. Without a pattern, it leaves out
- * further copies of the weights. Throws ProblemError if nothing matches, or if a GGUF quantization must be chosen.
+ * further copies of the weights. A GGUF model comes with one projector, if it has any.
+ * Throws ProblemError if nothing matches, or if a GGUF quantization must be chosen.
  */
 export function selectFiles<File extends Named>(
   all: readonly File[],
@@ -36,7 +38,7 @@ export function selectFiles<File extends Named>(
     throw new ProblemError('not_found', `No file of ${repository} matches ${pattern || '*'}.`, {
       hint: `The repository has: ${listed(all.map(({ path }) => path))}`,
     })
-  const ggufs = files.filter(({ path }) => path.endsWith('.gguf') && !/mmproj/i.test(nameOf(path)))
+  const ggufs = files.filter(({ path }) => path.endsWith('.gguf') && !isProjector(path))
   const choices = [...new Set(ggufs.map(({ path }) => withoutShard(path)))]
   // The example is pasted into a shell.
   const example = choices.find((one) => /^(?=.*q4_k_m)[\w./*-]+$/i.test(one)) ?? '*Q4_K_M*'
@@ -44,7 +46,20 @@ export function selectFiles<File extends Named>(
     throw new ProblemError('invalid_request', `${repository} has several GGUF models: ${listed(choices)}`, {
       hint: `Choose one, for example 'hf://${repository}/${example}'.`,
     })
-  return { files, prefix: directory && `${directory}/` }
+  const selected = ggufs[0] ? withOneProjector(ggufs[0].path, files, all) : files
+  const isInside = directory && selected.every(({ path }) => isBelow(path, directory))
+  return { files: selected, prefix: isInside ? `${directory}/` : '' }
+}
+
+/** The choice does not depend on the pattern, so that a mirror has the projector however the model is named later. */
+function withOneProjector<File extends Named>(model: string, files: File[], all: readonly File[]): File[] {
+  const [best] = projectorsOf(
+    model,
+    all.map(({ path }) => path),
+  )
+  return best
+    ? [...files.filter(({ path }) => !isProjector(path)), ...all.filter(({ path }) => path === best.path)]
+    : files
 }
 
 function withoutCopies<File extends Named>(files: File[], directory: string): File[] {

@@ -11,7 +11,7 @@ const has =
 /** Whether each answer starts inside `<think>`. Qwen3-Instruct-2507 has that tag only for earlier messages. */
 function opensThinking(template: string): boolean {
   const prompt = template.slice(template.lastIndexOf('add_generation_prompt'))
-  return prompt.includes('<think>') && !prompt.includes('</think>')
+  return prompt.includes('<think>') && !/<\/think>|\bif\b/.test(prompt)
 }
 
 /** The first match counts. vLLM itself chooses the parser of gpt-oss. */

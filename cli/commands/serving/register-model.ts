@@ -6,12 +6,13 @@ import { parseDataUrl } from '../../../contract/data/url.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { refPattern } from '../../../contract/kinds/define.ts'
 import { type ModelVersion, ModelVersionFields } from '../../../contract/kinds/model.ts'
+import { comparePaths } from '../../../contract/trees/path.ts'
 import { importFromHub } from '../../connection/hub-import.ts'
 import type { Connection } from '../../connection/open.ts'
 import { UsageError } from '../../failure.ts'
 import { plain } from '../../output/table.ts'
 import type { Terminal } from '../../terminal.ts'
-import { scanModel } from '../../transfer/model-files.ts'
+import { scanModel, scanProjector } from '../../transfer/model-files.ts'
 import { UploadCache } from '../../transfer/upload-cache.ts'
 import { uploadEntries } from '../../transfer/upload.ts'
 
@@ -74,7 +75,9 @@ export async function registerModel(
 
 async function uploaded({ terminal, connection }: RegisterContext, local: string) {
   const cache = new UploadCache(terminal.env, `model ${local}`)
-  const entries = scanModel(local)
+  const entries = [...scanModel(local), ...scanProjector(local, terminal.err)].sort((a, b) =>
+    comparePaths(a.path, b.path),
+  )
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
   if (bytes >= largeModelBytes)
     terminal.err(

@@ -17,6 +17,7 @@ export const reasoningSamples: readonly (readonly [name: string, type: string, t
   ['qwen3-thinking-2507', 'qwen3_moe', history + chatMl('<think>\n'), opened],
   ['qwen3.5-small', 'qwen3_5', `{# <function= #}${chatMl(ifOn)}`, 'Paris.'],
   ['smollm3-no-think', 'smollm3', `{# enable_thinking #}${history}${chatMl('<think>\n\n</think>\n')}`, 'Paris.'],
+  ['bielik', 'llama', history + chatMl('{% if enable_thinking %}<think>{% endif %}'), 'Paris.'],
   ['qwq', 'qwen2', history + chatMl('<think>\n'), opened],
   ['olmo3-think', 'olmo3', chatMl('<think>'), opened],
   ['r1-distill', 'llama', `{# </think> #}${prompt('<｜Assistant｜><think>\n')}`, opened],

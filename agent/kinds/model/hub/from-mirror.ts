@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import { isProjector } from '../../../../contract/hub/projectors.ts'
 import { selectFiles } from '../../../../contract/hub/selection.ts'
 import { type Actor, ProblemError, type TreeEntry } from '../../../../contract/index.ts'
 import { type HubImport, parseHubSource } from '../../../../contract/serving/hub.ts'
@@ -35,7 +36,9 @@ export async function contentFromMirror(
   }
   const snapshot = content.snapshot('model', repository, revision)
   if (!snapshot) throw await missing()
-  const all = [...snapshot.files.keys(), ...(snapshot.omitted ?? [])].map((path) => ({ path }))
+  // Version 0.3 imported a model without its projector, or with another one.
+  const omitted = snapshot.omitted?.filter((path) => !isProjector(path) || path === pattern) ?? []
+  const all = [...snapshot.files.keys(), ...omitted].map((path) => ({ path }))
   const { files, prefix } = selectFiles(all, repository, pattern)
   const entries: TreeEntry[] = []
   for (const { path } of files) {
