@@ -6,6 +6,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../state/commands.ts'
 import { tasksOn } from '../state/rules/allocations.ts'
 import type { WorkloadRow, TaskRow } from '../state/state.ts'
+import { servedTrees } from '../state/served-files.ts'
 import { limitOf } from '../state/workloads.ts'
 import { Caches } from './host/cache/caches.ts'
 import { within } from './host/deadline.ts'
@@ -116,6 +117,7 @@ export class NodeReconciler {
     this.#records = new AttemptRecords(path.join(dataDir, 'node'))
     this.#directories = new AttemptFolders(storeDir)
     this.#trees = new TreeCache(storeDir, this.#records, options.space, options.blobs.files)
+    this.#trees.retained = () => servedTrees(cluster.state())
     this.#prefetcher = new Prefetcher({
       ...options,
       node: options.nodeId,

@@ -1,4 +1,4 @@
-import type { Resources } from '../../contract/index.ts'
+import { isFinal, type Resources } from '../../contract/index.ts'
 import { mayTake } from '../state/rules/nominations.ts'
 import type { State } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
@@ -47,7 +47,7 @@ export function nominationHolds(index: ClusterIndex, state: State, now: number):
     const workload = workloadOf(state, id)
     if (!nominated || !workload) continue
     const places = nominated.places.map((place) => ({ ...place, nodeCap: index.view.nodeCap(place.node) }))
-    if (Date.parse(nominated.until) <= now && !places.some(isBeingLeft)) continue
+    if (Date.parse(nominated.until) <= now && (isFinal(workload.state) || !places.some(isBeingLeft))) continue
     holds.push(nominationHold(workload, places, now, (other) => mayTake(other, workload, nominated)))
   }
   return holds

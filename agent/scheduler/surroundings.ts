@@ -1,4 +1,4 @@
-import type { Liveness, StoredReason } from '../../contract/index.ts'
+import type { Liveness, Prefetch, StoredReason } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { imagesOn } from '../state/images.ts'
 import { cachedKernelsOf } from '../state/kernels.ts'
@@ -22,7 +22,9 @@ export interface Surroundings {
   /** Returns the size of each kernel, model, dataset and input that a workload starts with, and the nodes that store it. */
   readonly inputs?: (workload: string) => readonly Pick<BlobRow, 'bytes' | 'holders'>[]
   /** Returns the bytes of a pending task's inputs that nodes have prefetched, by node. */
-  readonly prefetched?: (task: string) => readonly { readonly node: string; readonly bytes: number }[]
+  readonly prefetched?: (
+    task: string,
+  ) => readonly { readonly node: string; readonly bytes: number; readonly state?: Prefetch['state'] }[]
   /** The attempts on unreachable nodes whose loss policy allows a replacement by now. */
   readonly replaceable?: readonly LostAttempt[]
 }

@@ -9,6 +9,7 @@ import {
   replicasOf,
   trafficOf,
 } from '../state/endpoints.ts'
+import { storedInputsOf } from '../state/prefetch.ts'
 import { waits } from '../state/rules/gangs.ts'
 import { priorityOf } from '../state/rules/nominations.ts'
 import type { State, WorkloadRow } from '../state/state.ts'
@@ -43,6 +44,8 @@ interface Waiter {
 const lowerPriorityFactor = 6
 /** Bounds the work of one search. */
 const mostTried = 3
+/** An update with inputs of this size gives its node this long to report a prefetch. */
+const prefetchWait = { minBytes: 1024 ** 3, ms: 10_000 }
 
 /**
  * Returns the fewest replicas to drain so that one pending workload can start. The planner itself decides, on a state
@@ -56,7 +59,8 @@ export function* findYield(
   const { now } = surroundings
   const offers = allEndpoints(state).flatMap((row) => offersOf(state, row, neededAt, now))
   const pending = offers.length ? waitersOf(state, now) : []
-  const mayTake = (waiter: Waiter, offer: Offer) => isDue(state, waiter, offer, now)
+  const mayTake = (waiter: Waiter, offer: Offer) =>
+    isDue(state, waiter, offer, now) && !awaitsFiles(state, waiter, offer, surroundings)
   if (!pending.some((waiter) => offers.some((offer) => mayTake(waiter, offer)))) return undefined
   const draining = [...state.workloads.values()].filter((row) => row.replica && row.stop_requested)
   const drained = without(state, draining)
@@ -133,6 +137,25 @@ function isDue(state: State, waiter: Waiter, { endpoint, replicas, kind }: Offer
   if (kind !== 'busy') return kind === 'idle'
   const factor = waiter.level < levelOf(state, replicas[0]) ? lowerPriorityFactor : 1
   return !waiter.isExtra && now - waiter.since >= factor * endpoint.spec.yield_busy_seconds * 1000
+}
+
+/** The old replica keeps serving while its node fetches the files of an update, which can take many minutes. */
+function awaitsFiles(
+  state: State,
+  { row, since }: Waiter,
+  offer: Offer,
+  { prefetched, now }: Surroundings,
+): boolean {
+  if (offer.kind !== 'replaced') return false
+  const node = state.tasks.get(offer.replicas[0]?.tasks[0] ?? '')?.node ?? ''
+  const prefetch = prefetched?.(row.tasks[0] ?? '').find((one) => one.node === node)
+  if (prefetch) return prefetch.state === 'fetching'
+  return (
+    now - since < prefetchWait.ms &&
+    storedInputsOf(state, row.id).some(
+      ({ bytes, holders }) => bytes >= prefetchWait.minBytes && !holders.includes(node),
+    )
+  )
 }
 
 /** Spares every offer that the waiter can do without, the most recently used first. */

@@ -19,15 +19,20 @@ export const allEndpoints = ({ resources }: Pick<State, 'resources'>) =>
 export const revisionOf = ({ status }: EndpointRow, number: number | null): Revision | undefined =>
   status.revisions.find(({ revision }) => revision === number)
 
+/** Returns the stable and the target revision, which may be the same. */
+export const currentRevisions = ({ status: { revisions, stable, target } }: EndpointRow): Revision[] =>
+  revisions.filter(({ revision }) => revision === stable || revision === target)
+
+/** Returns the model and the base model of a revision, as `OWNER/NAME@VERSION`. */
+export const modelsOfRevision = ({ model, template }: Revision): string[] =>
+  [model && `${model.id}@${model.version}`, template.base?.ref].flatMap((ref) => ref ?? [])
+
 /** Returns the endpoints whose stable or target revision serves a model or one version of it, also as a base model. */
 export const endpointsServing = (state: Pick<State, 'resources'>, model: string, version?: number) =>
   allEndpoints(state).filter((row) =>
-    [row.status.stable, row.status.target].some((number) => {
-      const { model: used, template } = revisionOf(row, number) ?? {}
-      return [used && `${used.id}@${used.version}`, template?.base?.ref].some((ref) =>
-        version === undefined ? ref?.startsWith(`${model}@`) : ref === `${model}@${version}`,
-      )
-    }),
+    currentRevisions(row)
+      .flatMap(modelsOfRevision)
+      .some((ref) => (version === undefined ? ref.startsWith(`${model}@`) : ref === `${model}@${version}`)),
   )
 
 export interface Replica {

@@ -6,6 +6,7 @@ import {
   normalImage,
   parseImage,
 } from '../../contract/index.ts'
+import { allEndpoints, currentRevisions } from './endpoints.ts'
 import { archiveOf } from './rules/archive.ts'
 import type { BlobReference, EngineImage, ImageRow, State } from './state.ts'
 
@@ -183,6 +184,17 @@ export function isWanted(state: State, row: ImageRow, wanted = wantedNames(state
   )
 }
 
+/** A request can wake an idle endpoint after any time. */
+function servedNames(state: State): Set<string> {
+  const roles = allEndpoints(state)
+    .filter(({ spec }) => !spec.stopped)
+    .flatMap(currentRevisions)
+    .flatMap(({ template }) => Object.values(template.spec.roles))
+  return new Set(
+    roles.flatMap(({ image, image_digest }) => image_digest ?? (image ? normalImage(image) : [])),
+  )
+}
+
 export interface Garbage {
   readonly engines: readonly { readonly node: string; readonly image: EngineImage }[]
   readonly cluster: readonly ImageRow[]
@@ -194,7 +206,7 @@ export interface Garbage {
  * did not pull, or that are the only copy are retained.
  */
 export function garbage(state: State, policy: ImagePolicy, now: number): Garbage {
-  const wanted = wantedNames(state)
+  const wanted = wantedNames(state).union(servedNames(state))
   const retained: { image: string; why: string }[] = []
   const used = usedAt(state)
   const engines = [...state.engineImages].flatMap(([node, { images }]) => {
@@ -249,7 +261,7 @@ function whyEngineKeeps(
     [...names, ...digests].some((name) => wanted.has(name)) ||
     (imported && isWanted(state, imported, wanted))
   )
-    return 'needed by a pending job'
+    return 'needed by a pending job or an endpoint'
   if (brought === 'registry' || (imported && keepersOf(state, imported).length > 0)) return undefined
   const elsewhere = [...state.engineImages].some(
     ([other, row]) =>
@@ -266,7 +278,7 @@ function whyClusterKeeps(
   wanted: Set<string>,
   leaving: Garbage['engines'],
 ): string | undefined {
-  if (isWanted(state, row, wanted)) return 'needed by a pending or running job'
+  if (isWanted(state, row, wanted)) return 'needed by a pending or running job, or an endpoint'
   // All of the image's names were deliberately moved to other images.
   if (row.names.length === 0) return undefined
   const ids = idsOf(row)

@@ -16,6 +16,9 @@ const reserveFile = (directory: string) => path.join(directory, 'reserve')
 /** A copy of a task's file stops this many floors above a full disk, so that it never makes the disk guard stop a task. */
 export const spareFloors = 1.25
 
+/** A reading of the free space is renewed within this time. */
+export const remeasureMs = 300
+
 export interface DiskSpaceOptions {
   /** New work is rejected below this many free bytes. The default is 5% of the disk, between 1 GiB and 10 GiB. */
   readonly floor?: number

@@ -65,7 +65,13 @@ export interface BlobFiles {
   /** Deletes the files that were fetched only for links, and have none left. */
   release(): Promise<void>
   /** The node's cache. An origin is the digest of a tree, or `dataset:ID`. */
-  cache: { origins(): Promise<Set<string>>; drop(origins: ReadonlySet<string>): Promise<void> } | undefined
+  cache:
+    | {
+        origins(): Promise<Set<string>>
+        drop(origins: ReadonlySet<string>): Promise<void>
+        evict(bytes: number): Promise<void>
+      }
+    | undefined
 }
 
 /** A content-addressed file store on this agent's disk. */

@@ -30,6 +30,12 @@ export const endpoints = templates({
       `Revision ${revision} failed, so revision ${stable} keeps serving. ${cause}`,
     ({ revision, stable, cause }) => `修订版 ${revision} 失败，继续由修订版 ${stable} 提供服务。${cause}`,
   ],
+  'endpoint.prefetching': [
+    ({ old, id, cause }: Args<'id' | 'cause', 'old'>) =>
+      `${cause} Revision ${old} keeps serving while its node fetches the new files. For the progress, run \`submarine experiment why ${id}\`.`,
+    ({ old, id, cause }) =>
+      `${cause}节点获取新文件期间，继续由修订版 ${old} 提供服务。运行 \`submarine experiment why ${id}\` 可查看进度。`,
+  ],
   'endpoint.yielded': [
     ({ name, waiter }: Args<'name' | 'waiter'>) =>
       `A replica of endpoint ${name} released its resources for ${waiter}.`,

@@ -1,5 +1,7 @@
+import { formatDuration } from '../grammar/duration.ts'
+import { formatBytes } from '../grammar/bytes.ts'
 import { templates } from './catalog.ts'
-import { type Args } from './format.ts'
+import { type Args, durationZh } from './format.ts'
 
 type Probed = Args<'path' | 'result', 'seconds'>
 
@@ -17,6 +19,12 @@ export const servers = templates({
     ({ port }: Args<never, 'port'>) =>
       `Port ${port} is in use by another process on the node. Choose another port, or omit it and listen on $PORT.`,
     ({ port }) => `端口 ${port} 已被节点上的其他进程占用。请改用其他端口，或不指定端口并监听 $PORT。`,
+  ],
+  'server.loading': [
+    ({ bytes, seconds }: Args<never, 'bytes' | 'seconds'>) =>
+      `The server is loading (${formatDuration(seconds)} so far${bytes ? `, ${formatBytes(bytes)} read` : ''}).`,
+    ({ bytes, seconds }) =>
+      `服务正在加载（已用时 ${durationZh(seconds)}${bytes ? `，已读取 ${formatBytes(bytes)}` : ''}）。`,
   ],
   'server.not_ready': [
     ({ path, port, seconds, result }: Probed & { port: number }) =>

@@ -36,7 +36,7 @@ export interface Loads {
   onChange(listener: (endpoint: string) => void): () => void
 }
 
-/** How many ended replicas an endpoint retains, for their logs. The last failed one is retained besides. */
+/** This many ended replicas are retained, for their logs. So are the last failed one and the last that had a node. */
 const endedRetained = 5
 
 /** Scales endpoints, rolls out their revisions, and replaces failed replicas. The IDs are endpoint IDs. */
@@ -97,7 +97,11 @@ const deletion = ({ workload: { id } }: Replica): Command => ({ type: 'workload.
 
 function expired(replicas: readonly Replica[]): Replica[] {
   const lastFailed = replicas.findLast(({ state }) => state === 'failed')
-  return replicas.filter((one) => hasEnded(one) && one !== lastFailed).slice(0, -endedRetained)
+  const lastPlaced = replicas.findLast(({ task }) => task.node)
+  return replicas
+    .filter((one) => hasEnded(one) && one !== lastFailed)
+    .slice(0, -endedRetained)
+    .filter((one) => one !== lastPlaced)
 }
 
 /** Returns the command that records a failure, a recovery, a completed rollout or a moved alias. */

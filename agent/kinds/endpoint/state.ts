@@ -15,6 +15,7 @@ import {
   updateFailed,
   whyUnavailable,
 } from '../../state/endpoints.ts'
+import { isUpcomingOn } from '../../state/prefetch.ts'
 import { requestStop } from '../../state/rules/status.ts'
 import { deploy, edit, type Release } from './rules/revisions.ts'
 import type { EndpointStatus, Revision, State } from '../../state/state.ts'
@@ -45,7 +46,7 @@ export const endpointTable: KindTable<'endpoint'> = {
 }
 
 function statusView(state: State, row: EndpointRow) {
-  const replicas = replicasOf(state, row.id)
+  const replicas = replicasOf(state, row.id).map((one, _, all) => withUpdateNote(state, row, one, all))
   const phase = stateOf(row, replicas)
   return {
     state: phase,
@@ -61,6 +62,24 @@ function statusView(state: State, row: EndpointRow) {
     replicas: replicas.map((one) => replicaView(state, one)).reverse(),
     revisions: row.status.revisions.map((one) => revisionView(row, one)).reverse(),
   }
+}
+
+/** The pending reason alone would suggest that an update is stuck behind its own old replica. */
+function withUpdateNote(state: State, row: EndpointRow, one: Replica, all: readonly Replica[]): Replica {
+  const { task, revision, workload } = one
+  const old = all.find(
+    (other) =>
+      other.state === 'ready' &&
+      other.revision !== revision &&
+      isUpcomingOn(state, other.task.node ?? '', task),
+  )
+  if (!old || !task.reason || trafficOf(row, revision) < 100) return one
+  const text = message('endpoint.prefetching', {
+    old: old.revision,
+    id: workload.id,
+    cause: task.reason.text,
+  })
+  return { ...one, task: { ...task, reason: { code: 'prefetching', text } } }
 }
 
 function stateOf(row: EndpointRow, replicas: readonly Replica[]): Endpoint['state'] {

@@ -103,6 +103,8 @@ export interface TaskCounters {
   readonly sent?: number | undefined
   readonly read?: number | undefined
   readonly written?: number | undefined
+  /** About how many bytes it has brought into the page cache. Unlike `read`, this covers network file systems. */
+  readonly pagedIn?: number | undefined
 }
 
 /** The user who owns an attempt, and the UID of their containers. */

@@ -173,6 +173,15 @@ test('a server task that never opens its port fails at its startup timeout, with
   expect((await ended()).reason?.message).toMatch(/within 1 s.*connection refused.*0\.0\.0\.0.*: loading$/)
 })
 
+test('extends the startup timeout of a server that keeps reading, but at most eightfold', async () => {
+  let pagedIn = 0
+  using _ = vi
+    .spyOn(ProcessRuntime.prototype, 'counters')
+    .mockImplementation(async () => ({ cpuSeconds: 1, memory: 1, pagedIn: (pagedIn += 1024 ** 3) }))
+  const { ended } = await serve({ command: ['sleep', '600'], start_seconds: 0.25 })
+  expect((await ended()).reason?.message).toContain('within 2 s')
+})
+
 test('fails a server task with port_taken when another process listens on its port', async () => {
   const command = ['sleep', '600']
   const before = await serve({ command, port: await otherService() })

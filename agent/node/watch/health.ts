@@ -11,6 +11,7 @@ import { portTaken } from '../launch/server.ts'
 import { endpointOf, revisionOf } from '../../state/endpoints.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { askContext } from './server-context.ts'
+import { Loading } from './loading.ts'
 
 const maxFailedProbes = 3
 
@@ -27,7 +28,7 @@ export async function watchHealth(
   if (!server || port === undefined) return
   const health = new Health(attempt, ports, context, { ...server, port })
   const probing = AbortSignal.any([signal, ports.refusing])
-  const failure = record.violation ?? (await health.untilFailure(probing).catch(() => undefined))
+  const failure = record.violation ?? (await health.untilFailure(found, probing).catch(() => undefined))
   // The state shows every other kind of stop, so gateways know of it already.
   if (attempt.record.stopped === 'timeout') await health.publish(false)
   if (!failure || attempt.record.stopped) return
@@ -53,8 +54,8 @@ class Health {
   }
 
   /** Resolves to the reason why the attempt must fail. Rejects only when `signal` aborts. */
-  async untilFailure(signal: AbortSignal): Promise<StoredReason> {
-    const failure = this.#ports.serverPort ? undefined : await this.#untilReady(signal)
+  async untilFailure(found: Found, signal: AbortSignal): Promise<StoredReason> {
+    const failure = this.#ports.serverPort ? undefined : await this.#untilReady(found, signal)
     if (failure) return failure
     const { probe, unready } = this.#context.timing
     for (let failed = 0, readyAt = this.#attempt.clock(); ; await delay(probe, undefined, { signal })) {
@@ -99,21 +100,24 @@ class Health {
     return askContext((signal) => this.#ports.dial(this.#server.port, signal))
   }
 
-  async #untilReady(signal: AbortSignal): Promise<StoredReason | undefined> {
-    const { port, health_path: path, start_seconds: seconds } = this.#server
-    const { beganAt = this.#attempt.clock() } = this.#attempt.record
+  async #untilReady(found: Found, signal: AbortSignal): Promise<StoredReason | undefined> {
+    const { port, health_path: path, start_seconds } = this.#server
+    const loading = new Loading(this.#attempt, found, this.#context)
+    const over = new AbortController()
+    using _ = { [Symbol.dispose]: () => over.abort() }
+    void loading.report(over.signal)
     for (;;) {
       const result = await this.#probe(signal)
       const listener = result ? 'none' : await this.#ports.listenerOf(port)
       if (listener === 'other') return portTaken(port).reason
       if (listener === 'task') break
-      const age = this.#attempt.clock() - beganAt
-      if (age > seconds * 1000) {
+      const seconds = await loading.exceeded(start_seconds)
+      if (seconds !== undefined) {
         const args = { path, port, seconds, result: result ?? 'answered by an unknown process' }
         return { code: 'not_ready', text: message('server.not_ready', args) }
       }
       // A start is noticed within 25 ms, or a hundredth of its duration.
-      await delay(Math.min(Math.max(age / 100, 25), 1000), undefined, { signal })
+      await delay(Math.min(Math.max(loading.ageMs / 100, 25), 1000), undefined, { signal })
     }
     this.#ports.serverPort = port
     while (!(await this.publish(true))) await delay(200, undefined, { signal })

@@ -5,6 +5,9 @@ import { resourceKey } from '../references.ts'
 import type { ReplicaOf } from '../rows/endpoints.ts'
 import type { Transaction } from '../transaction.ts'
 
+/** The code of a reason that gives the progress of a starting server. Nodes report it from state level 3. */
+export const loadingCode = 'loading'
+
 /** Records whether the server of an attempt is ready. A repeated report has no effect. */
 export function serverReport(
   tx: Transaction,
@@ -16,7 +19,8 @@ export function serverReport(
   if ((task.server?.ready ?? false) === ready) return
   const replica = tx.state.workloads.get(task.workload)?.replica
   if (replica && context) recordContext(tx, replica, context)
-  tx.put('tasks', id, { ...task, server: { port, ready, since: task.server?.since ?? tx.at } })
+  const reason = task.reason?.code === loadingCode ? null : task.reason
+  tx.put('tasks', id, { ...task, reason, server: { port, ready, since: task.server?.since ?? tx.at } })
   const code = ready ? 'task.ready' : 'task.unready'
   tx.record(code, { kind: 'task', id }, { id, port })
 }

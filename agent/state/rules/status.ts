@@ -12,6 +12,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { withRetryHint } from '../retry-hint.ts'
 import type { WorkloadRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { holdAfterFailedUpdate } from './failed-update.ts'
 import { notify } from './notify.ts'
 
 /**
@@ -54,11 +55,12 @@ export function updateStatus(tx: Transaction, id: string, { isCorrection = false
     started_at: workload.started_at ?? earliest(tasks.map((task) => task.started_at)),
     // Use the tasks' end time, because the report from an unreachable node arrives late.
     finished_at: ended ? (latest(tasks.map((task) => task.finished_at)) ?? tx.at) : null,
-    ...(ended && workload.nominated ? { nominated: null } : {}),
+    ...(ended && !isFinal(workload.state) && workload.nominated ? { nominated: null } : {}),
   }
   // Always write the row, so that its version changes with every change of a task.
   tx.put('workloads', id, next)
   if (state !== workload.state && state !== 'Accepted') stateEvent(tx, next, state)
+  if (ended && !isFinal(workload.state)) holdAfterFailedUpdate(tx, workload, tasks[0])
 }
 
 function waitingFor(state: RunState, workload: WorkloadRow, tasks: readonly TaskRow[]): StoredReason | null {

@@ -9,6 +9,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { loadingCode } from './readiness.ts'
 import { endAttempt, rankExited, requeueUnstarted } from './end-attempt.ts'
 import { mountUnavailable } from './host-paths.ts'
 import { noteUse } from './images.ts'
@@ -32,7 +33,10 @@ export function report(tx: Transaction, command: TaskReport): void {
   if (!forward) return
   const seen = merge(task, { ...command, ...beginOf(tx, task, command) })
   if (command.image_id !== undefined && command.image_id !== task.image_id) noteUse(tx, command.image_id)
-  const { state, reason = null, results } = command
+  const { state, results } = command
+  const isLoading = command.reason?.code === loadingCode
+  // Progress can arrive after the server is ready.
+  const reason = isLoading && task.server ? task.reason : (command.reason ?? null)
   if (state === 'Succeeded' || state === 'Failed' || state === 'Stopped') {
     const finished_at = command.finished_at ?? tx.at
     // The end can precede the start because of runtime timing or clock skew.
@@ -54,7 +58,8 @@ export function report(tx: Transaction, command: TaskReport): void {
   }
   if (task.token_sha256 === null && seen.token_sha256 !== null) beginWriting(tx, task)
   if (state !== task.state) taskEvent(tx, task, state, reason)
-  else if (state === 'Running' && reason && reason.code !== task.reason?.code) troubled(tx, task, reason)
+  else if (state === 'Running' && reason && !isLoading && reason.code !== task.reason?.code)
+    troubled(tx, task, reason)
   if (seen.oom_killed && !task.oom_killed)
     troubled(tx, task, { code: 'oom_killed', text: message('task.oom', { bytes: task.resources.memory }) })
   tx.put('tasks', task.id, { ...seen, state, reason })

@@ -2,26 +2,28 @@ import { readdir, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { whenAbsent } from '../disk.ts'
+import { remeasureMs } from '../space.ts'
+import type { BlobFiles } from '../store.ts'
 import { Download, type Wanted } from './download.ts'
 import type { LocalBlobs } from './local-blobs.ts'
 import type { Transfers } from './transfer/transfers.ts'
 
 const abandonedMs = 3600_000
-/** A reading of the free space is renewed within this time. */
-const remeasureMs = 300
 const stopping = 'This agent is stopping.'
 
 /** This node's downloads in progress, and the partial files from which interrupted ones continue. */
 export class Downloads {
   readonly #local: LocalBlobs
   readonly #transfers: Transfers
+  readonly #files: Pick<BlobFiles, 'cache'>
   readonly #running = new Map<string, Download>()
   readonly #deleting = new Map<string, Promise<unknown>>()
   #isClosed = false
 
-  constructor(local: LocalBlobs, transfers: Transfers) {
+  constructor(local: LocalBlobs, transfers: Transfers, files: Pick<BlobFiles, 'cache'>) {
     this.#local = local
     this.#transfers = transfers
+    this.#files = files
   }
 
   find(sha256: string): Download | undefined {
@@ -69,6 +71,8 @@ export class Downloads {
       await Promise.all(names.map((one) => this.#delete(one)))
       return delay(remeasureMs)
     }
+    // A file can be larger than the space that the cache leaves free.
+    await this.#files.cache?.evict(bytes).then(() => delay(remeasureMs))
   }
 
   #fits(bytes: number): boolean {

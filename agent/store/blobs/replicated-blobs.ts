@@ -81,7 +81,7 @@ export class ReplicatedBlobs implements Blobs {
     this.#timeoutMs = options.patienceMs ?? 30_000
     const bandwidth = new Bandwidth(options.backgroundRate)
     this.transfers = new Transfers({ ...options, bandwidth, idleMs: this.#idleMs })
-    this.downloads = new Downloads(this.local, this.transfers)
+    this.downloads = new Downloads(this.local, this.transfers, this.files)
     options.peers.serve('/blobs/', blobHandler(this))
     this.#repairs = new Repairs(options.log)
     options.local.onDamaged = (sha256) => this.#repairs.request(sha256, () => this.replace(sha256, []))

@@ -1,8 +1,10 @@
-import { isFinal, permits, ProblemError } from '../../../../contract/index.ts'
+import { isFinal, permits, ProblemError, type WorkloadSpec } from '../../../../contract/index.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../../state/commands.ts'
 import {
   type EndpointRow,
+  isLive,
+  modelsOfRevision,
   replicaSharing,
   replicasOf,
   revisionOf,
@@ -12,10 +14,12 @@ import {
 import { withModelPaths } from '../../../state/models.ts'
 import { publicName } from '../../../state/public-name.ts'
 import { replicaSpec } from './replica-spec.ts'
-import type { Revision } from '../../../state/state.ts'
+import type { Revision, State } from '../../../state/state.ts'
 import type { Transaction } from '../../../state/transaction.ts'
 import { userActorOf } from '../../../state/user-ids.ts'
 import { workloadOf } from '../../../state/workloads.ts'
+import { passHeldResources } from '../../../state/rules/failed-update.ts'
+import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import { tasksFor, waits } from '../../../state/rules/gangs.ts'
 import { checkActive, sizeOfSpec } from '../../../state/rules/limits.ts'
 import { preemptionBounds } from '../../../state/rules/preemption.ts'
@@ -54,7 +58,13 @@ export function addReplica(
   const spec = withModelPaths(tx.state, replicaSpec(row, wanted))
   checkActive(tx.state, owner, sizeOfSpec(spec))
   const replica = `rep-${Date.parse(tx.at).toString(36)}-${tx.index.toString(36)}`
-  create(tx, { type: 'workload.create', kind: 'replica', id: replica, spec, owner })
+  create(tx, {
+    type: 'workload.create',
+    kind: 'replica',
+    id: replica,
+    spec: nearModel(tx.state, row, wanted, spec),
+    owner,
+  })
   tx.put('workloads', replica, {
     ...tx.getOrThrow('workloads', replica, 'workload'),
     replica: { endpoint: id, revision },
@@ -62,6 +72,22 @@ export function addReplica(
     sharing: replicaSharing(row.sharing),
   })
   setStatus(tx, row, { created: created + 1 })
+  passHeldResources(tx, id)
+}
+
+/** Adds a preference for the node that last had the model, on its disk and perhaps in its page cache. */
+function nearModel(state: State, row: EndpointRow, wanted: Revision, spec: WorkloadSpec): WorkloadSpec {
+  if (spec.cluster || !supportsLevel(state, 3)) return spec
+  const models = modelsOfRevision(wanted)
+  const last = replicasOf(state, row.id).findLast((one) => {
+    const revision = revisionOf(row, one.revision)
+    if (!revision || !one.task.node || (revision === wanted && isLive(one))) return false
+    return modelsOfRevision(revision).some((model) => models.includes(model))
+  })
+  // The node may be the cause of a failure.
+  const node = last?.state === 'failed' ? undefined : state.nodes.get(last?.task.node ?? '')
+  if (!node) return spec
+  return { ...spec, affinities: [{ attribute: 'node', operator: '=', values: [node.name], weight: 1 }] }
 }
 
 export function failed(

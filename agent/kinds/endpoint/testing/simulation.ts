@@ -4,7 +4,7 @@ import { message } from '../../../../contract/messages/cluster.ts'
 import { resourceView } from '../../../api/resources.ts'
 import { admin, World } from '../../../api/testing/world.ts'
 import { finish } from '../../../scheduler/cluster-index.ts'
-import { calm } from '../../../scheduler/surroundings.ts'
+import { calm, type Surroundings } from '../../../scheduler/surroundings.ts'
 import { plan } from '../../../scheduler/plan.ts'
 import { findYield } from '../../../scheduler/yielding.ts'
 import type { Command } from '../../../state/commands.ts'
@@ -26,6 +26,9 @@ export class Simulation {
   readonly requests = new Map<string, number>()
   /** The context length that new replicas report, in tokens. */
   reportedContext: number | undefined
+  /** While this is set, no server becomes ready. */
+  isLoading = false
+  prefetched: NonNullable<Surroundings['prefetched']> = () => []
   readonly world: World
   readonly service: EndpointService
   #loads!: LoadTable
@@ -98,7 +101,11 @@ export class Simulation {
       for (const task of this.state.tasks.values()) if (holdsResources(task.state)) this.#advance(task)
       this.#reconcile(now)
       for (const command of plan(this.state, calm(now)).commands) this.propose(command)
-      const command = finish(findYield(this.state, calm(now), (id, count) => loads.of(id).neededAt(count)))
+      const command = finish(
+        findYield(this.state, { ...calm(now), prefetched: this.prefetched }, (id, count) =>
+          loads.of(id).neededAt(count),
+        ),
+      )
       if (command) this.propose(command)
       each()
     }
@@ -135,7 +142,7 @@ export class Simulation {
     if (stop_requested || task.evict) return this.exit(id, 'Stopped')
     const started_at = new Date(this.world.now).toISOString()
     if (task.state === 'Starting') return this.#report(task, { state: 'Running', started_at })
-    if (!replica || task.server) return
+    if (!replica || task.server || this.isLoading) return
     if (JSON.stringify(spec).includes('broken')) return this.exit(id, 'Failed')
     const ready = {
       type: 'task.server',

@@ -2,11 +2,12 @@
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { createReadStream, existsSync } from 'node:fs'
-import { appendFile, mkdir, open, rename, rm, stat, utimes } from 'node:fs/promises'
+import { appendFile, mkdir, open, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { TreeEntry } from '../../../../contract/index.ts'
 import { nameOf, parentOf } from '../../../../contract/trees/path.ts'
 import { Lane } from '../../../store/disk.ts'
+import { isDiskFull } from '../../../store/space.ts'
 import type { BlobFiles } from '../../../store/store.ts'
 import { Directory } from '../../../store/trees/directory.ts'
 import { parseManifest } from '../../../store/trees/manifest.ts'
@@ -33,6 +34,14 @@ interface Description {
   readonly unflushed?: { readonly boot: string; readonly at: number } | undefined
 }
 
+/** When the last successful verification of an entry began, and the last that read every file, in ms since 1970. */
+interface Verified {
+  at: number
+  fullAt: number
+}
+
+/** With this file, a restarted agent does not read a large model again. A restarted host does. */
+const verifiedOf = (entry: string) => path.join(entry, 'verified')
 const descriptionOf = (entry: string) => path.join(entry, 'entry.json')
 const linksOf = (entry: string) => path.join(entry, 'links.jsonl')
 
@@ -51,8 +60,7 @@ export class CacheEntries {
   readonly #flushes: Flushes
   readonly #list: () => Promise<string[]>
   readonly #files: BlobFiles | undefined
-  /** When the last successful verification of an entry began, and the last that read every file, in ms since 1970. */
-  readonly #verified = new Map<string, { lane: Lane; at: number; fullAt: number }>()
+  readonly #verified = new Map<string, Verified & { lane: Lane }>()
   readonly #events = new EventEmitter().setMaxListeners(0)
   readonly #flushing = new Lane()
   #hasUnflushed = true
@@ -153,10 +161,12 @@ export class CacheEntries {
     const exists = async () => (await this.has(content)) && (await readDescription(entry))?.id === id
     return last.lane.run(async () => {
       if (!(await exists())) return 'gone'
+      if (!last.at) Object.assign(last, await readVerified(entry, id))
       const began = Date.now() - tickMs
       const since = began - last.fullAt > maxAgeMs || began < last.at ? 0 : last.at
       if (!this.#files || (await areLinksIntact(entry, this.#files, since, signal))) {
         Object.assign(last, { at: began }, !since && { fullAt: began })
+        await writeVerified(entry, id, last)
         return 'intact'
       }
       if (await exists()) await discard(entry)
@@ -169,6 +179,19 @@ export class CacheEntries {
   async nextDamage(signal: AbortSignal): Promise<void> {
     await once(this.#events, 'damage', { signal }).catch(() => undefined)
   }
+}
+
+async function readVerified(entry: string, id: string): Promise<Verified | undefined> {
+  const [at, fullAt, scope] = (await readFile(verifiedOf(entry), 'utf8').catch(absent))?.split(' ') ?? []
+  return scope === `${bootId()}/${id}` ? { at: Number(at), fullAt: Number(fullAt) } : undefined
+}
+
+async function writeVerified(entry: string, id: string, { at, fullAt }: Verified): Promise<void> {
+  await writeFile(verifiedOf(entry), `${at} ${fullAt} ${bootId()}/${id}`).catch(
+    (error: NodeJS.ErrnoException) => {
+      if (!isDiskFull(error)) absent(error)
+    },
+  )
 }
 
 /** The rename keeps a crash from leaving half an entry. */

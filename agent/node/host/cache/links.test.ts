@@ -5,6 +5,7 @@ import path from 'node:path'
 import { Readable } from 'node:stream'
 import { pino } from 'pino'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { ProblemError } from '../../../../contract/index.ts'
 import { archiveDouble } from '../../../api/testing/cluster-double.ts'
 import { emptyState } from '../../../state/transaction.ts'
 import { Rig } from '../../../store/testing/rig.ts'
@@ -83,6 +84,26 @@ test('verifies a file once, however many links an input has to it', async () => 
   const { verify } = await input('a', await output('cp -p model second; cp -p model third'))
   const isIntact = vi.spyOn(rig.agent('a').blobs.files, 'isIntact')
   expect([await verify(), isIntact.mock.calls.length]).toEqual(['intact', 1])
+})
+
+test('does not verify an unchanged input again after a restart of the agent', async () => {
+  const tree = await output()
+  const first = await input('a', tree)
+  // A change within the last clock tick does not count as verified.
+  await vi.waitUntil(() => Date.now() - fs.statSync(first.model).ctimeMs > 50)
+  await first.verify()
+  const isIntact = vi.spyOn(rig.agent('a').blobs.files, 'isIntact')
+  expect([await (await input('a', tree)).verify(), isIntact.mock.calls.length]).toEqual(['intact', 0])
+  damage(first.model)
+  expect(await (await input('a', tree)).verify()).toBe('damaged')
+})
+
+test('evicts cached inputs for a file that would not fit beside them', async () => {
+  const old = await input('b', await output('echo old >model'))
+  rig.agent('b').space.check = (_share = 1, bytes = 0) => {
+    if (bytes >= weights.length && fs.existsSync(old.model)) throw new ProblemError('disk_low')
+  }
+  expect(digestOf((await input('b', await output())).model)).toBe(sha256)
 })
 
 test('retains the age of a blob of version 0.3 when it is linked', async () => {

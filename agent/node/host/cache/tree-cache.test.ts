@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, rm, utimes } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -33,4 +34,24 @@ test("does not clear the node's cache for a dataset that would not fit on the di
   expect(await readdir(root)).toEqual(['dataset-a-1'])
   await cache.evict(1024)
   expect(await readdir(root)).toEqual([])
+})
+
+test("evicts an endpoint's files only for space, and after newer files", async () => {
+  const data = await mkdtemp(path.join(tmpdir(), 'tree-cache-'))
+  onTestFinished(() => rm(data, { recursive: true }))
+  const root = path.join(data, 'trees')
+  let capacity = 2
+  const check = () => {
+    if (readdirSync(root).length > capacity) throw new Error('Not enough disk space.')
+  }
+  const cache = new TreeCache(data, { all: async () => [] }, { check })
+  cache.retained = () => new Set(['model'])
+  for (const name of ['model', 'other'])
+    await cache.entries.create(path.join(root, name), (to) => mkdir(to), name)
+  await utimes(path.join(root, 'model'), 1, 1)
+  for (const left of [['model', 'other'], ['model'], []]) {
+    capacity = left.length
+    await cache.evict()
+    expect(await readdir(root)).toEqual(left)
+  }
 })

@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto'
 import { readdir, stat, utimes } from 'node:fs/promises'
 import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { TreeEntry } from '../../../../contract/index.ts'
 import { wholeFile } from '../../../store/trees/large-files.ts'
 import { unlessAborted } from '../../../store/peer-io.ts'
-import { measureDisk } from '../../../store/space.ts'
+import { measureDisk, remeasureMs } from '../../../store/space.ts'
 import type { BlobFiles, Space } from '../../../store/store.ts'
 import type { TreeView } from '../../../store/trees/view.ts'
 import { absent } from '../files.ts'
@@ -34,6 +35,8 @@ export class TreeCache {
   readonly entries: CacheEntries
   /** Drops the prefetched data, which must go first when the disk is low. */
   beforeEviction: (() => Promise<void>) | undefined
+  /** Returns the origins whose entries do not expire, and go last when the disk is low. */
+  retained = (): ReadonlySet<string> => new Set()
   readonly #files: BlobFiles | undefined
   readonly #root: string
   /** Hard links and renames work only within the file system of the builds. */
@@ -170,19 +173,34 @@ export class TreeCache {
         .flatMap(({ inputs = [], base }) => [...inputs, ...(base ? [base] : [])])
         .map(({ source }) => path.dirname(source)),
     )
-    const timeOf = async (at: string) => ({ at, mtimeMs: (await stat(at).catch(absent))?.mtimeMs ?? 0 })
-    for (const { at, mtimeMs } of (await Promise.all(entries.map(timeOf))).sort(
-      (a, b) => a.mtimeMs - b.mtimeMs,
-    )) {
+    for (const { at, mtimeMs, isRetained } of await this.#inEvictionOrder(entries)) {
+      // The space that earlier entries have freed may be enough.
+      if (isRetained && !used.has(at) && this.#isLow(bytes)) await delay(remeasureMs)
       const entry = at.replace(/\.[\w-]+$/, '')
       // The day counts from the end of the last use. A server may have run for weeks.
       if (used.has(at)) await utimes(at, new Date(), new Date()).catch(absent)
       if (used.has(entry) || this.#wanted.has(entry) || this.#filling.has(entry)) continue
-      const isExpired = at !== entry || Date.now() - mtimeMs > unusedMs(path.basename(at))
+      const isExpired = at !== entry || (!isRetained && Date.now() - mtimeMs > unusedMs(path.basename(at)))
       if (!this.#deleted.delete(at) && !isExpired && !this.#isLow(bytes)) continue
       await discard(at)
       if (this.#isLow(bytes)) await this.#files?.release()
     }
+  }
+
+  async #inEvictionOrder(entries: readonly string[]) {
+    const origins = this.retained()
+    const described = origins.size ? await this.entries.described() : []
+    const retained = new Set(
+      described.flatMap(({ entry, origin = '' }) => (origins.has(origin) ? entry : [])),
+    )
+    const describe = async (at: string) => ({
+      at,
+      mtimeMs: (await stat(at).catch(absent))?.mtimeMs ?? 0,
+      isRetained: retained.has(at),
+    })
+    return (await Promise.all(entries.map(describe))).sort(
+      (a, b) => Number(a.isRetained) - Number(b.isRetained) || a.mtimeMs - b.mtimeMs,
+    )
   }
 
   async #list(): Promise<string[]> {

@@ -36,3 +36,12 @@ it('returns no statistics for an exited container', () => {
   ).toBeUndefined()
   expect(countersOf({})).toBeUndefined()
 })
+
+it.for([
+  [{ stats: { file: 100, pgsteal: 2 } }, 8292],
+  [{ stats: { total_cache: 100, total_pgpgout: 2 }, failcnt: 1 }, 8292],
+  [{ stats: { total_cache: 100, total_pgpgout: 2 }, failcnt: 0 }, 100],
+] as const)('counts reads through the page cache, also at the memory limit: %j', ([memory, bytes]) => {
+  const stats = { cpu_stats: { cpu_usage: { total_usage: 1 } }, memory_stats: { usage: 1, ...memory } }
+  expect(countersOf(stats as unknown as Stats)?.pagedIn).toBe(bytes)
+})

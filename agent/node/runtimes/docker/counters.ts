@@ -25,6 +25,7 @@ export function countersOf({
   return {
     cpuSeconds: cpu / 1e9,
     memory: Math.max(0, memory - cached),
+    pagedIn: pagedIn(memory_stats),
     ...(links
       ? {
           received: links.reduce((sum, { rx_bytes }) => sum + rx_bytes, 0),
@@ -34,4 +35,14 @@ export function countersOf({
     ...(read === undefined ? {} : { read }),
     ...(written === undefined ? {} : { written }),
   }
+}
+
+const pageBytes = 4096
+
+/** At the memory limit the page cache stops growing, so reclaimed pages count too. */
+function pagedIn({ stats, failcnt }: ContainerStats['memory_stats']): number | undefined {
+  const { file, pgsteal = 0, total_cache, total_pgpgout = 0 }: Partial<Record<string, number>> = { ...stats }
+  if (file !== undefined) return file + pgsteal * pageBytes
+  // Version 1 does not tell reclaimed pages from freed ones.
+  return total_cache && total_cache + (failcnt ? total_pgpgout * pageBytes : 0)
 }
