@@ -18,6 +18,7 @@ import { schedule, scheduleGoals, usualSchedule } from './schedule.ts'
 import { consoleSpeed } from './console.ts'
 import { compareStarts, startGoals } from './start/compare.ts'
 import { compareServing, servingGoals } from './serving/compare.ts'
+import { compareLargeModels, largeModelGoals } from './serving/large-models.ts'
 import { soak } from './soak.ts'
 import { compareTracking, trackingGoals } from './tracking.ts'
 import { compareWandb, wandbGoals } from './wandb.ts'
@@ -36,6 +37,9 @@ const usage = `Usage: npm run bench -- NAME [options]
       --quick takes one sample with 1 GiB and with 20,000 files
   serving [--quick] [--json FILE]
       Compare the gateway with nginx, and a model's cold start with Ollama (requires root on Debian, and micromamba)
+  large-models [--quick] [--json FILE] [--rounds N]
+      Compare the wake and the first start of a 4.9 GB model with llama-server in plain Docker (same requirements, and
+      15 GB of disk). --quick takes one sample with 0.3 GB
   models [--quick] [--json FILE] [--only embeddings|mirror]
       Compare embeddings through the gateway with sentence-transformers, and carry a 2 GB file through the mirror
       (same requirements)
@@ -114,6 +118,11 @@ async function main(): Promise<number> {
   }
   if (positionals[0] === 'serving') {
     await report(await compareServing({ quick: values.quick }), values.json, 'peer', servingGoals)
+    return 0
+  }
+  if (positionals[0] === 'large-models') {
+    const rows = await compareLargeModels({ quick: values.quick, rounds: number(values.rounds, '--rounds') })
+    await report(rows, values.json, 'docker', largeModelGoals)
     return 0
   }
   if (positionals[0] === 'models') {
