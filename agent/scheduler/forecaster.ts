@@ -2,12 +2,15 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { type Chore, startChore } from '../cluster/leader-chore.ts'
 import type { Log } from '../daemon/log.ts'
 import { type Command, system } from '../state/commands.ts'
+import { allEndpoints, replicasOf, trafficOf } from '../state/endpoints.ts'
 import { hasImage } from '../state/images.ts'
 import { isPending, isUpcomingOn, upcomingImage } from '../state/prefetch.ts'
 import { buildsOf } from '../state/references.ts'
 import { continuedFrom } from '../state/rules/attempts.ts'
+import { meets } from '../state/rules/constraints.ts'
 import { supportsLevel } from '../state/rules/upgrade.ts'
 import type { State, TaskRow } from '../state/state.ts'
+import { workloadOf } from '../state/workloads.ts'
 import { period } from '../time/time-scale.ts'
 import { forecastSteps } from './forecast.ts'
 import { inSlices } from './slices.ts'
@@ -37,12 +40,29 @@ export function startForecaster(cluster: Cluster, log: Log): Chore {
 export function* upcomingSteps(state: State, surroundings: Surroundings): Generator<void, Command[], void> {
   if (!supportsLevel(state, 3)) return []
   const forecast = state.tasks.some(isPending) ? yield* forecastSteps(state, surroundings) : undefined
+  const updates = forecast ? pendingUpdates(state) : []
   return [...state.nodes.values()].flatMap(({ id: node, upcoming = [] }) => {
-    const tasks = (forecast?.get(node) ?? [])
+    const first = updates.flatMap((update) => (update.node === node ? update.task : []))
+    const tasks = [...new Set([...first, ...(forecast?.get(node) ?? [])])]
       .filter((task) => isUpcomingOn(state, node, task) || hasInputs(state, node, task))
       .slice(0, maxTasksPerNode)
       .map(({ id }) => id)
     return tasks.join() === upcoming.join() ? [] : [{ type: 'node.upcoming' as const, node, tasks }]
+  })
+}
+
+/** An endpoint's update can take the place of its old replica, whatever the order of the queue. */
+function pendingUpdates(state: State): { node: string; task: TaskRow }[] {
+  return allEndpoints(state).flatMap((row) => {
+    const replicas = replicasOf(state, row.id)
+    const next = replicas.find((one) => one.state === 'pending' && trafficOf(row, one.revision) === 100)
+    const workload = next && workloadOf(state, next.workload.id)
+    if (!workload || workload.cluster) return []
+    return replicas
+      .filter((old) => old.state === 'ready' && old.revision !== next.revision)
+      .flatMap((old) => state.nodes.get(old.task.node ?? '') ?? [])
+      .filter((node) => workload.constraints.every((constraint) => meets(node, constraint)))
+      .map(({ id }) => ({ node: id, task: next.task }))
   })
 }
 

@@ -22,9 +22,9 @@ export const servers = templates({
   ],
   'server.loading': [
     ({ bytes, seconds }: Args<never, 'bytes' | 'seconds'>) =>
-      `The server is loading (${formatDuration(seconds)} so far${bytes ? `, ${formatBytes(bytes)} read` : ''}).`,
+      `The server is loading (${formatDuration(seconds)} so far${bytes ? `, at least ${formatBytes(bytes)} read` : ''}).`,
     ({ bytes, seconds }) =>
-      `服务正在加载（已用时 ${durationZh(seconds)}${bytes ? `，已读取 ${formatBytes(bytes)}` : ''}）。`,
+      `服务正在加载（已用时 ${durationZh(seconds)}${bytes ? `，已读取至少 ${formatBytes(bytes)}` : ''}）。`,
   ],
   'server.not_ready': [
     ({ path, port, seconds, result }: Probed & { port: number }) =>

@@ -2,6 +2,8 @@ import { expect, test } from 'vitest'
 import { type Gpu, normalImage } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { admin } from '../../api/testing/world.ts'
+import { finish } from '../../scheduler/cluster-index.ts'
+import { upcomingSteps } from '../../scheduler/forecaster.ts'
 import { plan } from '../../scheduler/plan.ts'
 import { calm } from '../../scheduler/surroundings.ts'
 import { defaultPolicy, garbage } from '../../state/images.ts'
@@ -84,7 +86,7 @@ test('continues a slow wake after its request has given up, and shows the progre
       reason,
     })
   report()
-  expect(sim.view('chat').reason?.message).toBe('The server is loading (1m 40s so far, 1 GiB read).')
+  expect(sim.view('chat').reason?.message).toBe('The server is loading (1m 40s so far, at least 1 GiB read).')
   sim.isLoading = false
   expect(until(sim, 'ready')).toBe(1)
   report()
@@ -107,7 +109,7 @@ test.for(['fails', 'is rolled back'])(
     sim.run(3)
     sim.isLoading = false
     sim.run(3)
-    expect([sim.serving('chat'), sim.stateOf('job')]).toEqual([[1], 'Queued'])
+    expect([sim.serving('chat'), sim.stateOf('job')]).toEqual([[1], 'Accepted'])
   },
 )
 
@@ -116,7 +118,9 @@ test('serves the old revision on a full cluster until its node has fetched the n
   register(sim, 'b')
   await sim.serve('chat', fields)
   sim.run(5)
-  sim.propose({ type: 'node.upcoming', node: 'node-2', tasks: [newestTask(sim)] })
+  for (const { workload: id, reason } of plan(sim.state, calm(sim.world.now)).wait)
+    sim.propose({ type: 'workload.wait', id, reason })
+  for (const command of finish(upcomingSteps(sim.state, calm(sim.world.now)))) sim.propose(command)
   sim.prefetched = () => [{ node: 'node-2', bytes: 1, state: 'fetching' }]
   sim.run(30, () => expect(sim.serving('chat')).toEqual([1]))
   expect(sim.view('chat').reason?.message).toContain('Revision 1 keeps serving while')

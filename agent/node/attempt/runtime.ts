@@ -105,6 +105,8 @@ export interface TaskCounters {
   readonly written?: number | undefined
   /** About how many bytes it has brought into the page cache. Unlike `read`, this covers network file systems. */
   readonly pagedIn?: number | undefined
+  /** With cgroup v1, `pagedIn` stops at the memory limit. This count of released pages then rises instead. */
+  readonly evictions?: number | undefined
 }
 
 /** The user who owns an attempt, and the UID of their containers. */

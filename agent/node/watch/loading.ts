@@ -9,6 +9,8 @@ import { within } from '../host/deadline.ts'
 
 /** Health checks and logs alone never amount to this. */
 const progressBytes = 128 * 1024 ** 2
+/** A page of the cache has up to 2 MiB. */
+const progressEvictions = 64
 /** A server with too little memory can read its files forever, so a start ends after this many timeouts. */
 const maxTimeouts = 8
 
@@ -19,7 +21,7 @@ export class Loading {
   readonly #context: RunnerContext
   readonly #beganAt: number
   #bytes = 0
-  #progress = { bytes: 0, ageMs: 0 }
+  #progress = { bytes: 0, evictions: 0, ageMs: 0 }
 
   constructor(attempt: Attempt, found: Found, context: RunnerContext) {
     this.#attempt = attempt
@@ -66,7 +68,11 @@ export class Loading {
       (err: unknown) => void log.warn({ err }, 'failed to measure a starting server'),
     )
     this.#bytes = Math.max(this.#bytes, counters?.read ?? 0, counters?.pagedIn ?? 0, counters?.received ?? 0)
-    if (this.#bytes - this.#progress.bytes >= progressBytes)
-      this.#progress = { bytes: this.#bytes, ageMs: this.ageMs }
+    const { evictions = 0 } = counters ?? {}
+    if (
+      this.#bytes - this.#progress.bytes >= progressBytes ||
+      evictions - this.#progress.evictions >= progressEvictions
+    )
+      this.#progress = { bytes: this.#bytes, evictions, ageMs: this.ageMs }
   }
 }

@@ -38,10 +38,13 @@ it('returns no statistics for an exited container', () => {
 })
 
 it.for([
-  [{ stats: { file: 100, pgsteal: 2 } }, 8292],
-  [{ stats: { total_cache: 100, total_pgpgout: 2 }, failcnt: 1 }, 8292],
-  [{ stats: { total_cache: 100, total_pgpgout: 2 }, failcnt: 0 }, 100],
-] as const)('counts reads through the page cache, also at the memory limit: %j', ([memory, bytes]) => {
+  [{ stats: { file: 100, pgsteal: 2 } }, { pagedIn: 8292 }],
+  [
+    { stats: { total_cache: 100, total_pgpgout: 2 }, max_usage: 200, limit: 200 },
+    { pagedIn: 100, evictions: 2 },
+  ],
+  [{ stats: { total_cache: 100, total_pgpgout: 2 }, max_usage: 100, limit: 200 }, { pagedIn: 100 }],
+] as const)('counts reads through the page cache, also at the memory limit: %j', ([memory, paging]) => {
   const stats = { cpu_stats: { cpu_usage: { total_usage: 1 } }, memory_stats: { usage: 1, ...memory } }
-  expect(countersOf(stats as unknown as Stats)?.pagedIn).toBe(bytes)
+  expect(countersOf(stats as unknown as Stats)).toEqual({ cpuSeconds: 1e-9, memory: 1, ...paging })
 })

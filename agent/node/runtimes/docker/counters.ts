@@ -25,7 +25,7 @@ export function countersOf({
   return {
     cpuSeconds: cpu / 1e9,
     memory: Math.max(0, memory - cached),
-    pagedIn: pagedIn(memory_stats),
+    ...pagingOf(memory_stats),
     ...(links
       ? {
           received: links.reduce((sum, { rx_bytes }) => sum + rx_bytes, 0),
@@ -40,9 +40,9 @@ export function countersOf({
 const pageBytes = 4096
 
 /** At the memory limit the page cache stops growing, so reclaimed pages count too. */
-function pagedIn({ stats, failcnt }: ContainerStats['memory_stats']): number | undefined {
-  const { file, pgsteal = 0, total_cache, total_pgpgout = 0 }: Partial<Record<string, number>> = { ...stats }
-  if (file !== undefined) return file + pgsteal * pageBytes
-  // Version 1 does not tell reclaimed pages from freed ones.
-  return total_cache && total_cache + (failcnt ? total_pgpgout * pageBytes : 0)
+function pagingOf({ stats, max_usage, limit }: ContainerStats['memory_stats']) {
+  const { file, pgsteal = 0, total_cache, total_pgpgout }: Partial<Record<string, number>> = { ...stats }
+  if (file !== undefined) return { pagedIn: file + pgsteal * pageBytes }
+  // Version 1 counts folios of any size, and does not tell reclaimed ones from freed ones.
+  return { pagedIn: total_cache, evictions: max_usage >= 0.95 * limit ? total_pgpgout : undefined }
 }
