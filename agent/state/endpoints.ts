@@ -23,15 +23,11 @@ export const revisionOf = ({ status }: EndpointRow, number: number | null): Revi
 export const currentRevisions = ({ status: { revisions, stable, target } }: EndpointRow): Revision[] =>
   revisions.filter(({ revision }) => revision === stable || revision === target)
 
-/** Returns the model and the base model of a revision, as `OWNER/NAME@VERSION`. */
-export const modelsOfRevision = ({ model, template }: Revision): string[] =>
-  [model && `${model.id}@${model.version}`, template.base?.ref].flatMap((ref) => ref ?? [])
-
 /** Returns the endpoints whose stable or target revision serves a model or one version of it, also as a base model. */
 export const endpointsServing = (state: Pick<State, 'resources'>, model: string, version?: number) =>
   allEndpoints(state).filter((row) =>
     currentRevisions(row)
-      .flatMap(modelsOfRevision)
+      .flatMap(modelsOf)
       .some((ref) => (version === undefined ? ref.startsWith(`${model}@`) : ref === `${model}@${version}`)),
   )
 

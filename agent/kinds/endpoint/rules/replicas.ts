@@ -4,7 +4,7 @@ import type { CommandOf } from '../../../state/commands.ts'
 import {
   type EndpointRow,
   isLive,
-  modelsOfRevision,
+  modelsOf,
   replicaSharing,
   replicasOf,
   revisionOf,
@@ -78,11 +78,11 @@ export function addReplica(
 /** Adds a preference for the node that last had the model, on its disk and perhaps in its page cache. */
 function nearModel(state: State, row: EndpointRow, wanted: Revision, spec: WorkloadSpec): WorkloadSpec {
   if (spec.cluster || !supportsLevel(state, 3)) return spec
-  const models = modelsOfRevision(wanted)
+  const models = modelsOf(wanted)
   const last = replicasOf(state, row.id).findLast((one) => {
     const revision = revisionOf(row, one.revision)
     if (!revision || !one.task.node || (revision === wanted && isLive(one))) return false
-    return modelsOfRevision(revision).some((model) => models.includes(model))
+    return modelsOf(revision).some((model) => models.includes(model))
   })
   // The node may be the cause of a failure.
   const node = last?.state === 'failed' ? undefined : state.nodes.get(last?.task.node ?? '')

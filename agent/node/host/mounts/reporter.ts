@@ -2,6 +2,7 @@ import type { Logger } from 'pino'
 import { isFinal, isWithin } from '../../../../contract/index.ts'
 import { limits } from '../../../../contract/api/limits.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
+import { allEndpoints, replicasOf } from '../../../state/endpoints.ts'
 import { isStorageKey, parsePathKey, pathKey, pathKeysOf, storageKey } from '../../../state/host-paths.ts'
 import type { PathStatus } from '../../../state/rows/cluster.ts'
 import { policyOf } from '../../../state/rules/policy.ts'
@@ -81,7 +82,7 @@ export class PathReporter {
     const { node } = cluster.self
     const state = cluster.state()
     const known = state.nodes.get(node)?.paths ?? {}
-    const wanted = wantedPaths(state)
+    const wanted = wantedPaths(state, node)
     const keys = [...wanted].filter((key) => which === 'all' || !known[key])
     const found = await this.#statuses(state, keys)
     const unwanted = which === 'all' ? Object.keys(known).filter((key) => !wanted.has(key)) : []
@@ -136,12 +137,17 @@ export class PathReporter {
 }
 
 /** Returns the keys of the allowed directories, of the storage of volumes, and of the paths that the oldest active workloads of each user mount. */
-function wantedPaths(state: State): Set<string> {
+function wantedPaths(state: State, node: string): Set<string> {
   const allowed = policyOf(state).mounts.map(({ path }) => pathKey(path))
   const active = [...state.workloads.values()]
     .filter((row) => (row.spec.mounts ?? row.spec.models) && !isFinal(row.state))
     .toSorted((a, b) => (a.created_at + a.id < b.created_at + b.id ? -1 : 1))
-  const mounted = [...Map.groupBy(active, ({ owner }) => owner).values()].flatMap((rows) =>
+  // An idle endpoint would otherwise wake on whichever node reports its paths first.
+  const served = allEndpoints(state).flatMap(({ id, spec }) => {
+    const last = replicasOf(state, id).findLast(({ task }) => task.node)
+    return !spec.stopped && last?.state === 'stopped' && last.task.node === node ? last.workload : []
+  })
+  const mounted = [...Map.groupBy([...active, ...served], ({ owner }) => owner).values()].flatMap((rows) =>
     [...new Set(rows.flatMap(pathKeysOf))].slice(0, limits.hostPathsPerUser),
   )
   const storages = supportsLevel(state, 2) ? storageRoots(state).map(storageKey) : []
