@@ -103,7 +103,7 @@ export class Gateway {
     if (call.isOver) return
     // The size of an audio file says nothing about its tokens.
     const textBytes = isMultipart(headers['content-type']) ? 0 : body.length
-    const metered = this.#deps.meter.begin(actor, endpoint, textBytes)
+    const metered = this.#deps.meter.begin(actor, endpoint, textBytes, call.path)
     call.defer(() => metered.end(call.status))
     call.defer(this.#deps.demand.begin(endpoint.id))
     await this.#dispatch({ call, token, actor, endpoint, body, metered })

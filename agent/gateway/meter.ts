@@ -4,7 +4,7 @@ import type { EndpointRow } from '../state/endpoints.ts'
 /** Applies rate limits to the gateway's requests, and records their number, latency and tokens. */
 export interface Meter {
   /** Called once per authorized request. Throws RateLimited. `requestBytes` is the size of its body, or 0 for a file upload. */
-  begin(actor: UserActor, endpoint: EndpointRow, requestBytes: number): MeteredRequest
+  begin(actor: UserActor, endpoint: EndpointRow, requestBytes: number, path: string): MeteredRequest
 }
 
 export interface MeteredRequest {

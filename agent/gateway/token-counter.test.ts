@@ -56,7 +56,7 @@ it.each<[string, object | string, number[]]>([
     ],
     [12, 1],
   ],
-  ['/v1/messages/count_tokens', { input_tokens: 30_000 }, [0, 0]],
+  ['an answer that has only token IDs', { tokens: [1398, 282, 23_313] }, [100, 7]],
   [
     '/v1/messages that reports its cached tokens only at the end',
     [

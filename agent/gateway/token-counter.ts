@@ -27,8 +27,10 @@ const meanings: Record<string, readonly [keyof Tokens | 'total', ...string[]]> =
   predicted_n: ['completion'],
   total_tokens: ['total'],
 }
-/** The whole response of a route that only counts tokens, such as /v1/messages/count_tokens. */
-const countOnly = /^\{("object": ?"[\w.]+", ?)?"input_tokens"/
+/** These routes only count or convert tokens. The URL is not decoded, so any other spelling of a path is charged. */
+export const freeRoute = /^\/((de)?tokenize|v1\/(messages\/count|responses\/input)_tokens)(\?|$)/
+/** With `response_fields`, llama.cpp can return an answer as tokens alone, without any figures. */
+const tokenField = /"tokens": ?\[\d|"completion_probabilities"/
 const contentLine = /"(?:content|reasoning(?:_content)?|text|thinking|arguments|partial_json)": ?"[^"].*/g
 /** The last events of /v1/responses repeat the content, so only its deltas count. */
 const deltaLine = /"delta": ?"[^"].*/g
@@ -77,7 +79,6 @@ export class TokenCounter {
 
   /** Returns whole numbers from 0 to ten million. Content without figures is estimated from the sizes. */
   total(requestBytes: number): Tokens {
-    if (this.#bytes < overlapBytes && countOnly.test(this.#window)) return { prompt: 0, completion: 0 }
     this.#scan()
     const { prompt, completion, total } =
       this.#content === deltaLine && !this.#hasLastEvent ? {} : this.#reported
@@ -95,7 +96,7 @@ export class TokenCounter {
   #scan(): void {
     const text = this.#window
     this.#window = text.slice(-overlapBytes)
-    this.#hasContent ||= text.search(contentLine) >= 0
+    this.#hasContent ||= text.search(contentLine) >= 0 || tokenField.test(text)
     this.#hasLastEvent ||= this.#content === deltaLine && lastEvent.test(text)
     const figures = new Map<string | undefined, number>()
     let objectEnd = 0

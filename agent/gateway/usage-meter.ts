@@ -9,7 +9,7 @@ import { endpointOf, type EndpointRow, revisionOf } from '../state/endpoints.ts'
 import { CallRecorder } from './call-recorder.ts'
 import type { Meter, MeteredRequest } from './meter.ts'
 import { type Charges, RateLimits } from './rate-limits.ts'
-import { TokenCounter } from './token-counter.ts'
+import { freeRoute, TokenCounter } from './token-counter.ts'
 
 const flushMs = 15_000
 const shareMs = 1000
@@ -47,7 +47,7 @@ export class UsageMeter implements Meter {
     ]
   }
 
-  begin({ name: user }: UserActor, endpoint: EndpointRow, requestBytes = 0): MeteredRequest {
+  begin({ name: user }: UserActor, endpoint: EndpointRow, requestBytes = 0, path = ''): MeteredRequest {
     const { id, owner, team } = endpoint
     const traffic = this.#traffic.get(id) ?? new EndpointTraffic()
     this.#traffic.set(id, traffic)
@@ -63,7 +63,8 @@ export class UsageMeter implements Meter {
     let counter: TokenCounter | undefined
     return {
       response(status, contentType) {
-        if (hasTokens && status < 300) counter = new TokenCounter(!!contentType?.includes('event-stream'))
+        if (hasTokens && status < 300 && !freeRoute.test(path))
+          counter = new TokenCounter(!!contentType?.includes('event-stream'))
       },
       data: (chunk) => counter?.add(chunk),
       end: (status) => {
