@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { isProjector } from '../../../contract/hub/projectors.ts'
 import type { Actor } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ModelTask } from '../../../contract/serving/tasks.ts'
@@ -59,7 +60,7 @@ export async function ggufProfile(
 ): Promise<ModelProfile | undefined> {
   const profile = await inspectGguf(files, file)
   const isLlama = usesRuntime(source) && (source.runtime ?? 'llama.cpp') === 'llama.cpp'
-  return profile && isLlama ? withProjector(files, profile) : profile
+  return profile && isLlama ? withProjector(files, profile, source) : profile
 }
 
 /**
@@ -82,6 +83,12 @@ export async function inspectModel(
     return model
   }
   const files = await filesOf(deps, owner, model)
+  if (isProjector(model.file ?? ''))
+    throw refusal(
+      '/model',
+      `${model.file} is a projector, not a model`,
+      "Serve the model's own GGUF file. Its projector is found automatically.",
+    )
   const own = mayBeDirectory(source, model) && (await readDirectory(files))
   if (!own) return forPythonServer(files, source, model)
   const served = { ...model, format: 'transformers' as const }

@@ -1,5 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
+import { isProjector } from '../../../contract/hub/projectors.ts'
 import { ggufShard } from '../../../contract/hub/selection.ts'
 import { ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import type { ModelVersion } from '../../../contract/kinds/model.ts'
@@ -96,7 +97,7 @@ export async function recognize<File extends Sized>(
   if (matching(/^MLmodel$/).length) return { format: 'mlflow', file: null, weights }
   if (matching(/^[^/]+\/config\.pbtxt$/).length) return { format: 'triton', file: null, weights }
 
-  const gguf = matching(/\.gguf$/i).find(({ path }) => !/mmproj/i.test(nameOf(path)))
+  const gguf = matching(/\.gguf$/i).find(({ path }) => !isProjector(path))
   if (gguf) {
     const stem = (path: string) => path.replace(ggufShard, '-')
     const shards = files.filter(({ path }) => stem(path) === stem(gguf.path))

@@ -15,6 +15,8 @@ export interface GgufHeader {
   readonly values: Map<string, string | number | number[] | undefined>
   /** The size of each tensor in bytes, by name. Empty unless all could be read. */
   readonly tensors: Map<string, number>
+  /** The dimensions of the same tensors, innermost first. */
+  readonly shapes: Map<string, readonly number[]>
   /** Whether all values could be read. */
   isComplete: boolean
 }
@@ -65,7 +67,7 @@ class Cursor {
 
 /** Returns the metadata and the tensors, as far as they are in the first `maxBytes` of a file. */
 export async function readHeader(files: ModelFiles, file: string, maxBytes: number): Promise<GgufHeader> {
-  const header: GgufHeader = { values: new Map(), tensors: new Map(), isComplete: false }
+  const header: GgufHeader = { values: new Map(), tensors: new Map(), shapes: new Map(), isComplete: false }
   const cursor = new Cursor(await files.read(file, maxBytes))
   try {
     cursor.skip(8)
@@ -78,12 +80,16 @@ export async function readHeader(files: ModelFiles, file: string, maxBytes: numb
     if (tensors > maxEntries) return header
     const starts = Array.from({ length: tensors }, () => {
       const name = cursor.text()
-      cursor.skip(8 * cursor.integer(4) + 4)
-      return { name, offset: cursor.integer(8) }
+      const rank = cursor.integer(4)
+      if (rank > 4) throw new RangeError('A tensor has too many dimensions.')
+      const shape = Array.from({ length: rank }, () => cursor.integer(8))
+      cursor.skip(4)
+      return { name, shape, offset: cursor.integer(8) }
     })
     // A tensor ends where the next one starts, whatever its type of quantization.
     let end = (files.sizes.get(file) ?? 0) - cursor.skip(0)
-    for (const { name, offset } of starts.reverse()) {
+    for (const { name, shape, offset } of starts.reverse()) {
+      header.shapes.set(name, shape)
       header.tensors.set(name, Math.max(0, end - offset))
       end = Math.min(end, offset)
     }

@@ -131,11 +131,12 @@ function listFile(access: ModelAccess, given: string, directory: string): ModelR
     .filter((parent) => path.join(directory, parent).startsWith(access.root))
     .flatMap((parent) => namesIn(access, path.join(directory, parent)).map((name) => path.join(parent, name)))
   const stem = (name: string) => name.replace(ggufShard, '/$2')
-  const isAlone = hasOneModel(nearby)
+  // A fine-tune's repository may have a projector with the base model's name.
+  const isRepository = /\/snapshots\/[0-9a-f]{40}$/.test(directory) && hasOneModel(nearby)
   const names = new Set([
     own,
     ...nearby.filter((name) => stem(name) === stem(own)),
-    ...projectorsOf(own, nearby).flatMap((one) => (one.isCertain || isAlone ? one.path : [])),
+    ...projectorsOf(own, nearby).flatMap((one) => (one.isCertain || isRepository ? one.path : [])),
   ])
   if (names.size > limits.hostModelEntries) return { path: given, directory, files: [], isTooLarge: true }
   return {
