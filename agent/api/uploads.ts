@@ -99,6 +99,17 @@ export class ResumableUploads {
     })
   }
 
+  /** Like `write`, for content that the agent fetches itself. The source has its own timeouts, and may pause for minutes. */
+  async writeDownload(
+    actor: Actor,
+    id: string,
+    offset: number,
+    chunks: AsyncIterable<Buffer>,
+  ): Promise<void> {
+    authorize(actor, 'blob:create')
+    await this.#uploads.get(keyOf(actor, id))?.write(offset, chunks, this.#deps.space)
+  }
+
   /** Whether the actor has uploaded a blob that may have this content. */
   #mayHave(actor: Actor, { bytes, fingerprint }: UploadRequest): boolean {
     if (!fingerprint) return false

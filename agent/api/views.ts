@@ -137,6 +137,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     ...(row.pinned && { pinned: true }),
     ...(expiredOf(state, row) && { expired: expiredOf(state, row) }),
     spec: row.spec,
+    ...(row.model_notes && { model_notes: row.model_notes.map(noteView) }),
     ...(row.resume_notes && { resume_notes: row.resume_notes.map(noteView) }),
     ...(row.parent && { parent: row.parent }),
     ...(row.flow && { progress: row.flow.progress }),

@@ -34,6 +34,7 @@ import { cleanUp } from './outputs/unsaved/clean-up.ts'
 import { keepUse } from './watch/use.ts'
 import { EventCollector } from './outputs/tfevents/collector.ts'
 import { watchSave } from './outputs/slow-save.ts'
+import { noteHubCommits, watchHubCommits } from './watch/hub-commits.ts'
 
 const crashNote =
   'The host lost power, crashed, or was rebooted without its agent. The last lines of this log, unsent metrics, and the ' +
@@ -178,6 +179,7 @@ export class TaskRunner {
         side.push(imageBuilder.run(attempt.workload, found, folders.of(found.task, found.attempt), watching))
       side.push(endOnWrongDevices(attempt, found, this.#context, watching))
       side.push(watchOom(attempt, found, this.#context, watching))
+      side.push(watchHubCommits(attempt, this.#context, watching))
       side.push(noteOutages(attempt, this.#context, watching))
       side.push(renewTickets(attempt, this.#context, watching))
       if (attempt.savesOutputs) side.push(keepSynced(attempt, this.#context, watching))
@@ -261,6 +263,7 @@ export class TaskRunner {
     const { task, record } = attempt
     if (record.startedAt && (await new Flushes(this.#context.folders.root).hasCrashed(bootOf(task, record))))
       notes.push(crashNote)
+    await noteHubCommits(attempt, this.#context)
     await locateLayer(attempt, this.#context)
     notes.push(...(await droppedNotes(attempt, this.#context, signal)))
     const cause = await causeOf(attempt, this.#context, signal).catch((error: unknown) => {

@@ -62,6 +62,7 @@ import { recordBuiltImage } from './image-builds.ts'
 import { unsavedRules } from './rules/unsaved.ts'
 import { setBandwidth } from './rules/bandwidth.ts'
 import { stopFormerMembers, stopTeamWork } from './rules/team-work.ts'
+import { addModelNotes } from './rules/model-notes.ts'
 
 /** These rules check every invariant of the cluster. */
 const rules: Rules<Command> = {
@@ -133,6 +134,7 @@ const rules: Rules<Command> = {
   'task.reports': tasks.reports,
   'task.server': serverReport,
   'workload.resume_notes': addResumeNotes,
+  'workload.model_notes': addModelNotes,
   'task.synced': synced,
   ...unsavedRules,
   ...outputDeletionRules,

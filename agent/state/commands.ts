@@ -122,6 +122,8 @@ export type Command =
   | { type: 'workload.restore'; id: string; entry: string }
   /** Adds warnings to a job that resumes another. Needs level 3. */
   | { type: 'workload.resume_notes'; id: string; notes: readonly Message[] }
+  /** Needs state level 3. */
+  | { type: 'workload.model_notes'; id: string; notes: readonly Message[] }
   /** Moves finished workloads from memory to the archive. */
   | { type: 'workloads.archive'; ids: readonly string[] }
   /** Starts a new day of event retention, so that the oldest day expires. */

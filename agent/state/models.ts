@@ -14,6 +14,8 @@ export interface StoredVersion extends Readonly<
   readonly digest: string
   /** Set if its repository on the hub is known to be public. Version 0.3 did not record this. */
   readonly is_ungated?: true
+  /** All names of its repository, and the directory that the import removed from its paths. It needs state level 3. */
+  readonly hub?: { readonly names: readonly string[]; readonly prefix: string }
 }
 
 export interface ModelStatus {
@@ -114,7 +116,7 @@ export const mayBeGated = ({ status }: ModelRow): boolean =>
 /** Returns a version as the API shows it. */
 export function versionView(
   row: ModelRow,
-  { tree, digest: _, is_ungated: _ungated, ...fields }: StoredVersion,
+  { tree, digest: _, is_ungated: _ungated, hub: _hub, ...fields }: StoredVersion,
 ): ModelVersion {
   const aliases = aliasesOf(row, fields.version).sort()
   return {
@@ -142,6 +144,7 @@ export interface VersionContent {
   readonly tree: Pick<StoredTree, 'sha256' | 'holders' | 'stored'>
   readonly source: ModelSource
   readonly is_ungated?: boolean
+  readonly hub?: StoredVersion['hub']
   readonly outputs?: { readonly task: string; readonly sha256: string }
   /** The tree is that of an upload or of another version. */
   readonly reuses_tree?: boolean

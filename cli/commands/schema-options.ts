@@ -8,6 +8,7 @@ import { parseVolumeMount } from '../../contract/kinds/volume.ts'
 import { parseDatasetMount } from '../../contract/kinds/dataset.ts'
 import { parseInput } from '../../contract/workload/inputs.ts'
 import { reader, repeatedValid } from './options.ts'
+import { parseHubMount } from '../../contract/serving/hub.ts'
 
 export const cpuOption = reader(parseCpu)
 export const gpuOption = reader(parseGpu)
@@ -22,6 +23,10 @@ export const sinceOption = reader((text) => parseSince(text, Date.now()) ?? { er
 
 export const datasetOption = repeatedValid(parseDatasetMount)
 export const inputOption = repeatedValid(parseInput)
-export const modelOption = repeatedValid(parseModelMount)
+export const modelOption = repeatedValid((text) => {
+  const hub = parseHubMount(text)
+  if (!hub && text.startsWith('hf://')) return { error: 'expected hf://ORG/REPO[@REVISION][/PATH][:TARGET]' }
+  return parseModelMount(hub ? hub.name + hub.suffix : text)
+})
 export const mountOption = repeatedValid(parseMount)
 export const volumeOption = repeatedValid(parseVolumeMount)

@@ -24,12 +24,15 @@ export async function importFromHub(
   const poll = (agent: Client) => agent.call('models.import', { params: { model }, body })
   try {
     for (let agent = client; ;) {
-      const { bytes, total_bytes, replicated_bytes, version } = await poll(agent).catch((error: unknown) => {
-        if (agent === client || !failedWith(error, 'no_leader')) throw error
-        return poll(client)
-      })
+      const { bytes, total_bytes, replicated_bytes, rate_limited, version } = await poll(agent).catch(
+        (error: unknown) => {
+          if (agent === client || !failedWith(error, 'no_leader')) throw error
+          return poll(client)
+        },
+      )
       if (version) return version
-      if (replicated_bytes === undefined) line.update('Downloading', bytes, total_bytes)
+      if (rate_limited) line.update("Waiting for the hub's rate limit", bytes, total_bytes)
+      else if (replicated_bytes === undefined) line.update('Downloading', bytes, total_bytes)
       else line.update('Storing a second copy', replicated_bytes, total_bytes)
       if (transport?.answering) agent = createClient(transport.sendTo(transport.answering, restartMs))
     }

@@ -18,8 +18,15 @@ export async function addHubFiles(collection: Collection, text: string, isMiss =
     throw new UsageError(`${plain(text)} is not valid.`, 'Use hf://[datasets/]ORG/NAME[@REVISION][/PATH].')
   const url = (terminal.env.HF_ENDPOINT || defaultHub).replace(/\/$/, '')
   const token = await hubToken(terminal)
+  const onRateLimit = (ms: number) => terminal.err(`Waiting ${ms / 1000} s for the hub's rate limit …\n`)
   const open = (name: string) =>
-    new HubRepository({ url, dispatcher, retryMs: 1000 }, name, token, new AbortController().signal, type)
+    new HubRepository(
+      { url, dispatcher, retryMs: 1000, onRateLimit },
+      name,
+      token,
+      new AbortController().signal,
+      type,
+    )
   const { name, ...about } = await open(given)
     .describe(revision ?? 'main')
     .catch(forThisComputer)

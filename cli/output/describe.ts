@@ -158,6 +158,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ),
     ...dataRows(e.spec),
     ...(e.spec.models ?? []).map((mount): [string, string] => ['model', plain(formatModelMount(mount))]),
+    ...(e.model_notes ?? []).map(({ message }): [string, string] => ['hub', plain(message)]),
     ...schedulingOf(e.spec),
     ...(e.spec.after ? [['after', e.spec.after.join(', ')] as const] : []),
     ['description', plain(e.description) || '-'],

@@ -323,6 +323,8 @@ fi
 [[ $1 = host ]] && export SUBMARINE_SUPERVISOR=$$-$RANDOM$RANDOM
 [[ /proc/self/fd/0 -ef /dev/null ]] && exec <>/dev/null
 trap '_is_stopping=1' TERM
+# shellcheck source=/dev/null # It is checked by itself.
+[[ $SUBMARINE_HUB ]] && . "${0%/*}/hub-cache.bash" && link_hub_caches
 # shellcheck disable=SC2064 # The signal's name must expand now.
 for _signal in HUP USR1 USR2 INT QUIT WINCH ALRM PWR; do trap "kill -$_signal \${_command:-\$!}" $_signal; done
 # The command must not ignore SIGINT or lose its input, as a background job would.
@@ -337,4 +339,5 @@ trap 'stop_task; await_command; exit $code' TERM
 [[ $_is_stopping ]] && kill -TERM $$
 await_command
 kill_leftovers
+[[ $SUBMARINE_HUB_SAVE ]] && save_hub_downloads
 exit $code

@@ -416,6 +416,10 @@ export const Experiment = ExperimentSummary.omit({ command: true })
       .describe(
         'After an edit or extension of a pending job: whether it has kept its position, or is queued as of now.',
       ),
+    model_notes: z
+      .array(Reason)
+      .optional()
+      .describe('Which commits of its Hugging Face models the tasks got.'),
     resume_notes: z
       .array(Reason)
       .optional()

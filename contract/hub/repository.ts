@@ -8,6 +8,7 @@ import { ProblemError } from '../api/problem.ts'
 import { line, Sha256 } from '../grammar/text.ts'
 import { HubName, type HubSnapshot, type HubType } from '../mirror/content.ts'
 import { parseUntrustedJson } from '../api/untrusted-json.ts'
+import { nameOf } from '../trees/path.ts'
 
 const GitId = z.string().regex(/^[0-9a-f]{40}$/)
 const Entry = z.object({
@@ -33,12 +34,16 @@ export interface Hub {
   readonly dispatcher: Dispatcher
   /** The first delay before a failed download continues, in ms. */
   readonly retryMs: number
+  /** Called with the wait in ms when the hub limits the rate of requests. */
+  readonly onRateLimit?: (ms: number) => void
 }
 
 const mostPages = 20
 const mostPageBytes = 8 * 1024 ** 2
 const mostPageValues = 100_000
-const mostFailures = 5
+/** With the default delays, a download outlasts an outage of five minutes. */
+const mostFailures = 10
+const maxRateLimits = 3
 export const offlineHint =
   'Download the model yourself with `hf download ORG/REPO --local-dir DIR`, then run `submarine model register NAME --from ./DIR`.'
 
@@ -58,6 +63,12 @@ export async function* bodyFrom({ status, body }: Response, start: number): Asyn
     if (skip < chunk.length) yield Buffer.from(chunk.buffer, chunk.byteOffset + skip, chunk.length - skip)
     skip = Math.max(0, skip - chunk.length)
   }
+}
+
+/** Returns how long to wait after status 429, in seconds: https://huggingface.co/docs/hub/rate-limits */
+function rateLimitSeconds({ headers }: Response): number {
+  const reset = /\bt=(\d+)/.exec(headers.get('ratelimit') ?? '')?.[1]
+  return Math.min(Math.max(Number(reset ?? headers.get('retry-after')) || 20, 1), 300)
 }
 
 /** Reads one repository with one user's token. Its methods throw ProblemError `forbidden`, `not_found` or `hub_failed`. */
@@ -94,6 +105,17 @@ export class HubRepository {
       private: Boolean(info.private || info.gated),
       pipeline_tag: info.pipeline_tag ?? undefined,
     }
+  }
+
+  /** Returns the name that the hub redirects to, and its short form if older code can use that, as with `gpt2`. */
+  async names(revision: string): Promise<string[]> {
+    const short = nameOf(this.#name)
+    const [own, other] = await Promise.allSettled([
+      this.describe(revision),
+      new HubRepository(this.#hub, short, this.#token, this.#signal, this.#type).describe('main'),
+    ])
+    const name = own.status === 'fulfilled' ? own.value.name : this.#name
+    return other.status === 'fulfilled' && other.value.name === name ? [name, short] : [name]
   }
 
   /** Resolves a branch or tag to its commit, and lists the files of that commit. */
@@ -149,7 +171,11 @@ export class HubRepository {
       if (at >= file.size) break
       if (at > before) failures = 0
       if (problem.code !== 'hub_failed' || failures === mostFailures) throw problem
-      await delay(retryDelay(failures, { first: this.#hub.retryMs }), undefined, { signal: this.#signal })
+      await delay(
+        retryDelay(failures, { first: this.#hub.retryMs, longest: 60 * this.#hub.retryMs }),
+        undefined,
+        { signal: this.#signal },
+      )
     }
     if (at !== file.size) throw wrongContent(file)
   }
@@ -165,7 +191,11 @@ export class HubRepository {
   }
 
   /** `fetch` removes the token when it follows a redirect to another origin. */
-  async #request(path: string, what: string, { method = 'GET', headers = {} } = {}): Promise<Response> {
+  async #request(
+    path: string,
+    what: string,
+    { method = 'GET', headers = {}, waits = 0 } = {},
+  ): Promise<Response> {
     const { url, dispatcher } = this.#hub
     const token = this.#token && { authorization: `Bearer ${this.#token}` }
     const init = { method, dispatcher, signal: this.#signal }
@@ -182,6 +212,24 @@ export class HubRepository {
     if (response.ok) return response
     await response.body?.cancel().catch(() => undefined)
     const { status } = response
+    if (status === 429 && waits < maxRateLimits) {
+      const ms = rateLimitSeconds(response) * this.#hub.retryMs
+      this.#hub.onRateLimit?.(ms)
+      await delay(ms, undefined, { signal: this.#signal })
+      return this.#request(path, what, { method, headers, waits: waits + 1 })
+    }
+    if (status === 429)
+      throw failed(
+        `The hub limits the rate of requests for ${this.#name} (status 429).`,
+        'Set HF_TOKEN for a higher limit, or try again later. The download continues where it stopped.',
+      )
+    // The hub has granted access if it redirects to its storage. Such a URL expires, and the next request gets a new one.
+    if (
+      status === 403 &&
+      URL.parse(response.url)?.origin !== URL.parse(url)?.origin &&
+      !response.headers.has('x-error-code')
+    )
+      throw failed(`The hub's storage at ${URL.parse(response.url)?.host} refused ${what} with status 403.`)
     if (status === 404)
       throw new ProblemError('not_found', `${what} of ${this.#name} not found on the hub.`, {
         hint: 'Check the repository name and the revision.',

@@ -8,7 +8,8 @@ interface Named {
 
 /** Weight formats of a Transformers model, best first. */
 const preferred = [/\.safetensors$/, /^(pytorch|adapter)_model.*\.bin$/]
-const anyWeights = /\.(safetensors|bin|pt|pth|ckpt|h5|msgpack|ot|onnx|onnx_data|gguf|tflite)(\.index\.json)?$/
+export const anyWeights =
+  /\.(safetensors|bin|pt|pth|ckpt|h5|msgpack|ot|onnx|onnx_data|gguf|tflite)(\.index\.json)?$/
 /** Directories that hold the same model for other programs, and the logs and checkpoints of its training. */
 const exports = /^(onnx|openvino|coreml|original|metal|runs|checkpoint-\d+|last-checkpoint)\//
 

@@ -207,6 +207,7 @@ function readModelMount(model: string, target = modelTarget(model)): ModelMount 
 
 /** Parses `NAME[@VERSION|@ALIAS][:TARGET]`. A relative target is below /code. */
 export function parseModelMount(input: string): ModelMount | Invalid {
+  if (input.startsWith('hf://')) return { error: 'expected a registered model; register this source first' }
   const [model = '', target, ...rest] = input.replace(/:ro$/, '').split(':')
   if (rest.length || target === 'rw') return { error: `${expectedMount}; models are read-only` }
   return readModelMount(model, target)

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { line } from '../grammar/text.ts'
 import { Deployment } from '../kinds/endpoint.ts'
 import { ModelVersion, ModelVersionFields } from '../kinds/model.ts'
+import { nameOf } from '../trees/path.ts'
 
 export const defaultHub = 'https://huggingface.co'
 
@@ -19,6 +20,14 @@ export const HubSource = line(500)
 export function parseHubSource(text: string): { repository: string; revision: string; pattern: string } {
   const [, repository = '', revision = 'main', pattern = ''] = source.exec(text) ?? []
   return { repository, revision, pattern: pattern.replace(/\/$/, '') }
+}
+
+/** Splits `hf://SOURCE[:TARGET]`, and names a model after the repository. Returns undefined for any other text. */
+export function parseHubMount(text: string): { source: string; name: string; suffix: string } | undefined {
+  const source = text.split(':', 2).join(':')
+  if (!HubSource.safeParse(source).success) return undefined
+  const name = nameOf(parseHubSource(source).repository).slice(0, 63)
+  return { source, name: name.replace(/^[._-]{1,63}|[._-]{1,63}$/g, ''), suffix: text.slice(source.length) }
 }
 
 export const HubImport = ModelVersionFields.extend({
@@ -42,6 +51,8 @@ export type HubImport = z.output<typeof HubImport>
 export const HubProgress = z.object({
   bytes: z.int().describe('Bytes downloaded so far.'),
   total_bytes: z.int().describe('0 until the files have been listed.'),
+  bytes_per_second: z.int().optional().describe('The recent rate of the download.'),
+  rate_limited: z.boolean().optional().describe('The hub has told the agent to wait.'),
   replicated_bytes: z
     .int()
     .optional()

@@ -54,6 +54,7 @@ export const t = texts({
     'Needed for gated and private models. It is not stored.',
     '受限模型和私有模型需要令牌。令牌不会被保存。',
   ],
+  rateLimited: ["Waiting for the hub's rate limit", '正在等待 Hub 解除限流'],
   downloaded: ['Downloaded', '已下载'],
   noFiles: ['Choose the files to upload.', '请选择要上传的文件。'],
   registered: [(ref: string) => `Registered ${ref}`, (ref) => `已注册 ${ref}`],

@@ -1,10 +1,8 @@
 // Decides whose content a user gets under a public name. See docs/decisions/0066-offline-mirror.md.
 import { failedWith, limits, permits, type UserActor } from '../../../contract/index.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
-import type { ModelSource } from '../../../contract/kinds/model.ts'
-import { nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { memberAuthors } from '../../state/environment-authors.ts'
-import { allModels, type StoredVersion } from '../../state/models.ts'
+import { allModels } from '../../state/models.ts'
 import { resourceRefs, resourceTarget } from '../../state/references.ts'
 import type { MirrorImportRow } from '../../state/rows/mirror.ts'
 import { type Confinement, isWithin } from '../../state/shared-workloads.ts'
@@ -12,6 +10,7 @@ import type { ResourceRow, State } from '../../state/state.ts'
 import type { Blobs } from '../../store/store.ts'
 import { type Catalog, CatalogCache, listFiles, readCatalog, type Snapshot } from './catalog.ts'
 import { isOwnedByAdmins, ownershipsOf } from '../../state/ownership.ts'
+import { hubPrefixOf, type HubVersion, isFromHub } from '../../state/hub-models.ts'
 
 interface Source {
   readonly isOwn: boolean
@@ -119,32 +118,29 @@ export class MirrorSources {
     return allModels(state)
       .filter((row) => permits({ ...user, role: 'member' }, 'model:read', resourceTarget(row)))
       .filter((row) => isWithin(confined, row))
-      .flatMap(({ status }) => status.versions)
+      .flatMap(({ status }) => status.versions.filter(isFromHub))
       .flatMap((version) => {
         const { source, tree, created_by, created_at } = version
         const isOwn = created_by === user.name
-        if (source.kind !== 'hub' || source.from_mirror || !tree.holders.length) return []
+        if (source.from_mirror || !tree.holders.length) return []
         if (!isOwn && !isAdmin(state, created_by)) return []
         const key = `model ${tree.sha256} ${JSON.stringify(source)}`
         return {
           isOwn,
           time: created_at,
-          read: () => this.#cache.get(key, () => this.#ofModel(version, source)),
+          read: () => this.#cache.get(key, () => this.#ofModel(version)),
         }
       })
   }
 
-  async #ofModel(
-    { tree, is_ungated }: StoredVersion,
-    source: Extract<ModelSource, { kind: 'hub' }>,
-  ): Promise<Catalog> {
+  async #ofModel(version: HubVersion): Promise<Catalog> {
+    const { tree, is_ungated, source } = version
     const { repository: name, commit, path, revision = 'main' } = source
     const { files, bytes } = await listFiles(this.#blobs, tree)
-    // The import removed the directory of the selected files from their paths.
-    const directory = !path || path.includes('*') ? '' : files.has(nameOf(path)) ? parentOf(path) : path
+    const prefix = hubPrefixOf(version, files)
     const snapshot: Snapshot = {
       ...{ type: 'model', name, aliases: [], commit, refs: [revision], private: false },
-      files: new Map([...files].map(([at, file]) => [directory ? `${directory}/${at}` : at, file])),
+      files: new Map([...files].map(([at, file]) => [prefix + at, file])),
       omitted: path ? null : [],
       mayBeGated: !is_ungated,
     }

@@ -7,7 +7,7 @@ export type ModelCommand =
   | {
       type: 'model.register'
       id: string
-      content: Pick<StoredVersion, 'tree' | 'digest' | 'format' | 'file' | 'source' | 'is_ungated'>
+      content: Pick<StoredVersion, 'tree' | 'digest' | 'format' | 'file' | 'source' | 'is_ungated' | 'hub'>
       fields: ModelVersionFields
       /** Becomes the card of a model that has none. */
       readme?: string | undefined

@@ -54,7 +54,7 @@ export async function addVersion(
   }: Pick<ServiceDeps, 'cluster' | 'hostModels' | 'blobs' | 'tracking' | 'now'>,
   actor: Actor,
   ref: string,
-  { tree, source, outputs, is_ungated, reuses_tree, recheckRun }: VersionContent,
+  { tree, source, outputs, is_ungated, hub, reuses_tree, recheckRun }: VersionContent,
   fields: ModelVersionFields = {},
   idempotencyKey?: string,
 ): Promise<ModelVersion> {
@@ -70,6 +70,7 @@ export async function addVersion(
     // The manifest of a host path has times in place of the content.
     digest: source.kind === 'host' ? hash('sha256', source.path + tree.sha256) : digest,
     ...(is_ungated && { is_ungated }),
+    ...(hub && supportsLevel(cluster.state(), 3) && { hub }),
     ...(await detectFormat(view)),
   }
   const idempotency =

@@ -21,6 +21,7 @@ import {
   workspaceVolumeOf,
 } from './state.ts'
 import { resolveId } from '../../state/ownership.ts'
+import { noteView } from '../../api/views.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
@@ -71,6 +72,7 @@ export class SessionService {
     }))
     // The warnings name files, which only those who can enter the session may see.
     const warnings = mayOpen(actor, row) ? warningsOf(row.session.notes ?? []) : []
+    warnings.push(...(row.model_notes ?? []).filter(({ key }) => key !== 'hub.mounted').map(noteView))
     return {
       ...sessionView(state, row),
       ...(warnings.length > 0 && { warnings }),

@@ -10,6 +10,7 @@ import type { TreeRef } from '../../store/trees/manifest.ts'
 import { attemptKey } from './key.ts'
 import { bootId } from '../host/proc.ts'
 import type { Bind, Exit, Found, Layer } from './runtime.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 
 /**
  * The agent's record of an attempt. It is written before each step, so an agent that is killed at any point can
@@ -65,6 +66,8 @@ export interface AttemptRecord {
   readonly eventsDirectory?: string
   /** The mounts of its inputs, which stay cached while the record exists. */
   readonly inputs?: readonly Bind[]
+  /** The notes about its Hugging Face models that have been reported. */
+  readonly modelNotes?: readonly Message[]
   /** The IDs of the cache entries in `inputs` and `base` at its start, by their sources. */
   readonly cacheEntries?: Readonly<Record<string, string>>
   /** The processes that could hold descriptors of its files when it had exited. */

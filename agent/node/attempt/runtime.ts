@@ -201,6 +201,11 @@ export interface Launch {
   readonly graceSeconds?: number
   /** The time limit at the start, if there is one. */
   readonly limitSeconds?: number | null
+  /**
+   * Where the task sees the Hugging Face cache with its mounted models. If these also cover their directories in `cache`,
+   * `uncovered` is where it sees that cache without them.
+   */
+  readonly hubCache?: { readonly path: string; readonly uncovered?: string }
   /** The host directory of its owner's cache. */
   readonly cache?: string | undefined
   /** A host directory for the files that the runtime creates for this attempt, such as the user's home. */

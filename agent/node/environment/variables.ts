@@ -14,6 +14,7 @@ import { taskGateway } from './openai.ts'
 import { proxyVariables } from './proxy.ts'
 import { threadEnvironment } from './threads.ts'
 import { consoleAddress, consoleUrlOf, withTracking } from './tracking.ts'
+import { hubCacheVariables } from './hub-cache.ts'
 
 type Variables = Readonly<Record<string, string>>
 
@@ -108,7 +109,11 @@ export function variableGroups(
   return {
     limits: { ...graceEnvironment(launch), ...threadEnvironment(cpuPerProcess, { ...image, ...launch.env }) },
     own,
-    clients: { ...withTracking(own, paths, image), ...mirrorVariables(launch, given, paths) },
+    clients: {
+      ...withTracking(own, paths, image),
+      ...mirrorVariables(launch, given, paths),
+      ...hubCacheVariables(launch, given, { cache: paths.cache, isContainer: !!image }),
+    },
     proxy: proxyVariables(launch, given, site),
   }
 }

@@ -15,6 +15,7 @@ import { withServer } from './server.ts'
 import { withQuery } from './sql.ts'
 import { withWorkspace } from './workspace.ts'
 import { withSessionLogin } from './session-login.ts'
+import { withHubCache } from './hub-cache.ts'
 
 /** Returns the launch with one feature added, or unchanged if the attempt does not use it. Throws StartFailure. */
 type LaunchStep = (
@@ -58,6 +59,7 @@ export const launchSteps: readonly LaunchStep[] = [
   // This step checks the mounts of all earlier ones for overlaps.
   withHostAccess,
   withWorkspace,
+  withHubCache,
 ]
 
 /** These follow `launchSteps`. They need the leader or the engine, so they share the retries and the deadline of the start. */

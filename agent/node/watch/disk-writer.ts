@@ -19,6 +19,7 @@ import { spareFloors } from '../../store/space.ts'
 import { personFiles } from '../environment/task-user.ts'
 import { isSavedPath } from '../attempt/output-rules.ts'
 import type { UnsavedDirectories } from '../attempt/unsaved-directories.ts'
+import { hubPin } from '../launch/hub-cache.ts'
 
 /** An attempt's record. `remember` must not fail on a full disk. */
 export interface Recorded {
@@ -93,7 +94,9 @@ export class AttemptWriter implements Writer, CacheTask {
       (await (imageBuilder?.footprint(this.#found, signal) ?? runtime.footprint?.(this.#found, signal))) ??
       none
     // The guard measures the cache separately.
-    const footprint = { ...all, mounts: all.mounts.filter((mount) => !this.#context.caches.has(mount)) }
+    const isCache = (mount: string) =>
+      this.#context.caches.has(mount) || mount === `${this.#directory.pins}/${hubPin}`
+    const footprint = { ...all, mounts: all.mounts.filter((mount) => !isCache(mount)) }
     // Reading every thread's descriptors is slow, and matters only when a culprit is wanted.
     return measureUsage(this.#directory.root, footprint, { allThreads: !this.hasFreeSpace(1), signal })
   }

@@ -82,6 +82,8 @@ export interface WorkloadRow extends Versioned {
   /** The upload that those outputs were written on top of. It is deleted with its own job. */
   readonly resumed_upload?: string
   readonly resume_notes?: readonly Message[]
+  /** Which commits of its Hugging Face models its tasks got. */
+  readonly model_notes?: readonly Message[]
   /** Ids of its tasks, in rank order. */
   readonly tasks: readonly string[]
   /** The capacity that was freed for it by preemption. Workloads of the same or lower priority may not take it. */

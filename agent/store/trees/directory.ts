@@ -43,7 +43,9 @@ export class Directory {
   }
 
   /** Calls `visit` with the encoded name of each entry, in the order of the disk, until it returns false. */
-  async list(visit: (name: string, entry: Pick<Dirent, 'isFile'>) => boolean): Promise<void> {
+  async list(
+    visit: (name: string, entry: Pick<Dirent, 'isFile' | 'isDirectory' | 'isSymbolicLink'>) => boolean,
+  ): Promise<void> {
     // Node supports this encoding here, but its types do not say so.
     const options = { encoding: 'buffer' as BufferEncoding, bufferSize: 256 }
     for await (const entry of await opendir(this.at(''), options))

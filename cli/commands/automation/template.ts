@@ -22,6 +22,7 @@ import { follow, type RunOptions, runOptions, specOf, distributedOptions } from 
 import type { KindCommand } from '../kind-command.ts'
 import { listAll } from '../pages.ts'
 import { readYaml } from '../../spec/read.ts'
+import { withHubModels } from '../experiments/hub-models.ts'
 
 const nameHelp = 'Name of the template (NAME, OWNER/NAME or NAME@VERSION)'
 const summary: Column<BuiltinTemplate> = {
@@ -190,7 +191,10 @@ export async function runTemplate(
 ): Promise<void> {
   const { terminal } = tool
   const values = options.values ? (await readDocument(tool, options.values, 'values')).input : {}
-  const overrides = omitFields(specOf(terminal, [], options), options.name ? [] : ['name'])
+  const overrides = omitFields(
+    specOf(terminal, [], await withHubModels(tool, options)),
+    options.name ? [] : ['name'],
+  )
   const listing = options.code
     ? await listCodeOption(terminal, options.code, { ...options, dryRun: false })
     : undefined

@@ -30,6 +30,7 @@ import { schedulingOf, type SchedulingOptions, schedulingOptions } from './sched
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
 import { codeOptions, dataFieldsOf, type DataOptions, dataOptions, withDownloads } from './data-options.ts'
 import { formOf } from '../../../contract/flows/document.ts'
+import { withHubModels } from './hub-models.ts'
 
 export interface RunOptions
   extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
@@ -127,7 +128,7 @@ export function runOptions(command: Command): Command {
     )
     .option(
       '--model <name[@version][:target]>',
-      'Mount a model read-only, by default at /models/NAME; an alias can replace the version (repeatable)',
+      'Mount a model or hf://ORG/REPO read-only, by default at /models/NAME; an alias can replace the version (repeatable)',
       modelOption,
     )
     .option(
@@ -173,7 +174,7 @@ export async function run(
   more: Partial<ExperimentInput> & { sweep?: object } = {},
 ): Promise<void> {
   const { terminal } = tool
-  let spec = { ...specOf(terminal, command, options), ...more }
+  let spec = { ...specOf(terminal, command, await withHubModels(tool, options)), ...more }
   if (formOf(spec) === 'spec' && !spec.resume) refuseBadSpec(spec)
   const listing =
     options.upload && !spec.code

@@ -38,6 +38,7 @@ import {
   dataOptions,
   download,
 } from '../experiments/data-options.ts'
+import { withHubModels } from '../experiments/hub-models.ts'
 
 export interface OpenOptions extends CommonOptions {
   browser: boolean
@@ -173,7 +174,11 @@ function startVerb(group: Command, tool: Tool): void {
       "Mount an experiment's outputs read-only; a relative target is below /code (repeatable)",
       inputOption,
     )
-    .option('--model <name[@version][:target]>', 'Mount a model read-only (repeatable)', modelOption)
+    .option(
+      '--model <name[@version][:target]>',
+      'Mount a model or hf://ORG/REPO read-only (repeatable)',
+      modelOption,
+    )
     .option('--volume <name:target[:ro]>', 'Mount a volume (repeatable)', volumeOption)
     .option('--no-browser', 'Only print the link')
     .option('-d, --detach', 'Print the session ID and exit without waiting')
@@ -190,7 +195,8 @@ function startVerb(group: Command, tool: Tool): void {
 
 async function start(tool: Tool, name: string, options: StartOptions): Promise<void> {
   const { terminal } = tool
-  const { editor, size, shared, idleTimeout: idle_seconds, model: models, volume: volumes, code } = options
+  const { editor, size, shared, idleTimeout: idle_seconds, volume: volumes, code } = options
+  const { model: models } = await withHubModels(tool, options)
   const listing = code ? await listDirectory(terminal, path.resolve(terminal.cwd, code)) : undefined
   if (listing) showListing(terminal, listing, options)
   const { data: body, error } = SessionInput.safeParse({

@@ -1,6 +1,7 @@
 <script lang="ts">
   import { onDestroy, untrack } from 'svelte'
   import type { HubProgress } from '../../../contract/serving/hub.ts'
+  import { withRetry } from '../../api/retry.ts'
   import { getConsole } from '../../app/context.ts'
   import { modelHref } from '../../app/routes.ts'
   import { t } from '../../messages/models.ts'
@@ -50,8 +51,13 @@
       return api.call('models.register', { params, body: { from: { url: form.url.trim() } } })
     if (from === 'source') {
       const body = { source: form.source.trim(), token: form.token.trim() || undefined }
+      const { signal } = closed
+      // About a minute, for a restart of the agent or an election.
       while (!progress?.version)
-        progress = await api.call('models.import', { params, body, signal: closed.signal })
+        progress = await withRetry(() => api.call('models.import', { params, body, signal }), {
+          attempts: 12,
+          signal,
+        })
       return progress.version
     }
     const [experiment = '', path] = form.outputs.trim().split(/\/(.*)/)
@@ -78,5 +84,12 @@
   {/if}
   {#if progress?.replicated_bytes !== undefined}
     <Progress label={ui.replicating} sent={progress.replicated_bytes} size={progress.total_bytes} />
-  {:else if progress}<Progress label={t.downloaded} sent={progress.bytes} size={progress.total_bytes} />{/if}
+  {:else if progress}
+    <Progress
+      label={progress.rate_limited ? t.rateLimited : t.downloaded}
+      sent={progress.bytes}
+      size={progress.total_bytes}
+      rate={progress.bytes_per_second}
+    />
+  {/if}
 </FormDialog>

@@ -41,8 +41,8 @@
   {:else}<a href={href('experiment', { id })}>{name} ({id})</a>{/if}
 {/snippet}
 
-{#each experiment.resume_notes ?? [] as { code, message, text } (code)}
-  <p role="note">{text ? render(text, language) : message}</p>
+{#each [...(experiment.resume_notes ?? []), ...(experiment.model_notes ?? [])] as { message, text } (message)}
+  <p role="note" class:plain={text?.key === 'hub.mounted'}>{text ? render(text, language) : message}</p>
 {/each}
 {#if experiment.spec.resume ?? rows.length > 1}
   <Card title={t.lineage} flush><Table label={t.lineage} {rows} {columns} key={(one) => one.id} /></Card>
@@ -55,5 +55,8 @@
     border-radius: var(--radius-s);
     background: var(--warn-soft);
     overflow-wrap: anywhere;
+  }
+  .plain {
+    background: none;
   }
 </style>

@@ -16,6 +16,7 @@ from ._config import load_config
 from ._download import Download
 from ._endpoints import ModelCalls
 from ._errors import SubmarineError, warn
+from ._hub import import_model
 from ._transport import Request, Transport, read_json
 
 Json = Dict[str, Any]
@@ -86,6 +87,18 @@ class Trash(Collection):
         return self._client.delete("trash", *entries, dry_run=dry_run)
 
 
+class Models(Resources):
+    """The model registry."""
+
+    def import_from_hub(self, name: str, source: str, **fields: Any) -> Json:
+        """Adds a version from `hf://ORG/REPO[@REVISION][/PATH]`, and returns it. Raises SubmarineError.
+
+        Prints the progress to stderr. Calling it again continues an interrupted import. `fields` are those of the
+        operation "models.import", such as `aliases`. `token` defaults to your Hugging Face login.
+        """
+        return import_model(self._client._transport, name, {**fields, "source": source})
+
+
 class Endpoints(Resources, ModelCalls):
     """Manages endpoints like other resources, and calls their models."""
 
@@ -105,7 +118,7 @@ class Client:
         self._transport = Transport(load_config(api, token, ca))
         self.endpoints = Endpoints(self)
         self.environments = Resources(self, "environments")
-        self.models = Resources(self, "models")
+        self.models = Models(self, "models")
         self.notebooks = Resources(self, "notebooks")
         self.projects = Resources(self, "projects")
         self.secrets = Resources(self, "secrets")

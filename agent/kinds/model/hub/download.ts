@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { Readable } from 'node:stream'
 import pMap from 'p-map'
 import { type Actor, failedWith, limits, ProblemError, type TreeEntry } from '../../../../contract/index.ts'
@@ -65,6 +66,8 @@ export async function storeFiles(
     if (sha256 && file.size) await storeLargeFile(uploads, actor, file, sha256, download)
     else {
       const body = Readable.from(read(file), { objectMode: false })
+      // An upload must not stall, so it begins only after any wait for the hub.
+      if (file.size) await once(body, 'readable')
       const stored = blobs.create(actor, body, { bytes: file.size })
       digests.set(file, (await stored.finally(() => body.destroy())).sha256)
     }
@@ -95,10 +98,8 @@ async function storeLargeFile(
         throw failedWith(error, 'conflict') ? wrongContent(file) : error
       })
     if (state === 'stored') return
-    if (state === 'receiving') {
-      const body = Readable.from(counted(done), { objectMode: false })
-      await uploads.write(actor, sha256, done, body).finally(() => body.destroy())
-    } else onProgress(file, file.size, state === 'replicating' ? done : 0)
+    if (state === 'receiving') await uploads.writeDownload(actor, sha256, done, counted(done))
+    else onProgress(file, file.size, state === 'replicating' ? done : 0)
   }
 }
 

@@ -56,6 +56,7 @@ export async function contentFromMirror(
   return {
     tree: { sha256, holders, stored: Math.max(stored, size) + bytes },
     source: { kind: 'hub', repository: name, commit, path: pattern || null, from_mirror: true },
+    hub: { names: [repository, ...snapshot.aliases.slice(0, 3)], prefix },
     is_ungated: content.snapshots('model', repository).every((one) => !one.private && !one.mayBeGated),
   }
 }

@@ -39,6 +39,9 @@ class HubDouble {
   files: Record<string, string> = { 'README.md': '# Tiny', 'tiny.gguf': weights }
   /** The token that downloads need. */
   token: string | undefined
+  commit = commit
+  /** The statuses with which the storage answers the next downloads. */
+  failures: number[] = []
   readonly downloads: IncomingMessage[] = []
   send = (response: ServerResponse, rest: string) => void response.end(rest)
 
@@ -47,14 +50,17 @@ class HubDouble {
       const text = this.files[decodeURIComponent(request.url?.slice(1) ?? '')] ?? ''
       const start = Number(/\d+/.exec(request.headers.range ?? '')?.[0] ?? 0)
       if (request.method === 'HEAD' || text.length < 1000) return void response.end(text)
+      const failure = this.failures.shift()
+      if (failure) return void response.writeHead(failure, { ratelimit: '"resolvers";r=0;t=5' }).end()
       this.downloads.push(request)
       this.send(response.writeHead(start ? 206 : 200), text.slice(start))
     })
     return listen(({ url = '', headers }, response) => {
       const json = (value: unknown) => void response.end(JSON.stringify(value))
       const entries = Object.entries(this.files).map(entryOf)
-      const [, file] = url.split(`/org/tiny/resolve/${commit}/`)
-      if (url === '/api/models/org/tiny/revision/main') return json({ sha: commit })
+      const [, file] = url.split(`/resolve/${this.commit}/`)
+      if (/^\/api\/models\/(org\/)?tiny\/revision\/main$/i.test(url))
+        return json({ id: 'org/tiny', sha: this.commit })
       if (url.endsWith('?cursor=1')) return json(entries.slice(1))
       if (url.includes('/tree/')) {
         response.setHeader('link', '<http://elsewhere.invalid/tree?cursor=1>; rel="next"')
@@ -133,6 +139,24 @@ describe('importing a model from the hub', () => {
     ])
   })
 
+  it('downloads no weights for another name of a repository, or for a commit that changes only its README', async () => {
+    await imported(ana, { source: 'hf://tiny' })
+    await imported(bob, { source: 'hf://Org/Tiny' })
+    hub.commit = 'd'.repeat(40)
+    hub.files['README.md'] = '# New'
+    expect(await imported(bob)).toMatchObject({ version: 2, source: { commit: hub.commit } })
+    expect(hub.downloads).toHaveLength(1)
+  })
+
+  it("continues a download after an expired URL of the hub's storage, and after its rate limit", async () => {
+    hub.send = (response, rest) => {
+      hub.failures = [403, ...Array<number>(12).fill(429), 503]
+      response.end(rest.slice(0, 3000))
+    }
+    await imported(ana)
+    expect(hub.downloads.map(({ headers }) => headers.range)).toEqual([undefined, 'bytes=3000-'])
+  })
+
   it('continues a failed model download after a restart of the agent', async () => {
     hub.send = (response, rest) => void response.end(rest === weights ? rest.slice(0, 600) : '')
     await expect(imported(ana)).rejects.toThrow('was interrupted')
@@ -188,7 +212,7 @@ describe('importing a model from the hub', () => {
     expect(third).toMatchObject({ reason: { code: 'limit_exceeded' } })
     await expect
       .poll(() => requestImport('a'), { timeout: 20_000 })
-      .toEqual({ bytes: 600, total_bytes: weights.length, version: null })
+      .toMatchObject({ bytes: 600, total_bytes: weights.length, version: null })
     await closed
   })
 

@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto'
-import { isDeepStrictEqual } from 'node:util'
 import { EnvHttpProxyAgent } from 'undici'
 import { type Actor, actorName, limits, ProblemError } from '../../../../contract/index.ts'
 import type { ModelSource, ModelVersion } from '../../../../contract/kinds/model.ts'
@@ -14,21 +13,24 @@ import type { ServiceDeps } from '../../../api/context.ts'
 import { authorizePut } from '../../../api/resources.ts'
 import { guarded } from '../../../net/link-local-guard.ts'
 import { environmentSettingsOf } from '../../../state/kernels.ts'
-import { allModels } from '../../../state/models.ts'
 import { checkBeforeDownload } from '../../endpoint/hub-check.ts'
 import { hubFiles } from '../inspect/files.ts'
 import type { MirrorService } from '../../mirror/service.ts'
 import { addVersion, contentOf } from '../register.ts'
-import { type Download, sizeOf, storeFiles, type UploadServices } from './download.ts'
+import { sizeOf, storeFiles, type UploadServices } from './download.ts'
 import { contentFromMirror } from './from-mirror.ts'
 import { type HubFile, HubRepository, offlineHint } from '../../../../contract/hub/repository.ts'
 import { selectFiles } from '../../../../contract/hub/selection.ts'
 import { PolledJobs } from '../../../api/polled-jobs.ts'
+import type { HubVersion } from '../../../state/hub-models.ts'
+import { importsOf, preferringStored } from './earlier-imports.ts'
+import { ImportProgress } from './progress.ts'
 
 type HubOrigin = Extract<ModelSource, { kind: 'hub' }>
-type Progress = Omit<HubProgress, 'version'>
 
 const defaults = { url: process.env['HF_ENDPOINT'] || defaultHub, retryMs: 1000, leaseMs: 120_000 }
+/** A download without data for this long continues on a new connection. */
+const stalledMs = 60_000
 const withoutSlash = (url: string) => url.replace(/\/$/, '')
 
 /** Imports models from the agent's hub, or offline from the mirror. An import runs on this agent while its client repeats the request. */
@@ -38,9 +40,9 @@ export class HubImports {
   readonly #mirror: MirrorService
   readonly #options: typeof defaults
   readonly #slots = new UserSlots(limits.hubImportsPerUser, 'model imports in progress on one agent')
-  readonly #jobs: PolledJobs<Progress, ModelVersion>
+  readonly #jobs: PolledJobs<ImportProgress, ModelVersion>
   /** The last import of each selection of files. The next one waits for it, and then finds its files. */
-  readonly #latest = new Map<string, Promise<unknown>>()
+  readonly #latest = new Map<string, { turn: Promise<unknown>; progress: ImportProgress }>()
 
   constructor(deps: ServiceDeps, uploads: UploadServices, mirror: MirrorService, options = defaults) {
     this.#deps = deps
@@ -54,19 +56,19 @@ export class HubImports {
   async import(actor: Actor, model: string, request: HubImport): Promise<HubProgress> {
     await authorizePut(this.#deps.cluster, actor, 'model', model, request.team ?? null)
     const key = hash('sha256', JSON.stringify([actorName(actor), model, request]))
-    const initial = { bytes: 0, total_bytes: 0 }
+    const initial = new ImportProgress()
     const [progress, version] = await this.#jobs.poll(key, initial, (signal) => {
       const release = this.#slots.take(actor)
       return this.#run(actor, model, request, initial, signal).finally(release)
     })
-    return { ...progress, version }
+    return { ...progress.view(), version }
   }
 
   close(): void {
     this.#jobs.close()
   }
 
-  async #run(actor: Actor, model: string, request: HubImport, progress: Progress, signal: AbortSignal) {
+  async #run(actor: Actor, model: string, request: HubImport, progress: ImportProgress, signal: AbortSignal) {
     const { source: text, token, hub: expected, endpoint: _, ...fields } = request
     const { url, retryMs } = this.#options
     // A site with a hub of its own keeps using it.
@@ -87,29 +89,40 @@ export class HubImports {
         },
       )
     const { repository, revision, pattern } = parseHubSource(text)
-    const dispatcher = new EnvHttpProxyAgent({ connect: guarded({}) })
+    const dispatcher = new EnvHttpProxyAgent({ connect: guarded({}), bodyTimeout: stalledMs })
     signal.addEventListener('abort', () => void dispatcher.destroy())
-    const hub = new HubRepository({ url, dispatcher, retryMs }, repository, token, signal)
+    const hub = new HubRepository(
+      { url, dispatcher, retryMs, onRateLimit: progress.onRateLimit },
+      repository,
+      token,
+      signal,
+    )
     const { commit, files: all, private: isGated } = await hub.list(revision)
     const { files, prefix } = selectFiles(all, repository, pattern)
-    progress.total_bytes = sizeOf(files)
+    progress.totalBytes = sizeOf(files)
     // Files that are already here are given only to a user who could download them.
     await hub.checkAccess(
       commit,
       files.reduce((a, b) => (b.size > a.size ? b : a)),
     )
     const source: HubOrigin = { kind: 'hub', repository, commit, path: pattern || null }
+    const names = await hub.names(revision)
+    const earlier = () => importsOf(this.#deps.cluster.state(), [repository, ...names])
     const download = async () => {
       const read = (file: HubFile) => hub.download(commit, file)
       await checkBeforeDownload(this.#deps.cluster, actor, request, hubFiles(files, prefix, read))
-      const readFrom = (file: HubFile, start: number) => hub.downloadFrom(commit, file, start)
-      const content = { files, prefix, read, readFrom, onProgress: addingUp(progress) }
+      const readFrom = await preferringStored(this.#deps, earlier(), (file, start) =>
+        hub.downloadFrom(commit, file, start),
+      )
+      const content = { files, prefix, read, readFrom, onProgress: progress.onProgress }
       const upload = await storeFiles(this.#deps, this.#uploads, actor, content)
       return (await contentOf(this.#deps, actor, { upload })).tree
     }
-    return this.#inTurn(JSON.stringify(source), async () => {
+    return this.#inTurn(JSON.stringify([names[0], commit, pattern]), progress, async () => {
       signal.throwIfAborted()
-      const tree = (await this.#storedTreeOf(source)) ?? (await download())
+      // Version 0.3 selected fewer files for some sources, such as no projector.
+      const complete = earlier().filter(({ tree }) => tree.bytes === progress.totalBytes)
+      const tree = (await this.#storedTreeOf(source, complete)) ?? (await download())
       return addVersion(
         this.#deps,
         actor,
@@ -117,6 +130,7 @@ export class HubImports {
         {
           tree,
           source: { ...source, ...(revision !== 'main' && { revision }) },
+          hub: { names, prefix },
           is_ungated: !isGated,
           reuses_tree: true,
         },
@@ -126,34 +140,23 @@ export class HubImports {
   }
 
   /** A version can outlive its files, because backups do not include them. */
-  async #storedTreeOf(source: HubOrigin) {
-    const versions = allModels(this.#deps.cluster.state()).flatMap(({ status }) => status.versions)
-    // A version from the mirror never matches, because its files were not checked against the hub.
-    const isSame = (other: ModelSource) =>
-      isDeepStrictEqual({ ...other, revision: '' }, { ...source, revision: '' })
-    const { tree } = versions.find((version) => isSame(version.source)) ?? {}
+  async #storedTreeOf({ commit, path }: HubOrigin, earlier: readonly HubVersion[]) {
+    const { tree } = earlier.find(({ source }) => source.commit === commit && source.path === path) ?? {}
     const manifest = tree && (await this.#deps.blobs.open(tree.sha256, tree.holders).catch(() => undefined))
     manifest?.body.destroy()
     return manifest && tree
   }
 
-  #inTurn<T>(key: string, work: () => Promise<T>): Promise<T> {
-    const turn = Promise.allSettled([this.#latest.get(key)])
-      .then(work)
-      .finally(() => this.#latest.get(key) === turn && this.#latest.delete(key))
-    this.#latest.set(key, turn)
+  #inTurn<T>(key: string, progress: ImportProgress, work: () => Promise<T>): Promise<T> {
+    const before = this.#latest.get(key)
+    progress.waitsFor = before?.progress
+    const turn = Promise.allSettled([before?.turn])
+      .then(() => {
+        progress.waitsFor = undefined
+        return work()
+      })
+      .finally(() => this.#latest.get(key)?.progress === progress && this.#latest.delete(key))
+    this.#latest.set(key, { turn, progress })
     return turn
-  }
-}
-
-/** Returns a function that adds up the progress of all files in `total`. */
-function addingUp(total: Progress): Download['onProgress'] {
-  const last = new Map<HubFile, { downloaded: number; replicated: number }>()
-  let replicatedBytes = 0
-  return (file, downloaded, replicated) => {
-    total.bytes += downloaded - (last.get(file)?.downloaded ?? 0)
-    replicatedBytes += replicated - (last.get(file)?.replicated ?? 0)
-    last.set(file, { downloaded, replicated })
-    if (total.bytes === total.total_bytes) total.replicated_bytes = replicatedBytes
   }
 }
