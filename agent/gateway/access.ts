@@ -7,6 +7,7 @@ import type { State } from '../state/state.ts'
 import type { Call } from './call.ts'
 import { type Caller, callerOf, confinementHint, mayCall } from './callers.ts'
 import { GatewayError, toGatewayError } from './errors.ts'
+import { ownTurn } from './turns.ts'
 import { checkRoute } from './wrong-route.ts'
 import { resourceName } from '../../contract/kinds/define.ts'
 import { isUnreviewed, ownershipsOf, resolveId } from '../state/ownership.ts'
@@ -81,13 +82,14 @@ export class Access {
   }
 
   /** Waits for changes made through other agents. Callers share a barrier, so a flood causes ten per second. */
-  #catchUp(): Promise<unknown> {
-    return (this.#nextBarrier ??= this.#pause.then(() => {
+  async #catchUp(): Promise<void> {
+    await (this.#nextBarrier ??= this.#pause.then(() => {
       this.#nextBarrier = undefined
       this.#pause = delay(betweenBarriersMs)
       const barrier = this.#cluster.barrier().catch(() => undefined)
       return Promise.race([barrier, delay(barrierMs, undefined, { ref: false })])
     }))
+    await ownTurn()
   }
 }
 

@@ -1,7 +1,7 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { formatBytes, limits } from '../../contract/index.ts'
 import type { Call } from './call.ts'
 import { GatewayError } from './errors.ts'
+import { ownTurn } from './turns.ts'
 
 /** Bodies up to this size use no budget, so that large uploads cannot block chat requests. */
 const smallBytes = 64 * 1024
@@ -95,7 +95,10 @@ const maxFields = 256
 async function modelInJson(body: Buffer): Promise<string | undefined> {
   let [depth, inString, memberStart, fields] = [0, false, body.indexOf('{') + 1, 0]
   for (let at = 0, pauseAt = smallBytes; at < body.length; at++) {
-    if (at >= pauseAt) pauseAt += await nextTurn(smallBytes)
+    if (at >= pauseAt) {
+      pauseAt += smallBytes
+      await ownTurn()
+    }
     const byte = body[at]
     if (byte === quote) inString = !inString
     else if (inString) at += byte === backslash ? 1 : 0

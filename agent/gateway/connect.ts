@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
+import pLimit, { type LimitFunction } from 'p-limit'
 import { Problem, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { every } from '../time/every.ts'
@@ -9,6 +10,8 @@ import type { AddressBook } from '../peers/address-book.ts'
 import { alpn, dial, type Self } from '../peers/tls.ts'
 import { splice, Tunnel } from '../peers/tunnel.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
+import { pace } from './pacing.ts'
+import { ownTurn } from './turns.ts'
 
 /** A port of one attempt. The attempt is part of the address, because an ended task's IP address is reused. */
 export interface TaskPort {
@@ -40,11 +43,14 @@ const connectMs = 2000
 const adoptionMs = 30_000
 const pingPath = '/tunnels/ping'
 const maxMissedPings = 4
+/** Handshakes with one node at a time. They cannot be paced, because Raft uses the same port. */
+const maxHandshakes = 8
 
 /** Implements `Connect`: directly for the tasks of this node, and through a tunnel to their agent for others. */
 export class Connector {
   readonly #options: ConnectorOptions
   readonly #nodes = new Map<string, { tunnels: Set<Tunnel>; missedPings: number }>()
+  readonly #dials = new Map<number, { limit: LimitFunction; failure?: Error }>()
   readonly #stopPings: () => void
   readonly #adoptedBy = performance.now() + adoptionMs
   #count = 0
@@ -107,15 +113,14 @@ export class Connector {
       await delay(50)
       signal?.throwIfAborted()
     }
-    return ports.connect(task, attempt, port, signal)
+    return pace(await ports.connect(task, attempt, port, signal))
   }
 
   async #open(node: string, target: TaskPort, signal = new AbortController().signal): Promise<Tunnel> {
-    const { cluster, self, addresses } = this.#options
+    const { cluster } = this.#options
     const member = cluster.state().nodes.get(node)?.member
     if (member === undefined) throw new Error('it is not in this cluster')
-    const peer = { member, protocol: alpn.tunnel, timeoutMs: connectMs, signal }
-    const tunnel = this.#track(node, await dial(self, await addresses.of(member), peer))
+    const tunnel = this.#track(node, await this.#dial(member, signal))
     const abort = () => tunnel.destroy()
     signal.addEventListener('abort', abort)
     try {
@@ -131,6 +136,23 @@ export class Connector {
     }
   }
 
+  /** When a dial fails, those that wait behind it fail too, so that each does not wait for its own timeout. */
+  #dial(member: number, signal: AbortSignal): Promise<TLSSocket> {
+    const { self, addresses } = this.#options
+    const dials = this.#dials.get(member) ?? { limit: pLimit(maxHandshakes) }
+    this.#dials.set(member, dials)
+    const earlier = dials.failure
+    return dials.limit(async () => {
+      await ownTurn()
+      if (dials.failure && dials.failure !== earlier) throw dials.failure
+      const peer = { member, protocol: alpn.tunnel, timeoutMs: connectMs, signal }
+      return dial(self, await addresses.of(member), peer).catch((error: Error) => {
+        if (!signal.aborted) dials.failure = error
+        throw error
+      })
+    })
+  }
+
   #checkLimit(own = 0): void {
     const { maxTunnels = 8192 } = this.#options
     if (this.#count - own >= maxTunnels)
@@ -138,7 +160,7 @@ export class Connector {
   }
 
   #track(node: string, socket: TLSSocket): Tunnel {
-    const tunnel = new Tunnel(socket)
+    const tunnel = new Tunnel(pace(socket))
     const peer = this.#nodes.get(node) ?? { tunnels: new Set(), missedPings: 0 }
     this.#nodes.set(node, peer)
     peer.tunnels.add(tunnel)

@@ -3,11 +3,14 @@ import { createServer, type IncomingMessage, request, type Server, ServerRespons
 import { type AddressInfo, createServer as createTcp, type Server as TcpServer, type Socket } from 'node:net'
 import { type Duplex, duplexPair, type Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
-import { createServer as createTls, type SecureContextOptions, Server as TlsServer } from 'node:tls'
+import { createSecureContext, type TLSSocketOptions } from 'node:tls'
 import type { InvocationEvent } from '../../contract/api/routes/gateway.ts'
 import { limits, ProblemError } from '../../contract/index.ts'
 import type { Gateway } from './gateway.ts'
 import { isWebSocket } from './headers.ts'
+import { acceptTls } from './paced-tls.ts'
+import { pace, paceRequests } from './pacing.ts'
+import { inTurn } from './turns.ts'
 import { isPortForward, type PortForwards } from './port-forward.ts'
 import type { PortHolder } from './port-holder.ts'
 import type { SessionGateway } from './sessions/gateway.ts'
@@ -50,7 +53,8 @@ export class GatewayListener {
   readonly #inProgress = new Set<ServerResponse>()
   #lastEndedAt = -Infinity
   #holder: PortHolder | undefined
-  #tls: { host: string; context: SecureContextOptions } | undefined
+  #host = ''
+  #tls: TLSSocketOptions | undefined
   #isClosing = false
 
   constructor(gateway: Gateway, sessions: SessionGateway, forwards?: PortForwards) {
@@ -64,20 +68,17 @@ export class GatewayListener {
             this.#fromApi.delete(socket)
             this.#forwarded.set(socket.setMaxListeners(30), origin)
             this.#http.emit('connection', socket)
+            paceRequests(socket)
           })
         : this.#upgrade(request, socket, head),
     )
   }
 
-  async listen(
-    host: string,
-    port: number,
-    context: SecureContextOptions,
-    holder?: PortHolder,
-  ): Promise<void> {
+  async listen(host: string, port: number, context: TLSSocketOptions, holder?: PortHolder): Promise<void> {
     this.#holder = holder
-    this.#tls = { host, context }
-    this.ports.tls = await this.#listen(port, this.#tls)
+    this.#host = host
+    this.reload(context)
+    this.ports.tls = await this.#listen(port, true)
   }
 
   async listenLoopback(port: number): Promise<void> {
@@ -87,11 +88,11 @@ export class GatewayListener {
   /** Opens the ports that active sessions need. A taken port is tried again later: another agent on this host may serve it. */
   listenForSessions(onError: (port: number, error: unknown) => void): void {
     for (const origin of this.#isClosing ? [] : this.sessions.origins())
-      for (const tls of this.ports.loopback ? [this.#tls, undefined] : [this.#tls]) {
-        const port = portOf(origin, !!tls)
+      for (const isTls of this.ports.loopback ? [!!this.#tls, false] : [!!this.#tls]) {
+        const port = portOf(origin, isTls)
         if (this.#sessionPorts.has(port)) continue
         this.#sessionPorts.add(port)
-        this.#listen(port, tls).catch((error: unknown) => {
+        this.#listen(port, isTls).catch((error: unknown) => {
           onError(port, error)
           setTimeout(() => this.#sessionPorts.delete(port), 30_000).unref()
         })
@@ -99,9 +100,9 @@ export class GatewayListener {
   }
 
   /** Uses a renewed certificate for new connections. */
-  reload(context: SecureContextOptions): void {
-    if (this.#tls) this.#tls.context = context
-    for (const server of this.#servers) if (server instanceof TlsServer) server.setSecureContext(context)
+  reload(context: TLSSocketOptions): void {
+    const secureContext = createSecureContext({ ...context, honorCipherOrder: true })
+    this.#tls = { secureContext, SNICallback: context.SNICallback }
   }
 
   /** Opens a connection to the gateway within this process. */
@@ -117,7 +118,7 @@ export class GatewayListener {
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     // Each server that the socket passes through adds its listeners.
     this.#fromApi.add(socket.setMaxListeners(30))
-    this.#track(socket as Socket)
+    this.#track(pace(socket as Socket))
     if (!socket.destroyed) this.#http.emit('upgrade', request, socket, head)
   }
 
@@ -177,21 +178,18 @@ export class GatewayListener {
     for (const sockets of this.#sockets.values()) for (const socket of sockets) socket.destroy()
   }
 
-  /** Without `tls`, it listens for plain HTTP on loopback. */
-  async #listen(port: number, tls?: { host: string; context: SecureContextOptions }): Promise<number> {
-    const accept = (socket: Socket) => this.#http.emit('connection', socket)
-    const options = {
-      ...tls?.context,
-      ...socketOptions,
-      ALPNProtocols: ['http/1.1'],
-      handshakeTimeout: 10_000,
-    }
-    const server: TcpServer = tls
-      ? createTls(options, accept).on('tlsClientError', (_, socket) => socket.destroy())
-      : createTcp(socketOptions, accept)
-    server.on('connection', (socket) => this.#track(socket))
-    const host = tls?.host ?? '127.0.0.1'
-    const name = `${tls ? 'https' : 'http'}://${host}:${port}`
+  /** Without TLS, it listens on loopback. */
+  async #listen(port: number, isTls = false): Promise<number> {
+    const accept = (socket: Socket) => void this.#http.emit('connection', socket)
+    const server = createTcp(socketOptions, (socket) => {
+      this.#track(socket)
+      if (socket.destroyed) return
+      if (isTls) return acceptTls(socket, this.#tls ?? {}, accept)
+      accept(socket)
+      paceRequests(socket)
+    })
+    const host = isTls ? this.#host : '127.0.0.1'
+    const name = `${isTls ? 'https' : 'http'}://${host}:${port}`
     await once(server.listen(this.#holder?.take(name) ?? { port, host }, backlog), 'listening')
     this.#servers.push(server)
     this.#holder?.hold(name, server)
@@ -237,7 +235,7 @@ export class GatewayListener {
     this.#pipelining.add(socket)
     response.once('socket', () => {
       this.#pipelining.delete(socket)
-      setImmediate(() => this.#request(request, response))
+      inTurn(() => this.#request(request, response))
     })
   }
 

@@ -4,6 +4,7 @@ import type { Admitted } from './call.ts'
 import type { Connect } from './connect.ts'
 import { GatewayError } from './errors.ts'
 import { headersForClient, headersForReplica, isWebSocket } from './headers.ts'
+import { pipeJoined } from './pacing.ts'
 import type { Upstream } from './upstream.ts'
 
 /** A reused connection that breaks this soon was already closing. After that, the replica may have done the work. */
@@ -101,16 +102,8 @@ function relay(admitted: Admitted, answer: IncomingMessage, upstream: Upstream):
   if (status >= 300 && status < 400 && 'location' in answer.headers && call.request.headers['x-api-key'])
     return call.fail(replicaFailed(admitted, 'sent a redirect, which could expose the header X-API-Key'))
   if (!begin(admitted, answer, upstream)) return
-  response.on('drain', () => answer.resume())
-  answer.on('data', (chunk: Buffer) => {
-    if (call.isOver) return
-    if (!response.write(chunk)) answer.pause()
-    metered.data(chunk)
-  })
-  answer.once('end', () => {
-    call.status = status
-    response.end()
-  })
+  answer.once('end', () => (call.status = status))
+  pipeJoined(answer, response, (chunk) => metered.data(chunk))
 }
 
 /** Completes a WebSocket handshake, and connects the two sockets. */

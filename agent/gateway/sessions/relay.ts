@@ -1,6 +1,7 @@
 import { type IncomingMessage, request as httpRequest, type ServerResponse } from 'node:http'
 import { type Duplex, pipeline } from 'node:stream'
 import { headersForPage, headersForReplica, isWebSocket } from '../headers.ts'
+import { pipeJoined } from '../pacing.ts'
 
 const upgrade = ['connection', 'Upgrade', 'upgrade', 'websocket']
 
@@ -31,9 +32,12 @@ export function relay(
     sent.once('response', (answer) =>
       (answer.statusCode ?? 0) < 200
         ? sent.destroy()
-        : begin(answer, [], () => pipeline(answer, response, () => undefined)),
+        : begin(answer, [], () => {
+            answer.on('error', () => response.destroy())
+            pipeJoined(answer, response)
+          }),
     )
-    if (!isWebSocket(request)) return void request.pipe(sent)
+    if (!isWebSocket(request)) return pipeJoined(request, sent)
     sent.end().once('upgrade', (answer, _, head) =>
       begin(answer, upgrade, () => {
         request.socket.write(head)
