@@ -50,7 +50,7 @@ const maxHandshakes = 8
 export class Connector {
   readonly #options: ConnectorOptions
   readonly #nodes = new Map<string, { tunnels: Set<Tunnel>; missedPings: number }>()
-  readonly #dials = new Map<number, { limit: LimitFunction; failure?: Error }>()
+  readonly #dials = new Map<string, { limit: LimitFunction; failure?: Error }>()
   readonly #stopPings: () => void
   readonly #adoptedBy = performance.now() + adoptionMs
   #count = 0
@@ -136,17 +136,28 @@ export class Connector {
     }
   }
 
-  /** When a dial fails, those that wait behind it fail too, so that each does not wait for its own timeout. */
-  #dial(member: number, signal: AbortSignal): Promise<TLSSocket> {
-    const { self, addresses } = this.#options
-    const dials = this.#dials.get(member) ?? { limit: pLimit(maxHandshakes) }
-    this.#dials.set(member, dials)
+  async #dial(member: number, signal: AbortSignal): Promise<TLSSocket> {
+    const reasons: string[] = []
+    for (const address of await this.#options.addresses.of(member))
+      try {
+        return await this.#dialAt(address, member, signal)
+      } catch (error) {
+        reasons.push((error as Error).message)
+      }
+    throw new Error(reasons.join('; ') || 'no known address')
+  }
+
+  /** When a dial fails, those that wait behind it fail too, so that their timeouts do not add up. */
+  #dialAt(address: string, member: number, signal: AbortSignal): Promise<TLSSocket> {
+    const key = `${member} ${address}`
+    const dials = this.#dials.get(key) ?? { limit: pLimit(maxHandshakes) }
+    this.#dials.set(key, dials)
     const earlier = dials.failure
     return dials.limit(async () => {
       await ownTurn()
       if (dials.failure && dials.failure !== earlier) throw dials.failure
       const peer = { member, protocol: alpn.tunnel, timeoutMs: connectMs, signal }
-      return dial(self, await addresses.of(member), peer).catch((error: Error) => {
+      return dial(this.#options.self, [address], peer).catch((error: Error) => {
         if (!signal.aborted) dials.failure = error
         throw error
       })
