@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
-import { Agent as Connections, request } from 'undici'
+import { Agent as Connections, Client, request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { findNode } from '../../cli/node24.js'
 import { type Agent, eventually, freePorts, Lab } from './lab.ts'
@@ -48,6 +48,27 @@ test('a serving endpoint is reachable over TLS on every node, on localhost and t
     { type: 'response', status: 200, content_type: null },
     { type: 'text', text: 'admin' },
   ])
+})
+
+test("the API's port relays large requests, and its connection then still serves the API", async () => {
+  const ca = await readFile(join(lab.folder, 'host-1', 'tls', 'ca.pem'))
+  const connection = new Client(`https://127.0.0.1:${lab.agents[0]?.tls}`, {
+    connect: { ca },
+    allowH2: false,
+  })
+  const headers = { authorization: `Bearer ${lab.token}` }
+  for (const body of [Buffer.alloc(2_000_000), 'small']) {
+    const relayed = await connection.request({
+      method: 'POST',
+      path: '/gateway/endpoints/admin/hello',
+      headers,
+      body,
+    })
+    expect(await relayed.body.text()).toBe('admin')
+    const own = await connection.request({ method: 'GET', path: '/api/v2/cluster', headers })
+    expect(await own.body.json()).toHaveProperty('leader')
+  }
+  await connection.close()
 })
 
 test("the serving gateway aborts a frozen replica's response and sends new requests to another", async () => {
