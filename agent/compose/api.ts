@@ -114,7 +114,10 @@ export async function openApi(
     tracking,
     space: space.withStateDisk(),
     submitters,
-    hostModels: new HostModels(cluster, new PathResolver(folder.path)).serve(),
+    hostModels: new HostModels(
+      cluster,
+      sandbox && process.getuid?.() !== 0 ? undefined : new PathResolver(folder.path),
+    ).serve(),
     sandboxes: new Sandboxes(cluster, sandbox, sealing.open).serve(),
     verifyPassword,
     hashPassword,

@@ -22,6 +22,10 @@ export const mounts = templates({
       `${path} has changed since the model was registered (register a new version to use it)`,
     ({ path }) => `${path} 在模型注册后已更改（请注册新版本以使用它）`,
   ],
+  'path.needs_root': [
+    ({ path }: Path) => `the agent must run as root to use the model at ${path}`,
+    ({ path }) => `Agent 必须以 root 运行才能使用 ${path} 处的模型`,
+  ],
   'path.denied': [
     ({ path }: Path) =>
       `permission denied for ${path} (ask an admin to add the directory's group to your user)`,

@@ -74,9 +74,12 @@ describe('a model on a node without Docker', () => {
     await mkdir(path.join(root, 'local'))
     await writeFile(path.join(root, 'local/weights.bin'), randomBytes(2_000_000))
     await cli(lab, 'model', 'register', 'net', '--from', './local/weights.bin')
-    const command = 'wc -c < $SUBMARINE_MODEL/weights.bin; ls models/net/; ls other/'
-    expect(await run(lab, command, { models: ['net', 'net@1:other'] })).toMatchObject({
-      log: ['2000000', 'weights.bin', 'weights.bin'],
+    await lab.client().call('policy.set', { body: { mounts: [{ path: `${root}/local`, for: ['*'] }] } })
+    await cli(lab, 'model', 'register', 'host', '--host-path', `${root}/local`)
+    const command =
+      'wc -c < $SUBMARINE_MODEL/weights.bin; ls models/net/; ls other/; wc -c < models/host/weights.bin'
+    expect(await run(lab, command, { models: ['net', 'net@1:other', 'host'] })).toMatchObject({
+      log: ['2000000', 'weights.bin', 'weights.bin', '2000000'],
       saved: [],
     })
   })

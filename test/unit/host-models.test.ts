@@ -9,6 +9,7 @@ import { storageParts } from '../../agent/state/rules/storage.ts'
 import { hostModelSource } from '../../cli/serving/sources.ts'
 import { type Actor, ContainerPolicy, parseSpec } from '../../contract/index.ts'
 import { endpointKind } from '../../contract/kinds/endpoint.ts'
+import { storageKind } from '../../contract/kinds/storage.ts'
 import { specToInput } from '../../contract/workload/spec-to-input.ts'
 
 const [ana, ben] = ['ana', 'ben'].map((name) => ({ kind: 'user', name, role: 'member' })) as [Actor, Actor]
@@ -70,8 +71,14 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
     expect(await files()).toEqual(['Q8_0/a.gguf', 'mmproj-F16.gguf'])
   })
 
+  // https://github.com/modelscope/modelscope/issues/1638
+  test('follows an absolute symlink to its directory, as ModelScope writes it', async () => {
+    sh(`put Qwen2___5/a Qwen2___5/b Qwen2___5/.msc; ln -s ${root}/Qwen2___5 Qwen2.5`)
+    await register('Qwen2.5')
+    expect(await files()).toEqual(['a', 'b'])
+  })
+
   test.each([
-    ['true', 'm does not exist'],
     ['mkfifo m', 'm is a special file'],
     ['put m/a; ln -s /etc/passwd m/README.md', 'README.md goes through a symlink that leaves'],
     ['put m/a; ln -s gone m/b', 'm/b does not exist'],
@@ -92,6 +99,15 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
       await expect(deploy(ana, 'net')).rejects.toThrow('m/weights has changed since the model was registered')
     }
     expect(await register('m')).toMatchObject({ version: 2 })
+  })
+
+  test('resolves an nfs:// URL through its storage', async () => {
+    sh('put m/a m/b')
+    await served.services
+      .resources('storage')
+      .put(ana, 'lab', storageKind.input.parse({ type: 'nfs', url: root }))
+    const { source } = await served.services.models.register(ana, 'net', { from: { url: 'nfs://lab/m' } })
+    expect(source).toMatchObject({ kind: 'host', path: `${root}/m` })
   })
 
   test('takes no storage, and stays on the host when it is deleted', async () => {

@@ -27,10 +27,11 @@ const queryMs = 25_000
 /** Examines models on the host paths of any node, under the container policy and with a user's UID. */
 export class HostModels {
   readonly #cluster: Cluster
-  readonly #paths: Pick<PathResolver, 'resolve'>
+  readonly #paths: Pick<PathResolver, 'resolve'> | undefined
   readonly #slots = new UserSlots(2, 'reads of host paths in progress on one agent', 64)
 
-  constructor(cluster: Cluster, paths: Pick<PathResolver, 'resolve'>) {
+  /** `paths` is absent if tasks have UIDs of their own, and the agent cannot switch to them. */
+  constructor(cluster: Cluster, paths: Pick<PathResolver, 'resolve'> | undefined) {
     this.#cluster = cluster
     this.#paths = paths
   }
@@ -59,6 +60,7 @@ export class HostModels {
   async #askHere({ user, path, model }: HostQuery): Promise<HostAnswer> {
     const state = this.#cluster.state()
     const { node } = this.#cluster.self
+    if (!this.#paths) return { node, status: 'needs_root' }
     const root = mountRuleFor(state, user, path).path
     const request = { root, path, model, user: await identityOf(state, user) }
     const signal = AbortSignal.timeout(queryMs)

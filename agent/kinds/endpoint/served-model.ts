@@ -4,8 +4,8 @@ import type { Actor } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ModelTask } from '../../../contract/serving/tasks.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { hostPathOfVersion, type ResolvedModel, versionOf } from '../../state/models.ts'
-import { openVersion } from '../model/host-path.ts'
+import { type ResolvedModel, versionOf } from '../../state/models.ts'
+import { nodesLacking, openVersion } from '../model/host-path.ts'
 import { nameIn, readDirectory } from '../model/inspect/directory.ts'
 import { type ModelFiles, storedFiles } from '../model/inspect/files.ts'
 import { inspectGguf } from '../model/inspect/gguf.ts'
@@ -26,15 +26,20 @@ export interface ServedModel extends ResolvedModel {
   readonly packages?: readonly string[]
   /** The hf:// source, if the model is not downloaded yet. */
   readonly title?: string
+  /** The IDs of the nodes that lack its files on a host path, or those of its base. */
+  readonly lacking?: readonly string[]
 }
 
 type Deps = Pick<ServiceDeps, 'cluster' | 'blobs' | 'hostModels'>
 
-async function filesOf(deps: Deps, owner: string, { id, version }: ResolvedModel): Promise<ModelFiles> {
+function storedOf(deps: Deps, { id, version }: ResolvedModel) {
   const stored = versionOf(deps.cluster.state(), `${id}@${version}`)
   if (!stored) throw refusal('/model', `model ${id}@${version} was deleted`, 'See `submarine model list`.')
-  return storedFiles(await openVersion(deps, owner, stored, { checksAll: true }))
+  return stored
 }
+
+const filesOf = async (deps: Deps, owner: string, model: ResolvedModel): Promise<ModelFiles> =>
+  storedFiles(await openVersion(deps, owner, storedOf(deps, model)))
 
 /** Whether a deployment leaves it to a runtime to load the model. */
 export const usesRuntime = ({ script, command, runtime }: Deployment): boolean =>
@@ -72,16 +77,13 @@ export async function inspectModel(
   actor: Actor,
   owner: string,
   source: Deployment,
-  model: ResolvedModel,
+  resolved: ResolvedModel,
 ): Promise<ServedModel> {
+  const model = { ...resolved, lacking: await nodesLacking(deps, owner, storedOf(deps, resolved)) }
   if (model.format === 'gguf' && model.file !== null)
     return withProfile(model, await ggufProfile(await filesOf(deps, owner, model), model.file, source))
-  if (!usesRuntime(source) || !['transformers', 'other', 'sklearn', 'onnx'].includes(model.format)) {
-    // Opening a host path checks its files.
-    if (hostPathOfVersion(versionOf(deps.cluster.state(), `${model.id}@${model.version}`)))
-      await filesOf(deps, owner, model)
+  if (!usesRuntime(source) || !['transformers', 'other', 'sklearn', 'onnx'].includes(model.format))
     return model
-  }
   const files = await filesOf(deps, owner, model)
   if (isProjector(model.file ?? ''))
     throw refusal(
@@ -100,6 +102,7 @@ export async function inspectModel(
     ? findModel(actor, state, owner, source.base_model)
     : findBase(actor, state, owner, model, own)
   const ref = `${found.id}@${found.version}`
+  const lacking = [...model.lacking, ...(await nodesLacking(deps, owner, storedOf(deps, found)))]
   const base = await readDirectory(await filesOf(deps, owner, found))
   // The path may become part of a shell command.
   if (!base || base.path !== nameIn(base.path) || base.adapter || !(own.hasProcessor || base.hasProcessor))
@@ -108,7 +111,7 @@ export async function inspectModel(
       `${ref} is not a complete Hugging Face model with a tokenizer or processor`,
       'Use --base-model with the model that you trained from.',
     )
-  return withProfile({ ...served, base: { ref, file: base.path || null } }, profileOf(own, base))
+  return withProfile({ ...served, lacking, base: { ref, file: base.path || null } }, profileOf(own, base))
 }
 
 /**

@@ -53,15 +53,17 @@ export interface DeployRequest {
  * Chooses the runtime, the resources and the context, and changes nothing. Throws ProblemError `invalid_spec` or
  * `never_fits`.
  */
-export function planOf(state: State, actor: Actor, request: DeployRequest) {
+export function planOf(whole: State, actor: Actor, request: DeployRequest) {
   const { owner, source, model } = request
+  // Defaults that suit a node without the model's files could leave a replica pending forever.
+  const state = { ...whole, nodes: whole.nodes.deleteAll(model?.lacking ?? []) }
   if (source.base_model && !model?.base && !model?.title)
     throw refusal(
       '/base_model',
       'only a Hugging Face model that a runtime loads can have a base model',
       'Omit --base-model.',
     )
-  if ((source.task ?? source.trust_remote_code ?? model?.base) !== undefined && !supportsLevel(state, 2))
+  if ((source.task ?? source.trust_remote_code ?? model?.base) !== undefined && !supportsLevel(whole, 2))
     throw new ProblemError(
       'conflict',
       'Base models, --task and --trust-remote-code need version 0.3 on every node.',

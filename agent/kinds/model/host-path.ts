@@ -96,15 +96,25 @@ function manifestOf(files: readonly HostFile[]): Buffer {
 }
 
 /**
- * Opens a version, wherever its files are. A host path is read as `user`, and each read throws ProblemError if no node
- * lets them read the file as it was registered. `checksAll` checks all files in that way first.
+ * Returns the IDs of the nodes on which `user` cannot read a version's files as they were registered. A node that does
+ * not respond is not listed. Throws ProblemError if no node has the files.
  */
-export async function openVersion(
-  deps: Deps,
-  user: string,
-  { tree, source }: Version,
-  { checksAll = false } = {},
-): Promise<ModelView> {
+export async function nodesLacking(deps: Deps, user: string, { tree, source }: Version): Promise<string[]> {
+  if (source.kind !== 'host') return []
+  const state = deps.cluster.state()
+  const query = { user, path: source.path, model: { files: await registeredFiles(deps.blobs, tree) } }
+  const answers = await deps.hostModels.ask([...serversOf(state).keys()], query)
+  if (!answers.some(({ model }) => model)) throw unavailable(state, query, answers)
+  return answers.flatMap((one) => (one.model || isUnresponsive(one) ? [] : one.node))
+}
+
+const isUnresponsive = ({ status }: HostAnswer) => /^(unreachable|unresponsive)/.test(status)
+
+/**
+ * Opens a version, wherever its files are. A host path is read as `user`, and each read throws ProblemError if no node
+ * lets them read the file as it was registered.
+ */
+export async function openVersion(deps: Deps, user: string, { tree, source }: Version): Promise<ModelView> {
   const view = await TreeView.open(deps.blobs, tree)
   if (source.kind !== 'host') return view
   const state = deps.cluster.state()
@@ -120,7 +130,6 @@ export async function openVersion(
     preferred = [found.node]
     return found.data ?? Buffer.alloc(0)
   }
-  if (checksAll) await ask({ files: await registeredFiles(deps.blobs, tree) })
   return {
     list: (path, options) => view.list(path, options),
     find: (path) => view.find(path),
@@ -176,7 +185,7 @@ function unavailable(state: State, { path, user }: HostQuery, answers: readonly 
       : `On ${nodes}, ${render(whyUnavailable(status, path, user))}.`
   })
   const waits = answers.filter(({ status }) => status !== 'missing')
-  const isTemporary = waits.length && waits.every(({ status }) => /^(unreachable|unresponsive)/.test(status))
+  const isTemporary = waits.length && waits.every(isUnresponsive)
   return new ProblemError(
     isTemporary ? 'node_unreachable' : 'source_failed',
     `Cannot read the model. ${causes.join(' ')}`,

@@ -129,6 +129,7 @@ export type PathStatus =
   | 'forbidden'
   | 'unresponsive'
   | 'changed'
+  | 'needs_root'
   | `${string}/${string}`
 
 export interface Cordon {

@@ -1,6 +1,6 @@
 import type { StoredReason } from '../../../contract/index.ts'
 import type { CommandOf } from '../commands.ts'
-import { pathKeysOf } from '../host-paths.ts'
+import { parsePathKey, pathKeysOf } from '../host-paths.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { requeueUnstarted } from './end-attempt.ts'
@@ -12,6 +12,13 @@ export function reportPaths(tx: Transaction, { node, changes }: Omit<CommandOf<'
     if (status) paths[key] = status
     else delete paths[key]
   tx.put('nodes', node, { ...row, paths })
+}
+
+/** Makes all nodes compare the files of a workload's models again before they get one of its tasks. */
+export function recheckModels(tx: Transaction, id: string): void {
+  for (const key of pathKeysOf(tx.getOrThrow('workloads', id, 'workload')))
+    for (const { id: node, paths } of parsePathKey(key).model ? tx.state.nodes.values() : [])
+      if (paths?.[key]) reportPaths(tx, { node, changes: { [key]: null } })
 }
 
 /**

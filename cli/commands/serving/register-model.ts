@@ -75,6 +75,11 @@ export async function registerModel(
 
 async function uploaded({ terminal, connection }: RegisterContext, local: string) {
   const cache = new UploadCache(terminal.env, `model ${local}`)
+  if (!existsSync(local))
+    throw new UsageError(
+      `Cannot read ${plain(local)}: no such file or directory.`,
+      'For a path on the nodes, use --host-path.',
+    )
   const entries = [...scanModel(local), ...scanProjector(local, terminal.err)].sort((a, b) =>
     comparePaths(a.path, b.path),
   )

@@ -20,7 +20,7 @@ names = ["config.json", "model.safetensors", "1_Pooling/*"]
 snapshot = snapshot_download("sentence-transformers/all-MiniLM-L6-v2", cache_dir=sys.argv[1], allow_patterns=names)
 blob = os.path.realpath(snapshot + "/model.safetensors")
 if "/models--" in blob:
-    assert publish_blob_to_shared_store(blob_path=blob, xet_hash="a" * 64, cache_dir=sys.argv[1], expected_size=os.path.getsize(blob))
+    assert publish_blob_to_shared_store(blob_path=blob, xet_hash="a" * 64, cache_dir=os.path.realpath(sys.argv[1]), expected_size=os.path.getsize(blob))
 print(snapshot)`
 
 describe(

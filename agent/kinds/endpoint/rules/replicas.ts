@@ -21,6 +21,7 @@ import { workloadOf } from '../../../state/workloads.ts'
 import { passHeldResources } from '../../../state/rules/failed-update.ts'
 import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import { tasksFor, waits } from '../../../state/rules/gangs.ts'
+import { recheckModels } from '../../../state/rules/host-paths.ts'
 import { checkActive, sizeOfSpec } from '../../../state/rules/limits.ts'
 import { preemptionBounds } from '../../../state/rules/preemption.ts'
 import { getEndpoint, setStatus, withRevision } from './revisions.ts'
@@ -71,6 +72,8 @@ export function addReplica(
     ...(wanted.template.runs_as && { runs_as: wanted.template.runs_as }),
     sharing: replicaSharing(row.sharing),
   })
+  // An old replica must not be stopped for one whose files have changed.
+  if (revision !== row.status.stable) recheckModels(tx, replica)
   setStatus(tx, row, { created: created + 1 })
   passHeldResources(tx, id)
 }

@@ -84,6 +84,14 @@ describe('host paths', needs.namespaces, () => {
     },
   )
 
+  test('gives up on a model with a hung file, and still mounts its directory', needs.fuse, async () => {
+    hang(at('data/nfs'))
+    const mount = { root: at('data'), path: at('data') }
+    const model = { files: [{ path: 'nfs/weights', bytes: 1, mtime_us: 0 }] }
+    const results = await new PathResolver(undefined, 1500).resolve([{ ...mount, model }, mount], never)
+    expect(results.map(({ status }) => status)).toEqual(['unresponsive', 'found'])
+  })
+
   test('fails the requests to a hung NFS storage without blocking I/O threads', needs.fuse, async () => {
     hang(at('data/nfs'))
     const share = new Share({ id: 'lab', type: 'nfs', url: at('data/nfs'), credentials: {} }, 1500)
