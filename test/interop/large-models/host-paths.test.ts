@@ -21,7 +21,7 @@ snapshot = snapshot_download("sentence-transformers/all-MiniLM-L6-v2", cache_dir
 blob = os.path.realpath(snapshot + "/model.safetensors")
 if "/models--" in blob:
     assert publish_blob_to_shared_store(blob_path=blob, xet_hash="a" * 64, cache_dir=os.path.realpath(sys.argv[1]), expected_size=os.path.getsize(blob))
-print(snapshot)`
+print(snapshot.replace(os.path.realpath(sys.argv[1]), sys.argv[1]))`
 
 describe(
   'models on host paths',

@@ -43,7 +43,7 @@ function policyFault(
   user: UserActor,
 ): Message | undefined {
   const models = modelsOf(revision).map((model) => ({ model, target: '' }))
-  const spec = withModelPaths(state, { ...revision.template.spec, models })
+  const spec = withModelPaths<WorkloadSpec>(state, { ...revision.template.spec, models })
   const isAllowed =
     Object.values(spec.roles).every(({ image }) => !image || isApproved(state, image, user.name)) &&
     !policyFaults(spec, policyOf(state), subjectOf(user)).length

@@ -106,7 +106,7 @@ export class PathResolver {
       clearTimeout(timer)
       if ('at' in line) timer = setTimeout(giveUp, this.#timeoutMs, line.at)
       else results.push(chunks.length ? { ...line, data: Buffer.concat(chunks.splice(0)) } : line)
-      if ('base64' in line) chunks.push(Buffer.from(line.base64, 'base64'))
+      if ('at' in line && line.base64) chunks.push(Buffer.from(line.base64, 'base64'))
     })
     child.on('error', reject).on('close', (code) => {
       if (code === 0) resolve(results)
