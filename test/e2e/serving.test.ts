@@ -143,21 +143,22 @@ describe('serving in the console', needs.chromium, () => {
     const screen = { name: 'screen.png', mimeType: 'image/png', buffer: await visit.page.screenshot() }
     await (await chooser).setFiles([screen, file('notes.txt', 'text')])
     await shows('Cannot read notes.txt as an image.')
-    await field('Message').evaluate(async (input) => {
+    await field('Message').focus()
+    await visit.page.evaluate(`(async (input) => {
       const canvas = new OffscreenCanvas(3072, 200)
       canvas.getContext('2d')?.fillRect(0, 0, 1000, 200)
       const data = new DataTransfer()
       data.items.add(new File([await canvas.convertToBlob({ type: 'image/webp' })], 'wide.webp'))
       input.dispatchEvent(new ClipboardEvent('paste', { clipboardData: data, bubbles: true }))
       input.dispatchEvent(new DragEvent('drop', { dataTransfer: data, bubbles: true }))
-    })
+    })(document.activeElement)`)
     await shell.main.getByRole('button', { name: 'Remove wide.webp' }).nth(1).press('Enter')
     await visit.page.keyboard.type('Compare')
     await expectAccessible()
     await visit.page.keyboard.press('Enter')
     await shows('Got data:image/jpeg,data:image/jpeg,Compare')
     const sent = shell.main.getByRole('log').getByAltText('wide.webp')
-    await expect.poll(() => sent.evaluate((image: HTMLImageElement) => image.naturalWidth)).toBe(1536)
+    await expect.poll(() => sent.evaluate((image: { naturalWidth: number }) => image.naturalWidth)).toBe(1536)
 
     expect(await shell.main.getByText('Let me see.').isVisible()).toBe(false)
     await shell.main.getByText('Reasoning', { exact: true }).press('Enter')

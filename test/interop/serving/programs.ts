@@ -61,7 +61,7 @@ async function converted(
   const source = path.join(cache, name)
   await downloadFiles(repository, ['config.json', 'model.safetensors', ...tokenizer], source)
   const script = path.join(import.meta.dirname, 'project', converter)
-  await exec(path.join(bin, 'python'), [script, source, path.join(source, 'model.gguf')])
+  await exec(path.join(bin, 'python'), ['-B', script, source, path.join(source, 'model.gguf')])
   await rename(path.join(source, 'model.gguf'), file)
   await rm(source, { recursive: true })
   return file
@@ -70,6 +70,15 @@ async function converted(
 /** Returns the path of SmolLM2 as a GGUF file of 145 MB. */
 export const smolGguf = (): Promise<string> =>
   converted('smol', smolRepository, ['tokenizer.json', 'tokenizer_config.json'], 'convert.py')
+
+/** Returns a directory with SmolVLM-Q8_0.gguf and its projector, mmproj-F16.gguf. */
+export const smolVision = (): Promise<string> =>
+  converted(
+    'smol-vision',
+    'HuggingFaceTB/SmolVLM-256M-Instruct',
+    ['tokenizer.json', 'tokenizer_config.json'],
+    'convert_vision.py',
+  )
 
 /** Returns the path of a BERT embedding model or cross-encoder as a GGUF file. */
 export const bertGguf = (repository: string): Promise<string> =>

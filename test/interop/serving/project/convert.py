@@ -51,8 +51,8 @@ def add_architecture(writer, config):
 
 def add_tokenizer(writer, directory):
     tokenizer = json.loads((directory / "tokenizer.json").read_text("utf-8"))
-    ids = tokenizer["model"]["vocab"]
-    added = {token["content"] for token in tokenizer["added_tokens"]}
+    added = {token["content"]: token["id"] for token in tokenizer["added_tokens"]}
+    ids = {**tokenizer["model"]["vocab"], **added}
     tokens = sorted(ids, key=ids.get)
     writer.add_tokenizer_model("gpt2")
     writer.add_tokenizer_pre("smollm")
@@ -62,10 +62,10 @@ def add_tokenizer(writer, directory):
     writer.add_add_bos_token(False)
 
 
-def add_tensors(writer, directory, config):
+def add_tensors(writer, tensors, config):
     names = gguf.get_tensor_name_map(gguf.MODEL_ARCH.LLAMA, config["num_hidden_layers"])
     quantization = gguf.GGMLQuantizationType.Q8_0
-    for name, weights in read_tensors(directory / "model.safetensors"):
+    for name, weights in tensors:
         if name.endswith("q_proj.weight"):
             weights = interleave(weights, config["num_attention_heads"])
         elif name.endswith("k_proj.weight"):
@@ -77,16 +77,24 @@ def add_tensors(writer, directory, config):
             writer.add_tensor(name, gguf.quants.quantize(weights, quantization), raw_dtype=quantization)
 
 
-def main(directory, output):
-    config = json.loads((directory / "config.json").read_text("utf-8"))
+def write_model(output, directory, config, tensors):
     writer = gguf.GGUFWriter(output, "llama")
     add_architecture(writer, config)
     add_tokenizer(writer, directory)
-    add_tensors(writer, directory, config)
+    add_tensors(writer, tensors, config)
+    save(writer)
+
+
+def save(writer):
     writer.write_header_to_file()
     writer.write_kv_data_to_file()
     writer.write_tensors_to_file()
     writer.close()
+
+
+def main(directory, output):
+    config = json.loads((directory / "config.json").read_text("utf-8"))
+    write_model(output, directory, config, read_tensors(directory / "model.safetensors"))
 
 
 if __name__ == "__main__":
