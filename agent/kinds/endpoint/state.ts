@@ -15,7 +15,6 @@ import {
   updateFailed,
   whyUnavailable,
 } from '../../state/endpoints.ts'
-import { isUpcomingOn } from '../../state/prefetch.ts'
 import { requestStop } from '../../state/rules/status.ts'
 import { deploy, edit, type Release } from './rules/revisions.ts'
 import type { EndpointStatus, Revision, State } from '../../state/state.ts'
@@ -71,9 +70,9 @@ function withUpdateNote(state: State, row: EndpointRow, one: Replica, all: reado
     (other) =>
       other.state === 'ready' &&
       other.revision !== revision &&
-      isUpcomingOn(state, other.task.node ?? '', task),
+      state.nodes.get(other.task.node ?? '')?.upcoming?.includes(task.id),
   )
-  if (!old || !task.reason || trafficOf(row, revision) < 100) return one
+  if (!old || one.state !== 'pending' || !task.reason || trafficOf(row, revision) < 100) return one
   const text = message('endpoint.prefetching', {
     old: old.revision,
     id: workload.id,
