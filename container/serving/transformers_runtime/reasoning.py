@@ -23,7 +23,9 @@ def reasoning_template(tokenizer: Any, chat_template: str, config: Any) -> dict[
     # The prompt may already open or close the reasoning, so the answer starts before those tags.
     anchor = prompt.partition(question)[2].partition(tags[0])[0].partition(tags[1])[0].strip()
     ids = getattr(config.get_text_config(), "eos_token_id", None)
-    ends = {tokenizer.eos_token, *tokenizer.convert_ids_to_tokens([ids] if isinstance(ids, int) else ids or [])} - {None}
+    ends = {tokenizer.eos_token, *tokenizer.convert_ids_to_tokens([ids] if isinstance(ids, int) else ids or [])} - {
+        None
+    }
     if not anchor or not ends:
         return None
     return {

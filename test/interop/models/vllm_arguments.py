@@ -36,7 +36,9 @@ def parse_sample(args, template, output):
     kind = ParserManager.get_parser(args.tool_call_parser, args.reasoning_parser, True, tokenizer=tokenizer)
     messages, options = [{"role": "user", "content": "Hi"}], args.default_chat_template_kwargs or {}
     request = ChatCompletionRequest(messages=messages)
-    prompt = tokenizer.apply_chat_template(messages, chat_template=template, add_generation_prompt=True, **options)["input_ids"]
+    prompt = tokenizer.apply_chat_template(messages, chat_template=template, add_generation_prompt=True, **options)[
+        "input_ids"
+    ]
     ids = tokenizer.encode(output)
     whole, stream = (kind(tokenizer, chat_template_kwargs=options) for _ in range(2))
     whole.set_prompt_token_ids(prompt)

@@ -13,7 +13,9 @@ tokenizer = transformers.PreTrainedTokenizerFast(tokenizer_object=backend, eos_t
 tokenizer.chat_template = "{{ messages[-1].content }}<｜Assistant｜><think>"
 size = len(words)
 heads = {"num_attention_heads": 1, "num_key_value_heads": 1}
-config = transformers.Qwen2Config(vocab_size=size, hidden_size=size, num_hidden_layers=1, eos_token_id=size - 1, **heads)
+config = transformers.Qwen2Config(
+    vocab_size=size, hidden_size=size, num_hidden_layers=1, eos_token_id=size - 1, **heads
+)
 model = transformers.Qwen2ForCausalLM(config).requires_grad_(False)
 for weights in model.model.layers.parameters():
     weights.zero_()
