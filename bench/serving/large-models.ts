@@ -10,7 +10,7 @@ import { type Goals, type Row, row } from '../report.ts'
 const node = 'gpu-1'
 const wakeRow = 'wake after an agent restart'
 const firstStartRow = 'first start from a host path'
-const serverArgs = ['--threads', '2', '--ctx-size', '4096']
+const serverArgs = ['--threads', '2', '--ctx-size', '4096', '--no-warmup']
 const serveOptions = ['--image', llamaImage, '--cpu', '2', '--', ...serverArgs]
 const completion = { prompt: 'Hi', max_tokens: 1, temperature: 0 }
 
