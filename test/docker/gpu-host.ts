@@ -6,6 +6,7 @@ import path from 'node:path'
 export interface DoubleGpu {
   readonly uuid: string
   readonly minor: number
+  readonly memoryMiB?: number
   readonly processes?: readonly { readonly pid: number; readonly memory: string; readonly type: 'C' | 'G' }[]
 }
 
@@ -69,9 +70,9 @@ function logOf(gpus: readonly DoubleGpu[]): string {
   const process = ({ pid, memory, type }: NonNullable<DoubleGpu['processes']>[number]) =>
     `<process_info><pid>${pid}</pid><type>${type}</type><process_name>train</process_name><used_memory>${memory}</used_memory></process_info>`
   const each = gpus.map(
-    ({ uuid, minor, processes = [] }) => `<gpu id="00000000:0${minor + 1}:00.0">
+    ({ uuid, minor, memoryMiB = 23_034, processes = [] }) => `<gpu id="00000000:0${minor + 1}:00.0">
 <product_name>NVIDIA L4</product_name><uuid>${uuid}</uuid><minor_number>${minor}</minor_number>
-<fb_memory_usage><total>23034 MiB</total><used>4 MiB</used></fb_memory_usage>
+<fb_memory_usage><total>${memoryMiB} MiB</total><used>4 MiB</used></fb_memory_usage>
 <gpu_power_readings><instant_power_draw>34.10 W</instant_power_draw></gpu_power_readings>
 <utilization><gpu_util>0 %</gpu_util></utilization><temperature><gpu_temp>31 C</gpu_temp></temperature>
 <processes>${processes.map(process).join('')}</processes></gpu>`,

@@ -3,6 +3,7 @@ import type { Actor } from '../../../contract/index.ts'
 import type { ModelSource } from '../../../contract/kinds/model.ts'
 import { admin } from '../../api/testing/world.ts'
 import { revisionOf } from '../../state/endpoints.ts'
+import type { Revision } from '../../state/state.ts'
 import { addVersion, contentOf } from '../model/register.ts'
 import { replicaSpec } from './rules/replica-spec.ts'
 import { Simulation } from './testing/simulation.ts'
@@ -284,6 +285,16 @@ describe('moving the alias of an inspected model', () => {
     expect(replica().env).not.toHaveProperty('EDITED')
     await moveTo(modelWith(llama))
     expect(sim.view('chat')).toMatchObject({ stable_revision: 3, model_task: 'chat', protocols: ['openai'] })
+  })
+
+  test('keeps a template of version 0.3, whose fingerprint covers other fields', async () => {
+    const [first] = sim.row('chat').status.revisions as [Revision]
+    const { estimate: _, ...template } = { ...first.template, fingerprint: 'of-0.3' }
+    await register('m', below('checkpoint-4', classifier))
+    const inspected = { from: 1, version: 2, template, file: 'checkpoint-4' }
+    sim.propose({ type: 'endpoint.follow', id: 'admin/chat', inspected })
+    await moveTo(below('checkpoint-5', classifier))
+    expect(revisionOf(sim.row('chat'), 3)?.template).toEqual(template)
   })
 
   test('keeps the old revision serving if the new version cannot be served', async () => {

@@ -48,6 +48,7 @@ SHAPES = {
     "qwen-30b-a3b": ("qwen3moe", 48, 2048, 768, 32, 4, 128, 151936, 40960, experts(128, 8)),
     "qwen-next-80b": ("qwen3next", 48, 2048, 512, 16, 2, 256, 151936, 262144, experts(512, 10) | RECURRENT),
     "deepseek-lite": ("deepseek2", 27, 2048, 1408, 16, 1, 128, 102400, 163840, experts(64, 6) | LATENT),
+    "wide-cache": ("llama", 8, 32, 32, 128, 128, 128, 1024, 256, {}),
     "lfm-1b": ("lfm2", 16, 2048, 8192, 32, LFM_HEADS, 64, 65536, 128000, {"shortconv.l_cache": 3}),
 }
 CHAT_TEMPLATE = (

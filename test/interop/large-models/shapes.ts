@@ -15,6 +15,7 @@ export type Shape =
   | 'qwen-next-80b' // 49 GB, mixture of experts with recurrent layers
   | 'deepseek-lite' // 12 GB, mixture of experts with latent attention
   | 'lfm-1b' // 0.7 GB, a head count for each layer
+  | 'wide-cache' // No real model: 18 MB, with 512 KiB of KV cache for each of its 256 tokens
 
 interface Options {
   /** Writes random weights. By default they are zeros in a sparse file, which takes a few MB of disk. */

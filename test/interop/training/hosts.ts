@@ -29,6 +29,7 @@ export interface HostsOptions {
   /** The host that has stand-in GPUs: one, unless `gpus` lists them. */
   readonly gpu?: string
   readonly gpus?: readonly DoubleGpu[]
+  readonly sharesGpus?: boolean
   readonly withoutDefaultImage?: boolean
   /** The CPUs and memory that each node offers. */
   readonly share?: readonly [cpu: string, memory: string]
@@ -167,6 +168,7 @@ export class Hosts {
     const env = { ...process.env, ...more, PATH, SUBMARINE_ADMIN_PASSWORD: password }
     const forTasks = [
       ...['--share-cpu', cpu, '--share-memory', memory, '--docker-socket', engine.socket],
+      ...(options.sharesGpus ? ['--share-gpu', 'all'] : []),
       ...(options.withoutDefaultImage ? [] : ['--default-image', baseImageTag]),
     ]
     const start = (...first: string[]) => {
