@@ -1,6 +1,7 @@
 // The nodes and GPUs that a replica could get, whether or not they are free.
 import { resourceOf } from '../../../../contract/grammar/resources.ts'
 import { suitableNodes } from '../../../api/workloads/default-resources.ts'
+import { versionOf } from '../../../state/models.ts'
 import { subjectsOf } from '../../../state/rules/billing.ts'
 import { isKind } from '../../../state/rules/capacity.ts'
 import { quotaOf } from '../../../state/rules/fair-share.ts'
@@ -36,9 +37,13 @@ export function hostMemoryOf(sizing: Sizing) {
   } = sizing
   const keys = typeof resources === 'string' ? resources.split(/[,=]/) : Object.keys(resources ?? {})
   const given = keys.some((key) => resourceOf(key.trim()) === 'memory') ? role.resources.memory : undefined
-  const [node] = nodesOf(sizing).sort((a, b) => (b.allocatable?.memory ?? 0) - (a.allocatable?.memory ?? 0))
+  const nodes = nodesOf(sizing).sort((a, b) => (b.allocatable?.memory ?? 0) - (a.allocatable?.memory ?? 0))
+  const [node] = nodes
   const largest = node?.allocatable?.memory
-  const whole = Math.min(largest ?? Infinity, quotaFor(sizing, 'memory'))
+  // A host path may exist only on the node where it was registered, so the caches must not exclude that node.
+  const origin = versionOf(sizing.state, `${sizing.model.id}@${sizing.model.version}`)?.source
+  const home =
+    nodes.find(({ name }) => origin?.kind === 'host' && name === origin.node)?.allocatable?.memory ?? 0
   // During an update, the old and the new replica run side by side. A node's other GPUs need memory too.
   const part = Math.min(0.5, role.resources.gpu / (node?.gpus.length || 1) || 1)
   return {
@@ -49,6 +54,7 @@ export function hostMemoryOf(sizing: Sizing) {
     budget(needed: number): number {
       if (given !== undefined) return given
       if (!largest) return needed + 2 * GiB
+      const whole = Math.min(home > needed ? home : largest, quotaFor(sizing, 'memory'))
       return whole * part > needed ? whole * part : needed + (whole - needed) * part
     },
   }

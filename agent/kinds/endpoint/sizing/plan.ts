@@ -132,6 +132,8 @@ export class MemoryPlan {
     if (context <= usualContext) return !host.kv_cache || totalBytes(host) <= this.hostMemory.limit
     if (this.gpuLimit === Infinity && gpu.kv_cache > maxCache.unknown) return false
     if (!host.kv_cache) return true
+    // A longer context would push more layers off the GPUs.
+    if (this.fitsItself && host.kv_cache > maxCache.unknown) return false
     if (this.hostMemory.given === undefined && host.kv_cache > maxCache.host) return false
     if (totalBytes(host) > this.#hostBudget) return false
     return context <= 2 * usualContext || (this.promptCache(context)?.isEnough ?? true)

@@ -38,13 +38,25 @@ test.each([
 })
 
 test('lets other work run while it skips a vocabulary', async () => {
-  const data = Buffer.concat([...start, ...text('tokens'), u32(9), u32(8), u64(2 ** 17), Buffer.alloc(2 ** 20)])
+  const data = Buffer.concat([
+    ...start,
+    ...text('tokens'),
+    u32(9),
+    u32(8),
+    u64(2 ** 17),
+    Buffer.alloc(2 ** 20),
+  ])
   const inspected = inspectGguf({ sizes: new Map(), read: () => Promise.resolve(data) }, 'm.gguf')
-  expect(await Promise.race([inspected, new Promise((resolve) => setImmediate(resolve, 'other'))])).toBe('other')
+  expect(await Promise.race([inspected, new Promise((resolve) => setImmediate(resolve, 'other'))])).toBe(
+    'other',
+  )
 })
 
 const layersOf = (architecture: string, fields: Record<string, number | number[]>) =>
-  ggufLayout(architecture, new Map(Object.entries(fields).map(([key, value]) => [`${architecture}.${key}`, value]))).layers
+  ggufLayout(
+    architecture,
+    new Map(Object.entries(fields).map(([key, value]) => [`${architecture}.${key}`, value])),
+  ).layers
 
 test("reads Gemma 4's listed windows, head counts and shared layers", () => {
   const layers = layersOf('gemma4', {

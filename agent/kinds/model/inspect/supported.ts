@@ -1,4 +1,4 @@
-// test/interop/models/supported.py writes supported.json from the packages themselves.
+// test/interop/large-models/supported.py writes supported.json from the packages themselves.
 import lists from './supported.json' with { type: 'json' }
 
 const has = (names: string, name: string | undefined) => !!name && ` ${names} `.includes(` ${name} `)

@@ -8,10 +8,12 @@ import { admin } from '../../../agent/api/testing/world.ts'
 import { toolParsers } from '../../../agent/kinds/endpoint/model-options.ts'
 import { replicaSpec } from '../../../agent/kinds/endpoint/rules/replica-spec.ts'
 import { builtInRuntimes } from '../../../agent/kinds/endpoint/rules/runtime-catalog.ts'
+import { equip } from '../../../agent/kinds/endpoint/testing/planner.ts'
 import { Simulation } from '../../../agent/kinds/endpoint/testing/simulation.ts'
 import supported from '../../../agent/kinds/model/inspect/supported.json' with { type: 'json' }
 import { addVersion, contentOf } from '../../../agent/kinds/model/register.ts'
 import { presets } from '../../../contract/kernels/presets.ts'
+import { gpuFraction } from '../../../contract/serving/memory.ts'
 import { downloadUv } from '../../../resources/agent-package/uv.ts'
 import { commands } from '../../setup/needs.ts'
 import { reasoningSamples } from '../large-models/reasoning-samples.ts'
@@ -69,6 +71,37 @@ const families: Record<string, readonly [string, string]> = {
   hermes: ['Qwen3ForCausalLM', 'qwen3'],
 }
 
+/** The sizes of Llama 3.1 8B, Phi-4 and SmolLM2, each with a number of GPUs and its expected split. */
+const llama = {
+  hidden_size: 4096,
+  num_attention_heads: 32,
+  num_key_value_heads: 8,
+  intermediate_size: 14_336,
+  vocab_size: 128_256,
+}
+const phi = {
+  hidden_size: 5120,
+  num_attention_heads: 40,
+  num_key_value_heads: 10,
+  intermediate_size: 17_920,
+  vocab_size: 100_352,
+}
+const smol = {
+  hidden_size: 576,
+  num_attention_heads: 9,
+  num_key_value_heads: 3,
+  intermediate_size: 1536,
+  vocab_size: 49_152,
+}
+const splits = [
+  ['llama-3', 3, [1, 3], llama],
+  ['smol-3', 3, [3, 1], smol],
+  ['phi-4', 4, [2, 2], phi],
+  ['phi-5', 5, [1, 5], phi],
+  ['llama-6', 6, [2, 3], llama],
+  ['llama-7', 7, [1, 7], llama],
+] as const
+
 describe('the official vLLM package', { ...commands('python3'), timeout: 600_000 }, () => {
   let directory: string
   let sim: Simulation
@@ -95,6 +128,7 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
     const values = {
       '/model': path.join(directory, name),
       '/base-model': path.join(directory, 'chat'),
+      '{gpu_fraction}': gpuFraction(6.5 * 2 ** 30, 24 * 2 ** 30),
       '{port}': '8000',
       '{host}': '0.0.0.0',
     }
@@ -104,15 +138,8 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
   beforeAll(async () => {
     await install()
     directory = await mkdtemp(path.join(os.tmpdir(), 'vllm-'))
-    sim = await Simulation.create(2)
-    for (const node of ['node-1', 'node-2'])
-      sim.world.report(node, {
-        state_level: 2,
-        runtimes: ['docker'],
-        gpus: [{ uuid: node, index: 0, vendor: 'nvidia', model: 'L4', memory: 2 ** 35 }],
-        gpuIds: [node],
-        allocatable: { cpu: 8, memory: 2 ** 36, gpu: 1, disk: 2 ** 40 },
-      })
+    sim = await Simulation.create(1)
+    equip(sim.world, Array<number>(8).fill(24_564))
     const lines: Record<string, string[]> = {}
     for (const [task, [repository, names]] of Object.entries(repositories)) {
       await downloadFiles(repository, names, path.join(directory, task))
@@ -133,6 +160,20 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
       await mkdir(path.join(directory, name))
       await writeFile(path.join(directory, name, 'sample.json'), JSON.stringify({ template, output }))
     }
+    const addLlama = async (name: string, sizes: object, fields: object) => {
+      const config = JSON.stringify({
+        architectures: ['LlamaForCausalLM'],
+        model_type: 'llama',
+        num_hidden_layers: 32,
+        ...sizes,
+      })
+      await mkdir(path.join(directory, name))
+      await writeFile(path.join(directory, name, 'config.json'), config)
+      lines[name] = await commandOf(name, { 'config.json': config, 'tokenizer.json': '{}' }, fields)
+    }
+    for (const [name, gpus, , sizes] of splits) await addLlama(name, sizes, { resources: `gpu=${gpus}` })
+    await addLlama('forced', llama, { resources: 'gpu=3', args: ['-tp', '3'] })
+    await addLlama('shared', llama, { resources: 'gpu.share=6.5Gi' })
     const lora = JSON.stringify({ peft_type: 'LORA', r: 48, lora_alpha: 16, target_modules: ['q_proj'] })
     await mkdir(path.join(directory, 'lora'))
     await writeFile(path.join(directory, 'lora/adapter_config.json'), lora)
@@ -166,6 +207,19 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
       remote_code: false,
       parser: null,
     })
+  })
+
+  it.each(splits)('accepts the split of %s over %i GPUs as %j', (name, _, split) => {
+    expect(results[name]).toMatchObject({ split })
+  })
+
+  // https://github.com/vllm-project/vllm/issues/596
+  it("rejects the user's own split if it does not divide the heads", () => {
+    expect(results['forced']).toMatchObject({ error: expect.stringContaining('must be divisible') })
+  })
+
+  it('accepts the fraction of a shared GPU', () => {
+    expect(results['shared']).toMatchObject({ fraction: 0.25 })
   })
 
   it.each(toolParsers.map(([, , parser]) => parser))('accepts the tool-call parser %s', (parser) => {

@@ -9,11 +9,13 @@ from pathlib import Path
 
 from transformers import AutoTokenizer
 from vllm.config.lora import LoRAConfig
+from vllm.config.parallel import ParallelConfig
 from vllm.engine.arg_utils import AsyncEngineArgs
 from vllm.entrypoints.cli.serve import ServeSubcommand
 from vllm.entrypoints.common.cli_args import validate_api_server_args
 from vllm.entrypoints.openai.chat_completion.protocol import ChatCompletionRequest
 from vllm.lora.peft_helper import PEFTHelper
+from vllm.model_executor.layers import vocab_parallel_embedding as vocabulary
 from vllm.model_executor.models import registry
 from vllm.multimodal.media.connector import MediaConnector
 from vllm.parser.parser_manager import ParserManager
@@ -72,6 +74,10 @@ def check(command):
     if Path(args.model, "config.json").exists():
         config = AsyncEngineArgs.from_cli_args(args).create_model_config()
         result.update(runner=config.runner_type, context=config.max_model_len, architecture=config.architecture)
+        tensor, stages = args.tensor_parallel_size, args.pipeline_parallel_size
+        config.verify_with_parallel_config(ParallelConfig(tensor_parallel_size=tensor, pipeline_parallel_size=stages))
+        vocabulary.vocab_range_from_global_vocab_size(vocabulary.pad_vocab_size(config.get_vocab_size()), 0, tensor)
+        result.update(split=[tensor, stages], fraction=args.gpu_memory_utilization)
     return result
 
 
