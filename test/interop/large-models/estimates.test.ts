@@ -113,7 +113,6 @@ describe(
       equip(world, gpus)
       const source = { resources: `gpu=${gpus.length}`, args: line.split(' ').filter(Boolean) }
       const { context, gpu } = planFor(world, await profileOf(shape), source)
-      console.log(shape, gpus, line, context, gpu)
       expect(context).toBeGreaterThanOrEqual(tokens)
       expect(gpu?.overhead).toBeGreaterThanOrEqual(1024 * MiB)
     })

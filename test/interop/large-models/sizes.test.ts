@@ -50,7 +50,6 @@ describe(
           interval: 1000,
         })
         .toContain('gpu-1')
-      console.log(await cluster.cli('endpoint', 'get', 'm'))
       expect(await cluster.cli('endpoint', 'get', 'm')).toMatch(
         /Each GPU:? +19\.\d GiB weights \+ .* KV cache/,
       )
@@ -58,7 +57,6 @@ describe(
 
     it('gives 20 GB on one GPU a long context, and a longer one with the option that it suggests', async () => {
       const { stderr } = await submit('qwen-32b', '--gpu 1 --')
-      console.log(stderr, (await submit('qwen-32b', '--gpu-share 16Gi --')).stderr)
       expect((await cluster.endpoint('m')).context_tokens).toBeGreaterThanOrEqual(8192)
       await submit('qwen-32b', `--gpu 1 ${/`(-- .*q8_0)`/.exec(stderr)?.[1]}`)
       expect((await cluster.endpoint('m')).context_tokens).toBeGreaterThanOrEqual(24_576)
@@ -75,7 +73,6 @@ describe(
     it('survives a full context and more prompts than its memory limit holds, and reuses the recent ones', async () => {
       const served = await serve('wide-cache')
       expect(served).toMatchObject({ code: 0 })
-      console.log(served.stdout)
       const { revisions, replicas } = await cluster.endpoint('m')
       const cachedOf = async (token: number, length: number) => {
         const json = { model: 'm', prompt: Array<number>(length).fill(token), max_tokens: 1 }
@@ -92,11 +89,6 @@ describe(
       expect(await cachedOf(count, 254)).toBe(253)
       expect(await cachedOf(0, 32)).toBe(0)
       expect((await cluster.endpoint('m')).replicas).toMatchObject([{ id: replicas[0]?.id, state: 'ready' }])
-      {
-        const d = cluster.hosts.machine('gpu-1').engine.docker
-        for (const c of await d.listContainers())
-          console.log(JSON.stringify((await d.getContainer(c.Id).stats({ stream: false })).memory_stats))
-      } // DEBUG
     })
   },
 )
