@@ -85,7 +85,10 @@ describe(
       for (let token = 0; token < count; token++) await cachedOf(token, 32)
       // This prompt replaces all others in the KV cache, and the next request adds it to the full prompt cache.
       expect(await cachedOf(count, 254)).toBe(0)
+      // llama.cpp restores a prompt before it clears the last one, so both must fit the context.
+      await cachedOf(count + 1, 1)
       expect(await cachedOf(count - 1, 33)).toBe(32)
+      await cachedOf(count + 2, 1)
       expect(await cachedOf(count, 254)).toBe(253)
       expect(await cachedOf(0, 32)).toBe(0)
       expect((await cluster.endpoint('m')).replicas).toMatchObject([{ id: replicas[0]?.id, state: 'ready' }])

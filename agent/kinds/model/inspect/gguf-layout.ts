@@ -6,11 +6,26 @@ import { firstCount, type LayerCache, maxLayers, type ModelLayout } from './prof
  * In these architectures, the last of every N layers sees the whole context, or the first if N is negative. The others
  * have a sliding window. Newer files list the pattern. Elsewhere, as in Phi-3, llama.cpp ignores the window.
  */
-// prettier-ignore
-const windowPeriods = new Map(Object.entries({
-  afmoe: 4, cohere2: 4, cohere2moe: -4, 'exaone-moe': 4, exaone4: 4, gemma2: 2, gemma3: 6, gemma3n: 5, 'gpt-oss': 2,
-  laguna: -4, llama4: 4, mellum: 4, 'muse-glimmer': 4, olmo2: 4, plamo3: 8, smallthinker: -4,
-}))
+const windowPeriods = new Map(
+  Object.entries({
+    afmoe: 4,
+    cohere2: 4,
+    cohere2moe: -4,
+    'exaone-moe': 4,
+    exaone4: 4,
+    gemma2: 2,
+    gemma3: 6,
+    gemma3n: 5,
+    'gpt-oss': 2,
+    laguna: -4,
+    llama4: 4,
+    mellum: 4,
+    'muse-glimmer': 4,
+    olmo2: 4,
+    plamo3: 8,
+    smallthinker: -4,
+  }),
+)
 const defaultWindows = new Map(Object.entries({ gemma2: 4096, llama4: 8192 }))
 
 /** Returns one layer's value of a key, or undefined if the file has none. */
