@@ -20,8 +20,10 @@ link_hub_caches() (
 link_into() { (($# > 1)) && ln -s "${@:2}" "$1/"; }
 
 # Moves new downloads to the user's cache. The branches and snapshots of a mounted repository belong to this task alone.
+# $1 is an optional time limit in seconds.
 save_hub_downloads() (
   shopt -s nullglob
+  SECONDS=0 timeout=()
   for repository in "$SUBMARINE_HUB"/*--*; do
     downloads=("$repository")
     [[ -e $repository/.mounted ]] && downloads=("$repository"/blobs/*[0-9a-f][0-9a-f])
@@ -30,9 +32,10 @@ save_hub_downloads() (
       [[ -L $download || -e $target ]] && continue
       # Between two mounts, `mv` copies, and other tasks must not see a part of a file.
       draft=$target.$RANDOM$RANDOM.incomplete
-      mkdir -p "${target%/*}" && mv "$download" "$draft" && mv -T "$draft" "$target" && continue
+      [[ $1 ]] && timeout=(timeout -s KILL $(($1 - SECONDS)))
+      ((${timeout[3]:-1} > 0)) && mkdir -p "${target%/*}" && "${timeout[@]}" mv "$download" "$draft" && mv -T "$draft" "$target" && continue
       rm -rf "$draft"
-      [[ -e $target ]] || { echo "[submarine] Cannot write to $SUBMARINE_HUB_SAVE, so the next job repeats this job's Hugging Face downloads." >&3 && return; }
+      [[ -e $target ]] || { echo "[submarine] Cannot write to $SUBMARINE_HUB_SAVE${1:+ within the grace period}, so the next job repeats this job's Hugging Face downloads." >&3 && return; }
     done
   done
 )

@@ -316,6 +316,15 @@ await_command() {
   code=$?
 }
 
+stop_and_exit() {
+  SECONDS=0
+  stop_task
+  await_command
+  # A session always ends this way. SIGKILL during a copy would leave a part of it in the user's cache.
+  [[ $SUBMARINE_HUB_SAVE ]] && save_hub_downloads $((SUBMARINE_GRACE_SECONDS - SECONDS - 2))
+  exit "$code"
+}
+
 if [[ ! -e $2 ]] && ! type -P -- "$2" >/dev/null; then
   echo "submarine: error: $2: command not found" >&2
   exit 127
@@ -335,7 +344,7 @@ for _signal in HUP USR1 USR2 INT QUIT WINCH ALRM PWR; do trap "kill -$_signal \$
 initialize "$1"
 # A terminal sends these to the command itself.
 [[ -t 0 ]] && trap '' INT QUIT WINCH TSTP TTOU
-trap 'stop_task; await_command; exit $code' TERM
+trap stop_and_exit TERM
 [[ $_is_stopping ]] && kill -TERM $$
 await_command
 kill_leftovers

@@ -25,7 +25,10 @@ it.each([
   expect(variables['TRANSFORMERS_CACHE']).toBe('TRANSFORMERS_CACHE' in given ? '/hub' : undefined)
 })
 
-it("shares downloads with the user's hub cache without a container, but not a mounted model's branches", async () => {
+it.each([
+  ['ends', 'exit 3'],
+  ['is stopped', 'trap "exit 3" TERM; kill $PPID; while :; do sleep 0.05; done 2>/dev/null'],
+])("saves the downloads of a task that %s, but not a mounted model's branches", async (_, end) => {
   const cwd = await mkdtemp(path.join(os.tmpdir(), 'hub cache-'))
   onTestFinished(() => rm(cwd, { recursive: true }))
   const setup = `mkdir -p {task,own}/models--a/{refs,blobs} own/models--b
@@ -38,9 +41,10 @@ it("shares downloads with the user's hub cache without a container, but not a mo
     { cache: undefined, isContainer: false },
   )
   const script = `cd "$HF_HUB_CACHE"; cat models--a/refs/main models--a/blobs/0a models--b/file
-    mkdir models--c; echo c >models--c/file; echo new >models--a/blobs/0b; exit 3`
+    mkdir models--c; echo c >models--c/file; echo new >models--a/blobs/0b; ${end}`
   const words = [...supervisorArguments(shippedFiles.tools.task, 'host'), 'sh', '-c', script]
-  await expect(run('bash', words, { cwd, env: { ...process.env, ...variables } })).rejects.toMatchObject({
+  const env = { ...process.env, ...variables, SUBMARINE_GRACE_SECONDS: '60' }
+  await expect(run('bash', words, { cwd, env })).rejects.toMatchObject({
     code: 3,
     stdout: 'imported\nblob\nb\n',
     stderr: '',
