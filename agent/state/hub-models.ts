@@ -18,7 +18,7 @@ export function hubPrefixOf(
   files: ReadonlyMap<string, unknown>,
 ): string {
   if (hub) return hub.prefix
-  if (!path || path.includes('*') || files.has(path)) return ''
+  if (!path || path.includes('*')) return ''
   const directory = files.has(nameOf(path)) ? parentOf(path) : path
   return directory && `${directory}/`
 }

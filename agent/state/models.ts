@@ -14,7 +14,7 @@ export interface StoredVersion extends Readonly<
   readonly digest: string
   /** Set if its repository on the hub is known to be public. Version 0.3 did not record this. */
   readonly is_ungated?: true
-  /** All names of its repository, and the directory that the import removed from its paths. It needs state level 3. */
+  /** All names of its repository, and the directory that the import removed from its paths. Version 0.3 recorded neither. */
   readonly hub?: { readonly names: readonly string[]; readonly prefix: string }
 }
 

@@ -70,7 +70,7 @@ export async function addVersion(
     // The manifest of a host path has times in place of the content.
     digest: source.kind === 'host' ? hash('sha256', source.path + tree.sha256) : digest,
     ...(is_ungated && { is_ungated }),
-    ...(hub && supportsLevel(cluster.state(), 3) && { hub }),
+    ...(hub && { hub }),
     ...(await detectFormat(view)),
   }
   const idempotency =
