@@ -14,6 +14,7 @@ import type { ServiceDeps } from '../../api/context.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { checkWithinQuota } from '../../scheduler/feasible.ts'
 import { tried } from '../../state/apply.ts'
+import { currentRevisions, type EndpointRow } from '../../state/endpoints.ts'
 import { workOf } from '../../state/rules/resources.ts'
 import { storageOf, teamStorageOf } from '../../state/rules/storage.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
@@ -24,7 +25,6 @@ import { sharedPathOf, type VolumeRow } from '../../state/volumes.ts'
 import { allWorkloads } from '../../store/metadata/archive.ts'
 import type { HandoverCommand, Move } from './commands.ts'
 import { Handover } from './plan.ts'
-import { currentRevisions } from './rules/endpoints.ts'
 import { scopeOf } from './scope.ts'
 
 /** Gives work to another user or team. See docs/decisions/0096-handover.md. */
@@ -225,7 +225,7 @@ function checkEndpointQuotas(state: State, { resources }: Handover): void {
     const row = state.resources.get(move.id)
     if (row?.kind !== 'endpoint' || !workOf(row)?.isActive(row)) continue
     try {
-      for (const { template } of currentRevisions(row))
+      for (const { template } of currentRevisions(row as EndpointRow))
         checkWithinQuota(state, move, tasksOfSpec(template.spec))
     } catch (error) {
       if (!(error instanceof ProblemError)) throw error

@@ -7,6 +7,7 @@ import { message } from '../../../../contract/messages/cluster.ts'
 import { computeOf } from '../../../state/computes.ts'
 import {
   allEndpoints,
+  currentRevisions,
   type EndpointRow,
   modelsOf,
   replicaSharing,
@@ -31,11 +32,6 @@ function actorOf(state: State, { owner: name, team }: Pick<ResourceRow, 'owner' 
 }
 
 const subjectOf = ({ name, teams = {} }: UserActor) => ({ name, teams: Object.keys(teams).sort() })
-
-export function currentRevisions(row: ResourceRow): Revision[] {
-  const { revisions, stable, target } = (row as EndpointRow).status
-  return revisions.filter(({ revision }) => revision === stable || revision === target)
-}
 
 function policyFault(
   state: State,
@@ -66,7 +62,7 @@ export const whyEndpointStays = (
   state: State,
   before: State,
 ): Message | false =>
-  currentRevisions(row)
+  currentRevisions(row as EndpointRow)
     .map(
       (one) =>
         whyCannotRun(before, one, actorOf(before, row)) ?? whyCannotRun(state, one, actorOf(state, move)),
@@ -83,7 +79,7 @@ function secretsOf(state: State, { secrets = [] }: WorkloadSpec, from: ResourceR
 }
 
 export function endpointNotes(row: ResourceRow, move: Move, state: State): Message[] {
-  const specs = currentRevisions(row).map(({ template }) => template.spec)
+  const specs = currentRevisions(row as EndpointRow).map(({ template }) => template.spec)
   const withheld = specs.flatMap((spec) => secretsOf(state, spec, row, move).withheld ?? [])
   const names = [...new Set(withheld.map(({ name }) => name))]
   return [
