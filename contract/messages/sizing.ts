@@ -38,6 +38,10 @@ export const sizing = templates({
     'llama.cpp keeps the layers that do not fit the GPUs in host memory, which is slower. The estimate allows for all of them.',
     'llama.cpp 会将 GPU 容纳不下的层保留在主机内存中，速度较慢。估算值已计入全部层。',
   ],
+  'sizing.no_projector': [
+    'Only text is served, because no projector was found. If the model takes images, import it again, or register it with its projector beside it, named mmproj-MODEL_FILE.',
+    '未找到投影器，因此仅支持文本。如果该模型支持图像，请重新导入，或将投影器命名为 mmproj-模型文件名 并放在模型旁边后重新注册。',
+  ],
   'sizing.no_prompt_cache': [
     'The prompt cache is off, because no memory is left for it. Raise --memory to turn it on.',
     '没有剩余内存，提示词缓存已关闭。增大 --memory 即可开启。',

@@ -56,6 +56,10 @@ function refusal(...args: Parameters<typeof plan>): string {
   }
 }
 
+test('says that a vision model without its projector serves only text', () => {
+  expect(plan({ ...gguf(1), lacksProjector: true }).notes).toContain('Only text is served')
+})
+
 describe('a GGUF model on GPUs', () => {
   test('reserves host memory only for the token embeddings, and forbids llama.cpp to move layers there', () => {
     expect(plan(gguf(39), 'gpu=2')).toMatchObject({

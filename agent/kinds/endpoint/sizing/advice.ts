@@ -54,6 +54,8 @@ export function notesOf(plan: MemoryPlan, host: MemoryUse): Message[] {
     notes.push(message('sizing.short_context', { context, full: estimator.maxContext, canQuantize }))
   }
   if (plan.promptCache()?.isOff) notes.push(message('sizing.no_prompt_cache'))
+  if (sizing.task === 'chat' && sizing.model.profile?.lacksProjector)
+    notes.push(message('sizing.no_projector'))
   return notes
 }
 

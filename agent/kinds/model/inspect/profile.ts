@@ -52,6 +52,8 @@ export interface ModelProfile {
   readonly vision?: true | undefined
   /** The multimodal projector that llama.cpp loads with a GGUF model. */
   readonly projector?: { readonly file: string; readonly bytes: number }
+  /** Set if its family usually has a projector, but none was found. */
+  readonly lacksProjector?: true
   /** Whether the model itself has a tokenizer or processor. */
   readonly hasProcessor?: boolean
   /** `isPlain`: the adapter has only LoRA matrices. */

@@ -82,3 +82,13 @@ test("among several models, uses only the projector with the model's name, or th
   expect(await chosen(named, '--mmproj', '{model_dir}/mmproj-F16.gguf')).toBe('mmproj-F16.gguf')
   expect(await chosen(named, '-mm', '/data/mmproj.gguf')).toBeUndefined()
 })
+
+test('notices that a vision model has no projector, unless that is turned off', async () => {
+  const own = gguf({ 'general.architecture': 'qwen3vl' })
+  const profiles = await Promise.all([
+    inspect(own, {}),
+    inspect(own, {}, ['--no-mmproj']),
+    inspect(model(8), {}),
+  ])
+  expect(profiles.map((one) => one?.lacksProjector)).toEqual([true, undefined, undefined])
+})

@@ -9,6 +9,8 @@ import { firstCount, type ModelProfile } from './profile.ts'
 /** A projector has no vocabulary, and a model has its sizes before that. */
 const maxHeaderBytes = 512 * 1024
 const maxCandidates = 4
+/** The architectures of which most models take images. A model's own file does not say whether it does. */
+const visionFamilies = /vl|ocr|^(gemma[34]|llama4|mistral3|qwen35)/
 
 /** The last tensor of each type of projector, and its dimension that is the size of the output. */
 const outputs: readonly (readonly [type: RegExp, tensor: string, dimension: number])[] = [
@@ -71,7 +73,8 @@ export async function withProjector(
   const candidates = given
     ? [given]
     : projectorsOf(own, paths).flatMap((one) => (one.isCertain || isAlone ? one.path : []))
-  if (!candidates.length) return profile
+  if (!candidates.length)
+    return visionFamilies.test(profile.architecture) ? { ...profile, lacksProjector: true } : profile
   const model = await readHeader(files, own, maxHeaderBytes)
   let message = ''
   for (const file of candidates.slice(0, maxCandidates)) {
