@@ -127,6 +127,23 @@ describe('a model from the hub in a job', requirements, () => {
     expect((await job(ana, [], later)).lines).toEqual(['old own', 'other own', 'new own', '[]'])
   })
 
+  it('gives simultaneous jobs of one user their own commits', async () => {
+    for (const weights of ['first', 'second']) {
+      publish('busy', weights)
+      await cluster.attempt(['model', 'register', 'busy', '--from', 'hf://org/busy'], ana)
+    }
+    publish('busy', 'third')
+    const script = `import time
+started = os.path.expanduser("~/.cache/started")
+os.makedirs(started + "/" + os.environ["SUBMARINE_TASK"])
+while len(os.listdir(started)) < 3: time.sleep(0.1)
+show("org/busy")`
+    const jobs = [['--model', 'busy@1', ...offline], ['--model', 'busy@2', ...offline], []].map(
+      async (options) => (await job(ana, [...options, '--cpu', '0.5', '--memory', '256Mi'], script)).lines,
+    )
+    expect((await Promise.all(jobs)).flat()).toEqual(['first shared', 'second shared', 'third own'])
+  })
+
   // https://github.com/huggingface/huggingface_hub/issues/1216
   it('says which newer commit a job has loaded, and downloads only changed weights, once', async () => {
     publish('moving', 'first')
