@@ -64,6 +64,11 @@ describe('selectFiles', () => {
     expect(() => select(all, 'onnx*onnx*onnx')).toThrow('No file of org/repo matches')
   })
 
+  it('suggests a quantization that the repository has', () => {
+    const hint = "Choose one, for example 'hf://org/repo/m-Q8_0.gguf'."
+    expect(() => select("m-f16.gguf m'-Q4_K_M.gguf m-Q8_0.gguf")).toThrow(expect.objectContaining({ hint }))
+  })
+
   it('requires the user to choose one GGUF quantization of a model, then selects all its shards', () => {
     const all = 'm-Q8_0-00001-of-00002.gguf m-Q8_0-00002-of-00002.gguf m-Q4_K_M.gguf mmproj-f16.gguf'
     expect(() => select(all)).toThrow('several GGUF models: m-Q8_0*.gguf, m-Q4_K_M.gguf')

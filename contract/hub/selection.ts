@@ -42,7 +42,9 @@ export function selectFiles<File extends Named>(
   const ggufs = files.filter(({ path }) => path.endsWith('.gguf') && !isProjector(path))
   const choices = [...new Set(ggufs.map(({ path }) => withoutShard(path)))]
   // The example is pasted into a shell.
-  const example = choices.find((one) => /^(?=.*q4_k_m)[\w./*-]+$/i.test(one)) ?? '*Q4_K_M*'
+  const safe = choices.filter((one) => /^[\w./*-]+$/.test(one))
+  const example =
+    safe.find((one) => /q4_k_m/i.test(one)) ?? safe.find((one) => /q[4-8]_/i.test(one)) ?? safe[0] ?? 'FILE'
   if (choices.length > 1)
     throw new ProblemError('invalid_request', `${repository} has several GGUF models: ${listed(choices)}`, {
       hint: `Choose one, for example 'hf://${repository}/${example}'.`,

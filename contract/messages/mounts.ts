@@ -19,8 +19,8 @@ export const mounts = templates({
   'path.missing': [({ path }: Path) => `${path} does not exist`, ({ path }) => `${path} 不存在`],
   'path.changed': [
     ({ path }: Path) =>
-      `${path} has changed since the model was registered (register a new version to use it)`,
-    ({ path }) => `${path} 在模型注册后已更改（请注册新版本以使用它）`,
+      `${path} has changed since the model was registered (register a new version, and use that instead)`,
+    ({ path }) => `${path} 在模型注册后已更改（请注册新版本并改用该版本）`,
   ],
   'path.needs_root': [
     ({ path }: Path) => `the agent must run as root to use the model at ${path}`,

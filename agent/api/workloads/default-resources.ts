@@ -90,8 +90,8 @@ function sized(submission: Submission, role: RoleSpec, scale: number): RoleSpec 
   return { ...role, resources }
 }
 
-/** Returns CPUs or bytes for one task. */
-function defaultOf(submission: Submission, role: RoleSpec, kind: Kind): number {
+/** Returns the CPUs or bytes for one task of a GPU role that does not set them. */
+export function defaultOf(submission: Submission, role: RoleSpec, kind: Kind): number {
   const { state, spec } = submission
   const given = kinds.filter((one) => !role.defaulted?.includes(one))
   const nodes = (spec.cluster ? [] : suitableNodes(state, spec, role)).filter(

@@ -69,6 +69,11 @@ describe('a GGUF model on GPUs', () => {
     })
   })
 
+  test('accepts the options of several hints, each pasted with its "--"', () => {
+    const { command } = plan(gguf(4), 'gpu=1', '-- -ngl 9 -- -ctk q8_0').role
+    expect(command).toEqual(plan(gguf(4), 'gpu=1', '-ngl 9 -ctk q8_0').role.command)
+  })
+
   test('shortens the context instead of refusing the model, and says so', () => {
     expect(plan(gguf(21.9), 'gpu=1').notes).toMatch(/context to 2048 of the model's 131072 tokens.*q8_0/)
     expect(refusal(gguf(21.9), 'gpu=1', '-c 8192')).toContain('Set a shorter context')
@@ -152,6 +157,11 @@ describe('a large model without GPUs', () => {
 
 describe('the prompt cache', () => {
   const cacheOf = ({ role }: ReturnType<typeof plan>) => Number(role.env['LLAMA_ARG_CACHE_RAM']) * MiB
+
+  test("uses the memory that comes with all of a node's GPUs", () => {
+    equip(world, [card, card], 16)
+    expect(cacheOf(plan(gguf(4), 'gpu=2'))).toBe(8 * GiB)
+  })
 
   test.each(['cpu=4', 'memory=8Gi', 'gpu=1', 'gpu=1,memory=3Gi'])(
     'is on and within the limit with %s',

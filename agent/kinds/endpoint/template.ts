@@ -54,7 +54,8 @@ export interface DeployRequest {
  * `never_fits`.
  */
 export function planOf(whole: State, actor: Actor, request: DeployRequest) {
-  const { owner, source, model } = request
+  const { owner, model } = request
+  const source = withoutSeparators(request)
   // Defaults that suit a node without the model's files could leave a replica pending forever.
   const state = { ...whole, nodes: whole.nodes.deleteAll(model?.lacking ?? []) }
   if (source.base_model && !model?.base && !model?.title)
@@ -81,7 +82,7 @@ export function planOf(whole: State, actor: Actor, request: DeployRequest) {
   const runtime =
     prefersDefault && defaultHasPackage(state, actor, 'mlflow') ? { ...chosen, image: null } : chosen
   if (model && usesRuntime(source)) checkSupport(runtime, source, model)
-  const spec = specOf(state, request, runtime, compute)
+  const spec = specOf(state, { ...request, source }, runtime, compute)
   if (!model) return { runtime, spec, task: source.task }
   const task = taskFor(source, model)
   const requested = spec.roles['server'] as RoleSpec
@@ -97,6 +98,13 @@ export function planOf(whole: State, actor: Actor, request: DeployRequest) {
   })
   const server = withModelOptions(role, { source, runtime, model, task, context })
   return { runtime, spec: { ...spec, roles: { server } }, task, context, estimate }
+}
+
+/** Hints give a runtime's options after "--". Following two of them repeats that word, which llama.cpp refuses. */
+function withoutSeparators({ source, model }: DeployRequest): Deployment {
+  return model?.profile && usesRuntime(source)
+    ? { ...source, args: source.args?.filter((word) => word !== '--') }
+    : source
 }
 
 /** Returns 0 for invalid resources, which `specOf` reports. */

@@ -1,6 +1,6 @@
 // The nodes and GPUs that a replica could get, whether or not they are free.
 import { resourceOf } from '../../../../contract/grammar/resources.ts'
-import { suitableNodes } from '../../../api/workloads/default-resources.ts'
+import { defaultOf, suitableNodes } from '../../../api/workloads/default-resources.ts'
 import { versionOf } from '../../../state/models.ts'
 import { subjectsOf } from '../../../state/rules/billing.ts'
 import { isKind } from '../../../state/rules/capacity.ts'
@@ -55,7 +55,9 @@ export function hostMemoryOf(sizing: Sizing) {
       if (given !== undefined) return given
       if (!largest) return needed + 2 * GiB
       const whole = Math.min(home > needed ? home : largest, quotaFor(sizing, 'memory'))
-      return whole * part > needed ? whole * part : needed + (whole - needed) * part
+      // A replica gets its GPUs' part of the node's memory whether or not it uses it.
+      const granted = role.resources.gpu ? defaultOf(sizing, role, 'memory') : 0
+      return Math.max(granted, whole * part > needed ? whole * part : needed + (whole - needed) * part)
     },
   }
 }
