@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { type Command, Option } from 'commander'
+import type { HttpRequest } from '../../client/pool.ts'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import { mayTakeImages } from '../../contract/serving/chat.ts'
 import { callExample, exampleRequest, inputOptions } from '../../contract/serving/examples.ts'
@@ -16,6 +17,7 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool } from '../tool.ts'
 import { repeated } from '../commands/options.ts'
 import { callEndpoint, printResponse } from './gateway.ts'
+import { awaitWake } from './rollout.ts'
 
 interface CallOptions extends CommonOptions {
   prompt?: string
@@ -65,7 +67,8 @@ async function callRaw(terminal: Terminal, connection: Connection, endpoint: End
       : data?.startsWith('@')
         ? await readInputFile(terminal, data.slice(1))
         : data
-  await printResponse(terminal, await callEndpoint(connection, pathOf(endpoint, options.path), body), false)
+  const response = callEndpoint(connection, pathOf(endpoint, options.path), body)
+  await printResponse(terminal, await awaitWake(terminal, connection, endpoint, response), false)
 }
 
 async function callModel(
@@ -78,12 +81,14 @@ async function callModel(
   if (!task)
     throw new UsageError(`The inputs of endpoint ${endpoint.id} are not known.`, 'Use --data or --path.')
   const [input, target] = [await inputOf(terminal, endpoint, task, options), pathOf(endpoint, options.path)]
+  const send = (body: HttpRequest['body'], contentType?: string) =>
+    awaitWake(terminal, connection, endpoint, callEndpoint(connection, target, body, contentType))
   if (task === 'chat' && options.output === 'table') {
     const body = JSON.stringify({ ...(await chatBody(endpoint.id, input)), stream: true })
-    return printResponse(terminal, await callEndpoint(connection, target, body), true)
+    return printResponse(terminal, await send(body), true)
   }
   const { body, contentType } = await modelRequest(task, endpoint.id, input)
-  const response = await callEndpoint(connection, target, body, contentType)
+  const response = await send(body, contentType)
   if (!response.headers.get('content-type')?.includes('json')) return printResponse(terminal, response, false)
   const json: unknown = await response.json()
   print(terminal, options.output, json, () => resultText(readResult(json, input), json))

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
+import type { Client } from '../../contract/api/client.ts'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
-import { rolloutOutcome } from './rollout.ts'
+import type { Terminal } from '../terminal.ts'
+import { awaitWake, rolloutOutcome } from './rollout.ts'
 
 const old = { revision: 1, state: 'ready' }
 const ready = { revision: 2, state: 'ready' }
@@ -24,5 +26,16 @@ it.each([
 ])('determines whether the rollout of a serving endpoint has ended: %s', (_, fields, outcome) => {
   expect(rolloutOutcome({ ...update, replicas: [], revisions: [], ...fields } as unknown as Endpoint)).toBe(
     outcome,
+  )
+})
+
+it('says why a request waits for an idle endpoint', async () => {
+  const printed = Promise.withResolvers<string>()
+  const terminal = { err: printed.resolve, paint: (_: string, text: string) => text } as unknown as Terminal
+  const replicas = [{ id: 'rep-1', state: 'pending', reason: { message: 'm.gguf has changed.' } }]
+  const client = { call: async () => ({ replicas }) } as unknown as Client
+  const idle = { id: 'ana/chat', replicas: [] } as unknown as Endpoint
+  expect(await awaitWake(terminal, { client }, idle, printed.promise)).toBe(
+    'rep-1: pending: m.gguf has changed.\n',
   )
 })

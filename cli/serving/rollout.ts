@@ -12,6 +12,7 @@ import { printReplicaLog } from './logs.ts'
 import { isActive } from './replicas.ts'
 
 const pollMs = 250
+const wakePollMs = 1000
 const failureLogLines = 20
 
 /** Whether requests are split between the last revision and the previous one. */
@@ -31,13 +32,8 @@ export function rolloutOutcome(endpoint: Endpoint): 'done' | 'failed' | undefine
   return isSettled && state === 'idle' && endpoint.min_replicas === 0 ? 'done' : undefined
 }
 
-/** Waits for an endpoint's last revision, and prints its progress to stderr. Throws Exit on failure and on Ctrl-C. */
-export async function awaitRollout(
-  terminal: Terminal,
-  connection: Connection,
-  first: Endpoint,
-): Promise<Endpoint> {
-  const { id } = first
+/** `show` prints each step of a replica's start once, to stderr. */
+function replicaProgress(terminal: Terminal, id: string) {
   const progress = new ProgressLine(terminal, id)
   const shown = new Map<string, string>()
   const show = ({ id: replica, state, node, reason }: Endpoint['replicas'][number]) => {
@@ -52,6 +48,41 @@ export async function awaitRollout(
       `${terminal.paint('dim', `${replica}: ${state}${node ? ` on ${plain(node)}` : ''}${why}`)}\n`,
     )
   }
+  return { show, shown, progress }
+}
+
+/** Returns a request's response. While the gateway holds the request, prints what the replicas wait for. */
+export async function awaitWake<T>(
+  terminal: Terminal,
+  { client }: Pick<Connection, 'client'>,
+  { id, replicas }: Endpoint,
+  response: Promise<T>,
+): Promise<T> {
+  const { show, progress } = replicaProgress(terminal, id)
+  const answered = new AbortController()
+  const { signal } = answered
+  const watch = async () => {
+    for (let now = replicas; !now.some(({ state }) => state === 'ready');) {
+      await sleep(wakePollMs, undefined, { signal })
+      const request = { params: { endpoint: id }, query: { consistency: 'local' }, signal } as const
+      now = (await client.call('endpoints.get', request)).replicas
+      now.filter(isActive).forEach(show)
+    }
+  }
+  // The request does not depend on the API, so it continues if the progress cannot be read.
+  await Promise.allSettled([watch(), response.finally(() => answered.abort())])
+  progress.clear()
+  return response
+}
+
+/** Waits for an endpoint's last revision, and prints its progress to stderr. Throws Exit on failure and on Ctrl-C. */
+export async function awaitRollout(
+  terminal: Terminal,
+  connection: Connection,
+  first: Endpoint,
+): Promise<Endpoint> {
+  const { id } = first
+  const { show, shown, progress } = replicaProgress(terminal, id)
   const wait = async (signal: AbortSignal) => {
     let now = first
     while (!rolloutOutcome(now)) {
