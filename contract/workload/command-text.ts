@@ -29,3 +29,12 @@ export function commandText(words: readonly string[]): string {
     .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
     .join(' ')
 }
+
+/** Splits text into words by a shell's rules for quotes, and expands nothing. A quote that is not closed is kept. */
+export function splitWords(text: string): string[] {
+  const quoted = /'([^']*)'|"((?:\\.|[^"\\])*)"|\\(.)/gs
+  const unquote = (_: string, single?: string, double?: string, escaped = '') =>
+    single ?? double?.replace(/\\(["\\$`])/g, '$1') ?? escaped
+  const words = text.match(new RegExp(`(?:${quoted.source}|\\S)+`, 'gs')) ?? []
+  return words.map((word) => word.replace(quoted, unquote))
+}

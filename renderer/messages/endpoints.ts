@@ -51,6 +51,15 @@ export const t = texts({
     '可以包含 `{host}`、`{port}` 和 `{model}`。',
   ],
   resources: ['Resources per replica', '每个副本的资源'],
+  resourcesHint: [
+    'For example `gpu=2`, or `gpu.share=8Gi` for part of a GPU.',
+    '例如 `gpu=2`，或用 `gpu.share=8Gi` 使用 GPU 的一部分。',
+  ],
+  args: ['Arguments', '参数'],
+  argsHint: [
+    'Options for the runtime, which follow `--` in the CLI.',
+    '传给运行时的选项，即 CLI 中 `--` 之后的部分。',
+  ],
   min: ['Minimum replicas', '最小副本数'],
   minHint: [
     'With 0, an idle endpoint releases its GPUs, and a request wakes it.',

@@ -35,6 +35,8 @@ export const t = texts({
     'A file or directory on the nodes, or nfs://STORAGE/PATH. Nothing is copied.',
     '节点上的文件或目录，或 nfs://STORAGE/PATH。不会复制任何文件。',
   ],
+  noCopy: ['On a host path. The cluster has no copy.', '位于宿主机路径，集群没有副本。'],
+  notAbsolute: ['The path must start with / or nfs://.', '路径必须以 / 或 nfs:// 开头。'],
   staysAt: [
     (path: string) => `The files stay at ${path} on the nodes. Only files up to 1 MiB can be opened here.`,
     (path) => `文件保留在节点的 ${path}。此处只能打开不超过 1 MiB 的文件。`,

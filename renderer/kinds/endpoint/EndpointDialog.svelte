@@ -35,7 +35,13 @@
       label: t.task,
       options: ['', ...Object.keys(modelTasks)].map((one) => [one, one || t.automatic] as const),
     },
-    resources: { label: t.resources, optional: true, example: 'cpu=2,memory=8Gi,gpu=1' },
+    resources: {
+      label: t.resources,
+      hint: t.resourcesHint,
+      optional: true,
+      example: 'cpu=2,memory=8Gi,gpu=1',
+    },
+    args: { label: t.args, hint: t.argsHint, optional: true, example: '--ctx-size 8192' },
     ...scaleFields,
     canary_percent: endpoint && { label: t.canary, hint: t.canaryHint },
   })

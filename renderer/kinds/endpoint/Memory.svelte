@@ -4,6 +4,7 @@
   import { t } from '../../messages/endpoints.ts'
   import Card from '../../ui/Card.svelte'
   import Facts from '../../ui/Facts.svelte'
+  import RichText from '../../ui/RichText.svelte'
   import { sentence } from '../../ui/sentence.ts'
 
   const { endpoint }: { endpoint: Endpoint } = $props()
@@ -20,7 +21,9 @@
 
 {#if shown?.memory}
   <Card title={t.memoryEstimate}>
-    <Facts {facts} />
-    {#each shown.notes ?? [] as note (note.message)}<p>{sentence(note)}</p>{/each}
+    <div class="stack">
+      <Facts {facts} />
+      {#each shown.notes ?? [] as note (note.message)}<p><RichText text={sentence(note)} /></p>{/each}
+    </div>
   </Card>
 {/if}

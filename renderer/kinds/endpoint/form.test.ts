@@ -28,3 +28,11 @@ test('the serving endpoint form shows the command and resources as text, and omi
     environment: undefined,
   })
 })
+
+test("edits a runtime's arguments with a shell's quotes", () => {
+  const args = ['--kwargs', '{"a": "it\'s"}', '', String.raw`blk\.1=CPU`]
+  const form = formOf({ args })
+  const edited = (text: string) => bodyOf({ ...form, args: text }, { args }).args
+  expect(edited(String.raw`${form.args}  --x="a \"b\" \.c"`)).toEqual([...args, String.raw`--x=a "b" \.c`])
+  expect(edited(' ')).toBeUndefined()
+})

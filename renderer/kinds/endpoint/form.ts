@@ -1,7 +1,7 @@
 import { Deployment, type Endpoint, type EndpointInput } from '../../../contract/kinds/endpoint.ts'
 import { ModelTask } from '../../../contract/serving/tasks.ts'
 import { t } from '../../messages/endpoints.ts'
-import { commandText } from '../../../contract/workload/command-text.ts'
+import { commandText, splitWords } from '../../../contract/workload/command-text.ts'
 
 export const scaleFields = { min_replicas: { label: t.min, hint: t.minHint }, max_replicas: { label: t.max } }
 
@@ -20,6 +20,7 @@ export function formOf(endpoint: Partial<Endpoint>) {
     image: typeof environment === 'object' ? environment.image : '',
     script: endpoint.script ?? '',
     command: typeof command === 'string' ? command : commandText(command),
+    args: commandText(endpoint.args ?? []),
     resources: typeof resources === 'string' ? resources : pairs(resources).join(', '),
     calls: endpoint.call_endpoints ? 'yes' : '',
     min_replicas: String(endpoint.min_replicas ?? 1),
@@ -50,6 +51,7 @@ export function bodyOf(form: Form, before: Partial<Endpoint>): EndpointInput {
   const initial = formOf(before)
   const text = <K extends keyof Form & keyof Deployment>(key: K) =>
     form[key] === initial[key] ? before[key] : form[key].trim() || undefined
+  const args = text('args')
   const image = form.image.trim()
   return {
     ...Deployment.parse(before),
@@ -61,6 +63,7 @@ export function bodyOf(form: Form, before: Partial<Endpoint>): EndpointInput {
     runtime: text('runtime'),
     script: text('script'),
     command: text('command'),
+    args: typeof args === 'string' ? splitWords(args) : args,
     resources: text('resources'),
     environment: form.environment || (image ? { image } : undefined),
     call_endpoints: form.calls ? true : undefined,

@@ -68,6 +68,7 @@
   }
 
   async function save(): Promise<string | undefined> {
+    if (from === 'url' && !/^\s*(\/|nfs:)/.test(form.url)) return t.notAbsolute
     const added = await register({ model: form.model.trim() }).finally(() => (progress = undefined))
     if (!added) return t.noFiles
     notices.good(t.registered(`${added.model}@${added.version}`))
