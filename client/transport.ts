@@ -151,9 +151,10 @@ export class Transport {
     if (init.body instanceof ReadableStream) return this.#sendOnce(path, request)
     const failures: Failures = { reasons: new Map(), untrusted: new Set() }
     const tell = once(() => this.#reportWait(waitingFor(failures)))
-    // Uploads, deletions and the unpacking of an image are expected to be slow, so only a failure gets a waiting message.
+    // Uploads, deletions, unpacking an image and inspecting a model are slow, so only a failure gets a waiting message.
     const isSlow =
       init.body instanceof Blob ||
+      /^(PUT .*\/endpoints\/[^/]+|POST .*\/models\/[^/]+\/versions)$/.test(`${init.method} ${path}`) ||
       /\/(image-uploads\/[^/]+\/import|v2\/deletions|trash\/[^/]+\/restore)$/.test(path)
     const timer = isSlow ? undefined : setTimeout(tell, reportWaitAfterMs)
     return this.#persist(path, request, failures, tell).finally(() => clearTimeout(timer))

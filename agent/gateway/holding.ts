@@ -1,7 +1,7 @@
 import { limits } from '../../contract/index.ts'
 import { render } from '../../contract/messages/cluster.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { endpointOf, retryAt, startFailureOf, whyUnavailable } from '../state/endpoints.ts'
+import { endpointOf, lacksFiles, retryAt, startFailureOf, whyUnavailable } from '../state/endpoints.ts'
 import { notFound } from './access.ts'
 import type { Admitted } from './call.ts'
 import { GatewayError } from './errors.ts'
@@ -77,7 +77,7 @@ export class Holding {
     // The first retry is immediate, whatever the difference between the leader's clock and ours.
     if (failure && (failure.at !== held?.failedAt || (failure.count > 1 && backOffMs > 0)))
       return unavailable(shown(failure.reason), Math.max(1, Math.ceil(backOffMs / 1000)))
-    if (!cannotWait && !row.spec.stopped) return undefined
+    if (!cannotWait && !row.spec.stopped && !lacksFiles(state, row)) return undefined
     return unavailable(unreachable ? 'Its replicas cannot be reached.' : shown(whyUnavailable(state, row)))
   }
 }

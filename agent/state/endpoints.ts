@@ -3,6 +3,7 @@ import { isFinal, type Sharing, type StoredReason } from '../../contract/index.t
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
+import { lacksHostPath } from './host-paths.ts'
 import { readableVersion, resolveModel } from './models.ts'
 import { resourceOf, resourceRefs, workloadRefs } from './references.ts'
 import type { EndpointStatus, Failure, ResourceRow, Revision, State, TaskRow, WorkloadRow } from './state.ts'
@@ -160,6 +161,14 @@ export function whyUnavailable(state: Rows, row: EndpointRow): StoredReason {
   const failure = servingRevision(row)?.failure
   if (!waiting && failure && !failure.recovered) return failure.reason
   return waiting?.task.reason ?? { code: 'starting', text: message('endpoint.is_starting') }
+}
+
+/** Returns true if no replica can start until a host path is repaired, and their pending reasons say so. */
+export function lacksFiles(state: State, row: EndpointRow): boolean {
+  const live = replicasOf(state, row.id).filter(isLive)
+  const isStuck = ({ state: phase, task: { reason }, workload }: Replica) =>
+    phase === 'pending' && !!reason && reason.code !== 'checking_paths' && lacksHostPath(state, workload)
+  return live.length > 0 && live.every(isStuck)
 }
 
 /** Returns the model and the base model that a revision mounts, as `OWNER/NAME@VERSION`. */

@@ -2,7 +2,8 @@ import type { Constraint } from '../../contract/index.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { PathStatus } from './rows/cluster.ts'
-import type { NodeRow, WorkloadRow } from './state.ts'
+import { serversOf } from './servers.ts'
+import type { NodeRow, State, WorkloadRow } from './state.ts'
 import { hostUserOf } from './user-ids.ts'
 
 /**
@@ -50,6 +51,14 @@ export function whyNoPath(node: NodeRow, constraint: Constraint): Message | unde
   const { path, user } = parsePathKey(constraint.values[0] ?? '')
   return status === 'found' ? undefined : whyUnavailable(status, path, user)
 }
+
+/** Returns true if every server has reported that it cannot give the workload one of its host paths. */
+export const lacksHostPath = (state: State, row: WorkloadRow): boolean =>
+  pathKeysOf(row).some((key) =>
+    [...serversOf(state).values()].every(
+      ({ paths }) => !/^(found|unresponsive)/.test(paths?.[key] ?? 'found'),
+    ),
+  )
 
 /** Explains a status. `user` is empty if the path was checked as root. */
 export function whyUnavailable(

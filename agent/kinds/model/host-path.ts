@@ -189,6 +189,8 @@ function unavailable(state: State, { path, user }: HostQuery, answers: readonly 
   return new ProblemError(
     isTemporary ? 'node_unreachable' : 'source_failed',
     `Cannot read the model. ${causes.join(' ')}`,
-    { hint: 'Check the path on the nodes, and that its file system is mounted.' },
+    {
+      hint: `Check the path on the nodes${waits.every(isUnresponsive) ? ', and that its file system is mounted' : ''}.`,
+    },
   )
 }

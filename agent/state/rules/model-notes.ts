@@ -1,5 +1,5 @@
-import { isDeepStrictEqual } from 'node:util'
 import { limits } from '../../../contract/index.ts'
+import { sameMessage } from '../../../contract/messages/catalog.ts'
 import type { CommandOf } from '../commands.ts'
 import type { Transaction } from '../transaction.ts'
 
@@ -8,6 +8,6 @@ export function addModelNotes(tx: Transaction, { id, notes }: CommandOf<'workloa
   const row = tx.get('workloads', id)
   if (!row) return
   const { model_notes: known = [] } = row
-  const added = notes.filter((note) => !known.some((one) => isDeepStrictEqual(one, note)))
+  const added = notes.filter((note) => !known.some((one) => sameMessage(one, note)))
   tx.put('workloads', id, { ...row, model_notes: [...known, ...added].slice(-3 * limits.modelsPerWorkload) })
 }

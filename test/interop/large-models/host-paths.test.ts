@@ -92,6 +92,22 @@ describe(
       await expect.poll(() => cluster.endpoint('chat'), patiently).toMatchObject({ stable_revision: 2 })
     })
 
+    it('tells a caller at once that an idle endpoint has lost its files', async () => {
+      await cluster.cli('endpoint', 'scale', 'chat', '--min-replicas', '0', '--idle-timeout', '1s')
+      await expect.poll(() => cluster.nodesOf('chat'), patiently).toEqual([])
+      await sh("mv 'my models' away")
+      await cluster.cli('endpoint', 'scale', 'chat', '--min-replicas', '1')
+      await expect.poll(reasons, patiently).toContain(`${shard(1)} does not exist`)
+      const signal = AbortSignal.timeout(30_000)
+      const response = await cluster.request('gpu-1', '/endpoints/admin/chat/health', { signal })
+      expect([response.status, await response.text()]).toEqual([
+        503,
+        expect.stringContaining('does not exist'),
+      ])
+      await sh("mv away 'my models'")
+      await expect.poll(() => cluster.nodesOf('chat'), patiently).toHaveLength(1)
+    })
+
     it('serves a GGUF file without an extension, as Ollama stores it', async () => {
       expect(await serve('sha256-6a07')).toMatchObject({ code: 0 })
       await expectAnswer()
