@@ -110,7 +110,14 @@ describe('a GGUF model on GPUs', () => {
     })
   })
 
-  test.each(['(((.*)*)*)*!', '('])('refuses the tensor pattern %s', (pattern) => {
+  test.each(['(((.*)*)*)*!', `${'(?:|||)'.repeat(20)}!`])(
+    'is not stalled by the tensor pattern %s',
+    (pattern) => {
+      expect(plan(gguf(4), 'gpu=1', `-ot ${pattern}=CPU`).host?.weights).toBe(GiB / 2)
+    },
+  )
+
+  test.each(['(a{99}){99}', '('])('refuses the tensor pattern %s', (pattern) => {
     expect(refusal(experts, 'gpu=1', `-ot ${pattern}=CPU`)).toContain('invalid, or takes too long')
   })
 
@@ -248,4 +255,11 @@ describe('a Hugging Face model on GPUs', () => {
     const source = { runtime: 'transformers', resources: 'gpu=1', env: { MODEL_CONTEXT: '8192' } }
     expect(planFor(world, directory(4, config), source).gpu?.kv_cache).toBe(mib * MiB)
   })
+})
+
+test('ignores a fraction where an option takes a count, so that sizing ends with finite figures', () => {
+  const tiny = `.${'0'.repeat(310)}1`
+  expect(plan(gguf(4), 'gpu=1', `-c 8192 -np ${tiny}`).context).toBe(8192)
+  for (const option of ['-dp .000000001', `-dp ${tiny}`, `-tp ${tiny}`, `--gpu-memory-utilization ${tiny}`])
+    expect(plan(directory(4), 'gpu=1', option).gpu).toEqual(plan(directory(4), 'gpu=1').gpu)
 })

@@ -15,8 +15,15 @@ export function valuesIn({ command }: RoleSpec, names: string): string[] {
 export const optionIn = (role: RoleSpec, names: string, variable = ''): string | undefined =>
   valuesIn(role, names).at(-1) ?? role.env[variable]
 
-/** Parses a number that is not negative. As in vLLM, `k` is 1,000 and `K` is 1,024. */
-export function numberIn(text = ''): number | undefined {
+/** Parses a number that is not negative, to nine decimal places. As in vLLM, `k` is 1,000 and `K` is 1,024. */
+export function decimalIn(text = ''): number | undefined {
   const [, digits, unit] = /^(\d{1,9}|\d{0,9}\.\d+)([kK]?)$/.exec(text) ?? []
-  return digits === undefined ? undefined : Number(digits) * (unit === 'k' ? 1000 : unit ? 1024 : 1)
+  if (digits === undefined) return undefined
+  return Number((Number(digits) * (unit === 'k' ? 1000 : unit ? 1024 : 1)).toFixed(9))
+}
+
+/** Like `decimalIn`, for a count. Counts are divisors and bound loops, so a fraction is ignored. */
+export function numberIn(text = ''): number | undefined {
+  const number = decimalIn(text)
+  return Number.isInteger(number) ? number : undefined
 }

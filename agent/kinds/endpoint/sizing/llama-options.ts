@@ -1,4 +1,5 @@
 // The options of llama-server that change its use of memory: https://github.com/ggml-org/llama.cpp/tree/master/tools/server
+import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { RoleSpec } from '../../../../contract/index.ts'
 import { numberIn, optionIn, valuesIn } from './arguments.ts'
@@ -7,7 +8,14 @@ import { numberIn, optionIn, valuesIn } from './arguments.ts'
 const cacheBits = new Map(
   Object.entries({ f32: 32, q8_0: 8.5, q5_1: 6, q5_0: 5.5, q4_1: 5, q4_0: 4.5, iq4_nl: 4.5 }),
 )
-const patternTimeoutMs = 20
+/** Nine patterns take about half of this for the 1,800 tensors of a large mixture of experts. */
+const patternTimeoutMs = 150
+const maxPatternLength = 1000
+
+// V8's usual engine can take hours to compile a short pattern, and no timeout interrupts that. This option adds the flag
+// `l`, which selects the linear-time engine: https://v8.dev/blog/non-backtracking-regexp
+setFlagsFromString('--enable-experimental-regexp-engine')
+const linearFlag = 'l'
 
 export type LlamaOptions = ReturnType<typeof llamaOptionsOf>
 
@@ -58,11 +66,15 @@ export function overriddenTensors(role: RoleSpec, names: readonly string[]): Set
     .flatMap((list) => (list ? list.split(',') : []))
     .map((rule) => rule.split('='))
   if (!rules.length) return new Set()
+  if (rules.some(([pattern = '']) => pattern.length > maxPatternLength)) return undefined
   const match = () => {
-    const compiled = rules.map(([pattern = '', buffer]) => ({ pattern: new RegExp(pattern), buffer }))
+    const compiled = rules.map(([pattern = '', buffer]) => ({
+      pattern: new RegExp(pattern, linearFlag),
+      buffer,
+    }))
     return names.filter((name) => compiled.find(({ pattern }) => pattern.test(name))?.buffer === 'CPU')
   }
-  // A pattern can backtrack for ever. On a busy host, a timeout alone does not show that it did.
+  // On a busy host, a timeout alone does not show that the patterns are slow.
   for (const start = process.threadCpuUsage(); process.threadCpuUsage(start).user < patternTimeoutMs * 1000;)
     try {
       return new Set(runInNewContext('match()', { match }, { timeout: patternTimeoutMs }) as string[])

@@ -150,7 +150,7 @@ function weightsOf({ role, model, runtime: { memory_factor } }: Sizing, count: n
     throw refusal(
       '/args',
       'a pattern of --override-tensor is invalid, or takes too long to match',
-      'Simplify it, or use --n-cpu-moe.',
+      'Shorten it, remove lookaheads and backreferences, or use --n-cpu-moe.',
     )
   // The bytes of tensors whose entries could not be read are spread over the layers.
   const rest = (model.bytes - sum([...tensors.values()])) * memory_factor

@@ -1,6 +1,6 @@
 // See https://docs.vllm.ai/en/latest/serving/parallelism_scaling/
 import { vllmHas } from '../../model/inspect/supported.ts'
-import { numberIn, optionIn } from './arguments.ts'
+import { decimalIn, numberIn, optionIn } from './arguments.ts'
 import {
   cacheBytesOf,
   type Estimator,
@@ -56,9 +56,9 @@ export function vllmEstimator(sizing: Sizing): Estimator {
   const { layers = [], kvHeads = 1, vocabulary = 0, width = 0 } = model.profile?.layout ?? {}
   const loaded = loadedBytes(sizing)
   const embeddings = Math.min(loaded / 2, 2 * vocabulary * width)
-  const offloaded = (numberIn(optionIn(role, '--cpu-offload-gb')) ?? 0) * GiB
+  const offloaded = (decimalIn(optionIn(role, '--cpu-offload-gb')) ?? 0) * GiB
   const cacheScale = optionIn(role, '--kv-cache-dtype')?.includes('8') ? 0.5 : 1
-  const fraction = Math.min(1, numberIn(optionIn(role, fractionOption)) || 1)
+  const fraction = Math.min(1, decimalIn(optionIn(role, fractionOption)) || 1)
   const sharesExperts = optionIn(role, '-ep --enable-expert-parallel') !== undefined
   return {
     maxContext: maxContextOf(sizing),
