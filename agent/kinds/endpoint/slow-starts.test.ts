@@ -113,6 +113,18 @@ test.for(['fails', 'is rolled back'])(
   },
 )
 
+test('holds no GPU after a failed update if the old revision uses none', async () => {
+  const sim = await serving({ resources: 'memory=1Gi', min_replicas: 0 })
+  until(sim, 'idle')
+  sim.isLoading = true
+  await sim.serve('chat', { ...fields, command: 'broken' })
+  sim.run(3)
+  sim.train('job')
+  sim.exit(sim.view('chat').replicas.find(({ revision }) => revision === 2)?.id ?? '', 'Failed')
+  for (const command of plan(sim.state, calm(sim.world.now)).commands) sim.propose(command)
+  expect(sim.stateOf('job')).not.toBe('Accepted')
+})
+
 test('serves the old revision on a full cluster until its node has fetched the new model', async () => {
   const sim = await serving()
   register(sim, 'b')

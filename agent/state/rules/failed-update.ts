@@ -1,6 +1,7 @@
 // On a full cluster, an update takes the old replica's resources. If it fails, a pending job must not get them.
-import { endpointOf, isLive, replicasOf } from '../endpoints.ts'
-import type { TaskRow, WorkloadRow } from '../state.ts'
+import type { Resources } from '../../../contract/index.ts'
+import { endpointOf, isLive, replicasOf, revisionOf } from '../endpoints.ts'
+import type { Nomination, TaskRow, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { supportsLevel } from './upgrade.ts'
 
@@ -18,9 +19,27 @@ export function holdAfterFailedUpdate(tx: Transaction, before: WorkloadRow, task
   const until = new Date(Date.parse(tx.at) + holdMs).toISOString()
   const { node, gpus, resources } = task
   const held = node ? { until, places: [{ node, gpus, resources }], exclusive: true as const } : nominated
-  if (!held) return
-  tx.put('workloads', id, { ...tx.getOrThrow('workloads', id, 'workload'), nominated: held })
+  const needed = revisionOf(row, stable)?.template.spec.roles['server']?.resources
+  // After a preemption, the resources belong to the workload that caused it.
+  if (!held || !needed || before.preempted?.length) return
+  tx.put('workloads', id, {
+    ...tx.getOrThrow('workloads', id, 'workload'),
+    nominated: limitedTo(needed, held),
+  })
   passHeldResources(tx, row.id)
+}
+
+/** No quota counts held resources, so an endpoint holds only what its old revision needs. */
+function limitedTo(needed: Resources, held: Nomination): Nomination {
+  const places = held.places.map(({ node, gpus, resources }) => {
+    const least = (kind: keyof Resources) => Math.min(resources[kind], needed[kind])
+    return {
+      node,
+      gpus: gpus.slice(0, Math.ceil(needed.gpu)),
+      resources: { cpu: least('cpu'), memory: least('memory'), gpu: least('gpu'), disk: least('disk') },
+    }
+  })
+  return { ...held, places }
 }
 
 /** Passes the resources that an ended replica holds to a pending one of the same endpoint. */
