@@ -27,9 +27,12 @@ export function hubPrefixOf(
  * Whether a version that a user mounts may stand for its public name (docs/decisions/0105). Another member's must be the
  * hub's own main branch: nothing checks a mirror import, and anyone can add a commit to a repository with a pull request.
  */
-export const mayUsePublicName = (
+export const mayUsePublicName = (state: Pick<State, 'users'>, user: string, version: HubVersion): boolean =>
+  !isForeign(state, user, version) || (!version.source.from_mirror && !version.source.revision)
+
+/** Whether neither the user nor an admin has imported a version. */
+export const isForeign = (
   { users }: Pick<State, 'users'>,
   user: string,
-  { source, created_by }: HubVersion,
-): boolean =>
-  created_by === user || users.get(created_by)?.role === 'admin' || (!source.from_mirror && !source.revision)
+  { created_by }: HubVersion,
+): boolean => created_by !== user && users.get(created_by)?.role !== 'admin'

@@ -10,6 +10,7 @@ import {
   hubNamesOf,
   hubPrefixOf,
   type HubVersion,
+  isForeign,
   isFromHub,
   mayUsePublicName,
 } from '../../state/hub-models.ts'
@@ -65,7 +66,10 @@ export async function withHubCache(
     if (!version || !isFromHub(version)) continue
     const read = () => commitOf(context, model, version, locationOf(launch, attempt, target))
     if (mayUsePublicName(state, owner, version))
-      all.push(await patiently(read, context, signal).catch(failed(model)))
+      all.push({
+        ...(await patiently(read, context, signal).catch(failed(model))),
+        isForeign: isForeign(state, owner, version),
+      })
     else notes.push(message('hub.untrusted', { model, name: version.source.repository, target }))
   }
   for (const {

@@ -30,6 +30,16 @@ export interface Download {
 
 export const sizeOf = (files: readonly HubFile[]): number => files.reduce((sum, { size }) => sum + size, 0)
 
+/** Throws ProblemError `too_large`. */
+export function checkFileCount(files: readonly unknown[]): void {
+  if (files.length > limits.hubFiles)
+    throw new ProblemError(
+      'too_large',
+      `The model has ${files.length} files, but an import can have at most ${limits.hubFiles}.`,
+      { hint: 'Select fewer files with hf://ORG/REPO/PATH.' },
+    )
+}
+
 /**
  * Stores files as an upload of the user, with the same limits, and returns the digest of its tree. Large files continue
  * where an interrupted import has left them.
@@ -41,12 +51,7 @@ export async function storeFiles(
   download: Download,
 ): Promise<string> {
   const { files, prefix, read, onProgress } = download
-  if (files.length > limits.hubFiles)
-    throw new ProblemError(
-      'too_large',
-      `The model has ${files.length} files, but an import can have at most ${limits.hubFiles}.`,
-      { hint: 'Select fewer files with hf://ORG/REPO/PATH.' },
-    )
+  checkFileCount(files)
   const digests = new Map(files.map((file) => [file, sha256Of(file) ?? '0'.repeat(64)]))
   await validateManifest(manifestOf(digests, prefix)).catch(() => {
     throw new ProblemError('hub_failed', 'The repository has invalid file names.', { hint: offlineHint })

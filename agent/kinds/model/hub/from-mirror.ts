@@ -10,7 +10,7 @@ import type { ServiceDeps } from '../../../api/context.ts'
 import type { VersionContent } from '../../../state/models.ts'
 import type { MirrorService } from '../../mirror/service.ts'
 import { storageOf } from '../register.ts'
-import { manifestWithDirectories } from './download.ts'
+import { checkFileCount, manifestWithDirectories } from './download.ts'
 
 const presetHint =
   'For the packages of the runtime, add `--preset transformers`, or `--preset transformers-gpu`.'
@@ -40,6 +40,7 @@ export async function contentFromMirror(
   const omitted = snapshot.omitted?.filter((path) => !isProjector(path) || path === pattern) ?? []
   const all = [...snapshot.files.keys(), ...omitted].map((path) => ({ path }))
   const { files, prefix } = selectFiles(all, repository, pattern)
+  checkFileCount(files)
   const entries: TreeEntry[] = []
   for (const { path } of files) {
     const { entry } = snapshot.files.get(path) ?? {}

@@ -37,7 +37,7 @@ const entryOf = ([path, text]: [string, string]) => ({
 /** Like the real hub, it lists files in pages for everyone, and redirects downloads to another host. */
 class HubDouble {
   files: Record<string, string> = { 'README.md': '# Tiny', 'tiny.gguf': weights }
-  /** The token that downloads need. */
+  /** The token that downloads need, except for the model card. */
   token: string | undefined
   commit = commit
   /** The statuses with which the storage answers the next downloads. */
@@ -60,13 +60,13 @@ class HubDouble {
       const entries = Object.entries(this.files).map(entryOf)
       const [, file] = url.split(`/resolve/${this.commit}/`)
       if (/^\/api\/models\/(org\/)?tiny\/revision\/main$/i.test(url))
-        return json({ id: 'org/tiny', sha: this.commit })
+        return json({ id: 'org/tiny', sha: this.commit, gated: !!this.token })
       if (url.endsWith('?cursor=1')) return json(entries.slice(1))
       if (url.includes('/tree/')) {
         response.setHeader('link', '<http://elsewhere.invalid/tree?cursor=1>; rel="next"')
         return json(entries.slice(0, 1))
       }
-      const isDenied = this.token && headers.authorization !== `Bearer ${this.token}`
+      const isDenied = this.token && file !== 'README.md' && headers.authorization !== `Bearer ${this.token}`
       response.writeHead(!file ? 404 : isDenied ? 401 : 302, { location: `${storage}/${file}` }).end()
     })
   }
@@ -127,6 +127,16 @@ describe('importing a model from the hub', () => {
     await expect(imported(bob)).rejects.toThrow('denied access to org/tiny without a token')
     await expect(imported(bob, { token: 'hf_other' })).rejects.toThrow('with your token')
     expect(await imported(bob, { token: hub.token })).toMatchObject({ model: 'bob/tiny' })
+  })
+
+  it('reuses no gated weights for a commit whose largest file is public', async () => {
+    hub.token = 'hf_private'
+    await imported(ana, { token: hub.token })
+    hub.commit = 'd'.repeat(40)
+    hub.files['README.md'] = '#'.repeat(2 * weights.length)
+    await expect(imported(bob)).rejects.toThrow('denied access')
+    await imported(ana, { token: hub.token })
+    await expect(imported(bob)).rejects.toThrow('denied access')
   })
 
   it('resumes an interrupted model download', async () => {

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import pMap from 'p-map'
 import { EnvHttpProxyAgent } from 'undici'
 import { type Actor, actorName, limits, ProblemError } from '../../../../contract/index.ts'
 import type { ModelSource, ModelVersion } from '../../../../contract/kinds/model.ts'
@@ -32,6 +33,15 @@ const defaults = { url: process.env['HF_ENDPOINT'] || defaultHub, retryMs: 1000,
 /** A download without data for this long continues on a new connection. */
 const stalledMs = 60_000
 const withoutSlash = (url: string) => url.replace(/\/$/, '')
+
+/**
+ * Files that are already here are given only to a user who could download them. A gated repository has public files, such
+ * as its card, and a pull request can make one of them the largest.
+ */
+async function checkAccess(hub: HubRepository, commit: string, files: readonly HubFile[], isGated: boolean) {
+  const checked = files.toSorted((a, b) => b.size - a.size).slice(0, isGated ? limits.hubFiles : 1)
+  await pMap(checked, (file) => hub.checkAccess(commit, file), { concurrency: 4 })
+}
 
 /** Imports models from the agent's hub, or offline from the mirror. An import runs on this agent while its client repeats the request. */
 export class HubImports {
@@ -100,14 +110,10 @@ export class HubImports {
     const { commit, files: all, private: isGated } = await hub.list(revision)
     const { files, prefix } = selectFiles(all, repository, pattern)
     progress.totalBytes = sizeOf(files)
-    // Files that are already here are given only to a user who could download them.
-    await hub.checkAccess(
-      commit,
-      files.reduce((a, b) => (b.size > a.size ? b : a)),
-    )
     const source: HubOrigin = { kind: 'hub', repository, commit, path: pattern || null }
     const names = await hub.names(revision)
     const earlier = () => importsOf(this.#deps.cluster.state(), [repository, ...names])
+    await checkAccess(hub, commit, files, isGated || earlier().some((one) => !one.is_ungated))
     const download = async () => {
       const read = (file: HubFile) => hub.download(commit, file)
       await checkBeforeDownload(this.#deps.cluster, actor, request, hubFiles(files, prefix, read))

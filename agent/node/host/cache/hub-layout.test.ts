@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:
 import os from 'node:os'
 import path from 'node:path'
 import { beforeEach, expect, it } from 'vitest'
-import { cachedCommits, type MountedCommit, writeHubCache } from './hub-layout.ts'
+import { cachedCommits, defaultCommit, type MountedCommit, writeHubCache } from './hub-layout.ts'
 
 const first = 'a'.repeat(40)
 const second = 'b'.repeat(40)
@@ -50,4 +50,10 @@ it("finds other weights in a task's hub cache, without following its symlinks", 
       [second, 'unet/model.safetensors'],
     ]),
   )
+})
+
+it("never prefers another member's commit to one that the user has pinned", () => {
+  const own = { model: 'ana/net@1', names: ['org/net'], commit: 'a', revision: 'v1', files: [] }
+  const foreign = { ...own, commit: 'b', revision: 'main', isForeign: true }
+  expect([defaultCommit([foreign, own], 'org/net'), defaultCommit([foreign], 'org/net')]).toEqual(['a', 'b'])
 })

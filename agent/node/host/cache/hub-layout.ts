@@ -1,6 +1,7 @@
 // The cache layout of huggingface_hub: https://huggingface.co/docs/huggingface_hub/guides/manage-cache
 import { lchown, mkdir, readlink, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { anyWeights } from '../../../../contract/hub/selection.ts'
 import { limits } from '../../../../contract/index.ts'
 import { Directory } from '../../../store/trees/directory.ts'
@@ -13,6 +14,8 @@ export interface MountedCommit {
   readonly names: readonly string[]
   readonly commit: string
   readonly revision: string
+  /** Set if neither the task's owner nor an admin has imported it. */
+  readonly isForeign?: boolean
   /** `path` is in the repository, and `location` is where the task sees the node's copy. */
   readonly files: readonly { readonly path: string; readonly sha256: string; readonly location: string }[]
 }
@@ -22,7 +25,8 @@ export const repositoryDirectory = (name: string): string => `models--${name.rep
 /** Returns the commit that a task gets offline if it names no revision. */
 export function defaultCommit(all: readonly MountedCommit[], name: string): string | undefined {
   const named = all.filter(({ names }) => names.includes(name))
-  return (named.find(({ revision }) => revision === 'main') ?? named[0])?.commit
+  const trusted = named.filter(({ isForeign }) => !isForeign)
+  return (trusted.find(({ revision }) => revision === 'main') ?? trusted[0] ?? named[0])?.commit
 }
 
 function unlessTaken(error: NodeJS.ErrnoException): false {
@@ -46,6 +50,8 @@ export async function writeHubCache(root: string, all: readonly MountedCommit[])
         const blob = path.join(repository, 'blobs', file.sha256)
         const pointer = path.join(repository, 'snapshots', commit, path.join('/', file.path))
         links.set(blob, file.location).set(pointer, path.relative(path.dirname(pointer), blob))
+        // A task can mount thousands of files with long paths, and Raft shares this thread.
+        await setImmediate()
       }
     }
   // All directories come first, so that no path can lead through one of the links.
