@@ -5,6 +5,9 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { admin } from '../../agent/api/testing/world.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
+import { PathReporter } from '../../agent/node/host/mounts/reporter.ts'
+import type { PathResolver } from '../../agent/node/host/mounts/resolver.ts'
+import { endpointOf } from '../../agent/state/endpoints.ts'
 import { storageParts } from '../../agent/state/rules/storage.ts'
 import { hostModelSource } from '../../cli/serving/sources.ts'
 import { type Actor, ContainerPolicy, parseSpec } from '../../contract/index.ts'
@@ -131,6 +134,56 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
     await deploy(ana, 'net', { model: undefined, command: ['serve'] })
     await share('endpoint', 'chat')
     await expect(deploy(ben, 'ana/net')).rejects.toThrow('Only ana can add a model on a host path')
+  })
+
+  test("is not deployed by an alias that an endpoint's editor has chosen", async () => {
+    const { models, endpoints } = served.services
+    const tree = { sha256: 'a', files: 1, bytes: 1, stored: 1, holders: ['node-1'], as_of: '' }
+    const content = { tree, digest: 'a', format: 'other', file: null, source: { kind: 'upload' } } as const
+    served.world.log.propose(
+      { type: 'model.register', id: 'ana/net', content, fields: { aliases: ['best'] } },
+      ana,
+    )
+    await share('model', 'net')
+    await deploy(ana, 'net@1')
+    await share('endpoint', 'chat')
+    await deploy(ben, 'ana/net@best')
+    await deploy(ben, 'ana/net@best', { command: ['cat', '{model}'] })
+    const moveTo = async (name: string) => {
+      sh(`put ${name}`)
+      await models.register(ana, 'net', { from: { url: `${root}/${name}` }, aliases: ['best'] })
+      await endpoints.follow('ana/chat')
+      return endpointOf(served.world.log.state, 'ana/chat')?.status.revisions.at(-1)?.refused
+    }
+    expect(await moveTo('a')).toContain('Only ana can add a model on a host path')
+    await expect(deploy(ben, 'ana/net@2')).rejects.toThrow('Only ana can add')
+    await deploy(ana, 'net@best')
+    await deploy(ben, 'ana/net@best', { command: ['other'] })
+    expect(await moveTo('b')).toBeUndefined()
+  })
+
+  test("does not delay a node's report of other paths while its files are compared", async () => {
+    sh('put m/a m/b')
+    await register('m')
+    await submit(ana)
+    const { cluster, blobs } = served.world.deps()
+    const compared = Promise.withResolvers<void>()
+    const resolve: PathResolver['resolve'] = async (requests) => {
+      if (requests.some(({ model }) => model)) await compared.promise
+      return requests.map(() => ({ status: 'found' }))
+    }
+    const reporter = new PathReporter({
+      cluster,
+      blobs,
+      resolver: { resolve },
+      log: { debug: () => undefined },
+    })
+    const reported = () => Object.keys(cluster.state().nodes.get('node-1')?.paths ?? {})
+    reporter.start()
+    await expect.poll(reported, { timeout: 10_000 }).toEqual([`:${root}`])
+    compared.resolve()
+    await expect.poll(reported, { timeout: 10_000 }).toHaveLength(2)
+    await reporter.stop()
   })
 
   test('is the base of an adapter that names its path', async () => {

@@ -1,9 +1,11 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { endpointOf, movedModel, revisionOf } from '../../state/endpoints.ts'
-import type { Revision } from '../../state/state.ts'
+import { endpointOf, type EndpointRow, movedModel, revisionOf } from '../../state/endpoints.ts'
+import { readableVersion } from '../../state/models.ts'
+import type { Revision, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { findModel } from './find-model.ts'
+import { checkDelegatedModels } from './rules/revisions.ts'
 import { fingerprintOf, inspectModel, type ServedModel } from './served-model.ts'
 import { templateOf } from './template.ts'
 
@@ -22,6 +24,22 @@ async function currentFingerprint(
   }
 }
 
+/** An adapter names its own base model, which is then found with the owner's access. */
+function checkEditor(
+  state: State,
+  row: EndpointRow,
+  { template }: Revision,
+  { id, version, base }: ServedModel,
+): void {
+  const { alias_by: editor = row.owner } = template
+  if (editor === row.owner) return
+  checkDelegatedModels(state, row, [`${id}@${version}`, ...(base ? [base.ref] : [])])
+  if (base && base.ref !== template.base?.ref && !readableVersion(state, editor, base.ref))
+    throw new ProblemError('forbidden', `${editor} chose this alias, but cannot read the new base model.`, {
+      hint: `Ask ${row.owner} to deploy it.`,
+    })
+}
+
 /**
  * Deploys the version that an endpoint's alias now points to. The template stays, unless the version has another task,
  * size, architecture or base model. If it cannot be served, its revision fails, and the stable one keeps serving.
@@ -38,6 +56,7 @@ export async function followAlias(deps: ServiceDeps, id: string): Promise<void> 
     inspectModel(deps, actor, owner, source, findModel(actor, state, owner, `${one.id}@${one.version}`))
   const resolve = async () => {
     const model = await inspect(moved)
+    checkEditor(state, row, target, model)
     const isSame = fingerprintOf(model) === (await currentFingerprint(target, inspect))
     if (!isSame && target.template.runs_as)
       throw new ProblemError(
@@ -50,7 +69,8 @@ export async function followAlias(deps: ServiceDeps, id: string): Promise<void> 
     const template = isSame
       ? target.template
       : await templateOf(deps, actor, { id, owner, team, source, model })
-    return { template, file: model.file }
+    const { alias_by } = target.template
+    return { template: { ...template, ...(alias_by && { alias_by }) }, file: model.file }
   }
   const outcome = await resolve().catch((error: unknown) => {
     if (!(error instanceof ProblemError) || error.status >= 500 || error.status === 429) throw error

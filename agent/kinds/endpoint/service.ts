@@ -12,7 +12,7 @@ import { authorize } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { EndpointCommand } from './commands.ts'
-import type { EndpointRow } from '../../state/endpoints.ts'
+import { type EndpointRow, revisionOf } from '../../state/endpoints.ts'
 import type { ResolvedModel } from '../../state/models.ts'
 import { findModel } from './find-model.ts'
 import { checkDelegated, checkDelegatedModels, type Release } from './rules/revisions.ts'
@@ -79,12 +79,19 @@ export class EndpointService extends ResourceService<'endpoint'> {
       ...(requested.base_model && model?.base && { base_model: model.base.ref }),
     }
     const template = await templateOf(this.#deps, actor, { id, owner, team, source, model })
+    const alias_by = before && aliasEditor(before as EndpointRow, userOf(actor), source)
     const data: Release = {
-      template,
+      template: { ...template, ...(alias_by && { alias_by }) },
       model: model ? { id: model.id, version: model.version, file: model.file } : null,
     }
     return { spec: { ...template.source, ...settingsOf(fields, before?.spec) }, data }
   }
+}
+
+/** Returns the user other than the owner who has chosen the alias that a deployment follows. */
+function aliasEditor(row: EndpointRow, user: string, { model }: Deployment): string | undefined {
+  if (user === row.owner || !model || /@\d+$/.test(model)) return undefined
+  return model === row.spec.model ? revisionOf(row, row.status.target)?.template.alias_by : user
 }
 
 const selectorOf = (deployment: Deployment, { version }: ResolvedModel) =>

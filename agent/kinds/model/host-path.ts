@@ -70,6 +70,11 @@ function checkListing({ path, files, isTooLarge }: ModelResult): void {
       `${path} has more than ${limits.hostModelEntries} files and directories, or is nested too deeply.`,
       { hint: 'Register only the file or directory that holds the model.' },
     )
+  // A sparse file can claim any size.
+  if (!Number.isSafeInteger(files.reduce((sum, { bytes }) => sum + bytes, 0)))
+    throw new ProblemError('too_large', `${path} is larger than 8 PiB.`, {
+      hint: 'Check it for corrupt files.',
+    })
   const models = files
     .map((file) => encodeName(file.path).replace(ggufShard, '-00001-of-$2.gguf'))
     .filter((name) => /\.gguf$/i.test(name) && !isProjector(name))

@@ -11,6 +11,8 @@ export interface Template {
   readonly source: Deployment
   /** The former owner who deployed it. Its replicas have that user's UID, and none of the current owner's access. */
   readonly runs_as?: PolicySubject
+  /** The editor who chose the model's alias, unless the owner did. Following it gives them no more than an edit would. */
+  readonly alias_by?: string
   readonly runtime: string
   readonly protocols: readonly ServingProtocol[]
   readonly task?: ModelTask

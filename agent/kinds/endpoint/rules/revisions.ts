@@ -161,10 +161,15 @@ export function checkDelegated(requested: Deployment, before: Deployment, owner:
 
 /** A model on a host path is read with the owner's UID, so it counts as a mount. `refs` are pinned versions. */
 export function checkDelegatedModels(state: State, row: EndpointRow, refs: readonly string[]): void {
-  const current = revisionOf(row, row.status.target)
+  const target = revisionOf(row, row.status.target)
+  const current = target?.refused ? revisionOf(row, row.status.stable) : target
   const granted = current ? modelsOf(current) : []
   if (refs.some((ref) => !granted.includes(ref) && hostPathOfVersion(versionOf(state, ref))))
-    throw new ProblemError('forbidden', `Only ${row.owner} can add a model on a host path to this endpoint.`)
+    throw new ProblemError(
+      'forbidden',
+      `Only ${row.owner} can add a model on a host path to this endpoint.`,
+      { hint: `Ask ${row.owner} to deploy it.` },
+    )
 }
 
 /** The owner may have removed a secret, a mount or a private model before giving another user write access. */

@@ -1,3 +1,4 @@
+import pLimit, { type LimitFunction } from 'p-limit'
 import type { Logger } from 'pino'
 import { isFinal, isWithin } from '../../../../contract/index.ts'
 import { limits } from '../../../../contract/api/limits.ts'
@@ -34,6 +35,9 @@ export class PathReporter {
   /** Whether a check of the unreported paths, or of all paths, is waiting to run. */
   #due: 'new' | 'all' | undefined
   #running: Promise<void> | undefined
+  /** The comparisons of models that are queued or in progress, by key, and each user's queue. */
+  readonly #comparisons = new Map<string, Promise<void>>()
+  readonly #queues = new Map<string, LimitFunction>()
 
   constructor(options: PathReporterOptions) {
     this.#options = options
@@ -60,6 +64,7 @@ export class PathReporter {
   async stop(): Promise<void> {
     this.#stop.abort()
     await this.#running
+    await Promise.all(this.#comparisons.values())
   }
 
   #wake(which: 'new' | 'all'): void {
@@ -84,7 +89,12 @@ export class PathReporter {
     const known = state.nodes.get(node)?.paths ?? {}
     const wanted = wantedPaths(state, node)
     const keys = [...wanted].filter((key) => which === 'all' || !known[key])
-    const found = await this.#statuses(state, keys)
+    const models = new Set(keys.filter((key) => parsePathKey(key).model && known[key] !== 'found'))
+    for (const key of models) this.#compare(key)
+    const found = await this.#statuses(
+      state,
+      keys.filter((key) => !models.has(key)),
+    )
     const unwanted = which === 'all' ? Object.keys(known).filter((key) => !wanted.has(key)) : []
     const changes = [
       ...[...found].filter(([key, status]) => known[key] !== status),
@@ -94,6 +104,29 @@ export class PathReporter {
       const some = Object.fromEntries<PathStatus | null>(changes.slice(at, at + changesPerEntry))
       await cluster.propose({ type: 'node.paths', node, changes: some }, { kind: 'node', node })
     }
+  }
+
+  /** A model has hundreds of files, and symlinks can make each one slow. Only its own user waits for that. */
+  #compare(key: string): void {
+    if (this.#comparisons.has(key)) return
+    const { cluster, log } = this.#options
+    const { node } = cluster.self
+    const { user } = parsePathKey(key)
+    const queue = this.#queues.get(user) ?? pLimit(1)
+    this.#queues.set(user, queue)
+    const report = async () => {
+      this.#stop.signal.throwIfAborted()
+      const status = (await this.#statuses(cluster.state(), [key])).get(key)
+      if (status && status !== cluster.state().nodes.get(node)?.paths?.[key])
+        await cluster.propose(
+          { type: 'node.paths', node, changes: { [key]: status } },
+          { kind: 'node', node },
+        )
+    }
+    const done = queue(report)
+      .catch((err: unknown) => log.debug({ err }, 'failed to compare the files of a model'))
+      .finally(() => this.#comparisons.delete(key))
+    this.#comparisons.set(key, done)
   }
 
   async #statuses(state: State, keys: readonly string[]): Promise<Map<string, PathStatus>> {

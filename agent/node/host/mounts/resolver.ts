@@ -21,10 +21,10 @@ export class PathResolver {
   readonly #timeoutMs: number
   /** Paths at which a child process got stuck. */
   readonly #stuck = new Set<string>()
-  /** Commands on volumes can take long, so they have processes of their own. */
-  readonly #slots = { walks: pLimit(4), commands: pLimit(8) }
-  /** By UID. Users can suspend the commands that run as them, so each gets only some of the slots. */
-  readonly #ownerSlots = new Map<number, LimitFunction>()
+  /** Commands on volumes and checks of models can take long, so they have processes of their own. */
+  readonly #slots = { walks: pLimit(4), commands: pLimit(8), models: pLimit(8) }
+  /** By kind and UID. Users can make their commands and models slow, so each gets only some of the slots. */
+  readonly #ownerSlots = new Map<string, LimitFunction>()
 
   /** No path may overlap `dataDir`, or show its store directory. `timeoutMs` applies to each component of a path. */
   constructor(dataDir?: string, timeoutMs = 10_000) {
@@ -62,10 +62,13 @@ export class PathResolver {
 
   #inSlot(requests: readonly PathRequest[], walk: () => Promise<void>): Promise<void> {
     const owner = requests.find(({ volume }) => volume?.command)?.volume?.owner
-    if (owner === undefined) return this.#slots.walks(walk)
-    const own = this.#ownerSlots.get(owner) ?? pLimit(2)
-    this.#ownerSlots.set(owner, own)
-    return own(() => this.#slots.commands(walk))
+    const reader = requests.find(({ model }) => model)?.user?.uid
+    if ((owner ?? reader) === undefined) return this.#slots.walks(walk)
+    const kind = owner === undefined ? 'models' : 'commands'
+    const key = `${kind}:${owner ?? reader}`
+    const own = this.#ownerSlots.get(key) ?? pLimit(2)
+    this.#ownerSlots.set(key, own)
+    return own(() => this.#slots[kind](walk))
   }
 
   /** Returns the results up to the first request that gets stuck. */
