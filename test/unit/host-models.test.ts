@@ -137,7 +137,7 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
   })
 
   test("is not deployed by an alias that an endpoint's editor has chosen", async () => {
-    const { models, endpoints } = served.services
+    const { models } = served.services
     const tree = { sha256: 'a', files: 1, bytes: 1, stored: 1, holders: ['node-1'], as_of: '' }
     const content = { tree, digest: 'a', format: 'other', file: null, source: { kind: 'upload' } } as const
     served.world.log.propose(
@@ -152,7 +152,7 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
     const moveTo = async (name: string) => {
       sh(`put ${name}`)
       await models.register(ana, 'net', { from: { url: `${root}/${name}` }, aliases: ['best'] })
-      await endpoints.follow('ana/chat')
+      served.world.log.propose({ type: 'endpoint.follow', id: 'ana/chat' }, { kind: 'system' })
       return endpointOf(served.world.log.state, 'ana/chat')?.status.revisions.at(-1)?.refused
     }
     expect(await moveTo('a')).toContain('Only ana can add a model on a host path')

@@ -25,16 +25,11 @@ async function currentFingerprint(
 }
 
 /** An adapter names its own base model, which is then found with the owner's access. */
-function checkEditor(
-  state: State,
-  row: EndpointRow,
-  { template }: Revision,
-  { id, version, base }: ServedModel,
-): void {
+function checkEditor(state: State, row: EndpointRow, { template }: Revision, { base }: ServedModel): void {
   const { alias_by: editor = row.owner } = template
-  if (editor === row.owner) return
-  checkDelegatedModels(state, row, [`${id}@${version}`, ...(base ? [base.ref] : [])])
-  if (base && base.ref !== template.base?.ref && !readableVersion(state, editor, base.ref))
+  if (!base || editor === row.owner) return
+  checkDelegatedModels(state, row, [base.ref])
+  if (base.ref !== template.base?.ref && !readableVersion(state, editor, base.ref))
     throw new ProblemError('forbidden', `${editor} chose this alias, but cannot read the new base model.`, {
       hint: `Ask ${row.owner} to deploy it.`,
     })

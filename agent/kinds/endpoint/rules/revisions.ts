@@ -106,6 +106,11 @@ export function follow(tx: Transaction, { id, inspected }: CommandOf<'endpoint.f
     const refused = `The endpoint was handed over, and still runs as ${template.runs_as.name}. Ask ${row.owner} to deploy this version.`
     return rollOut(tx, row, newRevision(tx, row, { template, model, refused }))
   }
+  const ref = `${model.id}@${model.version}`
+  if ((template.alias_by ?? row.owner) !== row.owner && addsHostModel(tx.state, row, [ref])) {
+    const refused = `${onlyOwner(row)} Ask ${row.owner} to deploy it.`
+    return rollOut(tx, row, newRevision(tx, row, { template, model, refused }))
+  }
   if (!inspected) return deploy(tx, row, { template: target.template, model })
   if (inspected.from !== target.revision || inspected.version !== model.version) return
   // The template may have been read before a handover.
@@ -161,15 +166,17 @@ export function checkDelegated(requested: Deployment, before: Deployment, owner:
 
 /** A model on a host path is read with the owner's UID, so it counts as a mount. `refs` are pinned versions. */
 export function checkDelegatedModels(state: State, row: EndpointRow, refs: readonly string[]): void {
+  if (addsHostModel(state, row, refs))
+    throw new ProblemError('forbidden', onlyOwner(row), { hint: `Ask ${row.owner} to deploy it.` })
+}
+
+const onlyOwner = ({ owner }: EndpointRow) => `Only ${owner} can add a model on a host path to this endpoint.`
+
+function addsHostModel(state: State, row: EndpointRow, refs: readonly string[]): boolean {
   const target = revisionOf(row, row.status.target)
   const current = target?.refused ? revisionOf(row, row.status.stable) : target
   const granted = current ? modelsOf(current) : []
-  if (refs.some((ref) => !granted.includes(ref) && hostPathOfVersion(versionOf(state, ref))))
-    throw new ProblemError(
-      'forbidden',
-      `Only ${row.owner} can add a model on a host path to this endpoint.`,
-      { hint: `Ask ${row.owner} to deploy it.` },
-    )
+  return refs.some((ref) => !granted.includes(ref) && hostPathOfVersion(versionOf(state, ref)))
 }
 
 /** The owner may have removed a secret, a mount or a private model before giving another user write access. */

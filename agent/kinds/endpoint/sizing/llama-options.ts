@@ -8,7 +8,7 @@ import { numberIn, optionIn, valuesIn } from './arguments.ts'
 const cacheBits = new Map(
   Object.entries({ f32: 32, q8_0: 8.5, q5_1: 6, q5_0: 5.5, q4_1: 5, q4_0: 4.5, iq4_nl: 4.5 }),
 )
-/** Nine patterns take about half of this for the 1,800 tensors of a large mixture of experts. */
+/** One pattern takes about 10 ms for the 1,800 tensors of a large mixture of experts. */
 const patternTimeoutMs = 150
 const maxPatternLength = 1000
 
@@ -72,7 +72,11 @@ export function overriddenTensors(role: RoleSpec, names: readonly string[]): Set
       pattern: new RegExp(pattern, linearFlag),
       buffer,
     }))
-    return names.filter((name) => compiled.find(({ pattern }) => pattern.test(name))?.buffer === 'CPU')
+    const onHost = compiled.filter(({ buffer }) => buffer === 'CPU')
+    // The first filter spares most tensors the patterns of the GPUs.
+    return names
+      .filter((name) => onHost.some(({ pattern }) => pattern.test(name)))
+      .filter((name) => compiled.find(({ pattern }) => pattern.test(name))?.buffer === 'CPU')
   }
   // On a busy host, a timeout alone does not show that the patterns are slow.
   for (const start = process.threadCpuUsage(); process.threadCpuUsage(start).user < patternTimeoutMs * 1000;)
