@@ -82,7 +82,7 @@ export async function openApi(
     syncNow,
     unsavedAccess,
     liveEventFiles,
-    connect,
+    connector,
     remote,
     agentPorts,
     unsentReports,
@@ -170,16 +170,17 @@ export async function openApi(
   })
   started.add(services, (it) => it.close())
   const identify = (token: string) => services.account.stillThere(token)
-  const gateway = openGateway(context, wire, {
+  const gateway = openGateway(context, wire, connector, {
     cluster,
     identify,
-    connect,
+    connect: connector.connect,
     demand,
     meter,
     log,
     ...sealing,
     audit: services.audit,
   })
+  meter.catchUp = () => gateway.thread.catchUp()
   const hosts = [address.advertise, `${taskHost}:${address.port}`]
   const api = await createHttp({
     services,

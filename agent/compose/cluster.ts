@@ -64,6 +64,7 @@ export async function openCluster(
     wire.transport.forget(other)
     wire.peers.forget(other)
     wire.listener.forget(other)
+    wire.gate.forget(other)
   })
   const inUse = () => machine.state.cluster.get(theCluster)?.key
   const keys = new KeyRing(folder.clusterKeys, inUse, (all) => writeClusterKeys(folder.path, all))

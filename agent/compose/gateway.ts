@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { every } from '../time/every.ts'
+import type { Connector } from '../gateway/connect.ts'
 import { Gateway, type GatewayDeps } from '../gateway/gateway.ts'
 import { GatewayListener } from '../gateway/listener.ts'
 import { type PortForwardDeps, PortForwards } from '../gateway/port-forward.ts'
@@ -18,26 +19,29 @@ import { supportsLevel } from '../state/rules/upgrade.ts'
 /** Creates the gateway. `listen` opens its ports. */
 export function openGateway(
   context: AgentContext,
-  { held, gate }: Wire,
-  deps: GatewayDeps & PortForwardDeps & SessionGatewayDeps,
+  { held, gate, listener: { expected } }: Wire,
+  connector: Connector,
+  deps: Omit<GatewayDeps, 'lend'> & PortForwardDeps & SessionGatewayDeps,
 ) {
   const { options, address, started, log } = context
   const sessions = new SessionGateway({
     ...deps,
     ...passKeys(deps.cluster, deps, () => held.credentials.key),
   })
-  const listener = started.add(
-    new GatewayListener(new Gateway(deps), sessions, new PortForwards(deps)),
-    (it) => it.close(0),
-  )
   const site = siteCertificate(deps.cluster, deps.open, (err) =>
     log.warn({ err }, 'cannot load the TLS certificate'),
+  )
+  const gateway = new Gateway({ ...deps, lend: connector.lend })
+  connector.serveDirect(expected, gateway.thread)
+  const listener = started.add(
+    new GatewayListener(gateway, sessions, new PortForwards(deps), site.pemFor),
+    (it) => it.close(0),
   )
   started.add(
     every(30_000, () => void site.refresh()),
     (stop) => stop(),
   )
-  const tls = () => ({ ...secureContext(held.credentials), SNICallback: site.select })
+  const tls = () => secureContext(held.credentials)
   gate.selectCertificate = site.select
   gate.renewed = () => listener.reload(tls())
   const listen = async (ports: AgentPorts) => {
@@ -65,7 +69,7 @@ export function openGateway(
     forSessions()
     holder?.closeUnused()
   }
-  return { listener, listen }
+  return { listener, listen, thread: gateway.thread }
 }
 
 /** Takes over the previous agent's ports. Returns undefined if no service would restart this agent. */

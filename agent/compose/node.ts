@@ -223,13 +223,14 @@ export async function openHost(
   const remote = new RemoteRuntime({ cluster, submitters, folders, space, log })
   runtimes.push(started.add(remote, (it) => it.close()))
   const connector = started.add(new Connector({ cluster, self, addresses, ports }), (it) => it.close())
+  gate.forget = (member) => connector.forget(member)
   gate.tunnel = (socket, member) => void connector.accept(socket, member)
   return {
     engine,
     ports,
     agentPorts,
     remote,
-    connect: connector.connect,
+    connector,
     reporter,
     heartbeat,
     runtimes,

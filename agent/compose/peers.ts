@@ -46,6 +46,7 @@ export async function openPeers(
     admits: (_member: number): boolean => false,
     renew: (socket: TLSSocket): void => void socket.destroy(),
     tunnel: (socket: TLSSocket, _member: number): void => void socket.destroy(),
+    forget: (_member: number): void => undefined,
     metNewer: (): void => undefined,
     selectCertificate: (_name: string, done: (error: null) => void): void => done(null),
     renewed: (): void => undefined,

@@ -7,6 +7,7 @@ export const shippedFiles = {
   console: here('../../renderer/dist'),
   watchdog: here('../node/watch/lease/watchdog.ts'),
   portHolder: here('../gateway/port-holder-process.ts'),
+  gatewayWorker: here('../gateway/worker/main.ts'),
   copier: here('../node/runtimes/docker/copier.ts'),
   shim: here('../node/runtimes/process/shim.ts'),
   pathWalker: here('../node/host/mounts/walker.ts'),

@@ -4,10 +4,9 @@ import { joinToken } from '../../contract/serving/task-key.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { allEndpoints, endpointOf, type EndpointRow, servingRevision } from '../state/endpoints.ts'
 import type { State } from '../state/state.ts'
-import type { Call } from './call.ts'
+import { type Call, toGatewayError } from './call.ts'
 import { type Caller, callerOf, confinementHint, mayCall } from './callers.ts'
-import { GatewayError, toGatewayError } from './errors.ts'
-import { ownTurn } from './turns.ts'
+import { GatewayError } from './errors.ts'
 import { checkRoute } from './wrong-route.ts'
 import { resourceName } from '../../contract/kinds/define.ts'
 import { isUnreviewed, ownershipsOf, resolveId } from '../state/ownership.ts'
@@ -27,8 +26,7 @@ export class Access {
     this.#identify = identify
   }
 
-  async caller({ request: { headers }, tokenEnd }: Call): Promise<{ actor: Caller; token: string }> {
-    const key = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? headers['x-api-key']?.toString()
+  async caller({ head: { key, tokenEnd } }: Call): Promise<{ actor: Caller; token: string }> {
     if (!key) throw invalidKey('No API key was sent in the header `Authorization: Bearer KEY`.')
     const token = joinToken(key, tokenEnd)
     const actor = this.#identify(token) ?? (await this.#catchUp().then(() => this.#identify(token)))
@@ -82,14 +80,13 @@ export class Access {
   }
 
   /** Waits for changes made through other agents. Callers share a barrier, so a flood causes ten per second. */
-  async #catchUp(): Promise<void> {
-    await (this.#nextBarrier ??= this.#pause.then(() => {
+  #catchUp(): Promise<unknown> {
+    return (this.#nextBarrier ??= this.#pause.then(() => {
       this.#nextBarrier = undefined
       this.#pause = delay(betweenBarriersMs)
       const barrier = this.#cluster.barrier().catch(() => undefined)
       return Promise.race([barrier, delay(barrierMs, undefined, { ref: false })])
     }))
-    await ownTurn()
   }
 }
 

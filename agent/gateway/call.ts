@@ -1,56 +1,68 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { UserActor } from '../../contract/index.ts'
-import { splitTokenEnd } from '../../contract/serving/task-key.ts'
+import { ProblemError, type UserActor } from '../../contract/index.ts'
+import { RateLimited } from '../api/access/back-off.ts'
 import type { EndpointRow } from '../state/endpoints.ts'
-import { type GatewayError, sendError } from './errors.ts'
+import { GatewayError, refusalOf } from './errors.ts'
 import type { MeteredRequest } from './meter.ts'
+import type { Channel } from './threads/channel.ts'
+import type { CallHead, Outcome, Route, WorkerMethods } from './threads/protocol.ts'
+import type { Tokens } from './token-counter.ts'
 
-/** A request on the gateway, from its headers until its response ends or its client disconnects. */
+/** A request on the gateway, as the main thread sees it. Its bytes stay on the gateway's thread. */
 export class Call {
-  readonly request: IncomingMessage
-  readonly response: ServerResponse
-  /** `OWNER/NAME`, if the URL names an endpoint. */
-  readonly named: string | undefined
-  /** The path and query that a replica gets. */
-  readonly path: string
-  /** The part of a task's token that is in the URL, or an empty string. */
-  readonly tokenEnd: string
-  /** The status that the client got. It stays 499 if the client disconnects first. */
-  status = 499
+  readonly head: CallHead
+  /** The status that the client got, once the call has ended. */
+  status = 0
+  tokens: Tokens | undefined
+  /** Whether the call has ended, or has been told to. */
   isOver = false
+  readonly #id: number
+  readonly #thread: Channel<WorkerMethods>
   readonly #deferred: (() => void)[] = []
 
-  constructor(request: IncomingMessage, response: ServerResponse) {
-    this.request = request
-    this.response = response
-    const { url, tokenEnd } = splitTokenEnd(request.url ?? '')
-    this.tokenEnd = tokenEnd
-    // The URL is never decoded or normalized, so `..` cannot lead to another endpoint.
-    const [, named, rest] = /^\/endpoints\/([\w.-]+\/[\w.-]+)(?:\/|(?=\?)|$)(.*)/.exec(url) ?? []
-    this.named = named
-    this.path = named ? `/${rest}` : url
-    response.once('close', () => this.#end())
+  constructor(id: number, head: CallHead, thread: Channel<WorkerMethods>) {
+    this.#id = id
+    this.head = head
+    this.#thread = thread
   }
 
-  /** Runs `action` when the call is over, or at once if it already is. */
+  /** Runs `action` when the call has ended, or at once if it already has. */
   defer(action: () => void): void {
-    if (this.isOver) action()
+    if (this.status) action()
     else this.#deferred.push(action)
+  }
+
+  /** Resolves to the model that the body names. Throws GatewayError if the body exceeds a limit. */
+  readBody(user: string): Promise<string | undefined> {
+    return this.#thread.ask('readBody', this.#id, user)
+  }
+
+  forward(route: Route): Promise<Outcome> {
+    return this.#thread.ask('forward', this.#id, route)
+  }
+
+  answer(json: object): void {
+    this.#thread.tell('answer', this.#id, json)
   }
 
   /** Answers with an error, or breaks the response off if it has begun. */
   fail(error: GatewayError): void {
-    if (this.isOver) return
-    if (this.response.headersSent) this.response.destroy()
-    else sendError(this.response, this.path, error)
-    this.status = error.status
-    this.#end()
+    if (!this.isOver) this.#thread.tell('fail', this.#id, refusalOf(error))
+    this.isOver = true
   }
 
-  #end(): void {
+  end(status: number, tokens?: Tokens): void {
     this.isOver = true
+    this.status = status
+    this.tokens = tokens
     for (const action of this.#deferred.splice(0)) action()
   }
+}
+
+/** Returns undefined if the error is a bug. */
+export function toGatewayError(error: unknown): GatewayError | undefined {
+  if (!(error instanceof ProblemError)) return error instanceof GatewayError ? error : undefined
+  const wait = error instanceof RateLimited ? error.retryAfter : error.status === 429 ? 1 : undefined
+  return new GatewayError(error.status, error.code, `${error.message} ${error.hint}`, wait)
 }
 
 /** A call that is authorized and whose body has arrived. */
@@ -59,9 +71,7 @@ export interface Admitted {
   readonly token: string
   readonly actor: UserActor
   readonly endpoint: EndpointRow
-  readonly body: Buffer
   readonly metered: MeteredRequest
   /** When it first waited for a replica, and the endpoint's start failure at that time. */
   held?: { readonly since: number; readonly failedAt: string | undefined }
-  wasReplayed?: boolean
 }

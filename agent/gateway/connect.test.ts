@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { Agent, createServer as createHttpServer, get, type IncomingMessage } from 'node:http'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import { buffer, text } from 'node:stream/consumers'
+import { MessageChannel } from 'node:worker_threads'
 import { Map as Rows } from 'immutable'
 import { afterEach, expect, test, vi } from 'vitest'
 import { AttemptPorts, TaskPorts } from '../node/attempt/task-ports.ts'
@@ -12,6 +13,11 @@ import { alpn } from '../peers/tls.ts'
 import type { NodeRow } from '../state/state.ts'
 import { emptyState } from '../state/transaction.ts'
 import { Connector, type ConnectorOptions } from './connect.ts'
+import { onThisThread } from './testing/closed.ts'
+import { Channel } from './threads/channel.ts'
+import { GatewayThread } from './threads/gateway-thread.ts'
+import type { CallMethods, MainMethods } from './threads/protocol.ts'
+import { connectToTask } from './worker/tunnels.ts'
 
 afterEach(cleanUp)
 
@@ -54,13 +60,14 @@ async function setUp(
       ...more,
     })
     later(() => connector.close())
-    return { ...agent, ports, connect: connector.connect }
+    return { ...agent, ports, connector, connect: connector.connect }
   }
   const [near, far] = [await start(1), await start(2)]
   const network = { address: '127.0.0.1', isAlive: () => true, pids: async () => [] }
-  far.ports.add(task.id, 1, new AttemptPorts(async () => network), new AbortController().signal)
+  const attempt = new AttemptPorts(async () => network)
+  far.ports.add(task.id, 1, attempt, new AbortController().signal)
   const target = { task: task.id, attempt: 1, port: (server.address() as AddressInfo).port }
-  return { near, far, target, accepted }
+  return { near, far, target, accepted, attempt }
 }
 
 test('carries data both ways through a TCP tunnel to a task, and forwards a half-close', async () => {
@@ -139,3 +146,67 @@ test.each(['near', 'far'] as const)(
     await Promise.all([closed(stream), closed(await world.accepted.first())])
   },
 )
+
+/** Connects from the first agent's gateway thread. `ordinary` has the tunnels on the second agent's main thread. */
+async function betweenThreads(peer = 'current') {
+  const world = await setUp()
+  const { near, far, target } = world
+  const { signal } = new AbortController()
+  const methodsOf = ({ lend }: Connector): CallMethods => ({
+    begin: vi.fn(),
+    end: vi.fn(),
+    connect: (to, port, isIndirect) => lend(to, port, signal, isIndirect),
+  })
+  const thread = new GatewayThread({ log: console, start: onThisThread }, methodsOf(far.connector), vi.fn())
+  if (peer !== 'of version 0.3') far.connector.serveDirect(far.listener.expected, thread)
+  if (peer === 'behind a proxy') vi.spyOn(far.listener.expected, 'from').mockRejectedValue(new Error('late'))
+  const { port1, port2 } = new MessageChannel()
+  later(() => thread.close().then(() => port1.close()))
+  const [main] = [new Channel<MainMethods>(port1, {}), new Channel(port2, methodsOf(near.connector))] as const
+  const open = (port = target.port) => connectToTask(main, { ...target, port }, signal)
+  return { ...world, open, ordinary: vi.spyOn(far.connector, 'accept').mock.calls }
+}
+
+test.each([
+  ['current', 0],
+  ['of version 0.3', 1],
+  ['behind a proxy', 1],
+])("the gateway's thread reaches a task on a node that is %s", async (peer, count) => {
+  const { open, accepted, ordinary } = await betweenThreads(peer)
+  const data = randomBytes(300_000)
+  const reply = buffer((await open()).end(data))
+  const socket = await accepted.first()
+  socket.pipe(socket)
+  expect([(await reply).equals(data), ordinary.length]).toEqual([true, count])
+  await expect(open(1)).rejects.toThrow()
+})
+
+test("a task's node still counts, cuts and drains the connections on the gateway's thread", async () => {
+  const { open, accepted, attempt, far } = await betweenThreads()
+  const first = await open()
+  ;(await accepted.first()).write('four')
+  await expect.poll(() => attempt.sent).toBe(4)
+  attempt.pause()
+  await closed(first)
+  attempt.resume()
+  const second = await open()
+  far.connector.forget(1)
+  await closed(second)
+  const third = await open()
+  const drained = attempt.drain(600_000, new AbortController().signal)
+  expect(attempt.sent).toBeDefined()
+  third.destroy()
+  await drained
+})
+
+test('attack: a direct tunnel with the wrong key never reaches the task', async () => {
+  const { open, near, accepted } = await betweenThreads()
+  const request = near.peers.request.bind(near.peers)
+  vi.spyOn(near.peers, 'request').mockImplementation(async (node, sent) => {
+    const response = await request(node, sent)
+    response.body.unshift('00')
+    return response
+  })
+  await expect(open()).rejects.toThrow()
+  expect(accepted.all).toEqual([])
+})

@@ -1,24 +1,20 @@
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
-import pLimit, { type LimitFunction } from 'p-limit'
+import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { Problem, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { every } from '../time/every.ts'
-import { notRunning, type TaskPorts } from '../node/attempt/task-ports.ts'
+import { notRunning, type Replace, type TaskPorts } from '../node/attempt/task-ports.ts'
 import type { AddressBook } from '../peers/address-book.ts'
 import { alpn, dial, type Self } from '../peers/tls.ts'
 import { splice, Tunnel } from '../peers/tunnel.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
-import { pace } from './pacing.ts'
-import { ownTurn } from './turns.ts'
-
-/** A port of one attempt. The attempt is part of the address, because an ended task's IP address is reused. */
-export interface TaskPort {
-  readonly task: string
-  readonly attempt: number
-  readonly port: number
-}
+import type { ExpectedConnections } from '../net/expected-connections.ts'
+import { DirectTunnels } from './direct-tunnels.ts'
+import type { GatewayThread } from './threads/gateway-thread.ts'
+import { lend } from './threads/lending.ts'
+import type { TaskPort } from './threads/protocol.ts'
 
 /**
  * Opens a byte stream to a task's port, on whichever node the task runs. It needs no leader, and checks no permissions.
@@ -26,6 +22,17 @@ export interface TaskPort {
  * is unreachable. Nothing has reached the task then.
  */
 export type Connect = (target: TaskPort, signal?: AbortSignal) => Promise<Duplex>
+
+/**
+ * Like `Connect`, but lends the stream to the gateway's thread through `port`. Resolves to the key if it is a direct
+ * tunnel. `closed` aborts when the port closes. `isIndirect` says that a direct tunnel was not recognized.
+ */
+export type LendConnection = (
+  target: TaskPort,
+  port: MessagePort,
+  closed: AbortSignal,
+  isIndirect: boolean,
+) => Promise<string | undefined>
 
 export interface ConnectorOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'peers'>
@@ -43,44 +50,72 @@ const connectMs = 2000
 const adoptionMs = 30_000
 const pingPath = '/tunnels/ping'
 const maxMissedPings = 4
-/** Handshakes with one node at a time. They cannot be paced, because Raft uses the same port. */
-const maxHandshakes = 8
 
 /** Implements `Connect`: directly for the tasks of this node, and through a tunnel to their agent for others. */
 export class Connector {
   readonly #options: ConnectorOptions
-  readonly #nodes = new Map<string, { tunnels: Set<Tunnel>; missedPings: number }>()
-  readonly #dials = new Map<string, { limit: LimitFunction; failure?: Error }>()
+  readonly #nodes = new Map<string, { tunnels: Set<Duplex>; missedPings: number }>()
+  readonly #direct: DirectTunnels
+  readonly #maxTunnels: number
   readonly #stopPings: () => void
   readonly #adoptedBy = performance.now() + adoptionMs
   #count = 0
 
   constructor(options: ConnectorOptions) {
     this.#options = options
+    this.#maxTunnels = options.maxTunnels ?? 8192
+    this.#direct = new DirectTunnels(options.cluster.peers)
     options.cluster.peers.serve(pingPath, async (_from, _request, response) => void response.end())
     this.#stopPings = every(options.pingMs ?? 2000, () => this.#ping())
   }
 
   readonly connect: Connect = async ({ task, attempt, port }, signal) => {
     const { cluster } = this.#options
-    const row = cluster.state().tasks.get(task)
-    if (row?.attempt !== attempt || row.node === null) throw notRunning(task)
-    if (row.node === cluster.self.node) return this.#connectHere({ task, attempt, port }, signal)
+    const node = this.#nodeOf({ task, attempt, port })
+    if (node === cluster.self.node) return this.#connectHere({ task, attempt, port }, signal)
     this.#checkLimit()
     try {
-      return await this.#open(row.node, { task, attempt, port }, signal)
+      return await this.#open(node, { task, attempt, port }, signal)
     } catch (cause) {
       signal?.throwIfAborted()
       if (cause instanceof ProblemError) throw cause
-      const name = cluster.state().nodes.get(row.node)?.name ?? row.node
+      const name = cluster.state().nodes.get(node)?.name ?? node
       const detail = `Node ${name} is unreachable: ${(cause as Error).message}.`
       throw new ProblemError('node_unreachable', detail, { cause })
     }
   }
 
+  readonly lend: LendConnection = async (target, port, closed, isIndirect) => {
+    const node = this.#nodeOf(target)
+    const give = <T extends Duplex>(stream: T) => (closed.aborted ? stream.destroy() : lend(stream, port))
+    if (node === this.#options.cluster.self.node) return void (await this.#connectHere(target, closed, give))
+    this.#checkLimit()
+    if (isIndirect) this.#direct.avoid(node)
+    const direct = await this.#direct.open(node, target, closed)
+    if (direct) this.#track(node, give(direct.socket))
+    else give(await this.connect(target, closed))
+    return direct?.key
+  }
+
+  /** Accepts direct tunnels, which this thread never reads. */
+  serveDirect(expected: ExpectedConnections, thread: GatewayThread): void {
+    this.#direct.serve(expected, (node, { socket, key }, target) => {
+      const channel = this.#count < this.#maxTunnels && thread.open()
+      if (!channel) return void socket.destroy()
+      const { port1, port2 } = new MessageChannel()
+      this.#track(node, lend(socket, port1))
+      channel.tell('serveTunnel', port2, key, target)
+    })
+  }
+
+  /** Closes the tunnels to and from a removed member. */
+  forget(member: number): void {
+    for (const tunnel of this.#nodes.get(nodeIdOf(member))?.tunnels ?? []) tunnel.destroy()
+  }
+
   /** Serves an authenticated `alpn.tunnel` connection. The opening reply is `null` or a problem. */
   async accept(socket: TLSSocket, member: number): Promise<void> {
-    const tunnel = this.#track(nodeIdOf(member), socket)
+    const tunnel = this.#track(nodeIdOf(member), new Tunnel(socket), socket)
     try {
       const { task, attempt, port } = JSON.parse(await tunnel.opening()) as TaskPort
       this.#checkLimit(1)
@@ -98,7 +133,13 @@ export class Connector {
     for (const { tunnels } of this.#nodes.values()) for (const tunnel of tunnels) tunnel.destroy()
   }
 
-  async #connectHere({ task, attempt, port }: TaskPort, signal?: AbortSignal) {
+  #nodeOf({ task, attempt }: TaskPort): string {
+    const row = this.#options.cluster.state().tasks.get(task)
+    if (row?.attempt !== attempt || row.node === null) throw notRunning(task)
+    return row.node
+  }
+
+  async #connectHere({ task, attempt, port }: TaskPort, signal?: AbortSignal, replace?: Replace) {
     const { cluster, ports } = this.#options
     const awaitsAdoption = () => {
       const row = cluster.state().tasks.get(task)
@@ -113,14 +154,16 @@ export class Connector {
       await delay(50)
       signal?.throwIfAborted()
     }
-    return pace(await ports.connect(task, attempt, port, signal))
+    return ports.connect(task, attempt, port, signal, replace)
   }
 
   async #open(node: string, target: TaskPort, signal = new AbortController().signal): Promise<Tunnel> {
-    const { cluster } = this.#options
+    const { cluster, self, addresses } = this.#options
     const member = cluster.state().nodes.get(node)?.member
     if (member === undefined) throw new Error('it is not in this cluster')
-    const tunnel = this.#track(node, await this.#dial(member, signal))
+    const peer = { member, protocol: alpn.tunnel, timeoutMs: connectMs, signal }
+    const socket = await dial(self, await addresses.of(member), peer)
+    const tunnel = this.#track(node, new Tunnel(socket), socket)
     const abort = () => tunnel.destroy()
     signal.addEventListener('abort', abort)
     try {
@@ -136,42 +179,15 @@ export class Connector {
     }
   }
 
-  async #dial(member: number, signal: AbortSignal): Promise<TLSSocket> {
-    const reasons: string[] = []
-    for (const address of await this.#options.addresses.of(member))
-      try {
-        return await this.#dialAt(address, member, signal)
-      } catch (error) {
-        reasons.push((error as Error).message)
-      }
-    throw new Error(reasons.join('; ') || 'no known address')
-  }
-
-  /** When a dial fails, those that wait behind it fail too, so that their timeouts do not add up. */
-  #dialAt(address: string, member: number, signal: AbortSignal): Promise<TLSSocket> {
-    const key = `${member} ${address}`
-    const dials = this.#dials.get(key) ?? { limit: pLimit(maxHandshakes) }
-    this.#dials.set(key, dials)
-    const earlier = dials.failure
-    return dials.limit(async () => {
-      await ownTurn()
-      if (dials.failure && dials.failure !== earlier) throw dials.failure
-      const peer = { member, protocol: alpn.tunnel, timeoutMs: connectMs, signal }
-      return dial(this.#options.self, [address], peer).catch((error: Error) => {
-        if (!signal.aborted) dials.failure = error
-        throw error
-      })
-    })
-  }
-
   #checkLimit(own = 0): void {
-    const { maxTunnels = 8192 } = this.#options
-    if (this.#count - own >= maxTunnels)
-      throw new ProblemError('busy', `A node has reached its limit of ${maxTunnels} tunnels to other nodes.`)
+    if (this.#count - own >= this.#maxTunnels)
+      throw new ProblemError(
+        'busy',
+        `A node has reached its limit of ${this.#maxTunnels} tunnels to other nodes.`,
+      )
   }
 
-  #track(node: string, socket: TLSSocket): Tunnel {
-    const tunnel = new Tunnel(pace(socket))
+  #track<T extends Duplex>(node: string, tunnel: T, socket: Duplex = tunnel): T {
     const peer = this.#nodes.get(node) ?? { tunnels: new Set(), missedPings: 0 }
     this.#nodes.set(node, peer)
     peer.tunnels.add(tunnel)

@@ -1,6 +1,4 @@
 import type { ServerResponse } from 'node:http'
-import { ProblemError } from '../../contract/index.ts'
-import { RateLimited } from '../api/access/back-off.ts'
 import { ownHeaders } from './headers.ts'
 
 /** A response that the gateway gives instead of a replica. */
@@ -18,12 +16,15 @@ export class GatewayError extends Error {
   }
 }
 
-/** Returns undefined if the error is a bug. */
-export function toGatewayError(error: unknown): GatewayError | undefined {
-  if (!(error instanceof ProblemError)) return error instanceof GatewayError ? error : undefined
-  const wait = error instanceof RateLimited ? error.retryAfter : error.status === 429 ? 1 : undefined
-  return new GatewayError(error.status, error.code, `${error.message} ${error.hint}`, wait)
-}
+/** A GatewayError as plain data, which can pass between threads. */
+export type Refusal = Pick<GatewayError, 'status' | 'code' | 'message' | 'retryAfter'>
+
+export const refusalOf = ({ status, code, message, retryAfter }: Refusal): Refusal => ({
+  status,
+  code,
+  message,
+  retryAfter,
+})
 
 /** OpenAI's `type` and MLflow's `error_code` for each status. */
 const names: Readonly<Record<number, readonly [string, string]>> = {
@@ -37,7 +38,7 @@ const names: Readonly<Record<number, readonly [string, string]>> = {
 }
 
 /** Only the path decides the format, so that an error reveals nothing about a private endpoint. */
-export function sendError(response: ServerResponse, path: string, error: GatewayError): void {
+export function sendError(response: ServerResponse, path: string, error: Refusal): void {
   const { status, code, message, retryAfter } = error
   const [type, error_code] = names[status] ?? ['invalid_request_error', 'BAD_REQUEST']
   if (retryAfter !== undefined) response.setHeader('retry-after', retryAfter)

@@ -1,45 +1,43 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Logger } from 'pino'
+import type { MessagePort } from 'node:worker_threads'
 import { type Actor, limits } from '../../contract/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Demand } from '../kinds/endpoint/demand-reporter.ts'
 import type { EndpointRow } from '../state/endpoints.ts'
 import { Access, modelsOf } from './access.ts'
-import { Bodies, isMultipart, modelIn } from './bodies.ts'
-import { type Admitted, Call } from './call.ts'
+import { type Admitted, Call, toGatewayError } from './call.ts'
 import type { Caller } from './callers.ts'
-import type { Connect } from './connect.ts'
-import { GatewayError, sendJson, toGatewayError } from './errors.ts'
-import { ownHeaders } from './headers.ts'
+import type { LendConnection } from './connect.ts'
+import { GatewayError } from './errors.ts'
 import { Holding } from './holding.ts'
 import type { Meter } from './meter.ts'
 import { hasOneModel, modelList, modelView } from './model-list.ts'
-import { forward } from './proxy.ts'
 import { Router } from './router.ts'
 import type { Upstream } from './upstream.ts'
+import { GatewayThread, type ThreadOptions } from './threads/gateway-thread.ts'
+import type { CallHead, CallMethods, TaskPort } from './threads/protocol.ts'
 
-export interface GatewayDeps {
+export interface GatewayDeps extends ThreadOptions {
   readonly cluster: Cluster
   /** Returns a token's actor from the local state. */
   readonly identify: (token: string) => Actor | undefined
-  readonly connect: Connect
+  readonly lend: LendConnection
   readonly demand: Demand
   readonly meter: Meter
-  readonly log: Pick<Logger, 'error'>
 }
 
 const sweepMs = 500
 /** The routes besides /endpoints/OWNER/NAME/…. Each pattern matches the method and the URL. */
 export const openAiRoutes = { models: /^GET \/v1\/models(\/|\?|$)/, inference: /^POST \/v1\// }
 
-/** Answers the requests on the gateway's port. See docs/decisions/0020-gateway.md. */
+/** Decides about the requests on the gateway's port, which its thread carries. See docs/decisions/0020-gateway.md. */
 export class Gateway {
+  readonly thread: GatewayThread
   readonly #deps: GatewayDeps
   readonly #access: Access
   readonly #router: Router
   readonly #holding: Holding
-  readonly #bodies = new Bodies()
+  readonly #calls = new Map<number, Call>()
   readonly #slots = new UserSlots(
     limits.gatewayRequestsPerUser,
     'requests to endpoints in progress on one node',
@@ -52,7 +50,13 @@ export class Gateway {
   constructor(deps: GatewayDeps) {
     this.#deps = deps
     this.#access = new Access(deps.cluster, deps.identify)
-    this.#router = new Router(deps.cluster)
+    this.#router = new Router(deps.cluster, ({ pool }) => this.thread.running?.tell('retire', pool))
+    const methods: CallMethods = {
+      begin: (id, head) => this.#begin(id, head),
+      end: (id, status, tokens) => this.#calls.get(id)?.end(status, tokens),
+      connect: (target, port, isIndirect) => this.#connect(target, port, isIndirect),
+    }
+    this.thread = new GatewayThread(deps, methods, () => this.#calls.forEach((call) => call.end(502)))
     this.#holding = new Holding(deps.cluster)
     let pending: NodeJS.Immediate | undefined
     this.#unsubscribe = deps.cluster.onApplied(() => {
@@ -64,8 +68,20 @@ export class Gateway {
     })
   }
 
-  handle(request: IncomingMessage, response: ServerResponse): void {
-    const call = new Call(request, response)
+  /** Refuses the requests that wait for a replica, and resolves when the others are over. */
+  async close(): Promise<void> {
+    this.#unsubscribe()
+    clearInterval(this.#sweeper)
+    this.#holding.close()
+    for (const { pool } of this.#router.upstreams()) this.thread.running?.tell('retire', pool)
+    for (const { call } of this.#active) await new Promise<void>((resolve) => call.defer(resolve))
+  }
+
+  #begin(id: number, head: CallHead): void {
+    if (!this.thread.running) return
+    const call = new Call(id, head, this.thread.running)
+    this.#calls.set(id, call)
+    call.defer(() => this.#calls.delete(id))
     this.#serve(call).catch((error: unknown) => {
       const known = toGatewayError(error)
       if (!known) this.#deps.log.error({ err: error }, 'gateway request failed')
@@ -73,20 +89,16 @@ export class Gateway {
     })
   }
 
-  /** Refuses the requests that wait for a replica, and resolves when the others are over. */
-  async close(): Promise<void> {
-    this.#unsubscribe()
-    clearInterval(this.#sweeper)
-    this.#holding.close()
-    for (const upstream of this.#router.upstreams()) upstream.retire()
-    for (const { call } of this.#active) await new Promise<void>((resolve) => call.defer(resolve))
+  #connect(target: TaskPort, port: MessagePort, isIndirect: boolean): Promise<string | undefined> {
+    const closed = new AbortController()
+    port.once('close', () => closed.abort())
+    return this.#deps.lend(target, port, closed.signal, isIndirect)
   }
 
   async #serve(call: Call): Promise<void> {
-    const { method, headers } = call.request
-    if (method === 'OPTIONS' && headers['access-control-request-method']) return allowCrossOrigin(call)
-    const line = `${method} ${call.path}`
-    if (!call.named && !Object.values(openAiRoutes).some((route) => route.test(line)))
+    const { method, named, path } = call.head
+    const line = `${method} ${path}`
+    if (!named && !Object.values(openAiRoutes).some((route) => route.test(line)))
       throw new GatewayError(
         404,
         'not_found',
@@ -94,23 +106,18 @@ export class Gateway {
       )
     const { actor, token } = await this.#access.caller(call)
     call.defer(this.#slots.take(actor))
-    const models = openAiRoutes.models.test(line) && (await this.#models(call, actor))
-    if (models) return sendJson(call.response, 200, models)
-    const body = await this.#bodies.read(call, actor.name)
-    const endpoint = await (call.named
-      ? this.#access.endpoint(actor, call.named)
-      : this.#modelOf(call, actor, body))
+    const models = openAiRoutes.models.test(line) && (await this.#models(call.head, actor))
+    if (models) return call.answer(models)
+    const model = await call.readBody(actor.name)
+    const endpoint = await (named ? this.#access.endpoint(actor, named) : this.#modelOf(actor, model, path))
     if (call.isOver) return
-    // The size of an audio file says nothing about its tokens.
-    const textBytes = isMultipart(headers['content-type']) ? 0 : body.length
-    const metered = this.#deps.meter.begin(actor, endpoint, textBytes, call.path)
-    call.defer(() => metered.end(call.status))
+    const metered = this.#deps.meter.begin(actor, endpoint, path)
+    call.defer(() => metered.end(call.status, call.tokens))
     call.defer(this.#deps.demand.begin(endpoint.id))
-    await this.#dispatch({ call, token, actor, endpoint, body, metered })
+    await this.#dispatch({ call, token, actor, endpoint, metered })
   }
 
-  async #modelOf({ request, path }: Call, actor: Caller, body: Buffer): Promise<EndpointRow> {
-    const model = await modelIn(body, request.headers['content-type'])
+  async #modelOf(actor: Caller, model: string | undefined, path: string): Promise<EndpointRow> {
     if (model) return this.#access.model(actor, model, path)
     const message =
       'The body must be a JSON object or a multipart form with a "model" field. GET /v1/models lists the models.'
@@ -118,7 +125,7 @@ export class Gateway {
   }
 
   /** Returns the response to a GET of /v1/models, or undefined if the endpoint's own server must give it. */
-  async #models({ path, named }: Call, actor: Caller): Promise<object | undefined> {
+  async #models({ path, named }: CallHead, actor: Caller): Promise<object | undefined> {
     const only = named ? await this.#access.endpoint(actor, named) : undefined
     if (only && !hasOneModel(only)) return undefined
     const id = /^\/v1\/models\/([^?]+)/.exec(path)?.[1]?.replace(/%2f/i, '/')
@@ -128,7 +135,13 @@ export class Gateway {
 
   /** Tries replicas until one takes the request, and holds the request while there is none. */
   async #dispatch(admitted: Admitted): Promise<void> {
-    const { call, endpoint } = admitted
+    const { call, actor, endpoint, metered } = admitted
+    const route = {
+      user: actor.name,
+      endpoint: endpoint.id,
+      countsTokens: metered.countsTokens,
+      mayReuse: true,
+    }
     const tried = new Set<Upstream>()
     const pick = () => this.#router.pick(endpoint.id, tried)
     this.#active.add(admitted)
@@ -142,26 +155,20 @@ export class Gateway {
       }
       upstream.lastTurn = ++this.#turn
       upstream.inFlight++
-      const isFirstTry = !admitted.wasReplayed
-      await forward(admitted, upstream, this.#deps.connect).finally(() => upstream.inFlight--)
+      const { pool, backend } = upstream
+      const outcome = await call.forward({ ...route, pool, backend }).finally(() => upstream.inFlight--)
+      if (outcome !== 'over') upstream.failed()
       // After a stale connection, the same replica may well accept a new one.
-      if (!(isFirstTry && admitted.wasReplayed)) tried.add(upstream)
+      if (outcome === 'stale') route.mayReuse = false
+      else tried.add(upstream)
     }
   }
 
   /** A timer, because keys also expire without any change of the state. */
   #sweep(): void {
-    for (const upstream of this.#router.upstreams()) upstream.closeIdle()
     for (const { call, token, endpoint } of this.#active) {
       const revoked = this.#access.revoked(token, endpoint)
       if (revoked) call.fail(revoked)
     }
   }
-}
-
-/** Any page may call the gateway, because browsers add no credentials that it accepts. */
-function allowCrossOrigin({ request, response }: Call): void {
-  response.setHeader('access-control-allow-methods', '*')
-  response.setHeader('access-control-allow-headers', request.headers['access-control-request-headers'] ?? '*')
-  response.writeHead(204, ownHeaders).end()
 }

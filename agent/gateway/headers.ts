@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { portForwardProtocol } from '../../contract/api/port-forward.ts'
 
 /** Every response has these. The policy keeps a browser from running it as a page. */
 export const ownHeaders = Object.entries({
@@ -67,3 +68,10 @@ export const isWebSocket = ({ method, headers }: IncomingMessage): boolean =>
   method === 'GET' &&
   headers.upgrade?.toLowerCase() === 'websocket' &&
   /\bupgrade\b/i.test(headers.connection ?? '')
+
+export const isPortForward = ({ headers }: IncomingMessage): boolean =>
+  headers.upgrade === portForwardProtocol
+
+export const isUpgrade = (request: IncomingMessage): boolean => isWebSocket(request) || isPortForward(request)
+
+export const isMultipart = (contentType = ''): boolean => /^multipart\//i.test(contentType)

@@ -5,7 +5,6 @@ import { endpointOf, lacksFiles, retryAt, startFailureOf, whyUnavailable } from 
 import { notFound } from './access.ts'
 import type { Admitted } from './call.ts'
 import { GatewayError } from './errors.ts'
-import { ownTurn } from './turns.ts'
 import type { StoredReason } from '../../contract/api/reason.ts'
 import { withoutLogQuote } from '../../contract/messages/log-quote.ts'
 import { mayReadReplicaLogs } from '../api/access/log-quotes.ts'
@@ -46,7 +45,6 @@ export class Holding {
     clearTimeout(timer)
     held.delete(admitted)
     if (!held.size) this.#held.delete(endpoint.id)
-    await ownTurn()
   }
 
   /** Call this after the state has changed. */

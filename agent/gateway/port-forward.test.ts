@@ -10,10 +10,9 @@ import { admin, World } from '../api/testing/world.ts'
 import { dialTcp } from '../node/host/sockets.ts'
 import { cleanUp, closed, later } from '../peers/testing/agent.ts'
 import { sha256Of } from '../pki/crypto/seal.ts'
-import type { Gateway } from './gateway.ts'
 import { GatewayListener } from './listener.ts'
 import { PortForwards } from './port-forward.ts'
-import { noSessions } from './testing/closed.ts'
+import { noReplicas, noSessions } from './testing/closed.ts'
 
 afterEach(cleanUp)
 
@@ -41,11 +40,7 @@ async function setUp() {
     connect: () => dialTcp('127.0.0.1', (echo.address() as AddressInfo).port),
     audit,
   })
-  const listener = new GatewayListener(
-    { close: async () => undefined } as Gateway,
-    noSessions(world.cluster),
-    forwards,
-  )
+  const listener = new GatewayListener(noReplicas(world.cluster), noSessions(world.cluster), forwards)
   await listener.listenLoopback(0)
   later(() => listener.close(0))
   const open = (token: string, path = '/tasks/train-worker-0/ports/6006') =>
@@ -93,7 +88,9 @@ test('audits a denied port forward, and returns 404 for a bad port or a finished
   expect(await status(ana, '/tasks/train-worker-0/ports/65536')).toBe(404)
   share('read')
   expect(await status(ben)).toBe(403)
-  expect(audit.refused.mock.lastCall).toMatchObject([{ actor: { name: 'ben' }, access: 'experiment:exec' }])
+  expect(audit.refused.mock.lastCall).toMatchObject([
+    { actor: { name: 'ben' }, access: 'experiment:exec', address: '127.0.0.1' },
+  ])
   world.finish('train-worker-0')
   expect(await status(ana)).toBe(404)
 })

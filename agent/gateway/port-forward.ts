@@ -28,9 +28,6 @@ const halfOpenMs = 600_000
 
 const switching = `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${portForwardProtocol}\r\n\r\n`
 
-export const isPortForward = ({ headers }: IncomingMessage): boolean =>
-  headers.upgrade === portForwardProtocol
-
 /** Serves `submarine port-forward`. See docs/decisions/0019-connections-to-tasks.md. */
 export class PortForwards {
   readonly #deps: PortForwardDeps
@@ -45,7 +42,6 @@ export class PortForwards {
   async handle(
     { url = '', headers }: IncomingMessage,
     client: Socket,
-    head: Buffer,
     serveSession: (origin: number) => void,
   ): Promise<void> {
     const { identify, connect, audit } = this.#deps
@@ -54,10 +50,7 @@ export class PortForwards {
     const actorNow = (): Actor => identify(token) ?? { kind: 'anonymous' }
     const [actor, address = '', closed] = [actorNow(), client.remoteAddress, new AbortController()]
     client.allowHalfOpen = true
-    client
-      .on('error', () => undefined)
-      .once('close', () => closed.abort())
-      .unshift(head)
+    client.on('error', () => undefined).once('close', () => closed.abort())
     try {
       if (!id || +port > 65_535) throw new ProblemError('not_found', 'Expected /tasks/ID/ports/PORT.')
       const task = this.#authorize(actor, id)

@@ -53,7 +53,7 @@ describe('requests', () => {
     await expect
       .poll(() => rig.metered, soon)
       .toMatchObject([{ user: 'ana', endpoint: 'ana/chat', status: 200 }])
-    expect([rig.metered[0]?.text, rig.demand]).toEqual([text.slice(0, 100), { begun: 1, inFlight: 0 }])
+    expect(rig.demand).toEqual({ begun: 1, inFlight: 0 })
   })
 
   it('prevents URL path traversal from one serving endpoint to another', async () => {
@@ -95,13 +95,14 @@ describe('requests', () => {
     }
   })
 
-  it('uses a renewed TLS certificate at the inference gateway after a reload', async () => {
+  it('uses a renewed TLS certificate at the inference gateway, and a site certificate for its name', async () => {
     const [first, renewed] = [await createCa('first'), await createCa('renewed')]
     await rig.listener.listen('127.0.0.1', 0, first)
-    const served = async () => {
+    const served = async (servername = '') => {
       const options = {
         port: rig.listener.ports.tls,
         host: '127.0.0.1',
+        servername,
         rejectUnauthorized: false,
         agent: false,
       }
@@ -111,6 +112,9 @@ describe('requests', () => {
     expect(await served()).toContain('first')
     rig.listener.reload(renewed)
     expect(await served()).toContain('renewed')
+    rig.siteCertificates['ml.lab'] = first
+    expect(await served('ml.lab')).toContain('first')
+    expect(await served('other.lab')).toContain('renewed')
   })
 })
 
@@ -148,7 +152,7 @@ describe('responses', () => {
     const { upstream, reader } = await stream()
     upstream.destroy()
     await expect(reader.read()).rejects.toThrow()
-    expect(rig.metered[0]?.status).toBe(502)
+    await expect.poll(() => rig.metered[0]?.status, soon).toBe(502)
   })
 
   it('applies backpressure to a model server when the client reads slowly', async () => {
@@ -198,7 +202,7 @@ describe('client disconnects', () => {
   it("cancels a model server's streaming response when the client disconnects", async () => {
     const { upstream, reader } = await stream()
     await Promise.all([once(upstream, 'close'), reader.cancel()])
-    expect([rig.metered[0]?.status, rig.demand.inFlight]).toEqual([499, 0])
+    await expect.poll(() => [rig.metered[0]?.status, rig.demand.inFlight], soon).toEqual([499, 0])
   })
 
   it('cancels an inference request without a retry when the client disconnects', async () => {
@@ -207,7 +211,7 @@ describe('client disconnects', () => {
     const [, upstream] = await nextRequest(replica)
     socket.destroy()
     await once(upstream, 'close')
-    expect([rig.metered[0]?.status, rig.connects.length]).toEqual([499, 1])
+    await expect.poll(() => [rig.metered[0]?.status, rig.connects.length], soon).toEqual([499, 1])
   })
 })
 

@@ -13,9 +13,11 @@ interface Group {
 export class Router {
   readonly #cluster: Cluster
   readonly #routes = new Map<string, readonly Group[]>()
+  readonly #retire: (upstream: Upstream) => void
   #state: State
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, retire: (upstream: Upstream) => void) {
+    this.#retire = retire
     this.#cluster = cluster
     this.#state = cluster.state()
   }
@@ -60,7 +62,7 @@ export class Router {
     const row = endpointOf(this.#state, endpoint)
     const routing = row && !row.spec.stopped ? routingOf(this.#state, row) : []
     const groups = routing.map(({ weight, backends }) => ({ weight, upstreams: backends.map(upstreamOf) }))
-    for (const one of before) if (!groups.some(({ upstreams }) => upstreams.includes(one))) one.retire()
+    for (const one of before) if (!groups.some(({ upstreams }) => upstreams.includes(one))) this.#retire(one)
     this.#routes.set(endpoint, groups)
     return groups
   }

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { limits } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Failure } from '../state/state.ts'
-import { modelIn } from './bodies.ts'
+import { modelIn } from './worker/bodies.ts'
 import { echo, Rig, type TestReplica } from './testing/rig.ts'
 
 let rig: Rig

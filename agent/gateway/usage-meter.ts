@@ -9,7 +9,7 @@ import { endpointOf, type EndpointRow, revisionOf } from '../state/endpoints.ts'
 import { CallRecorder } from './call-recorder.ts'
 import type { Meter, MeteredRequest } from './meter.ts'
 import { type Charges, RateLimits } from './rate-limits.ts'
-import { freeRoute, TokenCounter } from './token-counter.ts'
+import { freeRoute } from './token-counter.ts'
 
 const flushMs = 15_000
 const shareMs = 1000
@@ -23,6 +23,8 @@ const speaksOpenAi = (row: EndpointRow) =>
 
 /** The gateway's meter. It works from memory, and exchanges its figures with the cluster off the request path. */
 export class UsageMeter implements Meter {
+  /** Waits for the figures that are on their way from the gateway's thread. */
+  catchUp = (): Promise<void> => Promise.resolve()
   readonly #cluster: Cluster
   readonly #now: () => number
   readonly #limits: RateLimits
@@ -47,7 +49,7 @@ export class UsageMeter implements Meter {
     ]
   }
 
-  begin({ name: user }: UserActor, endpoint: EndpointRow, requestBytes = 0, path = ''): MeteredRequest {
+  begin({ name: user }: UserActor, endpoint: EndpointRow, path = ''): MeteredRequest {
     const { id, owner, team } = endpoint
     const traffic = this.#traffic.get(id) ?? new EndpointTraffic()
     this.#traffic.set(id, traffic)
@@ -60,20 +62,15 @@ export class UsageMeter implements Meter {
     }
     traffic.inFlight++
     const began = performance.now()
-    let counter: TokenCounter | undefined
     return {
-      response(status, contentType) {
-        if (hasTokens && status < 300 && !freeRoute.test(path))
-          counter = new TokenCounter(!!contentType?.includes('event-stream'))
-      },
-      data: (chunk) => counter?.add(chunk),
-      end: (status) => {
+      countsTokens: hasTokens && !freeRoute.test(path),
+      end: (status, counted) => {
         const now = this.#now()
-        const tokens = counter?.total(requestBytes) ?? { prompt: 0, completion: 0 }
+        const tokens = counted ?? { prompt: 0, completion: 0 }
         traffic.inFlight--
         // The lifetime of a WebSocket is not a latency.
         traffic.record(now, status, status === 101 ? undefined : (performance.now() - began) / 1000, tokens)
-        if (counter) this.#limits.charge(`${user}/${owner}`, tokens.prompt + tokens.completion)
+        if (counted) this.#limits.charge(`${user}/${owner}`, tokens.prompt + tokens.completion)
         const day = new Date(now).toISOString().slice(0, 10)
         const amounts = { requests: 1, prompt_tokens: tokens.prompt, completion_tokens: tokens.completion }
         this.#calls.add({ day, user, endpoint: id, team, ...amounts })
@@ -105,7 +102,10 @@ export class UsageMeter implements Meter {
   }
 
   #flush(): Promise<void> {
-    return Promise.race([this.#calls.flush(), sleep(flushTimeoutMs, undefined, { ref: false })])
+    return Promise.race([
+      this.catchUp().then(() => this.#calls.flush()),
+      sleep(flushTimeoutMs, undefined, { ref: false }),
+    ])
   }
 
   #recent(endpoint: string): RecentTraffic {

@@ -3,7 +3,6 @@ import { type IncomingMessage, request as httpRequest, type ServerResponse } fro
 import type { Http2ServerRequest } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import type { GatewayListener } from '../gateway/listener.ts'
-import { paceRequests, pipeJoined } from '../gateway/pacing.ts'
 
 export const gatewayPath = '/gateway'
 
@@ -26,7 +25,6 @@ export function relayToGateway(
   // The console's policy trusts scripts and styles of its own origin, and users control what a replica sends.
   if (/script|style|work/.test(String(request.headers['sec-fetch-dest'])))
     return void response.writeHead(403).end()
-  if (request.httpVersionMajor === 1) paceRequests(request.socket)
   const socket = gateway.connect()
   const fail = () => void response.destroy()
   response.once('close', () => socket.destroy())
@@ -52,10 +50,7 @@ export function relayToGateway(
       { method: request.method, path, headers, createConnection: () => socket },
       respond,
     )
-    pipeJoined(
-      request,
-      sent.on('error', () => response.headersSent || fail()),
-    )
+    request.pipe(sent.on('error', () => response.headersSent || fail()))
   } catch {
     fail()
   }

@@ -11,7 +11,7 @@ import {
   type ServerHttp2Session,
 } from 'node:http2'
 import { once } from 'node:events'
-import { isUpgrade } from '../gateway/listener.ts'
+import { isUpgrade } from '../gateway/headers.ts'
 import { isForGateway, type upgradeToGateway } from './gateway-path.ts'
 
 /** HTTP timeouts, in milliseconds. */

@@ -17,8 +17,7 @@ export class Tunnel extends Duplex {
   #rest: Buffer = Buffer.alloc(0)
 
   constructor(socket: Socket) {
-    // A paused HTTP response buffers as many bytes as its socket, and each byte can be a chunk of its own.
-    super({ allowHalfOpen: false, readableHighWaterMark: 1024 })
+    super({ allowHalfOpen: false })
     this.#socket = socket
     this.on('error', () => undefined)
     socket.on('data', (chunk: Buffer) => this.#receive(chunk))

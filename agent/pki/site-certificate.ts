@@ -11,6 +11,7 @@ export function siteCertificate(
   onError: (error: unknown) => void,
 ) {
   let context: SecureContext | undefined
+  let pem: { cert: string; key: string } | undefined
   let loaded: string | null = null
   let loading = Promise.resolve()
   let retryAt = Infinity
@@ -23,7 +24,9 @@ export function siteCertificate(
     retryAt = Infinity
     return (loading = loading
       .then(async () => {
-        context = createSecureContext({ cert: certificate.pem, key: await open(sealed, siteKeyContext) })
+        const next = { cert: certificate.pem, key: await open(sealed, siteKeyContext) }
+        context = createSecureContext(next)
+        pem = next
       })
       .catch((error: unknown) => {
         retryAt = Date.now() + 5000
@@ -35,5 +38,8 @@ export function siteCertificate(
     hasSiteCertificate(cluster.state(), name.toLowerCase())
       ? void refresh().then(() => done(null, context))
       : done(null)
-  return { refresh, select }
+  /** Like `select`, in a form that can pass to another thread. */
+  const pemFor = async (name: string) =>
+    hasSiteCertificate(cluster.state(), name.toLowerCase()) ? refresh().then(() => pem) : undefined
+  return { refresh, select, pemFor }
 }

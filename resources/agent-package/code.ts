@@ -124,6 +124,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const shim = await bundle('shim', 'agent/node/runtimes/process/shim.ts', outDir, version)
   const watchdog = await bundle('watchdog', 'agent/node/watch/lease/watchdog.ts', outDir, version)
   const holder = await bundle('port-holder', 'agent/gateway/port-holder-process.ts', outDir, version)
+  const gateway = await bundle('gateway-worker', 'agent/gateway/worker/main.ts', outDir, version)
   const walker = await bundle('path-walker', 'agent/node/host/mounts/walker.ts', outDir, version)
   const share = await bundle('share-child', 'agent/store/shares/child.ts', outDir, version)
   const files = await bundle('file-worker', 'agent/store/trees/file-worker.ts', outDir, version)
@@ -146,6 +147,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
     shim,
     watchdog,
     holder,
+    gateway,
     walker,
     share,
     files,

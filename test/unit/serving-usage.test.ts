@@ -48,10 +48,7 @@ afterEach(async () => {
 const begin = (at: number, name: string) => meter(at).begin({ kind: 'user', name, role: 'member' }, chat)
 /** Passes one response with 10 prompt and 20 completion tokens through the gateway of an agent. */
 function call(at: number, user: string, status = 200): void {
-  const request = begin(at, user)
-  request.response(status, 'application/json')
-  request.data(Buffer.from('{"usage":{"prompt_tokens":10,"completion_tokens":20}}'))
-  request.end(status)
+  begin(at, user).end(status, status === 200 ? { prompt: 10, completion: 20 } : undefined)
 }
 const recorded = () => [...world.log.state.calls.values()].map(({ requests }) => requests)
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { TokenReader } from '../../api/access/actors.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import type { SessionRow } from '../../kinds/notebook/state.ts'
-import type { Gateway } from '../gateway.ts'
+import { noReplicas } from '../testing/closed.ts'
 import { GatewayListener } from '../listener.ts'
 import { SessionGateway } from './gateway.ts'
 
@@ -57,7 +57,7 @@ async function start() {
     identify: (token) => tokens.read(world.log.state, token),
     connect: async () => connect(port, '127.0.0.1'),
   })
-  const listener = new GatewayListener({ close: async () => undefined } as Gateway, sessions)
+  const listener = new GatewayListener(noReplicas(world.cluster), sessions)
   await listener.listenLoopback(0)
   onTestFinished(() => listener.close(0).then(() => void server.close()))
   const get = async (path: string, more: Record<string, string> = {}) => {

@@ -7,15 +7,17 @@ import { mayOpen } from '../../kinds/notebook/sessions.ts'
 import { type SessionRow, sessionsOf } from '../../kinds/notebook/state.ts'
 import { every } from '../../time/every.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
+import type { Connect } from '../connect.ts'
 import type { GatewayDeps } from '../gateway.ts'
 import { appOf, appRedirect, serveApp } from './apps.ts'
-import { isOwnRequest, type Origin, originOf, originUrl, type Via } from './origins.ts'
+import { isOwnRequest, type Origin, originOf, originUrl, subdomainOf, type Via } from './origins.ts'
 import { sendPage } from './page.ts'
 import { Passes } from './passes.ts'
 import { relay } from './relay.ts'
 
-export type SessionGatewayDeps = Pick<GatewayDeps, 'cluster' | 'identify' | 'connect'> &
-  Pick<ServiceDeps, 'seal' | 'open'>
+export type SessionGatewayDeps = Pick<GatewayDeps, 'cluster' | 'identify'> & {
+  readonly connect: Connect
+} & Pick<ServiceDeps, 'seal' | 'open'>
 
 const cookieName = 'submarine_session'
 const howToOpen =
@@ -49,6 +51,11 @@ export class SessionGateway {
   async link({ id, session }: SessionRow, page: string, token: string, apiOrigin: string): Promise<string> {
     const ticket = await this.#passes.issue({ session: id, page, token })
     return `${originUrl(this.#deps.cluster.state(), session.origin, apiOrigin)}/open/${Buffer.from(ticket).toString('base64url')}`
+  }
+
+  /** Whether a Host header names the subdomain of a session. */
+  hasHost(host: string): boolean {
+    return !!subdomainOf(this.#deps.cluster.state(), host)
   }
 
   /** Answers a request and returns true if it is for the origin of a session. */

@@ -26,6 +26,15 @@ export interface Via {
   readonly forwarded: number | undefined
 }
 
+/** Returns the origin that a Host header names, if sessions have subdomains. */
+export function subdomainOf(state: State, host: string): Origin | undefined {
+  const { session_url } = environmentSettingsOf(state)
+  if (!session_url) return undefined
+  const number = Number(/^s(\d{1,4})\./.exec(host)?.[1])
+  const url = number >= 0 ? URL.parse(session_url.replace('*', `s${number}`)) : null
+  return url?.hostname === host.replace(/:\d+$/, '') ? { number, url: url.origin } : undefined
+}
+
 /** Returns the origin that a request is for, or undefined if it is not for sessions. */
 export function originOf(
   state: State,
@@ -33,12 +42,7 @@ export function originOf(
   { isSessionPort, forwarded }: Via,
 ): Origin | undefined {
   if (forwarded !== undefined) return { number: forwarded, url: `http://${host}` }
-  const { session_url } = environmentSettingsOf(state)
-  if (session_url) {
-    const number = Number(/^s(\d{1,4})\./.exec(host)?.[1])
-    const url = number >= 0 ? URL.parse(session_url.replace('*', `s${number}`)) : null
-    return url?.hostname === host.replace(/:\d+$/, '') ? { number, url: url.origin } : undefined
-  }
+  if (environmentSettingsOf(state).session_url) return subdomainOf(state, host)
   const isEncrypted = 'encrypted' in socket
   const number = (socket.localPort ?? 0) - portOf(0, isEncrypted)
   return isSessionPort ? { number, url: `http${isEncrypted ? 's' : ''}://${host}` } : undefined

@@ -1,7 +1,6 @@
 import { type IncomingMessage, request as httpRequest, type ServerResponse } from 'node:http'
 import { type Duplex, pipeline } from 'node:stream'
 import { headersForPage, headersForReplica, isWebSocket } from '../headers.ts'
-import { pipeJoined } from '../pacing.ts'
 
 const upgrade = ['connection', 'Upgrade', 'upgrade', 'websocket']
 
@@ -32,12 +31,9 @@ export function relay(
     sent.once('response', (answer) =>
       (answer.statusCode ?? 0) < 200
         ? sent.destroy()
-        : begin(answer, [], () => {
-            answer.on('error', () => response.destroy())
-            pipeJoined(answer, response)
-          }),
+        : begin(answer, [], () => pipeline(answer, response, () => undefined)),
     )
-    if (!isWebSocket(request)) return pipeJoined(request, sent)
+    if (!isWebSocket(request)) return void request.pipe(sent)
     sent.end().once('upgrade', (answer, _, head) =>
       begin(answer, upgrade, () => {
         request.socket.write(head)

@@ -1,20 +1,29 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Services } from '../../compose/services.ts'
-import { Gateway } from '../gateway.ts'
+import { Gateway, type GatewayDeps } from '../gateway.ts'
 import { GatewayListener } from '../listener.ts'
 import { SessionGateway } from '../sessions/gateway.ts'
+import { Traffic } from '../worker/traffic.ts'
+
+const ignore = () => undefined
+
+/** Runs the gateway's traffic on the test's thread, which is faster to start and shares its clock. */
+export const onThisThread: NonNullable<GatewayDeps['start']> = (port) => void Traffic.start(port)
+
+export const noReplicas = (cluster: Cluster, identify: GatewayDeps['identify'] = ignore) =>
+  new Gateway({
+    cluster,
+    identify,
+    lend: () => Promise.reject(new Error('no replica runs here')),
+    demand: { begin: () => ignore },
+    meter: { begin: () => ({ countsTokens: false, end: ignore }) },
+    log: console,
+    start: onThisThread,
+  })
 
 /** A gateway for tests of the API, where no replica runs. It is closed, so it answers 503 instead of holding requests. */
 export function closedGateway(cluster: Cluster, { account }: Services): GatewayListener {
-  const ignore = () => undefined
-  const gateway = new Gateway({
-    cluster,
-    identify: (token) => account.stillThere(token),
-    connect: () => Promise.reject(new Error('no replica runs here')),
-    demand: { begin: () => ignore },
-    meter: { begin: () => ({ response: ignore, data: ignore, end: ignore }) },
-    log: console,
-  })
+  const gateway = noReplicas(cluster, (token) => account.stillThere(token))
   void gateway.close()
   return new GatewayListener(gateway, noSessions(cluster))
 }

@@ -12,6 +12,10 @@ import { Gateway, type GatewayDeps } from '../gateway.ts'
 import { GatewayListener } from '../listener.ts'
 import { PortForwards } from '../port-forward.ts'
 import { SessionGateway } from '../sessions/gateway.ts'
+import type { Connect } from '../connect.ts'
+import { lend } from '../threads/lending.ts'
+import type { Tokens } from '../token-counter.ts'
+import { onThisThread } from './closed.ts'
 
 interface EndpointOptions extends Partial<EndpointSettings> {
   readonly visibility?: 'private' | 'team' | 'everyone'
@@ -46,21 +50,22 @@ export class Rig {
   readonly world: World
   readonly listener: GatewayListener
   readonly keys: Record<string, string> = {}
+  readonly siteCertificates: Record<string, { cert: string; key: string }> = {}
   readonly demand = { begun: 0, inFlight: 0 }
-  readonly metered: { user: string; endpoint: string; text: string; status?: number }[] = []
+  readonly metered: { user: string; endpoint: string; tokens?: Tokens; status?: number }[] = []
   /** The tasks that `Connect` was called for. */
   readonly connects: string[] = []
   /** Thrown by the meter, if set. */
   limited: Error | undefined
   #replicas = 0
 
-  private constructor(world: World) {
+  private constructor(world: World, start: typeof onThisThread) {
     this.world = world
     const tokens = new TokenReader(
       () => world.now,
       () => undefined,
     )
-    const deps: GatewayDeps = {
+    const deps: GatewayDeps & { connect: Connect } = {
       cluster: world.cluster,
       identify: (token) => tokens.read(world.log.state, token),
       connect: async ({ task, port }) => {
@@ -68,6 +73,8 @@ export class Rig {
         const socket = connect(port, '127.0.0.1').setNoDelay()
         return once(socket, 'connect').then(() => socket)
       },
+      start,
+      lend: async (target, port) => void lend(await deps.connect(target), port),
       demand: {
         begin: () => {
           this.demand.begun++
@@ -78,12 +85,11 @@ export class Rig {
       meter: {
         begin: ({ name }, { id }) => {
           if (this.limited) throw this.limited
-          const record: Rig['metered'][number] = { user: name, endpoint: id, text: '' }
+          const record: Rig['metered'][number] = { user: name, endpoint: id }
           this.metered.push(record)
           return {
-            response: () => undefined,
-            data: (chunk) => (record.text += chunk.toString('utf8', 0, 100)),
-            end: (status) => (record.status = status),
+            countsTokens: true,
+            end: (status, tokens) => Object.assign(record, { status, tokens }),
           }
         },
       },
@@ -91,12 +97,17 @@ export class Rig {
     }
     const sessions = new SessionGateway({ ...world.deps(), ...deps })
     const audit = { note: async () => undefined, refused: () => undefined }
-    this.listener = new GatewayListener(new Gateway(deps), sessions, new PortForwards({ ...deps, audit }))
+    this.listener = new GatewayListener(
+      new Gateway(deps),
+      sessions,
+      new PortForwards({ ...deps, audit }),
+      async (name) => this.siteCertificates[name],
+    )
   }
 
   /** By default, starts with the members `ana` and `ben`, and without endpoints. */
-  static async start(world?: World): Promise<Rig> {
-    const rig = new Rig(world ?? (await World.create()))
+  static async start(world?: World, start = onThisThread): Promise<Rig> {
+    const rig = new Rig(world ?? (await World.create()), start)
     onTestFinished(() => rig.listener.close(0))
     for (const user of world ? [] : ['ana', 'ben']) rig.addUser(user)
     await rig.listener.listenLoopback(0)

@@ -16,6 +16,9 @@ export const notRunning = (task: string) =>
 export const taskPaused = (task: string) =>
   new ProblemError('task_paused', `Task ${task} is paused, because its node has no contact with a leader.`)
 
+/** Takes a new connection away, and returns what stands for it while it is open. */
+export type Replace = (socket: TaskSocket) => TaskSocket
+
 /** The ports of the attempts that run on this node. */
 export class TaskPorts {
   readonly #attempts = new Map<string, AttemptPorts>()
@@ -45,10 +48,16 @@ export class TaskPorts {
   }
 
   /** Connects to a port of an attempt. Throws ProblemError `conflict` or `task_paused`, or the signal's abort reason. */
-  async connect(task: string, attempt: number, port: number, signal?: AbortSignal): Promise<TaskSocket> {
+  async connect(
+    task: string,
+    attempt: number,
+    port: number,
+    signal?: AbortSignal,
+    replace?: Replace,
+  ): Promise<TaskSocket> {
     const ports = this.#attempts.get(attemptKey(task, attempt))
     if (ports?.isPaused) throw taskPaused(task)
-    const socket = await ports?.connect(port, signal).catch((cause: Error) => {
+    const socket = await ports?.connect(port, signal, replace).catch((cause: Error) => {
       signal?.throwIfAborted()
       throw new ProblemError('conflict', `Cannot connect to port ${port} of ${task}: ${cause.message}.`, {
         hint: 'Check that a program in the task listens on this port.',
@@ -101,10 +110,11 @@ export class AttemptPorts {
   }
 
   /** Resolves to undefined if the attempt is being stopped. */
-  async connect(port: number, signal?: AbortSignal): Promise<TaskSocket | undefined> {
+  async connect(port: number, signal?: AbortSignal, replace?: Replace): Promise<TaskSocket | undefined> {
     if (this.refusing.aborted) return undefined
-    const socket = await (port === this.serverPort ? this.dial(port, signal) : this.#dialAny(port, signal))
-    if (this.refusing.aborted) return void socket.destroy()
+    const opened = await (port === this.serverPort ? this.dial(port, signal) : this.#dialAny(port, signal))
+    if (this.refusing.aborted) return void opened.destroy()
+    const socket = replace?.(opened) ?? opened
     this.#sockets.add(socket)
     return socket.once('close', () => {
       this.#sockets.delete(socket)

@@ -22,9 +22,7 @@ const connectMs = 10_000
 
 /** Opens a TCP connection. `signal` has no effect once it is open. */
 export async function dialTcp(host: string, port: number, signal?: AbortSignal): Promise<Socket> {
-  // A paused HTTP response buffers as many bytes as its socket, and each byte can be a chunk of its own.
-  const options = { host, port, noDelay: true, readableHighWaterMark: 1024 }
-  const socket = connect(options).on('error', () => undefined)
+  const socket = connect({ host, port, noDelay: true }).on('error', () => undefined)
   const timer = setTimeout(() => socket.destroy(new Error('connection timed out')), connectMs)
   try {
     await once(socket, 'connect', signal && { signal })

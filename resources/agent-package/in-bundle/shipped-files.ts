@@ -8,6 +8,7 @@ export const shippedFiles = {
   console: path.join(path.dirname(lib), 'console'),
   watchdog: path.join(lib, 'watchdog.js'),
   portHolder: path.join(lib, 'port-holder.js'),
+  gatewayWorker: path.join(lib, 'gateway-worker.js'),
   copier: path.join(lib, 'copier.js'),
   shim: path.join(lib, 'shim.js'),
   pathWalker: path.join(lib, 'path-walker.js'),

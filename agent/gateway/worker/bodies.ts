@@ -1,7 +1,9 @@
-import { formatBytes, limits } from '../../contract/index.ts'
-import type { Call } from './call.ts'
-import { GatewayError } from './errors.ts'
-import { ownTurn } from './turns.ts'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { limits } from '../../../contract/api/limits.ts'
+import { formatBytes } from '../../../contract/grammar/bytes.ts'
+import { GatewayError } from '../errors.ts'
+import { isMultipart } from '../headers.ts'
+import type { Exchange } from './exchange.ts'
 
 /** Bodies up to this size use no budget, so that large uploads cannot block chat requests. */
 const smallBytes = 64 * 1024
@@ -11,8 +13,8 @@ export class Bodies {
   readonly #byUser = new Map<string, number>()
   #total = 0
 
-  /** Never settles if the client disconnects first. */
-  read(call: Call, user: string): Promise<Buffer> {
+  /** Resolves to an empty body if the client disconnects first. */
+  read(call: Exchange, user: string): Promise<Buffer> {
     const { request } = call
     return new Promise((resolve, reject) => {
       let buffer = this.#allocate(call, user, Number(request.headers['content-length'] ?? 0), 0)
@@ -27,6 +29,7 @@ export class Bodies {
         }
         size += chunk.copy(buffer, size)
       }
+      call.defer(() => resolve(Buffer.alloc(0)))
       request.once('end', () => resolve(buffer.subarray(0, size)))
       request.on('data', (chunk: Buffer) => {
         try {
@@ -40,7 +43,7 @@ export class Bodies {
     })
   }
 
-  #allocate(call: Call, user: string, bytes: number, before: number): Buffer {
+  #allocate(call: Exchange, user: string, bytes: number, before: number): Buffer {
     if (bytes > limits.gatewayBodyBytes) {
       const limit = formatBytes(limits.gatewayBodyBytes)
       throw new GatewayError(
@@ -68,8 +71,6 @@ export class Bodies {
   }
 }
 
-export const isMultipart = (contentType = ''): boolean => /^multipart\//i.test(contentType)
-
 /** Returns the `model` field of a JSON object or of a multipart form. */
 export async function modelIn(body: Buffer, contentType = ''): Promise<string | undefined> {
   return isMultipart(contentType) ? modelInForm(body, contentType) : modelInJson(body)
@@ -91,14 +92,11 @@ const [quote, backslash, comma, openObject, closeObject, openArray, closeArray] 
 /** Each top-level field costs about a microsecond, and a small body can hold 65,000 of them. */
 const maxFields = 256
 
-/** JSON.parse would block the agent for seconds on a hostile body. The replica validates the JSON. */
+/** JSON.parse would block the gateway for seconds on a hostile body. The replica validates the JSON. */
 async function modelInJson(body: Buffer): Promise<string | undefined> {
   let [depth, inString, memberStart, fields] = [0, false, body.indexOf('{') + 1, 0]
   for (let at = 0, pauseAt = smallBytes; at < body.length; at++) {
-    if (at >= pauseAt) {
-      pauseAt += smallBytes
-      await ownTurn()
-    }
+    if (at >= pauseAt) pauseAt += await nextTurn(smallBytes)
     const byte = body[at]
     if (byte === quote) inString = !inString
     else if (inString) at += byte === backslash ? 1 : 0

@@ -1,11 +1,18 @@
 import { type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
 import type { Duplex } from 'node:stream'
-import type { Admitted } from './call.ts'
-import type { Connect } from './connect.ts'
-import { GatewayError } from './errors.ts'
-import { headersForClient, headersForReplica, isWebSocket } from './headers.ts'
-import { pipeJoined } from './pacing.ts'
-import type { Upstream } from './upstream.ts'
+import { GatewayError } from '../errors.ts'
+import { headersForClient, headersForReplica, isWebSocket } from '../headers.ts'
+import type { Outcome, Route } from '../threads/protocol.ts'
+import { TokenCounter } from '../token-counter.ts'
+import type { Exchange } from './exchange.ts'
+import { pipeJoined } from './joining.ts'
+import type { Pool } from './pool.ts'
+
+interface Admitted extends Route {
+  readonly call: Exchange
+  /** Returns the least time between two small writes to the client. */
+  readonly gapMs: () => number
+}
 
 /** A reused connection that breaks this soon was already closing. After that, the replica may have done the work. */
 const staleWithinMs = 250
@@ -15,12 +22,15 @@ const upgradeHeaders = ['connection', 'Upgrade', 'upgrade', 'websocket']
  * Sends a request to a replica, and streams the response to the client. Resolves when the call is over, or earlier if
  * the replica did not get the request, so that another one can be tried.
  */
-export async function forward(admitted: Admitted, upstream: Upstream, connect: Connect): Promise<void> {
+export async function forward(admitted: Admitted, pool: Pool): Promise<Outcome> {
   const { call } = admitted
-  const reused = admitted.wasReplayed ? undefined : upstream.takeIdle()
-  const socket = reused ?? (await open(admitted, upstream, connect))
-  if (call.isOver) return void socket?.destroy()
-  if (!socket || socket.destroyed) return upstream.failed()
+  const reused = admitted.mayReuse ? pool.takeIdle() : undefined
+  const socket = reused ?? (await open(admitted, pool))
+  if (call.isOver) {
+    socket?.destroy()
+    return 'over'
+  }
+  if (!socket || socket.destroyed) return 'failed'
   const sentAt = performance.now()
   let hasAnswered = false
   if (reused) socket.once('data', () => (hasAnswered = true))
@@ -29,39 +39,39 @@ export async function forward(admitted: Admitted, upstream: Upstream, connect: C
     // This cancels the replica's work. It does nothing if the connection is back in the pool.
     call.defer(() => {
       request.destroy()
-      resolve()
+      resolve('over')
     })
-    request.once('response', (answer) => relay(admitted, answer, upstream))
+    request.once('response', (answer) => relay(admitted, answer))
     if (isWebSocket(call.request))
-      request.once('upgrade', (answer, _, head) => splice(admitted, answer, head, upstream))
+      request.once('upgrade', (answer, _, head) => splice(admitted, answer, head))
     request.on('error', () => undefined)
     request.once('close', () => {
       if (call.isOver || call.response.headersSent) return
-      upstream.failed()
-      admitted.wasReplayed = !!reused && !hasAnswered && performance.now() - sentAt < staleWithinMs
-      if (admitted.wasReplayed) resolve()
-      else call.fail(replicaFailed(admitted, 'closed the connection without a valid HTTP response'))
+      if (reused && !hasAnswered && performance.now() - sentAt < staleWithinMs) return resolve('stale')
+      resolve('failed')
+      call.fail(replicaFailed(admitted, 'closed the connection without a valid HTTP response'))
     })
   })
 }
 
-function replicaFailed({ endpoint: { id } }: Admitted, what: string): GatewayError {
+function replicaFailed({ endpoint: id }: Admitted, what: string): GatewayError {
   const hint = `Run \`submarine endpoint logs ${id}\` for details.`
   return new GatewayError(502, 'replica_failed', `A replica of endpoint ${id} ${what}. ${hint}`)
 }
 
-async function open({ call }: Admitted, upstream: Upstream, connect: Connect): Promise<Duplex | undefined> {
+async function open({ call }: Admitted, pool: Pool): Promise<Duplex | undefined> {
   let opening: AbortController | undefined = new AbortController()
   call.defer(() => opening?.abort())
-  const socket = await upstream.open(connect, opening.signal).catch(() => undefined)
+  const socket = await pool.open(opening.signal).catch(() => undefined)
   opening = undefined
   return socket
 }
 
-function send({ call: { request, named, path }, actor, body }: Admitted, socket: Duplex): ClientRequest {
+function send({ call: { request, head, body }, user }: Admitted, socket: Duplex): ClientRequest {
+  const { named, path } = head
   const { method, socket: client } = request
   const headers = headersForReplica(request)
-  headers.push('submarine-user', actor.name, 'x-forwarded-proto', 'encrypted' in client ? 'https' : 'http')
+  headers.push('submarine-user', user, 'x-forwarded-proto', 'encrypted' in client ? 'https' : 'http')
   if (named) headers.push('x-forwarded-prefix', `/endpoints/${named}`)
   if (isWebSocket(request)) headers.push(...upgradeHeaders)
   else headers.push('connection', 'keep-alive')
@@ -73,13 +83,8 @@ function send({ call: { request, named, path }, actor, body }: Admitted, socket:
 }
 
 /** Passes the replica's status and headers on. Returns false if the call is over instead. */
-function begin(
-  admitted: Admitted,
-  answer: IncomingMessage,
-  { backend }: Upstream,
-  more: string[] = [],
-): boolean {
-  const { call, metered } = admitted
+function begin(admitted: Admitted, answer: IncomingMessage, more: string[] = []): boolean {
+  const { call, backend, countsTokens } = admitted
   const { statusCode: status = 0, headers } = answer
   try {
     call.response.writeHead(status, [...headersForClient(answer, backend.revision), ...more])
@@ -88,12 +93,13 @@ function begin(
   }
   if (call.isOver) return false
   if (!headers['content-length'] || status === 101) call.response.flushHeaders()
-  metered.response(status, headers['content-type'])
+  if (countsTokens && status < 300)
+    call.counter = new TokenCounter(!!headers['content-type']?.includes('event-stream'))
   return true
 }
 
-function relay(admitted: Admitted, answer: IncomingMessage, upstream: Upstream): void {
-  const { call, metered } = admitted
+function relay(admitted: Admitted, answer: IncomingMessage): void {
+  const { call, gapMs } = admitted
   const { response } = call
   const { statusCode: status = 0 } = answer
   answer.on('error', () => call.fail(replicaFailed(admitted, 'broke off its response')))
@@ -101,17 +107,22 @@ function relay(admitted: Admitted, answer: IncomingMessage, upstream: Upstream):
   // On a redirect to another host, clients drop Authorization, but they send X-API-Key along.
   if (status >= 300 && status < 400 && 'location' in answer.headers && call.request.headers['x-api-key'])
     return call.fail(replicaFailed(admitted, 'sent a redirect, which could expose the header X-API-Key'))
-  if (!begin(admitted, answer, upstream)) return
-  answer.once('end', () => (call.status = status))
-  pipeJoined(answer, response, (chunk) => metered.data(chunk))
+  if (!begin(admitted, answer)) return
+  const flush = pipeJoined(answer, response, gapMs, (chunk) => call.counter?.add(chunk))
+  call.defer(flush)
+  answer.once('end', () => {
+    flush()
+    call.status = status
+    response.end()
+  })
 }
 
 /** Completes a WebSocket handshake, and connects the two sockets. */
-function splice(admitted: Admitted, answer: IncomingMessage, head: Buffer, upstream: Upstream): void {
+function splice(admitted: Admitted, answer: IncomingMessage, head: Buffer): void {
   const { call } = admitted
   const [client, socket] = [call.request.socket, answer.socket]
   call.defer(() => socket.destroy())
-  if (!begin(admitted, answer, upstream, upgradeHeaders)) return
+  if (!begin(admitted, answer, upgradeHeaders)) return
   call.status = 101
   client.write(head)
   socket.once('close', () => client.destroySoon())

@@ -1,0 +1,55 @@
+import { once } from 'node:events'
+import type { ServerResponse } from 'node:http'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { MessageChannel, type Worker } from 'node:worker_threads'
+import { expect, onTestFinished, test } from 'vitest'
+import { closed } from '../../peers/testing/agent.ts'
+import { Rig } from '../testing/rig.ts'
+import { Channel } from './channel.ts'
+import { startWorker } from './gateway-thread.ts'
+
+test('the gateway replaces a thread that has died, and charges the streams that a shutdown cuts off', async () => {
+  const workers: Worker[] = []
+  const rig = await Rig.start(undefined, (port) => workers[workers.push(startWorker(port)) - 1])
+  rig.endpoint('ana/chat')
+  const { server } = await rig.replica('ana/chat', (_, response) =>
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: {"content":"a"}\n\n'),
+  )
+  const stream = async () => {
+    const [request, { body }] = await Promise.all([once(server, 'request'), rig.fetch('/endpoints/ana/chat')])
+    const reader = body!.getReader()
+    await reader.read()
+    return () =>
+      Promise.all([expect(reader.read()).rejects.toThrow(), once(request[1] as ServerResponse, 'close')])
+  }
+  expect(workers).toEqual([])
+  const firstBreaks = await stream()
+  await Promise.all([firstBreaks(), workers[0]?.terminate()])
+  await expect.poll(() => rig.demand.inFlight).toBe(0)
+  const secondBreaks = await stream()
+  await Promise.all([secondBreaks(), rig.listener.close(0)])
+  expect(rig.metered).toMatchObject([{ status: 502 }, { status: 499, tokens: { completion: 1 } }])
+  expect(workers.map(({ threadId }) => threadId)).toEqual([-1, -1])
+})
+
+test('the gateway disconnects a refused client that goes on sending one-byte chunks', async () => {
+  const { socket, received } = (await Rig.start()).open('POST /', 'transfer-encoding: chunked')
+  await expect.poll(received).toContain('HTTP/1.1 404')
+  socket.write('1\r\na\r\n'.repeat(2000))
+  await closed(socket)
+})
+
+test('a flood of messages between threads arrives in order, and only a few in each turn', async () => {
+  const { port1, port2 } = new MessageChannel()
+  onTestFinished(() => port1.close())
+  const got: number[] = []
+  const methods = { add: (number: number) => got.push(number) }
+  const [sender] = [new Channel<typeof methods>(port1, {}, 4), new Channel(port2, methods)] as const
+  const numbers = Array.from({ length: 40 }, (_, at) => at)
+  for (const number of numbers) sender.tell('add', number)
+  while (got.length < numbers.length) {
+    const before = await nextTurn(got.length)
+    expect(got.length - before).toBeLessThanOrEqual(4)
+  }
+  expect(got).toEqual(numbers)
+})
