@@ -144,6 +144,8 @@ describe('the agent bundle', () => {
     expect(ended).toMatchObject({ code: 7, out: expect.stringContaining('from the bundle') })
     // The run database has worker threads, which load a file of their own.
     expect(await run(submarine, ['runs', 'list'])).toMatchObject({ code: 0 })
+    // So does the gateway.
+    expect((await fetch(`${url}/gateway/v1/models`)).status).toBe(401)
     const page = await fetch(url)
     expect(page.status).toBe(200)
     expect(await page.text()).toContain('<script type="module"')

@@ -6,9 +6,16 @@ import type { CallMethods, ListenerMethods, WorkerMethods } from './protocol.ts'
 
 /** How long the agent waits for a thread that does not respond. */
 const patienceMs = 3000
+/** A flood must not take the host's memory. Request bodies are outside the heap, and have their own budget. */
+const resourceLimits = { maxOldGenerationSizeMb: 1024 }
 
 export const startWorker = (port: MessagePort): Worker =>
-  new Worker(shippedFiles.gatewayWorker, { execArgv: [], workerData: port, transferList: [port] })
+  new Worker(shippedFiles.gatewayWorker, {
+    execArgv: [],
+    resourceLimits,
+    workerData: port,
+    transferList: [port],
+  })
 
 export interface ThreadOptions {
   readonly log: Pick<Logger, 'error'>

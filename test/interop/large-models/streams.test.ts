@@ -86,7 +86,7 @@ describe('traffic through the leader', () => {
     const gateway = await leadersGateway()
     await openRequests(gateway, 'GET /endpoints/admin/chat/tiny', `x-api-key: ${lab.token}`)
     for (const socket of await openRequests(gateway, 'POST /', 'transfer-encoding: chunked'))
-      sendTinyChunks(socket)
+      sendTinyChunks(socket.on('error', () => undefined))
     const [count] = await Promise.all([chat(gateway, 100), delay(10_000)])
     expect([count, await term()]).toEqual([100, before])
   })
