@@ -64,7 +64,11 @@ def attention_tensors(model, layer):
     width, heads, size = model.width, model.heads, model.head_size
     kv_heads = model.kv_heads[layer] if isinstance(model.kv_heads, list) else model.kv_heads
     if not kv_heads:
-        return {"shortconv.conv": [3, width], "shortconv.in_proj": [width, 3 * width], "shortconv.out_proj": [width] * 2}
+        return {
+            "shortconv.conv": [3, width],
+            "shortconv.in_proj": [width, 3 * width],
+            "shortconv.out_proj": [width] * 2,
+        }
     if model.architecture == "qwen3next" and layer % 4 < 3:
         inputs = {"attn_qkv": [width, 8192], "attn_gate": [width, 4096], "ssm_ba": [width, 64], "ssm_conv1d": [4, 8192]}
         return inputs | {"ssm_dt.bias": [32], "ssm_a": [32], "ssm_norm": [128], "ssm_out": [4096, width]}

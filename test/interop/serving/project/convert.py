@@ -53,7 +53,7 @@ def add_tokenizer(writer, directory):
     tokenizer = json.loads((directory / "tokenizer.json").read_text("utf-8"))
     added = {token["content"]: token["id"] for token in tokenizer["added_tokens"]}
     ids = {**tokenizer["model"]["vocab"], **added}
-    tokens = sorted(ids, key=ids.get)
+    tokens = sorted(ids, key=lambda token: ids[token])
     writer.add_tokenizer_model("gpt2")
     writer.add_tokenizer_pre("smollm")
     writer.add_token_list(tokens)
