@@ -17,16 +17,14 @@ import { noReplicas, noSessions } from './testing/closed.ts'
 afterEach(cleanUp)
 
 /** Starts a gateway, and an echo server as a task of `ana`. */
-async function setUp() {
+async function setUp(serve = (socket: Socket): unknown => socket.pipe(socket)) {
   const world = await World.create(1)
   later(() => world.close())
   world.report('node-1')
   for (const user of ['ana', 'ben']) world.addUser(user)
   world.submit('train', { owner: 'ana' })
   world.run('train')
-  const echo = createServer({ allowHalfOpen: true }, (socket) =>
-    socket.on('error', () => undefined).pipe(socket),
-  )
+  const echo = createServer({ allowHalfOpen: true }, (socket) => serve(socket.on('error', () => undefined)))
   await once(echo.listen(0, '127.0.0.1'), 'listening')
   later(() => void echo.close())
   const tokens = new TokenReader(
@@ -74,6 +72,16 @@ test("forwards a port for the task's owner, and audits repeated connections once
   expect(audit.note.mock.calls).toMatchObject([
     [{ name: 'ana' }, { action: 'experiment.port_forward', object: { id: 'train' } }],
   ])
+})
+
+test('closes the connection to a task that goes on sending after its client has left', async () => {
+  const accepted = Promise.withResolvers<Socket>()
+  const { open, ana } = await setUp(accepted.resolve)
+  const [{ socket }, task] = await Promise.all([open(ana), accepted.promise])
+  socket.destroy()
+  await once(task.resume(), 'end')
+  using _ = setInterval(() => task.write('more'), 5)
+  await closed(task)
 })
 
 test('refuses to forward a port if the audit record cannot be written', async () => {

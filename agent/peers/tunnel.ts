@@ -91,6 +91,8 @@ function forward(from: Duplex, to: Duplex): void {
   from.allowHalfOpen = true
   from.pipe(to)
   finished(from, (error) => {
+    // A stream between threads can close in order while `to` still sends, which nothing would read any more.
+    if (!error && !to.readableEnded) finished(to, { readable: false }, () => to.destroy())
     if (!error || to.destroyed) return
     // Only a plain TCP socket can be reset, and only before it is shut down.
     if (to instanceof Socket && !(to instanceof TLSSocket) && !to.writableEnded) to.resetAndDestroy()
