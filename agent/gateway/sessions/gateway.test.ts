@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, request } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { json, text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
+import { portForwardProtocol } from '../../../contract/api/port-forward.ts'
 import { TokenReader } from '../../api/access/actors.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import type { SessionRow } from '../../kinds/notebook/state.ts'
@@ -74,7 +75,7 @@ async function start() {
     await sessions.link(state.workloads.get('ses-lab') as SessionRow, 'lab', world.logIn('ana'), ''),
   )
   const cookie = (await get(link.pathname)).headers['set-cookie']?.[0]?.split(';')[0] ?? ''
-  return { world, get, link, cookie, own: { cookie, 'sec-fetch-site': 'same-origin' } }
+  return { world, listener, get, link, cookie, own: { cookie, 'sec-fetch-site': 'same-origin' } }
 }
 
 test("accepts a notebook session's login link only once, and proxies no cookies to or from it", async () => {
@@ -107,6 +108,16 @@ test('attack: rejects notebook session requests from another origin or without a
   ]
   const answers = await Promise.all(attempts.map((headers) => get('/sessions/ses-lab/api', headers)))
   expect(answers.map(({ statusCode }) => statusCode)).toEqual([403, 403, 403, 403, 401, 200])
+})
+
+test("attack: half an upgrade request cannot capture the next request on a proxy's connection", async () => {
+  const { listener } = await start()
+  const socket = connect(listener.ports.loopback, '127.0.0.1')
+  const headers = `host: s0.nb.lab\r\nupgrade: ${portForwardProtocol}\r\ncontent-length: 99`
+  socket.write(`POST / HTTP/1.1\r\n${headers}\r\n\r\n${'a'.repeat(99)}`)
+  await once(socket, 'readable')
+  socket.write('GET /v1/models HTTP/1.1\r\nhost: lab\r\nconnection: close\r\n\r\n')
+  expect(await text(socket)).toContain('invalid_api_key')
 })
 
 test("aborts a streaming response from a notebook session when the user's login expires", async () => {

@@ -5,7 +5,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { SecureContextOptions, Server as TlsServer } from 'node:tls'
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import type { Refusal } from '../errors.ts'
-import { isUpgrade } from '../headers.ts'
 import { replayRequest, replayUpgrade } from '../replay.ts'
 import { HttpServer, tlsServer } from '../servers.ts'
 import { Channel } from '../threads/channel.ts'
@@ -129,10 +128,12 @@ export class Traffic implements WorkerMethods {
       headers: { host = '' },
     } = request
     if (this.#fromApi.has(socket) || !/^s\d/.test(host)) return this.#begin(request, response)
+    // Only the parser knows whether it has given the connection up. The headers can claim an upgrade that it ignored.
+    const isUpgraded = 'upgrade' in request && request.upgrade === true
     const dispatch = (isSession: boolean) => {
       if (socket.destroyed) return
       if (!isSession) this.#begin(request, response)
-      else if (isUpgrade(request)) replayUpgrade(request, socket, this.#toMain(request))
+      else if (isUpgraded) replayUpgrade(request, socket, this.#toMain(request))
       else replayRequest(request, response, this.#toMain(request))
     }
     this.#main
