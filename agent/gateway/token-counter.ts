@@ -17,7 +17,7 @@ const bytesPerToken = 4
 /** llama.cpp's `response_fields` turns nested names into paths. */
 const figureField =
   /"(?:timings\/)?((?:prompt|completion|input|output|total|cache_(?:read|creation)_input)_tokens|(?:prompt|cache|predicted)_n)": ?(\d+)/g
-/** What each field counts, and the fields that report the cached part of the prompt separately. */
+/** The tokens that each field counts, and the fields that report the cached part of the prompt separately. */
 const meanings: Record<string, readonly [keyof Tokens | 'total', ...string[]]> = {
   prompt_tokens: ['prompt'],
   input_tokens: ['prompt', 'cache_read_input_tokens', 'cache_creation_input_tokens'],

@@ -1,4 +1,4 @@
-// What the agent's main thread and the gateway's thread ask of each other. See docs/decisions/0108-gateway-thread.md.
+// The calls between the agent's main thread and the gateway's thread. See docs/decisions/0108-gateway-thread.md.
 import type { Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import type { MessagePort } from 'node:worker_threads'

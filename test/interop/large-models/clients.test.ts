@@ -1,4 +1,4 @@
-// What chat pages and coding assistants ask of the gateway, with the real llama.cpp behind it.
+// The requests of chat pages and coding assistants to the gateway, with the real llama.cpp behind it.
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { UsageReport } from '../../../contract/index.ts'

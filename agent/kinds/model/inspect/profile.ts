@@ -3,7 +3,7 @@ import type { ModelTask } from '../../../../contract/serving/tasks.ts'
 /** llama.cpp loads no model with more layers. */
 export const maxLayers = 512
 
-/** What one layer remembers of a sequence. */
+/** The cache that one layer needs for a sequence. */
 export interface LayerCache {
   /** The number of values in the KV cache for each token, over all heads. */
   readonly keys: number

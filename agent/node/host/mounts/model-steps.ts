@@ -33,7 +33,7 @@ export interface ModelResult {
   readonly isTooLarge?: boolean
 }
 
-/** What the walker provides. */
+/** The walker's access to a model's files. */
 export interface ModelAccess {
   /** The directory or file that the policy allows. */
   readonly root: string
