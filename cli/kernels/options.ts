@@ -12,6 +12,8 @@ import { repeated } from '../commands/options.ts'
 export interface KernelOptions {
   kernel?: string | false
   with?: string[]
+  python?: string
+  asOf?: string
   apt?: string[]
   extra?: string[]
   group?: string[]
@@ -20,6 +22,11 @@ export interface KernelOptions {
 export const kernelOptions = (command: Command): Command =>
   command
     .option('--with <package>', 'Also install this pip package, such as wandb (repeatable)', repeated)
+    .option('--python <version>', 'Use this Python version, such as 3.10')
+    .option(
+      '--as-of <date>',
+      'Install the packages of this date, such as 2023-11-01, or "commit" for the date of the git commit',
+    )
     .option('--apt <package>', 'Add this system package to the image, such as libgl1 (repeatable)', repeated)
     .option('--extra <name>', 'Install this extra of the project (repeatable)', repeated)
     .option('--group <name>', 'Install this dependency group of the project (repeatable)', repeated)
@@ -50,6 +57,8 @@ export async function kernelField(
     ...(options.group && { groups: options.group }),
     ...(options.apt && { apt: options.apt }),
     ...(options.with && { with: options.with }),
+    ...(options.python !== undefined && { python: options.python }),
+    ...(options.asOf !== undefined && { asOf: options.asOf }),
   }
   return Object.keys(kernel).length ? { kernel } : {}
 }

@@ -4,6 +4,7 @@ import { Reason } from '../api/reason.ts'
 import { AptPackages } from '../cluster/image-build.ts'
 import { line, Name, Time } from '../grammar/text.ts'
 import { runStates } from '../workload/states.ts'
+import { AsOf } from './as-of.ts'
 
 /** Everyone who can see a run can read its kernel. */
 export const withoutPassword = (most: number) =>
@@ -30,6 +31,14 @@ export const Kernel = z
       "Lines of a requirements file. Without conda packages, they are added to the image's Python packages.",
     ),
     constraints: Requirements.optional().describe("Lines of pip's constraints file."),
+    python: z
+      .string()
+      .regex(/^3\.\d{1,2}(\.\d{1,2})?t?$/, 'expected a Python version such as "3.10"')
+      .optional()
+      .describe('The Python version, such as "3.10". It replaces the version that the code asks for.'),
+    asOf: AsOf.optional().describe(
+      'Use only packages that were published by this date (UTC) or RFC 3339 time. "commit" is the time of the code\'s git commit.',
+    ),
     variables: z
       .record(
         line(256).regex(/^(?!SUBMARINE_(?!NO_HOOKS$))[A-Za-z_]\w*$/),

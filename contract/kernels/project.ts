@@ -123,7 +123,9 @@ async function findProject(code: ProjectFiles, request: ProjectRequest): Promise
     (await choose(source, named ?? (await mainFile(source, found)), !!named))
   // A package of --with may be a path in the code.
   const needsCode = kernel.with?.some((one) => /^[./]|\.whl$|file:/.test(one))
-  const project = await withPython(source, needsCode ? { tool: 'pip', ...choice } : choice)
+  const chosen: Choice = needsCode ? { tool: 'pip', ...choice } : choice
+  const python = kernel.python ?? choice.kernel?.python
+  const project = python ? { ...chosen, python } : await withPython(source, chosen)
   const notes = notesOn(source, project, named ? [] : found)
   const uvOptions = command.usesUv || project.tool === 'uv' ? uvArgs(source) : undefined
   return project.tool || notes.length ? { ...project, directory, notes, uvOptions } : undefined

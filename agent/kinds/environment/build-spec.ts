@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import type { Resources, RoleSpec, WorkloadSpec } from '../../../contract/index.ts'
+import { asOfTime } from '../../../contract/kernels/as-of.ts'
 import { type Kernel, type KernelUse, packagesOf, toolsPath } from '../../../contract/kernels/kernel.ts'
 import type { Project } from '../../../contract/kernels/project.ts'
 import { present } from '../../api/present.ts'
@@ -75,8 +76,12 @@ function dependenciesKey(layer: Layer, { role, below }: Base): string {
   const own = project
     ? [instructionsOf(layer), project.inputs.dependencies, project.inputs.origins, layer.author]
     : []
-  return hash('sha256', JSON.stringify([...parts, ...own, ...Object.entries(variables)]))
+  const settings = Object.entries({ ...variables, ...versionVariables(kernel) })
+  return hash('sha256', JSON.stringify([...parts, ...own, ...settings]))
 }
+
+const versionVariables = ({ python, asOf }: Kernel) =>
+  present({ KERNEL_PYTHON: python, KERNEL_AS_OF: asOf && asOfTime(asOf) })
 
 /** Returns the `project` of container/builds/kernel_build/build_plan.py. */
 function instructionsOf({ kernel, project }: Layer): object {
@@ -107,7 +112,8 @@ function projectVariables(layer: Layer, base: Base): Record<string, string | und
     }),
     KERNEL_FILE: files[0],
     KERNEL_PYTHON: python,
-    KERNEL_PYTHON_FILE: files.at(-1),
+    KERNEL_PYTHON_FILE: layer.kernel.python ? undefined : files.at(-1),
+    ...versionVariables(layer.kernel),
     KERNEL_INSTALLS: args.length || editable || layer.project?.with.length ? '1' : undefined,
   }
 }

@@ -13,6 +13,7 @@ import { type Project, selectProject } from '../../../contract/kernels/project.t
 import { userOf } from '../../api/access/actors.ts'
 import { hasUploaded } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
+import { present } from '../../api/present.ts'
 import { unsupported } from '../../api/workloads/compute.ts'
 import { runtimeFor } from '../../scheduler/fit.ts'
 import { computeOf } from '../../state/computes.ts'
@@ -53,7 +54,7 @@ export async function runLayer(
   const state = deps.cluster.state()
   const found = await projectOf(deps, spec, role)
   const more = [...(spec.kernel?.with ?? []), ...(found ? readCommand(role.command).with : [])]
-  const { file, extras = [], groups = [] } = spec.kernel ?? {}
+  const { file, python, asOf, extras = [], groups = [] } = spec.kernel ?? {}
   const isInstalled = (kernel: Kernel) => isDeepStrictEqual(packagesOf(kernel), packagesOf(installed))
   const variables = Object.fromEntries(
     Object.entries(role.env)
@@ -86,7 +87,7 @@ export async function runLayer(
   // Another user's setup.py must not get this user's credentials, or leave files for their other builds.
   const author = !upload || hasUploaded(state, actor, upload) ? common.author : upload
   const project = { plan, inputs: await inputsOf(code, plan, more), with: more, code: spec.code }
-  const kernel = { ...spec.kernel, ...(!isCovered && plan.kernel) }
+  const kernel = { ...spec.kernel, ...(!isCovered && plan.kernel), ...present({ python, asOf }) }
   return { layer: { ...common, author, kernel, project }, notes }
 }
 
