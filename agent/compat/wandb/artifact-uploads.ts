@@ -1,4 +1,5 @@
 // The client creates an artifact, uploads its files and then its manifest, and commits it.
+import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import { ArtifactPath, line, ProblemError } from '../../../contract/index.ts'
 import { labelsTag } from '../../../contract/tracking/run.ts'
@@ -25,7 +26,8 @@ const NewArtifact = Names.extend({
   artifactCollectionName: z
     .string()
     .regex(/^(?!\.+$)[\w.-]{1,200}$/, 'expected letters, digits, ".", "_" and "-"'),
-  clientID: line(200),
+  // Clients before 0.11 send none.
+  clientID: line(200).default(() => randomUUID()),
   digest: line(200),
   description: z.string().max(8000).nullish(),
   metadata: z.string().max(100_000).nullish(),

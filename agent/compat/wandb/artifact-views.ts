@@ -28,6 +28,7 @@ function artifactView(context: Context, artifact: Artifact) {
   const aliases = [...artifact.aliases, `v${artifact.version}`].map((alias) => ({
     id: alias,
     alias,
+    artifactCollectionName: row.name,
     artifactCollection: collection,
   }))
   const fileView = (name: string) => ({
@@ -41,7 +42,7 @@ function artifactView(context: Context, artifact: Artifact) {
     artifactSequence: collection,
     artifactCollection: collection,
     versionIndex: artifact.version,
-    artifactType: { name: artifact.type },
+    artifactType: { id: artifact.type, name: artifact.type, project: collection.project },
     tags: artifact.tags.map((name) => ({ id: name, name })),
     state: row.status === 'READY' ? 'COMMITTED' : 'PENDING',
     size: Number(fieldOf(row, 'attribute', 'size') ?? 0),

@@ -92,7 +92,7 @@ export const typeDefinitions = `
   type CreateArtifactManifestPayload { artifactManifest: ArtifactManifest }
   type CreateArtifactFilesPayload { files: Files }
   type ArtifactManifest { id: ID, file: File }
-  type ArtifactType { name: String, artifactCollection(name: String): ArtifactCollection }
+  type ArtifactType { id: ID, name: String, project: Project, artifactCollection(name: String): ArtifactCollection }
   type ArtifactAlias { id: ID, alias: String, artifactCollectionName: String, artifactCollection: ArtifactCollection }
   type Tag { id: ID, name: String }
   interface ArtifactCollection {
@@ -110,7 +110,7 @@ export const typeDefinitions = `
     id: ID, artifactSequence: ArtifactSequence, versionIndex: Int, artifactType: ArtifactType, description: String
     metadata: JSONString, ttlDurationSeconds: Int, ttlIsInherited: Boolean, tags: [Tag], historyStep: Int, state: String
     size: Float, digest: String, digestAlgorithm: String, commitHash: String, fileCount: Int, createdAt: String
-    updatedAt: String, aliases: [ArtifactAlias], currentManifest: ArtifactManifest
+    updatedAt: String, aliases: [ArtifactAlias], currentManifest: ArtifactManifest, labels: JSONString
     files(after: String, first: Int): Files
   }`
 
@@ -166,7 +166,8 @@ export const rootValue = {
   serverInfo: {
     features: [],
     cliVersionInfo: { max_cli_version: '0.19.1' },
-    latestLocalVersionInfo: { outOfDate: false },
+    // Older clients crash in `finish` if a version is null.
+    latestLocalVersionInfo: { outOfDate: false, latestVersionString: '', versionOnThisInstanceString: '' },
   },
   entity: ({ name }: Named) => ({ id: name, name, xxhashDigestsEnabled: false }),
   project,

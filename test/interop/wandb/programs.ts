@@ -5,15 +5,19 @@ import { pythonEnvironment } from '../../setup/python.ts'
 
 export const [newest, oldest] = ['0.32.0', '0.19.1']
 export const versions = [newest, oldest]
+/** Also has the clients that the locks of older code pin, which log through Python instead of Go. */
+export const allVersions = [...versions, '0.16.6', '0.13.11']
 
 const packagesOf = (version: string) => [
   `wandb==${version}`,
   'pillow==11.3.0',
-  'numpy==2.2.6',
-  ...(version === oldest ? ['setuptools==80.9.0'] : []),
+  `numpy==${versions.includes(version) ? '2.2.6' : '1.26.4'}`,
+  'tensorboard==2.19.0',
+  'tensorboardX==2.6.2.2',
+  'setuptools==80.9.0',
 ]
 
-/** Returns the `bin` directory of a Python environment with the client. */
+/** Returns the `bin` directory of a Python environment with the client, NumPy, Pillow and two TensorBoard writers. */
 export const wandbBin = (version: string): string | undefined => pythonEnvironment(...packagesOf(version))
 
 /** Returns a directory for PYTHONPATH that adds the client to the Python in `prefix`, which other suites use without it. */
