@@ -6,6 +6,7 @@ const otherNames: Readonly<Record<string, string>> = {
   constraints: 'constraint',
   affinities: 'prefer',
   placement: 'spread',
+  asOf: 'as-of',
   tags: 'tag',
   environment: 'image',
   'docker-image': 'image',
@@ -32,6 +33,7 @@ export function optionForField(command: Command, pointer: string): string {
   const keys = keysOf(pointer)
   if (keys[0] === 'path' && command.registeredArguments[0]?.name() === 'name') return 'name'
   if (keys[0] === 'environment' && command.getOptionValue('environment')) return '--environment'
+  if (keys[0] === 'kernel' && ['python', 'asOf'].includes(keys[1] ?? '')) keys.shift()
   for (const [at, key] of keys.entries()) {
     const plain = key.replace(/_seconds$/, '').replaceAll(/[._]/g, '-')
     const name = otherNames[key] ?? plain

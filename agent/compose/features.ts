@@ -17,6 +17,7 @@ import { checkCallEndpoints } from '../kinds/endpoint/call-endpoints.ts'
 import { withKernels } from '../kinds/environment/kernels.ts'
 import { checkRemoteProject } from '../kinds/environment/project.ts'
 import { withEnvironments } from '../kinds/environment/service.ts'
+import { withVersions } from '../kinds/environment/versions.ts'
 import { submitDocument } from '../kinds/flow/submit.ts'
 import { tableOf } from '../kinds/index.ts'
 import { withModels } from '../kinds/model/service.ts'
@@ -31,6 +32,7 @@ export const features: Features = {
     authorizeVolumes,
     withCluster,
     withEnvironments,
+    withVersions,
     checkRemoteProject,
     withDefaultImage,
     withImportedImages,

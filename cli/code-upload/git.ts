@@ -15,6 +15,11 @@ const plainDiff = [
   ...['diff', '--relative', '--no-renames', '--no-ext-diff', '--no-textconv', '--no-color'],
   ...['--submodule=short', '--src-prefix=a/', '--dst-prefix=b/'],
 ]
+/** Lists the last commits that changed Python code or its dependencies. A partial clone must not download trees for it. */
+const codeHistory = [
+  ...['-c', 'protocol.allow=never', '--no-literal-pathspecs', 'rev-list', '--timestamp', '--max-count=30'],
+  ...['--ignore-missing', 'HEAD', '^HEAD~300', '--', '*.py', '*requirements*', 'pyproject.toml', 'env*.y*ml'],
+]
 
 export interface GitState {
   commit: string
@@ -53,6 +58,7 @@ export async function readGitRecord(
 ): Promise<GitRecord> {
   const text = async (...args: string[]) => (await git(directory, ...args))?.toString() ?? ''
   const record = await recordCommit(text, commit)
+  record.times = (await text(...codeHistory)).match(/^\d+/gm)?.map(Number) ?? []
   if (!dirty) return record
   const untracked = fieldsOf(await git(directory, 'ls-files', '-z', '--others', '--exclude-standard'))
   record.untracked = untracked.filter(mayShow).slice(0, gitRecordLimits.untracked).map(encodeName)

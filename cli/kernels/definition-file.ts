@@ -2,6 +2,7 @@
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { limits } from '../../contract/api/limits.ts'
+import { readExport } from '../../contract/kernels/conda-export.ts'
 import {
   checkDefinition,
   type Definition,
@@ -45,9 +46,11 @@ export async function readPackDefinition(terminal: Terminal, given: string): Pro
 
 async function readUnchecked(terminal: Terminal, given: string): Promise<Definition> {
   const [file, text] = [path.resolve(terminal.cwd, given), await readText(terminal, given)]
+  const exported = /\.(txt|in)$/.test(file) ? readExport(text, path.basename(file)) : undefined
+  if (exported) terminal.err(`note: ${plain(exported.note)}\n`)
   const definition: Definition = /\.(ya?ml|json)$/.test(file)
     ? parseDefinition(text, path.basename(file))
-    : { kernel: { pip: await requirementsIn(terminal, file, text) } }
+    : { kernel: exported?.kernel ?? { pip: await requirementsIn(terminal, file, text) } }
   const { kernel } = definition
   const constraints: string[] = []
   for (const part of [kernel, ...(kernel?.dependencies ?? [])])

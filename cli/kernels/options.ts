@@ -3,8 +3,10 @@ import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import type { Command } from 'commander'
+import { requireCommitTime } from '../../contract/kernels/as-of.ts'
 import { countPackages, type RunKernel } from '../../contract/kernels/kernel.ts'
 import { encodeName } from '../../contract/trees/path.ts'
+import { git as runGit } from '../code-upload/git.ts'
 import type { Listing } from '../code-upload/listing.ts'
 import type { Terminal } from '../terminal.ts'
 import { repeated } from '../commands/options.ts'
@@ -58,9 +60,16 @@ export async function kernelField(
     ...(options.apt && { apt: options.apt }),
     ...(options.with && { with: options.with }),
     ...(options.python !== undefined && { python: options.python }),
-    ...(options.asOf !== undefined && { asOf: options.asOf }),
+    ...(options.asOf !== undefined && { asOf: await dateOf(options.asOf, listing) }),
   }
   return Object.keys(kernel).length ? { kernel } : {}
+}
+
+/** The agent also resolves `commit`, but only after the upload, and so not for a dry run. */
+async function dateOf(asOf: string, listing?: Listing): Promise<string> {
+  if (asOf !== 'commit' || !listing) return asOf
+  const { root, git } = listing
+  return requireCommitTime(git && (await runGit(root, 'cat-file', 'commit', git.commit))?.toString())
 }
 
 /** Names a file that is uploaded with the code, and reads any other. */

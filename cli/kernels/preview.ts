@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { readFile, realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { type Document, formOf, pickFields, unwrap } from '../../contract/flows/document.ts'
-import { countPackages } from '../../contract/kernels/kernel.ts'
+import { countPackages, versionNotes } from '../../contract/kernels/kernel.ts'
 import { type Project, type ProjectFiles, selectProject } from '../../contract/kernels/project.ts'
 import { encodeName, nameOf, parentOf } from '../../contract/trees/path.ts'
 import { parseSpec } from '../../contract/workload/spec.ts'
@@ -42,7 +42,8 @@ export async function previewProject(
   const projects = (await Promise.all(selections)).filter((one) => one !== undefined)
   if (kernel?.file === undefined && !countPackages(kernel))
     terminal.err(outerProjectWarning(listing, projects))
-  if (print ?? isSweep) terminal.err(choicesText(projects))
+  const notes = versionNotes({ ...projects[0]?.kernel, ...kernel })
+  if (print ?? isSweep) terminal.err(choicesText([...projects, { notes }]))
 }
 
 function outerProjectWarning({ root }: Listing, projects: readonly Project[]): string {

@@ -106,16 +106,21 @@ export function merge(base: Document, overrides: Document): Document {
 }
 
 /** These fields of a kernel add to its definition. */
-const kernelAdditions = ['extras', 'groups', 'with', 'apt']
+const kernelAdditions = ['extras', 'groups', 'with', 'apt', 'python', 'asOf']
 
-/** A kernel that has only additions extends the one of the base. Any other replaces it. */
+/** A kernel that has only additions extends the one of the base. Other packages keep only its Python version and date. */
 function mergedKernel(base: Document, { kernel, image, environment = image }: Document): unknown {
   if (!isDocument(base.kernel)) return kernel ?? base.kernel
   // A list of packages was meant for the base's image, but the choices for the code still apply.
   const inherited = environment ? pickFields(base.kernel, ['file', ...kernelAdditions]) : base.kernel
   if (kernel === undefined) return Object.keys(inherited).length ? inherited : undefined
   const added = isDocument(kernel) ? Object.entries(kernel) : []
-  if (!added.length || added.some(([field]) => !kernelAdditions.includes(field))) return kernel
+  if (!added.length || added.some(([field]) => !kernelAdditions.includes(field))) {
+    const installs = added.some(
+      ([field, value]) => value && ['file', 'pip', 'dependencies', 'with'].includes(field),
+    )
+    return installs ? { ...pickFields(inherited, ['python', 'asOf']), ...Object.fromEntries(added) } : kernel
+  }
   const joined = added.map(([field, items]): [string, unknown] => [
     field,
     Array.isArray(items) ? [...new Set([items, inherited[field] ?? []].flat())] : items,

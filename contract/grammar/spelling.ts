@@ -53,6 +53,8 @@ export type Part = 'fields' | 'text' | 'values' | 'declarations' | 'roles'
 function partAt(parent: Part, key: string, value: unknown): Part {
   if (parent === 'text' || parent === 'values') return parent
   if (parent === 'declarations') return ['default', 'choices', 'value'].includes(key) ? 'values' : 'fields'
+  // The version 3.10 is not the number 3.1.
+  if (key === 'python' && typeof value === 'number') return 'text'
   if (parent === 'roles' || typeof value !== 'object') return 'fields'
   if (key === 'roles' || key === 'spec') return 'roles'
   if (['parameters', 'params', 'body'].includes(key))

@@ -4,7 +4,7 @@ import { Reason } from '../api/reason.ts'
 import { AptPackages } from '../cluster/image-build.ts'
 import { line, Name, Time } from '../grammar/text.ts'
 import { runStates } from '../workload/states.ts'
-import { AsOf } from './as-of.ts'
+import { AsOf, AsOfDate } from './as-of.ts'
 
 /** Everyone who can see a run can read its kernel. */
 export const withoutPassword = (most: number) =>
@@ -32,12 +32,12 @@ export const Kernel = z
     ),
     constraints: Requirements.optional().describe("Lines of pip's constraints file."),
     python: z
-      .string()
-      .regex(/^3\.\d{1,2}(\.\d{1,2})?t?$/, 'expected a Python version such as "3.10"')
+      .string('expected a version in quotes, such as "3.10"')
+      .regex(/^3\.([6-9]|[1-9]\d)(\.\d{1,2})?t?$/, 'expected a Python version from 3.6 on, such as "3.10"')
       .optional()
       .describe('The Python version, such as "3.10". It replaces the version that the code asks for.'),
-    asOf: AsOf.optional().describe(
-      'Use only packages that were published by this date (UTC) or RFC 3339 time. "commit" is the time of the code\'s git commit.',
+    asOf: AsOfDate.optional().describe(
+      'Use only packages that were published by this date (UTC) or RFC 3339 time.',
     ),
     variables: z
       .record(
@@ -65,6 +65,9 @@ export const RunKernel = Kernel.safeExtend({
     .describe(
       'The file in the code that defines the packages, or false to read none. Default: it is found by its name, such as uv.lock or requirements.txt.',
     ),
+  asOf: AsOf.optional().describe(
+    `${Kernel.shape.asOf.description} "commit" is the time of the code's git commit.`,
+  ),
   apt: AptPackages.optional(),
   extras: Selectors.optional().describe("The project's optional dependencies to install."),
   groups: Selectors.optional().describe('Dependency groups to install, besides the default ones.'),
@@ -91,6 +94,16 @@ export function packagesOf({ channels = [], dependencies = [], pip = [], constra
 export function countPackages(kernel: Kernel = {}): number {
   const { conda, pip } = packagesOf(kernel)
   return conda.length + pip.filter((one) => !one.startsWith('--')).length
+}
+
+/** Whether a kernel has packages or a Python version to install. */
+export const needsBuild = (kernel: Kernel = {}): boolean => countPackages(kernel) > 0 || !!kernel.python
+
+/** Returns a sentence about the Python version and the date that a kernel asks for, if it has either. */
+export function versionNotes({ python, asOf }: Kernel = {}): string[] {
+  const date = asOf === 'commit' ? "the code's commit" : asOf
+  const parts = [python && `Python ${python}`, date && `the packages as of ${date}`].filter(Boolean)
+  return parts.length ? [`Using ${parts.join(' and ')}.`] : []
 }
 
 /** A kernel that a task gets. */

@@ -30,5 +30,5 @@ export async function withPendingCode(
   }
   const project =
     role && (await selectProject(code, { kernel, command: role.command, workdir: role.workdir }))
-  return { ...input, env: { UV_PYTHON: project?.python ?? '3', ...input.env } }
+  return { ...input, env: { UV_PYTHON: kernel?.python ?? project?.python ?? '3', ...input.env } }
 }

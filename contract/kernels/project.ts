@@ -1,8 +1,9 @@
 // Chooses the files that define a project's packages, and the tool that installs them. See docs/decisions/0046-projects.md.
 import { limits } from '../api/limits.ts'
 import { nameOf, parentOf } from '../trees/path.ts'
+import { readExport } from './conda-export.ts'
 import { parseDefinition, requirementLines } from './definition.ts'
-import { countPackages, type Kernel, packagesOf, type RunKernel } from './kernel.ts'
+import { countPackages, type Kernel, needsBuild, packagesOf, type RunKernel } from './kernel.ts'
 import { type ProjectCommand, readCommand } from './project-command.ts'
 import {
   inlineMetadata,
@@ -14,6 +15,7 @@ import {
   Settings,
   withinLimit,
 } from './project-files.ts'
+import { allowedMinors } from './python-versions.ts'
 
 export type { ProjectFiles }
 
@@ -47,7 +49,7 @@ export interface Project {
   /** The options of `uv run` that the result satisfies. Absent unless the command uses uv or there is a uv.lock. */
   readonly uvOptions?: string[] | undefined
 }
-type Choice = Omit<Project, 'directory' | 'notes'>
+type Choice = Omit<Project, 'directory' | 'notes'> & { readonly note?: string }
 
 /** The directory that holds a project's definition, and the user's selections. */
 interface Source extends ProjectCommand {
@@ -91,7 +93,23 @@ export async function selectProject(
     )
   const project = isInline || kernel.file === false ? undefined : await findProject(code, request)
   if (!project?.tool && (kernel.extras?.length || kernel.groups?.length)) throw nothingToSelect()
+  checkSamePython(kernel.python ?? project?.kernel?.python, readCommand(request.command))
+  const hasPackages = project?.tool ?? (needsBuild(kernel) || kernel.with?.length)
+  if (kernel.asOf && !hasPackages)
+    throw projectError(
+      '--as-of has no effect, because this run installs no packages. Those of an image or environment keep their versions.',
+      'Name the packages with --with PACKAGE or --kernel FILE.',
+    )
   return project
+}
+
+function checkSamePython(python: string | undefined, command: ProjectCommand): void {
+  const asked = pinnedPython(valuesOf(command, '--python', '-p').at(-1))
+  if (python && asked && !allowedMinors(asked, [parseInt(python.slice(2))]).length)
+    throw projectError(
+      `The packages are for Python ${python}, but the command has \`uv run --python ${asked}\`.`,
+      'Remove that option from the command, or use the same version.',
+    )
 }
 
 const nothingToSelect = () =>
@@ -125,8 +143,8 @@ async function findProject(code: ProjectFiles, request: ProjectRequest): Promise
   const needsCode = kernel.with?.some((one) => /^[./]|\.whl$|file:/.test(one))
   const chosen: Choice = needsCode ? { tool: 'pip', ...choice } : choice
   const python = kernel.python ?? choice.kernel?.python
-  const project = python ? { ...chosen, python } : await withPython(source, chosen)
-  const notes = notesOn(source, project, named ? [] : found)
+  const { note, ...project } = python ? { ...chosen, python } : await withPython(source, chosen)
+  const notes = [...(note ? [note] : []), ...notesOn(source, project, named ? [] : found)]
   const uvOptions = command.usesUv || project.tool === 'uv' ? uvArgs(source) : undefined
   return project.tool || notes.length ? { ...project, directory, notes, uvOptions } : undefined
 }
@@ -267,18 +285,20 @@ async function choose(source: Source, file: string | undefined, isNamed: boolean
   }
 }
 
-async function listIn(code: ProjectFiles, file: string): Promise<Pick<Choice, 'args' | 'kernel'>> {
+async function listIn(code: ProjectFiles, file: string): Promise<Pick<Choice, 'args' | 'kernel' | 'note'>> {
   if (unsupportedNames.includes(nameOf(file)) || /\.(py|toml)$/.test(file))
     throw projectError(
       `Cannot install packages from ${file}.`,
       'Export them to a requirements.txt or pylock.toml.',
     )
-  if (!/\.(ya?ml|json)$/.test(file)) return { args: ['-r', `/code/${file}`] }
+  const text = (await code.read(file)) ?? ''
+  if (!/\.(ya?ml|json)$/.test(file)) {
+    const exported = readExport(text, file)
+    return { ...exported, args: exported ? [] : ['-r', `/code/${file}`] }
+  }
   return {
     args: [],
-    kernel:
-      parseDefinition(withinLimit((await code.read(file)) ?? '', file, limits.kernelBytes), file).kernel ??
-      {},
+    kernel: parseDefinition(withinLimit(text, file, limits.kernelBytes), file).kernel ?? {},
   }
 }
 

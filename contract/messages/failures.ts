@@ -22,6 +22,33 @@ export const failures = templates({
     ({ module }) =>
       `如果软件包与该模块同名，请用 \`--with ${module}\` 添加。如果是你自己的模块，请确认它已上传。`,
   ],
+  'hint.as_of': [
+    ({ date }: Args<'date'>) =>
+      `The code dates from ${date} and has no lock file. To use the Python and the packages of that day, add \`--as-of ${date}\`.`,
+    ({ date }) =>
+      `代码写于 ${date}，且没有锁文件。如需使用当天的 Python 和软件包，请添加 \`--as-of ${date}\`。`,
+  ],
+  'hint.as_of_with': [
+    ({ date }: Args<'date'>) =>
+      `The code dates from ${date}, and the installed packages may be too new. Name its packages with \`--with\`, and add \`--as-of ${date}\`.`,
+    ({ date }) =>
+      `代码写于 ${date}，已安装的软件包可能过新。请用 \`--with\` 列出所需软件包，并添加 \`--as-of ${date}\`。`,
+  ],
+  'hint.also_as_of': [
+    ({ hint, date }: Args<'hint' | 'date'>) =>
+      `${hint} The code dates from ${date}. To use the packages of that day, also add \`--as-of ${date}\`.`,
+    ({ hint, date }) => `${hint}代码写于 ${date}。如需使用当天的软件包，请同时添加 \`--as-of ${date}\`。`,
+  ],
+  'hint.earlier_date': [
+    ({ used, date }: Args<'used'> & { date: string | null }) =>
+      `If the packages of ${used} are still too new, try an earlier date, such as ${date ? `\`--as-of ${date}\`` : "that of the code's first release"}.`,
+    ({ used, date }) =>
+      `如果 ${used} 的软件包仍然过新，请尝试更早的日期，例如${date ? ` \`--as-of ${date}\`` : '代码首次发布的日期'}。`,
+  ],
+  'hint.requirements': [
+    'The code also has a requirements.txt. To use it instead of the conda file, add `--kernel requirements.txt`.',
+    '代码中还有 requirements.txt。如需用它代替 conda 文件，请添加 `--kernel requirements.txt`。',
+  ],
   'hint.mirror': [
     ({ command }: Args<'command'>) =>
       `The cluster's offline mirror lacks content. On a computer with internet access, run \`${command}\`.`,

@@ -23,6 +23,8 @@ export const GitRecord = z.object({
     .array(z.object({ path: Path, mode: z.string().regex(/^[0-7]{6}$/), base64: z.string().nullable() }))
     .max(gitRecordLimits.changes)
     .default([]),
+  /** The times of the last commits that changed Python code or its dependencies, in seconds since 1970. */
+  times: z.array(z.number()).max(100).optional(),
 })
 export type GitRecord = z.output<typeof GitRecord>
 

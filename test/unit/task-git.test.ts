@@ -3,7 +3,7 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { runCli, signedInCluster } from '../../cli/testing/run-cli.ts'
-import { createRepository } from '../../agent/node/inputs/git/repository.ts'
+import { createRepository, readRecord } from '../../agent/node/inputs/git/repository.ts'
 import { gitRecordPath } from '../../contract/workload/git-record.ts'
 import { needs } from '../setup/needs.ts'
 
@@ -36,6 +36,22 @@ describe("a task's git repository", needs.git, () => {
     }
     await createRepository(task, code, signal)
   }
+
+  it('records when the code changed, and takes --as-of commit from the last commit', async () => {
+    sh(
+      project,
+      `git init -q; mkdir sub; echo six > sub/requirements.txt; export GIT_COMMITTER_DATE='1600000000 +0000'; commit a
+      echo 1 > sub/README.md; GIT_COMMITTER_DATE='1700000000 +0800'; commit b; echo 2 > sub/new.py`,
+    )
+    const cwd = path.join(project, 'sub')
+    await submit(cwd)
+    expect((await readRecord(task)).times).toEqual([1_600_000_000])
+    const { stderr } = await runCli(['run', '--dry-run', '--as-of', 'commit', '--', 'true'], {
+      env: at.env,
+      cwd,
+    })
+    expect(stderr).toContain('as of 2023-11-14T22:13:20Z')
+  })
 
   it.each([
     ['a first commit', '', ':'],

@@ -7,7 +7,7 @@ import {
   type RoleSpec,
   type WorkloadSpec,
 } from '../../../contract/index.ts'
-import { countPackages } from '../../../contract/kernels/kernel.ts'
+import { needsBuild } from '../../../contract/kernels/kernel.ts'
 import { volumeUses } from '../../../contract/kinds/volume.ts'
 import { hasPeers } from '../../../contract/workload/distributed.ts'
 import { editorKernelOf } from '../../../contract/notebooks/editors.ts'
@@ -184,4 +184,6 @@ const aptOf = (state: State, { kernel }: WorkloadSpec, role: RoleSpec): string[]
 const needsKernel = (state: State, { kernel }: WorkloadSpec, role: RoleSpec): boolean =>
   !!editorKernelOf(role.command) ||
   !!kernel?.with?.length ||
-  countPackages(kernel) + countPackages(environmentOf(state, role)?.kernel) > 0
+  !!kernel?.asOf ||
+  needsBuild(kernel) ||
+  needsBuild(environmentOf(state, role)?.kernel)

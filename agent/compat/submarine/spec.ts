@@ -19,6 +19,8 @@ export const EnvironmentSpec = z.object({
       ...{ name: Text, channels: Texts, condaDependencies: Texts, pipDependencies: Texts },
       // These fields of a run's kernel are our additions.
       ...{ file: optional(RunKernel.shape.file), extras: Texts, groups: Texts, with: Texts },
+      python: Text,
+      asOf: Text,
     }),
   ),
 })
@@ -69,7 +71,7 @@ export function kernelView(kernel: RunKernel | undefined) {
     channels,
     condaDependencies: conda,
     pipDependencies: pip,
-    ...pickFields(kernel, ['file', 'extras', 'groups', 'with']),
+    ...pickFields(kernel, ['file', 'extras', 'groups', 'with', 'python', 'asOf']),
   }
 }
 

@@ -28,7 +28,10 @@ export async function withPreset(
   const hasGpus = server.resources.gpu > 0
   if (source.environment || runtime.environment || runtime.image || (hasGpus && runtime.gpu_image))
     return { spec }
-  const { kernel } = presets[hasGpus ? 'transformers-gpu' : 'transformers']
+  const kernel = {
+    ...presets[hasGpus ? 'transformers-gpu' : 'transformers'].kernel,
+    python: spec.kernel?.python,
+  }
   // A default environment supplies only the image, because the preset replaces its packages.
   delete server.environment
   const { roles } = await withDefaultImage(deps, actor, { ...spec, kernel, roles: { server } }, owner)

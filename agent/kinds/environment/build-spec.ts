@@ -76,12 +76,19 @@ function dependenciesKey(layer: Layer, { role, below }: Base): string {
   const own = project
     ? [instructionsOf(layer), project.inputs.dependencies, project.inputs.origins, layer.author]
     : []
-  const settings = Object.entries({ ...variables, ...versionVariables(kernel) })
+  const settings = Object.entries({ ...variables, ...versionVariables(layer) })
   return hash('sha256', JSON.stringify([...parts, ...own, ...settings]))
 }
 
-const versionVariables = ({ python, asOf }: Kernel) =>
-  present({ KERNEL_PYTHON: python, KERNEL_AS_OF: asOf && asOfTime(asOf) })
+/** The files of a pack were chosen for the date when it was created. */
+const versionVariables = ({ kernel: { python, asOf }, packages }: Layer) =>
+  present({ KERNEL_PYTHON: python, KERNEL_AS_OF: asOf && !packages ? asOfTime(asOf) : undefined })
+
+/** Whether a conda package asks for another Python than `kernel.python`, which replaces it. A lock's exact pin stays. */
+function isOtherPython(line: string, { python }: Kernel): boolean {
+  const request = /^(?:.*::)?c?python(?:_abi)?(?![\w.-])[ =]*([\d.]*)/.exec(line)?.[1]
+  return !!python && request !== undefined && !`${request}.`.startsWith(`${python}.`)
+}
 
 /** Returns the `project` of container/builds/kernel_build/build_plan.py. */
 function instructionsOf({ kernel, project }: Layer): object {
@@ -113,7 +120,7 @@ function projectVariables(layer: Layer, base: Base): Record<string, string | und
     KERNEL_FILE: files[0],
     KERNEL_PYTHON: python,
     KERNEL_PYTHON_FILE: layer.kernel.python ? undefined : files.at(-1),
-    ...versionVariables(layer.kernel),
+    ...versionVariables(layer),
     KERNEL_INSTALLS: args.length || editable || layer.project?.with.length ? '1' : undefined,
   }
 }
@@ -132,7 +139,7 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
     ...sources,
     ...projectVariables(layer, base),
     KERNEL_CHANNELS: channels.join('\n'),
-    KERNEL_CONDA: conda.join('\n'),
+    KERNEL_CONDA: conda.map((line) => (isOtherPython(line, layer.kernel) ? 'python' : line)).join('\n'),
     KERNEL_PIP: pip.join('\n'),
     KERNEL_CONSTRAINTS: constraints.join('\n'),
     KERNEL_NEEDS_PYTHON: layer.needsPython ? '1' : undefined,

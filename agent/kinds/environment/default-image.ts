@@ -1,6 +1,6 @@
 // Chooses an image for Python work that has none. See docs/decisions/0049-defaults.md.
 import { type Actor, normalImage, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
-import { countPackages } from '../../../contract/kernels/kernel.ts'
+import { needsBuild } from '../../../contract/kernels/kernel.ts'
 import { isPythonFile } from '../../../contract/kernels/pending-code.ts'
 import { editorKernelOf } from '../../../contract/notebooks/editors.ts'
 import { userOf } from '../../api/access/actors.ts'
@@ -45,7 +45,8 @@ export async function withDefaultImage(
       (runtimes.includes('process') || !(await codeSearches.run(owner, () => usesPython(deps, spec, role))))
     )
       continue
-    const image = await chooseImage(deps, nodes, owner, project?.python ?? role.env['UV_PYTHON'] ?? '')
+    const python = spec.kernel?.python ?? project?.python ?? role.env['UV_PYTHON'] ?? ''
+    const image = await chooseImage(deps, nodes, owner, python)
     roles[name] = { ...role, image, defaulted: [...(role.defaulted ?? []), 'image'] }
   }
   return { ...spec, roles }
@@ -58,7 +59,7 @@ async function planOf(deps: ServiceDeps, spec: WorkloadSpec, role: RoleSpec) {
 }
 
 const needsKernel = ({ kernel }: WorkloadSpec, { command }: RoleSpec) =>
-  !!editorKernelOf(command) || countPackages(kernel) > 0 || !!kernel?.with?.length
+  !!editorKernelOf(command) || needsBuild(kernel) || !!kernel?.asOf || !!kernel?.with?.length
 
 async function usesPython(
   deps: ServiceDeps,

@@ -1,6 +1,13 @@
 // Decides which kernels a workload gets, and starts the builds that are missing.
 import { type Actor, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
-import { countPackages, type Kernel, type KernelUse, packagesOf } from '../../../contract/kernels/kernel.ts'
+import {
+  countPackages,
+  type Kernel,
+  type KernelUse,
+  needsBuild,
+  packagesOf,
+  versionNotes,
+} from '../../../contract/kernels/kernel.ts'
 import { notebookPackages, presets } from '../../../contract/kernels/presets.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { type Editor, editorKernelOf, editors, isEditor } from '../../../contract/notebooks/editors.ts'
@@ -21,9 +28,10 @@ import { type Base, buildKey, buildSpec, type Layer } from './build-spec.ts'
 import { codeSearches } from './code-files.ts'
 import { withEarlierBuild } from './earlier-build.ts'
 import { runLayer } from './project.ts'
+import { checkVersions, withCommitTime } from './versions.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
 
-interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow'> {
+interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow' | 'now'> {
   readonly actor: Actor
   readonly owner: string
   readonly spec: WorkloadSpec
@@ -35,15 +43,16 @@ interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow'> {
  * ProblemError `invalid_spec`, or what the submission of a build throws. `preset` takes the place of an environment's kernel.
  */
 export async function withKernels(
-  { cluster, blobs, digestNow }: ServiceDeps,
+  deps: ServiceDeps,
   actor: Actor,
-  spec: WorkloadSpec,
+  requested: WorkloadSpec,
   owner = userOf(actor),
   preset?: Kernel,
 ): Promise<WorkloadSpec> {
+  const spec = await withCommitTime(deps, owner, requested)
   const roles: WorkloadSpec['roles'] = {}
   for (const [name, role] of Object.entries(spec.roles))
-    roles[name] = await roleWithKernels({ cluster, blobs, digestNow, actor, owner, spec, preset }, role)
+    roles[name] = await roleWithKernels({ ...deps, actor, owner, spec, preset }, role)
   return { ...spec, roles }
 }
 
@@ -62,6 +71,7 @@ async function roleWithKernels(request: Request, requested: RoleSpec): Promise<R
   }
   if (!layers.length && !hasSystemPackages(request, requested))
     return notes.length ? { ...requested, kernels: described([], [], notes) } : requested
+  for (const { kernel } of layers) checkVersions(request, kernel)
   const { arch, nodes } = chooseNodes(cluster.state(), spec, requested)
   const role = { ...(await withDigest(request, requested)), image_arch: [arch] }
   const base = { role, nodes, queue: spec.queue, constraints: spec.constraints }
@@ -94,11 +104,13 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   const state = cluster.state()
   const row = role.environment ? findVersion(actor, state, 'environment', role.environment) : undefined
   const shared: Layer | undefined =
-    row && (row.spec.kernel?.name || countPackages(row.spec.kernel))
+    row && (row.spec.kernel?.name || needsBuild(row.spec.kernel))
       ? layerOf(state, row, owner)
       : preset && { name: preset.name ?? 'preset', kernel: preset, owner }
-  const named = spec.kernel?.name &&
-    !countPackages(spec.kernel) && { name: spec.kernel.name, kernel: spec.kernel, owner }
+  const name = spec.kernel?.name
+  // A saved lock has the name "project", also if it lists only a Python version.
+  const isLock = name === 'project' && needsBuild(spec.kernel)
+  const named = name && !isLock && !countPackages(spec.kernel) && { name, kernel: { name }, owner }
   const below = named ? [named] : shared ? [shared] : []
   const { layer, notes } = await codeSearches.run(owner, () => runLayer(request, role, shared?.kernel))
   if (!layer) return { layers: below, notes }
@@ -121,7 +133,11 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   const isConda = packagesOf(own.kernel).conda.length > 0
   if (shared && files[0] && (isConda || (tool !== 'pip' && !own.isOnPack)))
     notes.push(`${files[0]} replaces the Python packages of the environment ${row?.id ?? shared.name}.`)
-  return { layers: isConda ? [own] : [...below, own], notes }
+  else if (below[0] && own.kernel.python && own.kernel.python !== below[0].kernel.python)
+    notes.push(
+      `The packages of the environment ${below[0].name} are used only if it has the same Python version.`,
+    )
+  return { layers: isConda ? [own] : [...below, own], notes: [...versionNotes(own.kernel), ...notes] }
 }
 
 const reservedNames = ['project', 'ipykernel']
@@ -131,7 +147,7 @@ function layerOf(state: State, row: ResourceRow<SpecOf<'environment'>>, user: st
   const builder = builderOf(state, row)
   const name = kernel.name ?? resourceName(row.id)
   const scope = builder ? { owner: builder, environment: row.id } : { owner: user }
-  const isReserved = reservedNames.includes(name) && countPackages(kernel) > 0
+  const isReserved = reservedNames.includes(name) && needsBuild(kernel)
   return {
     ...scope,
     author: `${row.id} ${row.updated_by}`,
@@ -160,7 +176,7 @@ function editorLayerOf(
 
 async function use({ cluster, actor }: Request, layer: Layer, base: Base): Promise<KernelUse> {
   const { name, owner, environment = null } = layer
-  if (!layer.project && !countPackages(layer.kernel)) return { name }
+  if (!layer.project && !needsBuild(layer.kernel)) return { name }
   const [state, key] = [cluster.state(), buildKey(layer, base)]
   const { id } =
     usableBuild(state, key) ??

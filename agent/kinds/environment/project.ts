@@ -7,7 +7,7 @@ import {
   type RoleSpec,
   type WorkloadSpec,
 } from '../../../contract/index.ts'
-import { countPackages, type Kernel, packagesOf } from '../../../contract/kernels/kernel.ts'
+import { countPackages, type Kernel, needsBuild, packagesOf } from '../../../contract/kernels/kernel.ts'
 import { readCommand } from '../../../contract/kernels/project-command.ts'
 import { type Project, selectProject } from '../../../contract/kernels/project.ts'
 import { userOf } from '../../api/access/actors.ts'
@@ -55,7 +55,10 @@ export async function runLayer(
   const found = await projectOf(deps, spec, role)
   const more = [...(spec.kernel?.with ?? []), ...(found ? readCommand(role.command).with : [])]
   const { file, python, asOf, extras = [], groups = [] } = spec.kernel ?? {}
-  const isInstalled = (kernel: Kernel) => isDeepStrictEqual(packagesOf(kernel), packagesOf(installed))
+  const versions = present({ python: python ?? found?.kernel?.python, asOf: asOf ?? found?.kernel?.asOf })
+  const isInstalled = (kernel: Kernel) =>
+    isDeepStrictEqual(packagesOf(kernel), packagesOf(installed)) &&
+    isDeepStrictEqual({ ...installed, ...versions }, installed)
   const variables = Object.fromEntries(
     Object.entries(role.env)
       .filter(([name]) => buildVariable.test(name))
@@ -64,12 +67,13 @@ export async function runLayer(
   const common = { name: 'project', owner, author: actorName(actor), variables }
   if (!found?.tool) {
     const kernel = { ...spec.kernel, pip: [...(spec.kernel?.pip ?? []), ...more] }
-    const isNeeded = countPackages(kernel) > 0 && !isInstalled(kernel)
+    const isNeeded = needsBuild(kernel) && !isInstalled(kernel)
     return { ...(isNeeded && { layer: { ...common, kernel } }), notes: found?.notes ?? [] }
   }
   const { code, ...plan } = found
   const { notes, files } = plan
-  if (!file && ![...more, ...extras, ...groups].length && !canHaveKernel(state, spec, role))
+  const isRequested = [file, python, asOf, ...more, ...extras, ...groups].some(Boolean)
+  if (!isRequested && !canHaveKernel(state, spec, role))
     return {
       notes: files.length ? [`${files[0]} is not installed, because the task does not run in Docker.`] : [],
     }
@@ -87,7 +91,7 @@ export async function runLayer(
   // Another user's setup.py must not get this user's credentials, or leave files for their other builds.
   const author = !upload || hasUploaded(state, actor, upload) ? common.author : upload
   const project = { plan, inputs: await inputsOf(code, plan, more), with: more, code: spec.code }
-  const kernel = { ...spec.kernel, ...(!isCovered && plan.kernel), ...present({ python, asOf }) }
+  const kernel = { ...spec.kernel, ...(!isCovered && plan.kernel), ...versions }
   return { layer: { ...common, author, kernel, project }, notes }
 }
 

@@ -25,6 +25,8 @@
     kernelFile: !form.install && field('kernelFile', 'file', t.dependencyFile, t.detected),
     extras: !form.install && field('extras', 'extras', t.extras, 'training'),
     groups: !form.install && field('groups', 'groups', t.groups, 'test'),
+    python: field('python', 'python', t.python, t.detected),
+    asOf: field('asOf', 'asOf', t.asOf, t.asOfExample),
   })
   const packages = $derived({ ...field('packages', 'with', t.morePackages, 'wandb'), rows: 2 })
 </script>

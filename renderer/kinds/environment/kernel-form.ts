@@ -10,6 +10,8 @@ export interface KernelValues {
   extras: string
   groups: string
   apt: string
+  python: string
+  asOf: string
   /** One pip package per line. */
   packages: string
   /** The fields that only the YAML can set. They are preserved when the form changes. */
@@ -21,6 +23,8 @@ export function fromKernel({
   extras = [],
   groups = [],
   apt = [],
+  python = '',
+  asOf = '',
   with: packages = [],
   ...otherKernel
 }: RunKernel = {}): KernelValues {
@@ -31,6 +35,8 @@ export function fromKernel({
     groups: groups.join(', '),
     apt: apt.join(', '),
     packages: packages.join('\n'),
+    python,
+    asOf,
     otherKernel,
   }
 }
@@ -41,11 +47,15 @@ export function kernelOf(values: KernelValues): { kernel?: RunKernel } {
     text.match(/[^\s,，]+/g),
   )
   const [file, packages] = [values.kernelFile.trim(), requirementLines(values.packages)]
+  const python = values.python.trim()
+  const asOf = values.asOf.trim()
   const kernel: RunKernel = {
     ...values.otherKernel,
     ...(values.install === 'no'
       ? { file: false }
       : { ...(file && { file }), ...(extras && { extras }), ...(groups && { groups }) }),
+    ...(python && { python }),
+    ...(asOf && { asOf }),
     ...(apt && { apt }),
     ...(packages.length && { with: packages }),
   }

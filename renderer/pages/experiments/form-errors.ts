@@ -47,6 +47,8 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/kernel\/file/, 'kernelFile'],
   [/^\/kernel\/extras/, 'extras'],
   [/^\/kernel\/groups/, 'groups'],
+  [/^\/kernel\/python/, 'python'],
+  [/^\/kernel\/asOf/, 'asOf'],
   [/^\/kernel\/apt/, 'apt'],
   [/^\/kernel\/with/, 'packages'],
   [/^\/array/, 'array'],

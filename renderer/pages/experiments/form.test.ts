@@ -222,6 +222,7 @@ test('preserves the project and TensorBoard settings in a clone or rerun', () =>
 })
 
 test.for([
+  { file: false, python: '3.10', asOf: 'commit' },
   { file: 'gpu.txt', extras: ['train', 'viz'], groups: ['test'], with: ['numpy>=1,<2', 'wandb'] },
   { file: false, with: ['wandb'] },
   { pip: ['six'], with: ['wandb'] },

@@ -292,7 +292,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   volumes: ['volumes'],
   env: ['env'],
   code: ['code'],
-  kernel: ['install', 'kernelFile', 'extras', 'groups', 'apt', 'packages', 'otherKernel'],
+  kernel: ['install', 'kernelFile', 'extras', 'groups', 'apt', 'python', 'asOf', 'packages', 'otherKernel'],
   array: ['array'],
   cluster: ['cluster'],
   queue: ['queue'],

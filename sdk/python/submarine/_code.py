@@ -37,6 +37,9 @@ _MOST_DIFF_BYTES = 1024**2
 #: Windows limits a command line to 32,767 characters.
 _MOST_PATH_CHARACTERS = 24_000
 _MOST_CHANGES, _MOST_UNTRACKED = 200, 10_000
+#: Lists the last commits that changed Python code or its dependencies. A partial clone must not download trees for it.
+_CODE_HISTORY = """-c protocol.allow=never --no-literal-pathspecs rev-list --timestamp --max-count=30
+    --ignore-missing HEAD ^HEAD~300 -- *.py *requirements* pyproject.toml env*.y*ml""".split()
 _TAG_FILTERS = ["", "--tags", "--tags --match=*[0-9]*", "--tags --match=v[0-9]*"]
 
 
@@ -97,6 +100,7 @@ def _read_record(root: Path, commit: str, may_show: Callable[[str], bool]) -> by
         "origin": "" if re.search(r"\s|::", url) else re.sub(r"^(?!git@)([\w+]+://)?.*@|[?#].*", r"\1", url),
         "untracked": [encode_name(name) for name in untracked if may_show(name)][:_MOST_UNTRACKED],
         "changes": changes,
+        "times": [int(line.split()[0]) for line in text(*_CODE_HISTORY).splitlines()],
     }
     return json.dumps(record, ensure_ascii=False, separators=(",", ":")).encode()
 

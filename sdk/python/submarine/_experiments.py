@@ -349,6 +349,8 @@ def create_experiment(
     groups: Sequence[str] = (),
     with_packages: Sequence[str] = (),
     apt: Sequence[str] = (),
+    python: str | None = None,
+    as_of: str | None = None,
     client: Client | None = None,
     **spec: Any,
 ) -> Experiment:
@@ -363,7 +365,8 @@ def create_experiment(
 
     The cluster installs the project in the code, with its `extras`, its dependency `groups` and the pip packages in
     `with_packages`. `kernel` is the file in the code that defines the packages, False for none, or the spec's field.
-    `apt` lists system packages to add to the image.
+    `apt` lists system packages to add to the image. `python` is a version such as "3.10". `as_of` installs the packages
+    of a date such as "2023-11-01", or with "commit" those of the date of the code's git commit.
     """
     if [code, git, archive].count(None) < 2:
         raise TypeError("create_experiment takes only one of code, git and archive.")
@@ -375,6 +378,7 @@ def create_experiment(
     for field, names in {"extras": extras, "groups": groups, "with": with_packages, "apt": apt}.items():
         if names:
             chosen[field] = [*chosen.get(field, []), *([names] if isinstance(names, str) else names)]
+    chosen.update({field: value for field, value in {"python": python, "asOf": as_of}.items() if value is not None})
     spec.update(name=name, command=command, environment=environment, code=code, kernel=chosen or None)
     return Experiment(client or default_client(), {key: value for key, value in spec.items() if value is not None})
 

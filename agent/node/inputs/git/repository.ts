@@ -60,8 +60,8 @@ export async function createRepository(
 
 const statOf = (file: string) => lstat(file).catch(absent)
 
-/** Clients before 0.3 upload no record. */
-async function readRecord(codeDirectory: string): Promise<GitRecord> {
+/** Returns the code's git record, which is empty for clients before 0.3. Throws BadGitRecord. */
+export async function readRecord(codeDirectory: string): Promise<GitRecord> {
   const file = path.join(codeDirectory, gitRecordPath)
   const stats = (await statOf(path.dirname(file)))?.isDirectory() ? await statOf(file) : undefined
   if (!stats?.isFile()) return { commit: '', descriptions: [], origin: '', untracked: [], changes: [] }

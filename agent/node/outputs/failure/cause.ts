@@ -10,6 +10,7 @@ import { finalError, likelyError, type Line, linesOf } from './final-error.ts'
 import { hintFor } from './hints.ts'
 import { credentialsIn, mask } from '../../inputs/secrets/mask.ts'
 import { mirrorHint } from './mirror-misses.ts'
+import { withPackageHint } from './package-hint.ts'
 
 /** This is enough for the tracebacks of eight ranks and their launcher. */
 const tail = 1000
@@ -34,14 +35,15 @@ export async function causeOf(attempt: Attempt, context: RunnerContext, signal: 
     context,
     lines.map(({ text }) => text),
   )
-  if (kind === 'build') return { line: shortened(error, longest.build), hint: missed }
+  const advise = (hint: Message | undefined) => withPackageHint(attempt, context, { error, hint }, signal)
+  if (kind === 'build') return { line: shortened(error, longest.build), hint: await advise(missed) }
   const hint = await hintOf(attempt, context, { error, lines }, signal).catch((err: unknown) => {
     context.log.warn({ err, task: task.id }, 'failed to search the code of a failed task')
     return undefined
   })
   return {
     line: shortened(error, longest.task),
-    hint: missed && /No module named/.test(error) ? missed : (hint ?? missed),
+    hint: missed && /No module named/.test(error) ? missed : await advise(hint ?? missed),
   }
 }
 

@@ -12,12 +12,16 @@ export interface CodeFiles {
 
 const [mostEntries, mostPerDirectory, mostLevels] = [3000, 500, 5]
 
-/** Searches the upper levels of a directory without following symlinks. Reads only files whose name is in `names`. */
+/**
+ * Searches the upper levels of a directory without following symlinks. Reads only files whose name is in `names`.
+ * `modified` has the times of the Python files, in milliseconds since 1970.
+ */
 export async function codeFiles(
   directory: string,
   names: ReadonlySet<string>,
   signal: AbortSignal,
-): Promise<CodeFiles> {
+): Promise<CodeFiles & { readonly modified: number[] }> {
+  const modified: number[] = []
   const files: CodeFiles = { python: [], crlf: [] }
   const skip = ({ entry, names: inside }: Found) =>
     (inside?.length ?? 0) > mostPerDirectory ||
@@ -28,12 +32,15 @@ export async function codeFiles(
     for (const found of batch) {
       if (!('entry' in found) || found.entry.type !== 'file') continue
       const file = found.entry.path
-      if (file.endsWith('.py')) files.python.push(file)
+      if (file.endsWith('.py')) {
+        files.python.push(file)
+        modified.push(found.entry.mtime_us / 1000)
+      }
       if (names.has(path.basename(file)) && (await isCrlfScript(found))) files.crlf.push(file)
     }
     if ((seen += batch.length) > mostEntries) break
   }
-  return files
+  return { ...files, modified }
 }
 
 async function isCrlfScript({ at, entry }: Found): Promise<boolean> {

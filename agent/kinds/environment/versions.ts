@@ -1,0 +1,55 @@
+// Checks `kernel.python` and `kernel.asOf`, and finds the date of `asOf: commit`.
+import { type Actor, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { requireCommitTime } from '../../../contract/kernels/as-of.ts'
+import type { Kernel } from '../../../contract/kernels/kernel.ts'
+import { gitRecordPath } from '../../../contract/workload/git-record.ts'
+import { userOf } from '../../api/access/actors.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { codeSearches, openCode } from './code-files.ts'
+
+/** A day begins this much earlier in the first time zone than in UTC. */
+const maxOffsetMs = 14 * 3600_000
+
+/** Throws ProblemError `invalid_spec` for a date in the future, and `conflict` while a node would ignore the fields. */
+export function checkVersions(
+  { cluster, now = Date.now }: Pick<ServiceDeps, 'cluster' | 'now'>,
+  { python, asOf }: Kernel = {},
+): void {
+  if ((python ?? asOf) && !supportsLevel(cluster.state(), 3))
+    throw new ProblemError(
+      'conflict',
+      'Choosing the Python version or the date of packages needs version 0.4 on all nodes.',
+      {
+        hint: 'Try again when the upgrade has finished.',
+      },
+    )
+  if (asOf && Date.parse(asOf) > now() + maxOffsetMs)
+    throw new ProblemError('invalid_spec', `Cannot install packages as of ${asOf}, which is in the future.`, {
+      hint: 'Use an earlier date, or leave out --as-of to get the newest packages.',
+    })
+}
+
+/** Replaces `asOf: commit` with the time, so that a resumed run keeps it. Throws ProblemError `invalid_spec`. */
+export async function withCommitTime(
+  deps: ServiceDeps,
+  owner: string,
+  spec: WorkloadSpec,
+): Promise<WorkloadSpec> {
+  if (spec.kernel?.asOf !== 'commit') return spec
+  const asOf = await codeSearches.run(owner, async () =>
+    requireCommitTime(await (await openCode(deps, spec.code?.upload)).read(gitRecordPath)),
+  )
+  return { ...spec, kernel: { ...spec.kernel, asOf } }
+}
+
+/** Applies both functions above. Code that is not uploaded or fetched yet gets its date when its build starts. */
+export async function withVersions(
+  deps: ServiceDeps,
+  actor: Actor,
+  spec: WorkloadSpec,
+): Promise<WorkloadSpec> {
+  const dated = spec.code?.upload ? await withCommitTime(deps, userOf(actor), spec) : spec
+  checkVersions(deps, dated.kernel)
+  return dated
+}

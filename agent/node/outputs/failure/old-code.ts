@@ -1,0 +1,62 @@
+// Offers --as-of when old code fails with new packages. See docs/decisions/0110-older-code.md.
+import type { Message } from '../../../../contract/messages/catalog.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
+
+/** The times at which the code changed, in milliseconds since 1970. */
+export interface CodeTimes {
+  readonly commits: readonly number[]
+  readonly files: readonly number[]
+}
+
+export interface PackageFailure {
+  readonly error: string
+  /** The advice for this particular error. */
+  readonly hint?: Message | undefined
+  readonly isBuild: boolean
+  /** The file that defines the packages, "" if the spec lists them, or undefined if the run installs none. */
+  readonly file: string | undefined
+  readonly asOf: string | undefined
+  /** In milliseconds since 1970. */
+  readonly now: number
+  readonly times: () => Promise<CodeTimes>
+}
+
+const minPauseMs = 183 * 86_400_000
+/** Archives without dates give their files the year 1970 or 1980. */
+const minTime = Date.UTC(2010, 0)
+const lock = /(^|\/)(uv\.lock|poetry\.lock|pylock\.[^/]*toml|kernel\.lock\.yml)$|\.py\.lock$/
+const exception = /^(?:[\w.]*(?:Error|Exception)|(?:\w+\.)+[A-Z]\w*)(?::|$)/
+/** Other versions of packages do not help with files, memory, the network, the GPU or a typing mistake. */
+const unrelated = [
+  /^[\w.]*(?:FileNotFound|OS|IO|EOF|Memory|Connection|Timeout|HTTP|URL|CalledProcess|Name|UnboundLocal|Syntax|Indentation|ZeroDivision)Error/,
+  /\[Errno |No such file|(?:file|dataset|directory|path)\b.{0,200}(?:not found|not exist)|No space left/i,
+  /out of memory|allocate|signal: Killed|CUDA|NCCL|NVIDIA|Cannot reach|Failed to fetch/,
+]
+
+/** Returns the newest time after which the code was unchanged for half a year. Later changes are those of a new user. */
+function lastBeforePause(times: readonly number[], end: number): number | undefined {
+  const sorted = times.filter((time) => time > minTime && time <= end).sort((a, b) => b - a)
+  return sorted.find((time, at) => (sorted[at - 1] ?? end) - time > minPauseMs)
+}
+
+function dateOf({ commits, files }: CodeTimes, end: number): string | undefined {
+  // The files of a ZIP download have the time of their commit. A few copied files do not make a project old.
+  const ofFiles = lastBeforePause([...commits, ...files], end) ?? 0
+  const isMost = files.filter((time) => time <= ofFiles).length > files.length / 2
+  const time = lastBeforePause(commits, end) ?? (isMost && ofFiles)
+  return time ? new Date(time).toISOString().slice(0, 10) : undefined
+}
+
+/** Returns the failure's own hint, with advice on `--as-of` if newer packages may be the cause. */
+export async function withAsOfHint(failure: PackageFailure): Promise<Message | undefined> {
+  const { error, hint, isBuild, file, asOf, now } = failure
+  const isExplained = hint && (asOf ?? !['hint.package', 'hint.module'].includes(hint.key))
+  // A build with a date also fails if that date is too early.
+  const isSuspect = (isBuild ? !asOf : exception.test(error)) && !unrelated.some((one) => one.test(error))
+  if (isExplained || !isSuspect || lock.test(file ?? '')) return hint
+  const date = dateOf(await failure.times(), asOf ? Date.parse(asOf) : now)
+  if (asOf) return message('hint.earlier_date', { used: asOf.slice(0, 10), date: date ?? null })
+  if (!date) return hint
+  if (hint) return message('hint.also_as_of', { hint, date })
+  return message(file === undefined ? 'hint.as_of_with' : 'hint.as_of', { date })
+}

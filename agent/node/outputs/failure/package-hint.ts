@@ -1,0 +1,55 @@
+import { existsSync } from 'node:fs'
+import path from 'node:path'
+import { commitTime } from '../../../../contract/kernels/as-of.ts'
+import type { Message } from '../../../../contract/messages/catalog.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
+import { supportsLevel } from '../../../state/rules/upgrade.ts'
+import type { Attempt } from '../../attempt/attempt.ts'
+import type { RunnerContext } from '../../attempt/context.ts'
+import { readRecord } from '../../inputs/git/repository.ts'
+import { codeFiles } from './code-files.ts'
+import { type CodeTimes, type PackageFailure, withAsOfHint } from './old-code.ts'
+
+/** Returns the hint of a failed task or package build, with advice on choosing other packages if that may help. */
+export async function withPackageHint(
+  { task, workload, record }: Attempt,
+  { cluster, folders, log }: RunnerContext,
+  failure: Pick<PackageFailure, 'error' | 'hint'>,
+  signal: AbortSignal,
+): Promise<Message | undefined> {
+  const state = cluster.state()
+  const { code, roles } = workload.spec
+  const isBuild = !!workload.build
+  const id = roles[task.role]?.kernels?.find(({ name }) => name === 'project')?.build
+  const env = (isBuild ? workload : state.workloads.get(id ?? ''))?.spec.roles['build']?.env
+  const file = env && (env['KERNEL_FILE'] ?? '')
+  const isOutOfMemory = !!record.oomKilled || !!record.exit?.oomKilled
+  if (!code || (isBuild && !file) || isOutOfMemory || task.runtime === 'process' || !supportsLevel(state, 3))
+    return failure.hint
+  const directory = folders.of(task.id, task.attempt).code
+  const isConda = isBuild && env?.['KERNEL_CONDA'] && /(?<!\.lock)\.ya?ml$/.test(file ?? '')
+  if (isConda && existsSync(path.join(directory, code.directory ?? '', 'requirements.txt')))
+    return failure.hint ?? message('hint.requirements')
+  const times = () => codeTimes(directory, signal)
+  try {
+    return await withAsOfHint({
+      ...failure,
+      isBuild,
+      file,
+      asOf: env?.['KERNEL_AS_OF'],
+      now: Date.now(),
+      times,
+    })
+  } catch (err) {
+    log.warn({ err, task: task.id }, "failed to find the date of a failed task's code")
+    return failure.hint
+  }
+}
+
+/** Code from `--git` or from a client before 0.4 has only the time of its last commit. */
+async function codeTimes(directory: string, signal: AbortSignal): Promise<CodeTimes> {
+  const { commit, times } = await readRecord(directory)
+  const last = commitTime(commit)
+  const commits = times?.map((seconds) => seconds * 1000) ?? (last ? [Date.parse(last)] : [])
+  return { commits, files: (await codeFiles(directory, new Set(), signal)).modified }
+}
