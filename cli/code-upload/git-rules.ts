@@ -49,13 +49,15 @@ export function readGitRules(directory: string, env: NodeJS.ProcessEnv): GitRule
   const setting = (name: Parameters<typeof gitSetting>[1], type: string) =>
     git('config', type, `core.${name}`)?.trim() ?? gitSetting(config, name)?.replace(/^~/, home)
 
+  const global = path.resolve(top, setting('excludesFile', '--path') ?? path.join(xdg, 'ignore'))
   const files: GitRules['files'] = [
-    ['', textOf(path.resolve(top, setting('excludesFile', '--path') ?? path.join(xdg, 'ignore')))],
-    ['', textOf(common, 'info/exclude')],
+    ['', textOf(global), global.replace(home + path.sep, '~/')],
+    ['', textOf(common, 'info/exclude'), '.git/info/exclude'],
   ]
   let base = ''
   for (const name of path.relative(top, directory).split(path.sep).filter(Boolean)) {
-    files.push([base, textOf(top, base, '.gitignore')])
+    const file = path.join(top, base, '.gitignore')
+    files.push([base, textOf(file), path.relative(directory, file)])
     base += `${name}/`
   }
   const tracked = git('ls-files', '-z', '--cached', '--ignored', '--exclude-standard')?.split('\0') ?? []

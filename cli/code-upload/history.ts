@@ -31,7 +31,7 @@ export async function withHistory<T>(
   const record = await recordOf(listing, shared)
   const entries = [fileEntry(projectRecordPath, Buffer.from(JSON.stringify(record)))]
   // In a shared session, excluding a file takes it away from the guests.
-  const paths = shared ? [] : [...listing.excluded, ...listing.keys].sort()
+  const paths = shared ? [] : listing.excluded.map((one) => one.path.replace(/\/$/, '')).sort()
   entries.push(fileEntry(excludedPath, Buffer.from(JSON.stringify({ paths }))))
   if (!listing.git) return upload(entries)
   const clone = await mkdtemp(path.join(os.tmpdir(), 'submarine-history-'))

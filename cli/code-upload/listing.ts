@@ -4,6 +4,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { counted } from '../../contract/grammar/counted.ts'
 import { CodeFilter } from '../../contract/workload/code-filter.ts'
+import type { SkippedPath } from '../../contract/workload/skipped-paths.ts'
 import { holdsKey, largestKeyFile } from '../../contract/workload/upload-rules.ts'
 import { configPath } from '../connection/config.ts'
 import { UsageError } from '../failure.ts'
@@ -21,7 +22,7 @@ const [gitignore, dotGit] = [Buffer.from('.gitignore'), Buffer.from('.git')]
 /** The paths that an upload leaves out. They are relative to the directory, with "/" between parts. */
 export interface Exclusions {
   /** Every path that a rule excludes, without those below it. */
-  readonly excluded: string[]
+  readonly excluded: SkippedPath[]
   /** Sockets, pipes and devices. */
   readonly special: string[]
   /** Private keys and the CLI's login file. */
@@ -88,8 +89,10 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
       if (entry.target?.startsWith('/run/submarine/mounts/')) continue
       // A file that was uploaded before has been searched for keys already.
       const isKey = entry.location.equals(loginFile) || (!unchanged(cached, entry) && isKeyFile(entry))
-      if (isKey) exclusions.keys.push(entry.path)
-      else if (entries.push(entry) % 100 === 0) progress.status(counted(entries.length, 'file'))
+      if (isKey) {
+        exclusions.keys.push(entry.path)
+        exclusions.excluded.push({ path: entry.path, why: 'key' })
+      } else if (entries.push(entry) % 100 === 0) progress.status(counted(entries.length, 'file'))
     }
   } finally {
     progress.clear()
@@ -134,13 +137,14 @@ function filterOf(rules: CodeFilter, directory: string, walk: Walk): ScanFilter 
     accepts(at, child) {
       const isDirectory = child.isDirectory()
       const shown = isDirectory ? `${at}/` : at
-      const exclusion = rules.exclusion(at, isDirectory ? existsIn(path.join(root, at)) : undefined)
+      const skipped = rules.skipped(at, isDirectory ? existsIn(path.join(root, at)) : undefined)
+      const exclusion = skipped?.why
       if (exclusion === 'key') exclusions.keys.push(shown)
       else if (exclusion === 'credentials') exclusions.credentials.push(shown)
       else if (exclusion === 'environment') exclusions.environments.push(shown)
       else if (exclusion === 'ignored') addIgnored(at, isDirectory || !directory ? shown : directory, walk)
       else if (!exclusion && isSpecial(child)) exclusions.special.push(at)
-      if (exclusion) exclusions.excluded.push(at)
+      if (skipped) exclusions.excluded.push(skipped)
       return !exclusion
     },
   }

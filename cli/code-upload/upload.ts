@@ -3,6 +3,7 @@ import path from 'node:path'
 import { gitDiffPath } from '../../contract/trees/entry.ts'
 import { encodeName } from '../../contract/trees/path.ts'
 import { gitRecordPath } from '../../contract/workload/git-record.ts'
+import { skippedRecord, skippedRecordPath } from '../../contract/workload/skipped-paths.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import type { Connection } from '../connection/open.ts'
 import type { Terminal } from '../terminal.ts'
@@ -11,17 +12,25 @@ import { uploadEntries } from '../transfer/upload.ts'
 import { type GitState, readGitDiff, readGitRecord } from './git.ts'
 import type { Listing } from './listing.ts'
 
-/** Uploads a listed directory with its uncommitted git changes, and returns the spec's `code` field. */
+/**
+ * Uploads a listed directory with its uncommitted git changes, and returns the spec's `code` field. A session passes
+ * `records` of its own.
+ */
 export async function uploadDirectory(
   terminal: Terminal,
   connection: Connection,
   listing: Listing,
-  more: readonly LocalEntry[] = [],
+  records: readonly LocalEntry[] = skippedEntries(listing),
 ): Promise<NonNullable<ExperimentInput['code']>> {
   const { git, entries, cache } = listing
   const ofGit = git ? await gitEntries(listing, git) : []
-  const tree = await uploadEntries(terminal, connection, [...entries, ...ofGit, ...more], cache)
+  const tree = await uploadEntries(terminal, connection, [...entries, ...ofGit, ...records], cache)
   return { upload: tree.sha256, ...(git ? { git } : {}) }
+}
+
+function skippedEntries({ excluded }: Listing): LocalEntry[] {
+  const record = skippedRecord(excluded)
+  return record ? [fileEntry(skippedRecordPath, Buffer.from(record))] : []
 }
 
 /** Returns the files from which a node creates a repository with the last commit. */

@@ -71,6 +71,8 @@ describe('uploading a directory', () => {
     execFileSync('mkfifo', [inRoot('pipe')])
     const { entries, text, stderr } = await upload()
     expect(entries).toMatchObject([
+      { path: '.submarine' },
+      { path: '.submarine/skipped.json' },
       { path: 'a', type: 'directory' },
       { path: 'a/inside', type: 'symlink', target: '../a.b' },
       { path: 'a/run.sh', mode: 0o750, mtime_us: 1000_250_000 },

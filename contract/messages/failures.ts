@@ -63,6 +63,44 @@ export const failures = templates({
       `${module} seems to be a part of your project. Check that it is in the uploaded directory, and that no ignore file excludes it.`,
     ({ module }) => `${module} 似乎是项目自身的模块。请确认它位于上传的目录中，且未被忽略文件排除。`,
   ],
+  'hint.skipped_ignored': [
+    ({ path, rule, line, whole }: Args<'path' | 'line'> & Record<'rule' | 'whole', string | null>) =>
+      `${path} was not uploaded, because ${rule ? `the rule \`${rule}\`` : 'a built-in rule'} excludes it. Add the line \`${line}\` to .submarineignore${whole ? ` (or \`${whole}\` for the whole directory)` : ''}, and submit the code again. For large data, use \`--dataset\`.`,
+    ({ path, rule, line, whole }) =>
+      `${path} 被${rule ? `规则 \`${rule}\` ` : '内置规则'}排除，因此未上传。请在 .submarineignore 中添加一行 \`${line}\`${whole ? `（整个目录则用 \`${whole}\`）` : ''}，然后重新提交代码。大型数据请使用 \`--dataset\`。`,
+  ],
+  'hint.skipped_credentials': [
+    ({ path }: Args<'path'>) =>
+      `${path} was not uploaded, because it may hold credentials. Pass its values with \`--secret\` or \`--env\`, or add the line \`!/${path}\` to .submarineignore.`,
+    ({ path }) =>
+      `${path} 可能包含凭据，因此未上传。请用 \`--secret\` 或 \`--env\` 传入其中的值，或在 .submarineignore 中添加一行 \`!/${path}\`。`,
+  ],
+  'hint.skipped_key': [
+    ({ path }: Args<'path'>) =>
+      `${path} was not uploaded, because it holds a private key or a login. Store the key with \`submarine secret set\`, and pass it with \`--secret\`.`,
+    ({ path }) =>
+      `${path} 包含私钥或登录信息，因此未上传。请用 \`submarine secret set\` 保存，并用 \`--secret\` 传入。`,
+  ],
+  'hint.skipped_environment': [
+    ({ path }: Args<'path'>) =>
+      `${path} was not uploaded, because it belongs to a virtual environment. List your packages in requirements.txt, and call \`python\` without activating anything.`,
+    ({ path }) =>
+      `${path} 属于虚拟环境，因此未上传。请在 requirements.txt 中列出软件包，并直接调用 \`python\`，无需激活环境。`,
+  ],
+  'hint.skipped_tool': [
+    ({ path }: Args<'path'>) =>
+      `${path} is never uploaded, because it holds the packages of your computer. Install packages on the cluster, and move your own files out of that directory.`,
+    ({ path }) =>
+      `${path} 存放的是你电脑上的软件包，因此不会上传。请在集群上安装软件包，并将自己的文件移出该目录。`,
+  ],
+  'hint.drive_letter': [
+    'The path has a Windows drive letter, but the task runs on Linux. Put the file in the uploaded directory and use a relative path with `/`, or use `--dataset`.',
+    '该路径包含 Windows 盘符，但任务在 Linux 上运行。请将文件放入上传的目录并使用以 `/` 分隔的相对路径，或使用 `--dataset`。',
+  ],
+  'hint.backslashes': [
+    'The path has backslashes, but the task runs on Linux. Separate directories with `/`, which also works on Windows.',
+    '该路径包含反斜杠，但任务在 Linux 上运行。请用 `/` 分隔目录，这在 Windows 上同样有效。',
+  ],
   'hint.python_path': [
     ({ module, directory }: Args<'module' | 'directory'>) =>
       `Your code has ${module} in ${directory}. To import it from there, add \`--env PYTHONPATH=${directory}\`.`,

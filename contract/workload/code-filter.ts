@@ -1,13 +1,14 @@
 import ignore from 'ignore'
 import { z } from 'zod'
+import type { SkippedPath } from './skipped-paths.ts'
 import { type Exclusion, UploadRules } from './upload-rules.ts'
 
 /** The rules that git applies to a directory besides the `.gitignore` files in and below it. See gitignore(5). */
 export const GitRules = z.strictObject({
   /** The directory's path in its repository: "" or ending in "/". */
   base: z.string(),
-  /** The texts of ignore files, each with the directory that it is relative to. Later ones take precedence. */
-  files: z.array(z.tuple([z.string(), z.string()])),
+  /** Ignore files: the directory that each is relative to, its text, and its name in messages. Later ones take precedence. */
+  files: z.array(z.tuple([z.string(), z.string(), z.string()])),
   /** Paths relative to the directory that git tracks. Those that no rule matches may be missing. */
   tracked: z.array(z.string()),
   ignoreCase: z.boolean(),
@@ -61,7 +62,10 @@ export class CodeFilter {
   withGitignore(directory: string, text: string): CodeFilter {
     const { base, rules } = this.#scope
     return text
-      ? new CodeFilter({ ...this.#scope, rules: rules.withGitignore(base + directory, text) })
+      ? new CodeFilter({
+          ...this.#scope,
+          rules: rules.withGitignore(base + directory, text, `${directory}.gitignore`),
+        })
       : this
   }
 
@@ -91,6 +95,16 @@ export class CodeFilter {
     return isEnvironment && !isRestored() ? 'environment' : exclusion
   }
 
+  /** Like `exclusion`, with the details that a failure's hint needs. */
+  skipped(path: string, has?: Has): SkippedPath | undefined {
+    const { base, rules, ownRules, tracked } = this.#scope
+    const why = this.exclusion(path, has)
+    const shown = has ? `${path}/` : path
+    if (why !== 'ignored') return why && { path: shown, why }
+    const rule = (tracked.has(path) ? ownRules : rules).ruleFor(base + shown)
+    return { path: shown, why, rule, ...(has?.('__init__.py') && { isPackage: true }) }
+  }
+
   /** Whether a file is left out although git tracks it. */
   excludesTracked(path: string): boolean {
     return !!this.#scope.ownRules.exclusion(this.#scope.base + path, false)
@@ -104,7 +118,7 @@ function repositoryScope(
   git: GitRules,
 ) {
   const rules = git.files.reduce(
-    (outer, [at, text]) => outer.withGitignore(top + at, text),
+    (outer, [at, text, file]) => outer.withGitignore(top + at, text, file),
     new UploadRules(base, own, [], git.ignoreCase),
   )
   return { rules, tracked: new Set(git.tracked.flatMap((path) => withParents(directory + path))) }

@@ -1,4 +1,5 @@
 import ignore, { type Ignore } from 'ignore'
+import type { SkippedPath } from './skipped-paths.ts'
 
 /** Directories that no run needs. `.submarine` holds the demo's agents, with their keys. */
 export const toolFolders = [
@@ -43,7 +44,13 @@ const versionFiles = [
 ]
 
 /** Why a path is not uploaded. */
-export type Exclusion = 'tool' | 'key' | 'credentials' | 'ignored' | 'environment'
+export type Exclusion = SkippedPath['why']
+
+/** A pattern that starts at the root. `mark` is FILE:LINE:PATTERN if it comes from an ignore file. */
+interface Pattern {
+  readonly pattern: string
+  readonly mark?: string | undefined
+}
 
 /**
  * Decides which paths of a directory are uploaded: the `.gitignore` files apply first, then the list of credential files,
@@ -52,7 +59,7 @@ export type Exclusion = 'tool' | 'key' | 'credentials' | 'ignored' | 'environmen
 export class UploadRules {
   readonly #base: string
   readonly #own: string
-  readonly #git: readonly string[]
+  readonly #git: readonly Pattern[]
   readonly #ignoreCase: boolean
   readonly #rules: Ignore
   readonly #fragments = new Set<string>()
@@ -60,7 +67,7 @@ export class UploadRules {
   #candidates: RegExp | undefined
 
   /** `base` is the uploaded directory, "" or ending in "/". `own` is the text of its `.submarineignore`. */
-  constructor(base: string, own: string, git: readonly string[] = [], ignoreCase = false) {
+  constructor(base: string, own: string, git: readonly Pattern[] = [], ignoreCase = false) {
     this.#ignoreCase = ignoreCase
     this.#base = base
     this.#own = own
@@ -70,15 +77,15 @@ export class UploadRules {
     this.#rules = ignore({ ignorecase: ignoreCase, allowRelativePaths: true })
     const restored = versionFiles.map((name) => `!${name}`)
     this.#add([...wandbRuns, ...git, ...opened, ...restored, ...patternsIn(base, credentialFiles)])
-    for (const pattern of patternsIn(base, own)) this.#addOwn(pattern)
+    for (const pattern of patternsIn(base, own, '.submarineignore')) this.#addOwn(pattern)
   }
 
-  /** These rules plus the `.gitignore` of a directory, which is "" or ends in "/". */
-  withGitignore(directory: string, text: string): UploadRules {
+  /** These rules plus an ignore file for a directory, which is "" or ends in "/". `file` is its name in messages. */
+  withGitignore(directory: string, text: string, file: string): UploadRules {
     return new UploadRules(
       this.#base,
       this.#own,
-      [...this.#git, ...patternsIn(directory, text)],
+      [...this.#git, ...patternsIn(directory, text, file)],
       this.#ignoreCase,
     )
   }
@@ -99,19 +106,26 @@ export class UploadRules {
     return credentials.ignores(`_/${inside}${end}`) ? 'credentials' : 'ignored'
   }
 
+  /** Returns FILE:LINE:PATTERN for an ignored path, unless the rule is built in. A directory ends in "/". */
+  ruleFor(path: string): string | undefined {
+    return this.#rules.test(path).rule?.mark
+  }
+
   /** Unlike git, `!data/labels.csv` works although `data/` is ignored. */
-  #addOwn(pattern: string): void {
+  #addOwn({ pattern, mark }: Pattern): void {
     const literal = /^!\/([^*?[\\]*\/)./.exec(pattern)?.[1] ?? ''
     for (const directory of parentsOf(literal))
-      if (this.#rules.ignores(directory)) this.#add([`!/${directory}`, `/${directory}*`])
-    this.#add([pattern])
+      if (this.#rules.ignores(directory))
+        this.#add([`!/${directory}`, { pattern: `/${directory}*`, mark: this.ruleFor(directory) }])
+    this.#add([{ pattern, mark }])
     // `!data/**` is meant for the data, so a credential file needs a pattern that names it.
     if (/^!.*\/\*+$/.test(pattern)) this.#add(patternsIn(this.#base, credentialFiles))
   }
 
-  #add(patterns: readonly string[]): void {
+  #add(patterns: readonly (string | Pattern)[]): void {
     this.#rules.add(patterns)
-    for (const pattern of patterns) if (!pattern.startsWith('!')) this.#fragments.add(fragmentOf(pattern))
+    for (const pattern of patterns.map((one) => (typeof one === 'string' ? one : one.pattern)))
+      if (!pattern.startsWith('!')) this.#fragments.add(fragmentOf(pattern))
   }
 }
 
@@ -136,15 +150,16 @@ const parentsOf = (directory: string) =>
 const escaped = (directory: string) => directory.replaceAll(/[*?[\]\\]/g, '\\$&')
 
 /** The patterns of an ignore file in `directory`, rewritten to start at the root. */
-function patternsIn(directory: string, text: string): string[] {
+function patternsIn(directory: string, text: string, file?: string): Pattern[] {
   return text
     .replace(/^\uFEFF/, '')
     .split(/\r?\n/)
-    .flatMap((line) => {
+    .flatMap((line, at) => {
       const [, not = '', glob = ''] = /^(?!#)(!?)(?:\\(?=[#!]))?(.*)$/.exec(line) ?? []
       if (!glob.trim()) return []
       const isAnchored = glob.trimEnd().slice(0, -1).includes('/')
-      return `${not}/${escaped(directory)}${isAnchored ? glob.replace(/^\//, '') : `**/${glob}`}`
+      const pattern = `${not}/${escaped(directory)}${isAnchored ? glob.replace(/^\//, '') : `**/${glob}`}`
+      return { pattern, mark: file && `${file}:${at + 1}:${line.trimEnd()}` }
     })
 }
 

@@ -19,6 +19,7 @@ import { listDirectory } from '../../code-upload/listing.ts'
 import { showListing } from '../../code-upload/notices.ts'
 import { beforeUpload } from '../../code-upload/dry-run.ts'
 import { uploadDirectory } from '../../code-upload/upload.ts'
+import { withLinuxPaths } from '../../code-upload/windows-paths.ts'
 import type { Terminal } from '../../terminal.ts'
 import { resumeWarnings, withEarlierSettings } from './resume.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
@@ -181,6 +182,7 @@ export async function run(
       ? await listDirectory(terminal, terminal.cwd, options.forceUpload)
       : undefined
   if (listing) showListing(terminal, listing, options)
+  if (listing && spec.command) spec.command = withLinuxPaths(terminal, spec.command, listing, options.workdir)
   Object.assign(spec, await kernelField(terminal, options, { listing }))
   if (spec.resume) {
     const given = { hasName: !!options.name, hasUpload: !!listing?.entries.length }

@@ -1,5 +1,10 @@
 import pMap from 'p-map'
 import { CodeFilter } from '../../../contract/workload/code-filter.ts'
+import {
+  type SkippedPath,
+  skippedRecord,
+  skippedRecordPath,
+} from '../../../contract/workload/skipped-paths.ts'
 import { holdsKey, largestKeyFile } from '../../../contract/workload/upload-rules.ts'
 import { t } from '../../messages/new-experiment.ts'
 import { gitRulesOf } from './picked-git.ts'
@@ -19,6 +24,8 @@ export interface PickedFolder {
   readonly skipped: number
   /** The files and directories that are left out. */
   readonly skippedNames: readonly string[]
+  /** The list of these paths, which a job uploads with its code. */
+  readonly record?: PickedEntry
   /** False if git's ignore files outside the directory could not be read, as in a browser. */
   readonly hasAllRules: boolean
 }
@@ -48,7 +55,7 @@ async function select(
   onFile?: () => void,
 ): Promise<PickedFolder | undefined> {
   const entries: PickedEntry[] = []
-  const skipped: string[] = []
+  const skipped: SkippedPath[] = []
   async function walk(children: ReadonlyMap<string, PickedNode>, directory: string, outer: CodeFilter) {
     const filter = outer.withGitignore(directory, await textOf(children.get('.gitignore')))
     // Each entry costs a round trip to the browser's main process.
@@ -60,15 +67,17 @@ async function select(
   }
   async function addFile(path: string, node: PickedNode, filter: CodeFilter): Promise<void> {
     const file = filter.exclusion(path) ? undefined : await node.read?.()
-    if (!file || (file.size <= largestKeyFile && holdsKey(await file.text()))) skipped.push(path)
+    if (!file || (file.size <= largestKeyFile && holdsKey(await file.text())))
+      skipped.push(filter.skipped(path) ?? { path, why: 'key' })
     else entries.push({ path, file, modified: file.lastModified })
     onFile?.()
   }
   async function addDirectory(path: string, node: PickedNode, filter: CodeFilter): Promise<void> {
     // An excluded directory can be huge, so it is not listed.
     const children = filter.exclusion(path, () => false) ? undefined : await node.list?.()
-    if (!children || filter.exclusion(path, (child) => children.has(child)))
-      return void skipped.push(`${path}/…`)
+    const excluded = filter.skipped(path, (child) => !!children?.has(child))
+    if (excluded) skipped.push(excluded)
+    if (excluded || !children) return
     const git = children.has('.git') ? await gitRulesOf(root, `${path}/`, node) : undefined
     await walk(children, `${path}/`, git?.isRepository ? filter.withRepository(`${path}/`, git) : filter)
   }
@@ -82,12 +91,16 @@ async function select(
     CodeFilter.atRoot(await textOf(top.get('.submarineignore')), git, (child) => top.has(child)),
   )
   entries.sort((a, b) => (a.path < b.path ? -1 : 1))
+  const record = skippedRecord(skipped)
   return {
     name: name || (entries.length === 1 ? (entries[0]?.path ?? '') : t.files(entries.length)),
     entries,
     bytes: entries.reduce((sum, { file }) => sum + file.size, 0),
     skipped: skipped.length,
-    skippedNames: skipped.sort((a, b) => a.split('/').length - b.split('/').length || (a < b ? -1 : 1)),
+    skippedNames: skipped
+      .map(({ path }) => path.replace(/\/$/, '/…'))
+      .sort((a, b) => a.split('/').length - b.split('/').length || (a < b ? -1 : 1)),
+    ...(record && { record: { path: skippedRecordPath, file: new Blob([record]), modified: 0 } }),
     hasAllRules: git.isComplete,
   }
 }

@@ -343,9 +343,11 @@ export class NewExperiment {
     return this.written.input as ExperimentInput
   }
 
-  async #upload({ name, entries, bytes }: PickedFolder): Promise<string | undefined> {
+  async #upload({ name, entries, bytes, record }: PickedFolder): Promise<string | undefined> {
     this.#busy = 'upload'
-    const sha256 = await this.#uploads.run(name, bytes, (_, tools) => uploadCode(entries, tools))
+    const sha256 = await this.#uploads.run(name, bytes + (record?.file.size ?? 0), (_, tools) =>
+      uploadCode(entries.concat(record ?? []), tools),
+    )
     this.#busy = 'submit'
     return sha256
   }

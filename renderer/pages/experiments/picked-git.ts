@@ -20,7 +20,7 @@ export async function gitRulesOf(
   const index = await fileAt(root, `${directory}${git}/index`)
   return {
     base: '',
-    files: [...(outside?.files ?? []), ['', await textAt(`${git}/info/exclude`)]],
+    files: [...(outside?.files ?? []), ['', await textAt(`${git}/info/exclude`), '.git/info/exclude']],
     tracked: index ? pathsInIndex(new Uint8Array(await index.arrayBuffer())) : [],
     ignoreCase: gitSetting(await textAt(`${git}/config`), 'ignoreCase') === 'true',
     isComplete: false,

@@ -12,7 +12,18 @@ from typing import Callable, Iterator
 
 from ._client import Client, Json, default_client
 from ._errors import SubmarineError, warn
-from ._git import Repository, Rule, git_bytes, git_directory, parse_rules, read_repository, run_git, text_of, verdict
+from ._git import (
+    Repository,
+    Rule,
+    git_bytes,
+    git_directory,
+    last_match,
+    parse_rules,
+    read_repository,
+    run_git,
+    text_of,
+    verdict,
+)
 from ._trees import encode_name, entry_of, upload_tree
 
 _NEVER = ".git node_modules __pycache__ .submarine .venv .ipynb_checkpoints .mypy_cache .ssh .gnupg".split()
@@ -40,6 +51,8 @@ _MOST_CHANGES, _MOST_UNTRACKED = 200, 10_000
 #: Lists the last commits that changed Python code or its dependencies. A partial clone must not download trees for it.
 _CODE_HISTORY = """-c protocol.allow=never --no-literal-pathspecs rev-list --timestamp --max-count=30
     --ignore-missing HEAD ^HEAD~300 -- *.py *requirements* pyproject.toml env*.y*ml""".split()
+_MAX_SKIPPED = 5000
+_UNLISTED = ".git .submarine __pycache__ .mypy_cache .ipynb_checkpoints".split()
 _TAG_FILTERS = ["", "--tags", "--tags --match=*[0-9]*", "--tags --match=v[0-9]*"]
 
 
@@ -50,21 +63,50 @@ def upload_code(directory: str | os.PathLike[str], *, client: Client | None = No
     """
     root = Path(directory).resolve()
     root = root if _is_session_home(root) else checked_root(root)
-    files = list(_select(root, Path.home().resolve()))
+    skipped: list[Json] = []
+    files = list(_select(root, Path.home().resolve(), skipped.append))
     entries = [entry_of("/".join(map(encode_name, file.relative_to(root).parts)), file) for file in files]
     code: Json = {}
+    records = {"skipped.json": _skipped_record(skipped)} if skipped else {}
     if commit := run_git(root, "rev-parse", "HEAD"):
         code["git"] = {"commit": commit, "dirty": bool(run_git(root, "status", "--porcelain", "--", "."))}
         if branch := run_git(root, "branch", "--show-current"):
             code["git"]["branch"] = branch[:256]
         may_show = partial(_may_show, root, set(files), *_own_rules(root))
-        parent = {"path": ".submarine", "type": "directory", "mode": 0o755, "mtime_us": 0, "bytes": 0}
-        regular = {**parent, "type": "file", "mode": 0o644}
-        entries.append(parent)
         if code["git"]["dirty"] and (diff := _read_diff(root, commit, may_show)):
-            entries.append({**regular, "path": ".submarine/git.diff", "content": diff})
-        entries.append({**regular, "path": ".submarine/git.json", "content": _read_record(root, commit, may_show)})
+            records["git.diff"] = diff
+        records["git.json"] = _read_record(root, commit, may_show)
+    if records:
+        parent = {"path": ".submarine", "type": "directory", "mode": 0o755, "mtime_us": 0, "bytes": 0}
+        entries.append(parent)
+        for name, content in records.items():
+            entries.append({**parent, "type": "file", "mode": 0o644, "path": f".submarine/{name}", "content": content})
     return {"upload": upload_tree(client or default_client(), entries, f"code {root}"), **code}
+
+
+def _skipped_record(skipped: list[Json]) -> bytes:
+    """Returns the JSON with which a node explains a missing file. See contract/workload/skipped-paths.ts."""
+    listed = sorted(skipped, key=lambda one: (one["path"][:-1].count("/"), one["path"]))[:_MAX_SKIPPED]
+    return json.dumps(listed, ensure_ascii=False, separators=(",", ":")).encode(errors="replace")
+
+
+def _describe_skipped(root: Path, path: Path, rules: list[Rule] | None, credentials: list[Rule]) -> Json:
+    """Returns an entry of that record. `rules` are given if the path is ignored."""
+    is_directory = os.path.isdir(path) and not path.is_symlink()
+    entry: Json = {"path": path.relative_to(root).as_posix() + "/" * is_directory}
+    if path.name in _NEVER:
+        return {**entry, "why": "key" if path.name in (".ssh", ".gnupg") else "tool"}
+    if verdict(path, credentials):
+        return {**entry, "why": "credentials"}
+    if _is_environment(path) or (path.name in _ENVIRONMENT_PARTS and _is_environment(path.parent)):
+        return {**entry, "why": "environment"}
+    if rules is None:
+        return {**entry, "why": "key"}
+    entry["why"] = "ignored"
+    matches = (last_match(one, rules) for one in (path, *path.parents))
+    if source := next((rule.source for rule in matches if rule and not rule.line.startswith("!")), ""):
+        entry["rule"] = source
+    return {**entry, "isPackage": True} if is_directory and os.path.exists(path / "__init__.py") else entry
 
 
 def _may_show(root: Path, uploaded: set[Path], own: list[Rule], credentials: list[Rule], name: str) -> bool:
@@ -165,19 +207,20 @@ def _credential_rules(root: Path) -> list[Rule]:
 def _own_rules(root: Path) -> tuple[list[Rule], list[Rule]]:
     """Returns the rules of .submarineignore, and the rules for credential files."""
     hidden = "/.*\n!/.python-version\n" if _is_session_home(root) else ""
-    own = parse_rules(root, hidden + text_of(root / ".submarineignore"))
+    own = parse_rules(root, hidden) + parse_rules(root, text_of(root / ".submarineignore"), file=".submarineignore")
     # `!data/**` is meant for the data, so a credential file needs a pattern that names it.
-    return own, _credential_rules(root) + [rule for rule in own if not rule.line.endswith("*")]
+    return own, _credential_rules(root) + [rule for rule in own if rule.line[0] == "!" and rule.line[-1] != "*"]
 
 
-def _select(root: Path, home: Path) -> Iterator[Path]:
+def _select(root: Path, home: Path, on_skip: Callable[[Json], None] = lambda _: None) -> Iterator[Path]:
     own, credentials = _own_rules(root)
     wandb_runs = parse_rules(root, _WANDB_RUNS)
     # Unlike git, `!data/labels.csv` works although `data/` is ignored.
     opened = {one for rule in own if rule.line.startswith("!") for one in (root / rule.line.lstrip("!/")).parents}
 
     def walk(directory: Path, git: Repository, in_git_ignored: bool, in_own_ignored: bool) -> Iterator[Path]:
-        git = git._replace(rules=git.rules + parse_rules(directory, text_of(directory / ".gitignore"), git.ignore_case))
+        file = (directory / ".gitignore").relative_to(root).as_posix()
+        git = git._replace(rules=git.rules + parse_rules(directory, text_of(root / file), git.ignore_case, file))
         for path in sorted(directory.iterdir()):
             chosen = verdict(path, own)
             by_own = in_own_ignored if chosen is None else chosen
@@ -185,6 +228,8 @@ def _select(root: Path, home: Path) -> Iterator[Path]:
             by_git = chosen is None and (in_git_ignored or matches_git)
             is_ignored = by_own or (by_git and path not in git.tracked)
             if path.name in _NEVER or (is_ignored and path not in opened) or _is_confidential(path, credentials):
+                if path.name not in _UNLISTED:
+                    on_skip(_describe_skipped(root, path, git.rules + own if is_ignored else None, credentials))
                 continue
             # A workspace links to its session's inputs, where a job would mount its own.
             if path.is_symlink() and os.readlink(path).startswith("/run/submarine/mounts/"):
@@ -192,6 +237,7 @@ def _select(root: Path, home: Path) -> Iterator[Path]:
             is_part = directory == root and path.name in _ENVIRONMENT_PARTS and _is_environment(root)
             if chosen is not False and (is_part or _is_environment(path)):
                 warn(f"Skipped {path} (virtual environment). If it is code, add !{path.name} to .submarineignore.")
+                on_skip(_describe_skipped(root, path, None, credentials))
             elif path.is_symlink() or path.is_file():
                 yield path
             elif path.is_dir():
@@ -205,7 +251,7 @@ def _select(root: Path, home: Path) -> Iterator[Path]:
 
 
 def _is_environment(path: Path) -> bool:
-    return path.is_dir() and not path.is_symlink() and any((path / name).exists() for name in _ENVIRONMENT_MARKERS)
+    return not path.is_symlink() and any(os.path.exists(path / name) for name in _ENVIRONMENT_MARKERS)
 
 
 def _holds_key(path: Path) -> bool:

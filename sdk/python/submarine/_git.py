@@ -35,6 +35,8 @@ class Rule(NamedTuple):
     base: Path
     line: str
     pattern: re.Pattern[str]
+    #: FILE:LINE:PATTERN, or "" for a built-in rule.
+    source: str
 
 
 class Repository(NamedTuple):
@@ -87,34 +89,47 @@ def read_repository(directory: Path, home: Path) -> Repository:
         return os.path.expanduser(written[-1].strip().replace('"', "")) if value is None else value
 
     ignore_case = setting("ignoreCase", "--bool", "") == "true"
-    files = [(top, top / setting("excludesFile", "--path", str(xdg / "ignore"))), (top, common / "info/exclude")]
-    files += [(top / one, top / one / ".gitignore") for one in reversed(directory.relative_to(top).parents)]
+    of_user = top / setting("excludesFile", "--path", str(xdg / "ignore"))
+    above = [top / one / ".gitignore" for one in reversed(directory.relative_to(top).parents)]
+    files = [
+        (top, of_user, str(of_user).replace(f"{home}{os.sep}", "~/", 1)),
+        (top, common / "info/exclude", ".git/info/exclude"),
+        *((file.parent, file, os.path.relpath(file, directory)) for file in above),
+    ]
     names = (run_git(directory, "ls-files", "-z", "--cached", "--ignored", "--exclude-standard") or "").split("\0")
     return Repository(
-        [rule for base, file in files for rule in parse_rules(base, text_of(file), ignore_case)],
+        [rule for base, file, name in files for rule in parse_rules(base, text_of(file), ignore_case, name)],
         {path for name in names for path in (directory / name, *(directory / name).parents)},
         ignore_case,
     )
 
 
-def parse_rules(base: Path, text: str, ignore_case: bool = False) -> list[Rule]:
-    """Parses the text of an ignore file in the directory `base`."""
+def parse_rules(base: Path, text: str, ignore_case: bool = False, file: str = "") -> list[Rule]:
+    """Parses the text of an ignore file in the directory `base`. `file` is its name in messages."""
     rules = []
-    for written in text.split("\n"):
+    for number, written in enumerate(text.split("\n"), 1):
         line = re.sub(r"(?<!\\) +$", "", written)
         glob = re.sub("^!|/$", "", line)
         if glob and not line.startswith("#"):
             source = _TOKEN.sub(_translate, re.sub("^/", "", glob) if "/" in glob else f"**/{glob}")
-            rules.append(Rule(base, line, re.compile(source, re.S | re.I if ignore_case else re.S)))
+            pattern = re.compile(source, re.S | re.I if ignore_case else re.S)
+            rules.append(Rule(base, line, pattern, file and f"{file}:{number}:{line}"))
     return rules
 
 
 def verdict(path: Path, rules: list[Rule], was_directory: bool = False) -> bool | None:
     """Returns True if the last rule that matches a path ignores it, False if it restores it, and None without a match."""
-    for base, line, pattern in reversed(rules):
+    rule = last_match(path, rules, was_directory)
+    return None if rule is None else not rule.line.startswith("!")
+
+
+def last_match(path: Path, rules: list[Rule], was_directory: bool = False) -> Rule | None:
+    """Returns the rule that decides whether a path is ignored."""
+    for rule in reversed(rules):
+        base, line, pattern, _ = rule
         if pattern.fullmatch("/".join(path.parts[len(base.parts) :])):
             if not line.endswith("/") or was_directory or (path.is_dir() and not path.is_symlink()):
-                return not line.startswith("!")
+                return rule
     return None
 
 

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { TreeEntry } from '../../../contract/trees/entry.ts'
+import { skippedRecordPath } from '../../../contract/workload/skipped-paths.ts'
 import { needs } from '../../setup/needs.ts'
 import { withMembers } from './members.ts'
 
@@ -74,7 +75,7 @@ test('the CLI does not upload keys, login tokens or .env files, even with --forc
     '.submarineignore': '!.ssh/\n!deploy/cert\n!.config/submarine/config.json',
   })
   const { stderr } = await run('.', '--force-upload')
-  expect(await uploaded()).toEqual(['.env.example', '.submarineignore', 'train.py'])
+  expect(await uploaded()).toEqual(['.env.example', skippedRecordPath, '.submarineignore', 'train.py'])
   expect(stderr).toContain('Not uploaded (may hold credentials): .env.')
 })
 
@@ -108,7 +109,9 @@ test('a code upload applies every .gitignore in the repository, and lets .submar
     'lib[1]/keep.log',
   ]
   const dry = await run('repo/app', '--dry-run')
-  expect([...dry.stdout.matchAll(/^ +\d+ B {2}(.+)$/gm)].map(([, name]) => name)).toEqual(sent)
+  expect([...dry.stdout.matchAll(/^ +\d+ B {2}(.+)$/gm)].map(([, name]) => name)).toEqual(
+    [...sent, skippedRecordPath].sort(),
+  )
   expect(await uploaded()).toEqual([])
   const { stderr } = await run('repo/app')
   expect(await uploaded()).toEqual(sent)
@@ -128,7 +131,7 @@ test(
     })
     execFileSync('sh', ['-c', 'git init -q && git add -f lib/util.py .env'], { cwd: path.join(home, 'repo') })
     await run('repo')
-    expect(await uploaded()).toEqual(['.gitignore', '.submarineignore', 'lib/util.py'])
+    expect(await uploaded()).toEqual(['.gitignore', skippedRecordPath, '.submarineignore', 'lib/util.py'])
   },
 )
 

@@ -11,6 +11,7 @@ import { hintFor } from './hints.ts'
 import { credentialsIn, mask } from '../../inputs/secrets/mask.ts'
 import { mirrorHint } from './mirror-misses.ts'
 import { withPackageHint } from './package-hint.ts'
+import { readUpload } from './missing-files.ts'
 
 /** This is enough for the tracebacks of eight ranks and their launcher. */
 const tail = 1000
@@ -85,6 +86,7 @@ function hintOf(
     error,
     log,
     code,
+    upload: () => readUpload(folders.of(task.id, task.attempt).code, workload.spec, task.role),
     inputs: workload.spec.inputs,
     exitCode: record.exit?.exitCode ?? null,
     hasGpu: task.gpus.length > 0 || task.resources.gpu > 0,

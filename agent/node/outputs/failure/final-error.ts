@@ -28,7 +28,7 @@ const exception = /^(?:Exception in thread "main" )?[\w.]*(?:Error|Exception)(?:
 const className = /^(?:(?:[\w<>]+\.)+\w+|[A-Z][A-Z\d]*[a-z]\w*)(?:: |:?$)/
 /** Errors of shells, loaders, argparse, C++ and Hydra, and torchrun's report of a signal other than its own SIGTERM. */
 const toolErrors = [
-  /^\S+: (?:line )?\d+: .*(?:not found|No such file|denied|syntax error|unbound variable|Killed|fault)/i,
+  /^\S+: (?:line )?\d+: .*(?:not found|No such file|can't cd|denied|syntax error|unbound variable|Killed|fault)/i,
   /^\S+: (?:error: |error while loading shared|can't open file|No module named|.*bad interpreter)/,
   /^(?:\S*env: .*No such file|\[FATAL tini|\s+what\(\): |Fatal Python error: )/,
   /^(?:Could not override '|Error locating target '|Error in call to target '|Cannot find primary config)/,

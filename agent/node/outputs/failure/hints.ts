@@ -4,6 +4,7 @@ import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { CodeFiles } from './code-files.ts'
 import type { Input } from '../../../../contract/workload/inputs.ts'
+import { skippedHint, type Upload, windowsPathHint } from './missing-files.ts'
 import { aptPackages, notFromApt, notOnPypi, ownModules, pythonPackages } from './package-names.ts'
 
 export interface Failure {
@@ -16,6 +17,7 @@ export interface Failure {
   readonly inputs?: readonly Input[] | undefined
   /** Lists the task's code. Most failures do not need it. */
   readonly code: () => Promise<CodeFiles>
+  readonly upload?: () => Promise<Upload>
 }
 
 const fullSharedMemory =
@@ -31,6 +33,8 @@ const noCuda = /No CUDA GPUs|is_available\(\) is False|no GPUs found|No supporte
 /** Returns advice for a failure, or undefined unless its cause is one of the known ones. */
 export async function hintFor(failure: Failure): Promise<Message | undefined> {
   const { error, log, hasGpu } = failure
+  const skipped = failure.upload && (await skippedHint(error, failure.upload))
+  if (skipped) return skipped
   const module = /No module named '?([\w.]{1,100})(?:'|$)/.exec(error)?.[1]
   if (module) return moduleHint(module, (await failure.code()).python)
   const library = /(?<![\w/])(lib[\w.+-]{1,100}): cannot open shared object file: No such/.exec(error)?.[1]
@@ -41,7 +45,7 @@ export async function hintFor(failure: Failure): Promise<Message | undefined> {
   // PyTorch may only warn about the driver. CUDA also calls a driver insufficient if the task has none.
   if (oldDriver.test(error) || (noCuda.test(error) && log.some((line) => oldDriver.test(line))))
     return !hasGpu && error.includes('insufficient') ? message('hint.no_gpu') : message('hint.old_driver')
-  return readOnlyHint(failure) ?? crlfHint(failure)
+  return readOnlyHint(failure) ?? (await crlfHint(failure)) ?? windowsPathHint(error)
 }
 
 /** `torch.save` names only the file, and safetensors only the cause. */
