@@ -109,12 +109,10 @@ test('a code upload applies every .gitignore in the repository, and lets .submar
     'lib[1]/keep.log',
   ]
   const dry = await run('repo/app', '--dry-run')
-  expect([...dry.stdout.matchAll(/^ +\d+ B {2}(.+)$/gm)].map(([, name]) => name)).toEqual(
-    [...sent, skippedRecordPath].sort(),
-  )
+  expect([...dry.stdout.matchAll(/^ +\d+ B {2}(.+)$/gm)].map(([, name]) => name)).toEqual(sent)
   expect(await uploaded()).toEqual([])
   const { stderr } = await run('repo/app')
-  expect(await uploaded()).toEqual(sent)
+  expect(await uploaded()).toEqual([...sent, skippedRecordPath].sort())
   expect(stderr).toContain('Not uploaded (ignored): data/ (3 MiB).')
 })
 
