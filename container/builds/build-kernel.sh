@@ -34,6 +34,12 @@ fi
 uv=/run/submarine/uv
 subject=${KERNEL_FILE:+$KERNEL_FILE: }
 
+# kernel_build/python_choice.py writes this file. The choice of an earlier build holds only for the same request.
+choice=$work/python-choice
+KERNEL_REQUEST=$(echo "$KERNEL_PYTHON $KERNEL_AS_OF $KERNEL_CONDA" | cksum)
+KERNEL_IMAGE_PYTHON=$(command -v python3 || true)
+export KERNEL_REQUEST KERNEL_IMAGE_PYTHON
+
 # The last line that starts with "Error:" becomes the failure reason.
 fail() {
   echo "Error: $subject$*" >&2
@@ -45,6 +51,7 @@ say_missing() { sed -n "s/^ *[A-Za-z0-9_].*/Needed from the mirror ($1${version:
 
 # Conda packages must be solved together, so all are listed. Without Python, the pip packages cannot be checked either.
 list_needs() {
+  if [ -n "$chosen" ]; then sed -i "s/^python>=3.6,.*/python=$chosen/" "$work/packages.txt"; fi
   version=$(sed -n 's/^python\(-freethreading\)\{0,1\} *[=>~]*= *\(3\.[0-9]*\).*/\2/p' "$work/packages.txt" | head -n 1)
   # The wheels must suit the Python that is fetched, so a range is narrowed to its first version.
   sed "${version:+s/^python *[>~]=.*/python=$version/}" "$work/packages.txt" | say_missing conda
@@ -128,14 +135,14 @@ conda_install() {
 find_python() {
   PATH=$PATH:$prefix/python/bin
   python=$(command -v python3 || true)
-  if [ -n "$KERNEL_PYTHON" ]; then
+  if [ -n "$request" ]; then
     [ -x $uv ] || fail "This project needs uv. Ask your admin to install it on the nodes."
-    python=$(cd / && $uv python find --no-project --no-config "$KERNEL_PYTHON" 2>/dev/null || true)
+    python=$(cd / && $uv python find --no-project --no-config "$request" 2>/dev/null || true)
   fi
   if [ -n "$python" ]; then return; fi
   if [ -n "$KERNEL_NEEDS_PYTHON" ]; then echo "name: $1" >"$lock" && exit 0; fi
-  echo "The image has no Python ${KERNEL_PYTHON:-3}. Installing it from conda-forge, without the image's packages."
-  subject="${KERNEL_PYTHON_FILE:+$KERNEL_PYTHON_FILE: }Cannot install Python ${KERNEL_PYTHON:-3}: "
+  echo "The image has no Python ${request:-3}. Installing it from conda-forge, without the image's packages."
+  subject="${KERNEL_PYTHON_FILE:+$KERNEL_PYTHON_FILE: }Cannot install Python ${request:-3}: "
   start_empty
   conda_install "$prefix/python" "$(printf '%s\npip' "$conda_python")"
   python=$prefix/python/bin/python3
@@ -146,18 +153,28 @@ finish() { echo "Saving the packages in the cluster" && exit 0; }
 
 quoted() { sed "s/'/''/g; s/.*/  - '&'/"; }
 
-case $KERNEL_PYTHON in
-[0-9]*t) conda_python=python-freethreading=${KERNEL_PYTHON%t} ;;
-[0-9a-z]*) conda_python=python=$KERNEL_PYTHON ;;
-*) conda_python=python$KERNEL_PYTHON ;;
+if [ -f "$prefix/.submarine/python-choice" ]; then
+  cp "$prefix/.submarine/python-choice" "$choice"
+  if [ "$(head -n 1 "$choice")" != "$KERNEL_REQUEST" ]; then rm -f "$choice" && start_empty; fi
+fi
+chosen=$(sed -n 2p "$choice" 2>/dev/null || true)
+request=${chosen:-$KERNEL_PYTHON}
+case $request in
+[0-9]*t) conda_python=python-freethreading=${request%t} ;;
+[0-9a-z]*) conda_python=python=$request ;;
+*) conda_python=python$request ;;
 esac
+# The mirror may have only an older Python. The build checks that one again.
+if [ -n "$chosen" ] && [ -n "$uses_cluster_mirror" ]; then
+  conda_python="python>=3.6,<=$chosen.99${KERNEL_PYTHON:+,$KERNEL_PYTHON}"
+fi
 rm -f "$lock"
 if [ -z "$KERNEL_CONDA" ]; then
   find_python "$1"
   echo "name: $1" >"$lock"
 else
   has_pip=$KERNEL_PIP$KERNEL_INSTALLS
-  conda_install "$prefix" "$(printf '%s\n' "$KERNEL_CONDA" ${has_pip:+pip} ${KERNEL_PYTHON:+"$conda_python"})"
+  conda_install "$prefix" "$(printf '%s\n' "$KERNEL_CONDA" ${has_pip:+pip} ${request:+"$conda_python"})"
   {
     echo "name: $1" && echo channels: && printf '%s\n' "$KERNEL_CHANNELS" | quoted
     # shellcheck disable=SC2012 # Conda packages have plain names.
@@ -171,6 +188,11 @@ fi
 # Activation gives the packages that are built from source the compilers of a conda environment.
 status=0
 /bin/sh "${0%/*}/submarine-bootstrap.sh" ${KERNEL_CONDA:+--kernel "$1"} -- "$python" -B "$steps" || status=$?
+if [ $status = 76 ]; then
+  start_empty
+  rm -rf "$work/empty" "$work/poetry" "$work/tools" "$work/pip"
+  exec /bin/sh "$0" "$@"
+fi
 if [ $status = 75 ] && [ -z "$KERNEL_IS_REPEATED" ]; then
   echo "The earlier build cannot be reused. Installing all packages."
   start_empty

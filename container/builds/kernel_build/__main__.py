@@ -12,17 +12,41 @@ import sys
 from pathlib import Path
 
 import compiled_packages
+import dates
 import indexes
 import missing
-from build_imports import LINKED, BuildImports
-from build_plan import conda_definition, directory, earlier_build, is_conda, prefix, project, read, records, work, write
-from installers import Pip, UvPip, choose_installer, is_readable_by_pip, uv_pip
+import python_choice
+from build_imports import LINKED, TOOLS, BuildImports
+from build_plan import (
+    START_AGAIN,
+    as_of,
+    conda_definition,
+    directory,
+    earlier_build,
+    is_conda,
+    is_locked,
+    prefix,
+    project,
+    read,
+    records,
+    work,
+    write,
+)
+from installers import WITHOUT_DATE, Pip, UvPip, choose_installer, install_editable, is_readable_by_pip, uv_pip
 from python_scripts import adopt_scripts
-from site_packages import advertised, create_environment, delete, normalize, packages_in, site_of, uninstall
+from site_packages import (
+    advertised,
+    create_environment,
+    delete,
+    image_packages,
+    normalize,
+    packages_in,
+    site_of,
+    uninstall,
+)
 from tool_output import NETWORK_ERROR, Failure, say
+from torch_set import TorchSet
 
-# build-kernel.sh then repeats the build in an empty directory.
-START_AGAIN = 75
 PIP_ONLY = (
     r"Unsupported editable|Ignoring unsupported option|Expected `--hash`|Unexpected '-'|Couldn't parse requirement"
 )
@@ -30,8 +54,8 @@ NOT_A_PACKAGE = r"Multiple top-level|Unable to determine which files|No file/fol
 OFFLINE = {"UV_OFFLINE": "1", "UV_NO_BUILD_ISOLATION": "1"}
 
 site = site_of(prefix)
-is_locked = project["tool"] != "pip"
 interpreter = [os.path.realpath(sys.executable), sys.version]
+is_image_python = os.path.realpath(os.environ.get("KERNEL_IMAGE_PYTHON", "")) == interpreter[0]
 
 
 class Build:
@@ -40,8 +64,10 @@ class Build:
         self.pins = earlier.get("packages", {})
         self.below = [path for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
         # A pack is a sign that no index is reachable. Otherwise a lock is installed exactly, and hides other packages.
-        self.tries_offline = project.get("isOnPack") and not is_conda
-        if (is_locked and not self.tries_offline) or sys.base_prefix == str(prefix / "python"):
+        self.tries_offline = project.get("isOnPack") and not is_conda and not as_of
+        # The image's packages have no dates.
+        hides_image = not is_conda and (as_of or sys.base_prefix == str(prefix / "python"))
+        if (is_locked and not self.tries_offline) or hides_image:
             self.below = []
         hidden = set(map(normalize, project["pinnedToIndex"])) | (set(self.pins) if is_conda else set())
         self.provided = {name: package for name, package in packages_in(*self.below).items() if name not in hidden}
@@ -50,11 +76,11 @@ class Build:
         self.wanted, self.warnings = {}, []
         # The names of the local packages that need no new build.
         self.compiled = set()
-        # The newest torchvision, for one, would otherwise replace the image's PyTorch.
-        self.prefers_torch = False
-        if "torch" in self.provided and isinstance(self.installer, UvPip) and not is_locked:
-            self.prefers_torch = True
-            self.installer.constraints.append("torch==" + self.provided["torch"].version)
+        self.python = python_choice.PythonChoice(is_inherited=bool(earlier))
+        # A lock, a conda file and a script's header list all that the code needs.
+        is_complete = is_locked or is_conda or project.get("script")
+        self.lost = image_packages() if (hides_image or not is_image_python) and not is_complete else {}
+        self.torch = TorchSet({**self.lost, **self.provided}, self.provided, earlier)
 
     def own(self):
         """Returns the kernel's packages, without those that conda installed."""
@@ -73,8 +99,15 @@ class Build:
                 return self.install()
             except Failure as failure:
                 first = first or (failure if failure.find(NETWORK_ERROR) else None)
-                if not self.work_around(failure):
-                    raise first or failure
+                if not first and not self.wanted:
+                    self.python.check_direct()
+                if self.work_around(failure):
+                    continue
+                if not first:
+                    self.python.check_failure(self.wanted)
+                    if as_of:
+                        dates.require_dates(self.python.args or project["with"])
+                raise first or failure
 
     def install(self):
         if not is_locked and not self.wanted:
@@ -84,25 +117,57 @@ class Build:
         self.remove_unwanted()
         reused = [package for name, package in self.provided.items() if name not in self.wanted]
         with advertised(prefix, [] if isinstance(self.installer, Pip) else reused):
-            mirrored = is_locked and indexes.mirror and indexes.mirrored_requirements(self.wanted)
-            if mirrored:
-                lines = [line for line in mirrored if line.split("==")[0] not in self.imports.deferred]
-                uv_pip(["--directory", "/", "--no-deps", "-r", write(work / "mirrored.txt", "\n".join(lines))])
+            if is_locked and (indexes.mirror or (as_of and project["tool"] == "poetry")):
+                self.install_by_hashes()
             self.imports.install_first(self.installer, self.wanted)
             pins = [pin for name, pin in self.wanted.items() if name not in self.compiled]
             self.installer.install(sorted(self.compiled), pins)
+        if not is_locked and self.torch.finds_mismatch(self.wanted, self.own()):
+            return self.install()
         if self.compiled:
             compiled_packages.restore()
         elif project.get("editable"):
             self.install_project()
         if is_locked and project["with"]:
             uv_pip(project["with"])
+        self.add_setuptools()
+
+    def install_by_hashes(self):
+        """Installs a lock's PyPI packages with uv, which knows the mirror, and the date for their build dependencies."""
+        lines = indexes.mirrored_requirements(self.wanted)
+        lines = [line for line in lines if line.split("==")[0] not in self.imports.deferred]
+        is_dated = as_of and dates.covers(line.split()[0] for line in lines)
+        if lines and as_of and not is_dated:
+            self.warnings.append("--as-of does not apply to build dependencies: the lock has newer or undated files.")
+        if lines:
+            args = ["--directory", "/", "--no-deps", "-r", write(work / "mirrored.txt", "\n".join(lines))]
+            uv_pip(args, **({} if is_dated else WITHOUT_DATE))
+
+    def add_setuptools(self):
+        """Before Python 3.12, every environment had setuptools, so code imports pkg_resources without requiring it."""
+        is_old = as_of or (sys.version_info < (3, 12) and (python_choice.reason or not is_locked))
+        if is_old and not self.below and not (site / "setuptools").exists():
+            try:
+                uv_pip(["--directory", "/", TOOLS["pkg_resources"]], quiet=True)
+            except Failure:
+                self.warnings.append("Could not install setuptools. If the code needs it, add --with 'setuptools<81'.")
 
     def resolve(self):
         # An edit of a C file must not update the dependencies.
-        if not is_locked and self.earlier.get("wanted") and self.earlier["key"] == project.get("dependencies"):
+        is_same = self.earlier.get("wanted") and self.earlier["key"] == project.get("dependencies")
+        if is_same and not is_locked and not self.wanted:
+            self.torch.restore(self.installer, self.earlier)
             return self.earlier["wanted"]
         say("Resolving dependencies")
+        if is_locked or not isinstance(self.installer, UvPip):
+            wanted = self.dry_run()
+        else:
+            self.python.check_start(self.installer.arguments())
+            wanted = self.torch.resolve(self.installer, self.dry_run)
+        self.python.check_pins(wanted, self.earlier.get("wanted", {}))
+        return wanted
+
+    def dry_run(self):
         with advertised(work / "empty", [] if isinstance(self.installer, Pip) else self.provided.values()):
             return self.installer.resolve(work / "empty")
 
@@ -132,9 +197,8 @@ class Build:
             say("Reusing %d of the %d packages of an earlier build" % (len(kept), len(self.pins)))
 
     def install_project(self):
-        args = ["--no-deps", "--editable=."]
         try:
-            Pip(args).install() if isinstance(self.installer, Pip) else uv_pip(args)
+            Pip(["--no-deps", "-e."]).install() if isinstance(self.installer, Pip) else install_editable(["."])
         except Failure as failure:
             if self.imports.supply(failure, self.installer):
                 return self.install()
@@ -152,12 +216,9 @@ class Build:
             self.tries_offline = False
             for name in OFFLINE:
                 del os.environ[name]
-        elif self.prefers_torch and isinstance(installer, UvPip) and failure.find("No solution found|" + PIP_ONLY):
-            self.prefers_torch = False
-            installer.constraints.pop()
         elif failure.find(PIP_ONLY) and isinstance(installer, UvPip) and is_readable_by_pip():
             say("Using pip, because uv does not support a line. " + failure.summary())
-            self.installer = Pip(installer.arguments())
+            self.use_pip(installer.arguments() + installer.added)
         elif failure.find(NOT_A_PACKAGE) and self.leave_out_project():
             self.warnings.append("The project itself is not installed. " + failure.summary())
         elif self.provided and "UV_OFFLINE" not in os.environ and failure.find(NETWORK_ERROR):
@@ -166,6 +227,16 @@ class Build:
         else:
             return self.imports.supply(failure, installer)
         return True
+
+    def use_pip(self, args):
+        # Pip lists no pins, and would compile old packages before it fails.
+        self.python.check_failure({})
+        if as_of:
+            dates.require_dates(args)
+            args += dates.pip_constraints(args)
+            self.warnings.append("--as-of does not apply to build dependencies, because a requirement needs pip.")
+        self.add_setuptools()
+        self.installer = Pip(args)
 
     def leave_out_project(self):
         """Many projects have a pyproject.toml only to list dependencies, and no directory that their backend can package."""
@@ -188,6 +259,10 @@ def write_lock(build, own):
         if lines:
             lock.write("  - pip:\n" if is_conda else "pip:\n")
         lock.writelines("    - %s\n" % json.dumps(re.sub(r"(https?://)[^/\s]*@", r"\1", line)) for line in lines)
+        if not is_conda and (as_of or not is_image_python):
+            lock.write('python: "3.%d%s"\n' % (sys.version_info[1], "t" * ("t" in sys.abiflags)))
+        if as_of and (not is_locked or dates.covers(python_choice.index_pins(build.wanted))):
+            lock.write('asOf: "%s"\n' % as_of)
         for name, package in sorted(build.provided.items()):
             if name not in own and not is_conda:
                 lock.write("# Already installed: %s==%s\n" % (name, package.version))
@@ -213,38 +288,57 @@ def write_programs(build):
     return files
 
 
+def write_notes(build, own):
+    """Each task prints these lines when it starts (submarine-bootstrap.sh)."""
+    notes = []
+    if python_choice.reason:
+        notes.append("Using Python 3.%d, %s. To override, use --python." % (sys.version_info[1], python_choice.reason))
+    if set(build.lost) - set(own) - {"pip", "setuptools", "wheel"}:
+        cause = "--as-of" if as_of else "Python 3.%d" % sys.version_info[1]
+        notes.append("With %s, the Python packages of the image or environment are not used." % cause)
+    warnings = build.warnings + build.torch.warnings(build.wanted, own) + (dates.exceptions(own) if as_of else [])
+    notes += ["Warning: " + warning for warning in dict.fromkeys(warnings)]
+    write(records / "warnings", "".join(note + "\n" for note in notes))
+
+
 def finish(build):
     own = build.own()
     write_lock(build, own)
-    is_image_python = (
-        os.path.realpath(shutil.which("python3") or "") == interpreter[0] and not (prefix / "python").exists()
-    )
-    if is_image_python and not (own or is_conda or is_locked or build.warnings or "uvOptions" in project):
+    if is_image_python and not (own or is_conda or is_locked or as_of or build.warnings or "uvOptions" in project):
         say("All requirements are already satisfied. Nothing was installed.")
         for path in set(prefix.iterdir()) - {work, prefix / "kernel.lock.yml"}:
             shutil.rmtree(str(path)) if path.is_dir() and not path.is_symlink() else path.unlink()
         return
     scripts = write_programs(build) if prefix.name == "project" else []
     scripts += adopt_scripts(prefix / "bin", prefix / "bin/python3") if build.below and not is_conda else []
-    write(records / "warnings", "".join("Warning: %s\n" % warning for warning in build.warnings))
-    if isinstance(build.installer, Pip) and own:
+    write_notes(build, own)
+    if (isinstance(build.installer, Pip) and own) or any(site.glob("*.egg-link")):
         return
+    if python_choice.reason:
+        shutil.copy(str(python_choice.choice_file), str(records))
     if not build.compiled:
         compiled_packages.save(own.values())
     record = {"key": project.get("dependencies"), "interpreter": interpreter, "conda": conda_definition}
     record.update({"packages": {name: package.version for name, package in own.items()}, "wanted": build.wanted})
     record.update({"replaced": [str(build.provided[name].info) for name in own if name in build.provided]})
     record.update({"with": project["with"], "scripts": scripts, "sources": project.get("sources")})
+    record.update({"asOf": as_of, "torch": build.torch.record()})
     write(records / "build.json", json.dumps(record))
 
 
 def main():
+    python_choice.follow_date()
     earlier = earlier_build()
+    # Its source packages were built with the tools of another date.
+    if earlier and earlier.get("asOf", "") != as_of:
+        sys.exit(START_AGAIN)
     if (prefix / "pyvenv.cfg").exists() and earlier.get("interpreter") != interpreter:
         sys.exit(START_AGAIN)
     delete(earlier.get("scripts", []))
     shutil.rmtree(str(records), ignore_errors=True)
     indexes.configure()
+    if as_of:
+        os.environ["UV_EXCLUDE_NEWER"] = as_of
     os.environ.setdefault("UV_HTTP_TIMEOUT", "180")
     # Ninja counts the host's CPUs, and its compilers would then exceed the build's memory.
     for name in "MAX_JOBS", "CMAKE_BUILD_PARALLEL_LEVEL":
@@ -253,6 +347,7 @@ def main():
     try:
         build = Build(earlier)
         build.run()
+        finish(build)
     except Failure as failure:
         if not failure.is_printed:
             say(failure.output)
@@ -261,7 +356,6 @@ def main():
         inputs = ", ".join(project["files"] + ["--with"] * bool(project["with"]))
         say("Error: %s%s" % (inputs and inputs + ": ", failure.summary()))
         sys.exit(1)
-    finish(build)
 
 
 main()

@@ -8,10 +8,9 @@ import contextlib
 import os
 import re
 import shutil
-from pathlib import Path
 
 import indexes
-from build_plan import prefix, project, read, work, write
+from build_plan import definition, prefix, project, work, write
 from installers import Installer, Pip, install_aside, uv_pip
 from requirements import pin_in
 from site_packages import packages_in, site_of
@@ -83,10 +82,7 @@ class BuildImports:
 
 def requirement_of(name: str) -> str:
     """Returns the project's own pin, if it is easy to see. Any other version is replaced once the right one is known."""
-    texts = (
-        project["with"] + [os.environ.get("KERNEL_PIP", "")] + [read(Path("/code", file)) for file in project["files"]]
-    )
-    return pin_in("\n".join(texts), name) or name
+    return pin_in(definition(), name) or name
 
 
 def target_gpus() -> None:

@@ -6,12 +6,16 @@ from pathlib import Path
 from typing import Any
 
 UV = "/run/submarine/uv"
+# After this exit code, build-kernel.sh repeats the build in an empty directory.
+START_AGAIN = 75
 prefix = Path(os.environ["KERNEL_PREFIX"])
 work = prefix / ".build"
 # Holds the facts that tasks and later builds need about the kernel.
 records = prefix / ".submarine"
 is_conda = (prefix / "conda-meta").exists()
 pack = os.environ.get("KERNEL_PACK")
+# A time in RFC 3339 and UTC, or empty.
+as_of = os.environ.get("KERNEL_AS_OF", "")
 
 # The fields of `Project` in contract/kernels/project.ts, and those that build-spec.ts adds.
 project: "dict[str, Any]" = {
@@ -24,6 +28,7 @@ project: "dict[str, Any]" = {
     "pinnedToIndex": [],
 }
 project.update(json.loads(os.environ.get("KERNEL_PROJECT", "{}")))
+is_locked = project["tool"] != "pip"
 directory = Path("/code", project["directory"])
 main_file = Path("/code", project["files"][0]) if project["files"] else work / "none"
 conda_definition = [os.environ.get("KERNEL_" + name) for name in ("CHANNELS", "CONDA", "PYTHON")]
@@ -33,6 +38,12 @@ def earlier_build() -> "dict[str, Any]":
     """Returns the record of the build whose files this one started with, or an empty dictionary."""
     file = records / "build.json"
     return json.loads(file.read_text()) if file.exists() else {}
+
+
+def definition() -> str:
+    """Returns the text of all that lists the requirements, except for nested files."""
+    files = [read(Path("/code", file)) for file in project["files"]]
+    return "\n".join(project["with"] + [os.environ.get("KERNEL_PIP", "")] + files)
 
 
 def read(file: Path) -> str:

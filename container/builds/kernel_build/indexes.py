@@ -6,7 +6,7 @@ import os
 import re
 import sys
 
-from build_plan import main_file, pack, project, read, work, write
+from build_plan import as_of, definition, main_file, pack, project, read, work, write
 from site_packages import normalize
 
 # These hold only public packages, so the best version of any of them is safe to take, as pip does.
@@ -69,7 +69,9 @@ def pip_options() -> "list[str]":
     urls = [line for line in project["indexes"] + options if re.match("-i|--(extra-)?index-url", line)]
     if urls and main_file.suffix != ".toml" and all(re.search(PUBLIC_INDEX, line) for line in urls):
         options.append("--index-strategy=unsafe-best-match")
-    return options
+    # A pin such as torch==1.12.1+cu113 needs no date, and its index may have none.
+    exact = re.findall(r"\b([\w.-]{1,100}) *===? *[\w.]+\+\w", definition()) if as_of else []
+    return options + ["--exclude-newer-package=%s=false" % name for name in exact]
 
 
 def mirrored_requirements(wanted: "dict[str, str]") -> "list[str]":

@@ -6,32 +6,62 @@ raise Failure.
 """
 
 import atexit
+import contextlib
+import functools
 import importlib.util
 import os
 import re
 import sys
 from pathlib import Path
-from typing import Sequence, Union
+from typing import Generator, Sequence, Union
+from urllib.parse import unquote
 
 import indexes
-from build_plan import UV, directory, main_file, prefix, project, read, work, write
+from build_plan import UV, as_of, directory, main_file, prefix, project, read, work, write
 from site_packages import Package, compile_bytecode, normalize, site_of
 from tool_output import Failure, run, say
 
 # `pip freeze` in a conda environment prints the directories in which conda-build built the packages.
 CONDA_BUILD_PATH = r" @ file:\S*(/work(?!\S)|_\d{10,13}/work/|/(conda-bld|feedstock_root|croot)/)\S*"
 POETRY = "poetry<=2.5.3"
+# The variables of a command to which --as-of does not apply.
+WITHOUT_DATE = {"UV_EXCLUDE_NEWER": os.environ.get("UV_EXCLUDE_NEWER")}
+# By this day, these build backends supported editable installs (PEP 660). Setuptools never did on Python 3.6.
+EDITABLE_SINCE = "2022-11-01"
+BACKENDS = ["setuptools", "wheel", "poetry-core", "flit-core"]
+is_python_36 = sys.version_info < (3, 7)
+has_old_backends = is_python_36 or "" < as_of < EDITABLE_SINCE
 
 
-def uv_pip(args: "list[str]", environment: Path = prefix, quiet: bool = False) -> str:
-    return run([UV, "pip", "install", "--python", environment / "bin/python3", "--compile-bytecode"] + args, quiet)
+def uv_pip(args: "list[str]", environment: Path = prefix, quiet: bool = False, **variables: "str | None") -> str:
+    command = [UV, "pip", "install", "--python", environment / "bin/python3"] + args
+    if not is_python_36:
+        return run(command + ["--compile-bytecode"], quiet, **variables)
+    # uv's own compiler needs Python 3.7.
+    with compiling_new_packages():
+        return run(command, quiet, **variables)
 
 
-def install_aside(name: str, packages: "list[str]") -> Path:
+@contextlib.contextmanager
+def compiling_new_packages() -> Generator[None, None, None]:
+    before = set(site_of(prefix).glob("*.dist-info"))
+    yield
+    compile_bytecode(map(Package, set(site_of(prefix).glob("*.dist-info")) - before))
+
+
+def install_editable(locations: "list[str]") -> None:
+    """Installs directories without their dependencies."""
+    args = ["--no-deps"] + ["--editable=" + location for location in locations]
+    if is_python_36:
+        uv_pip(["setuptools"])
+        return Pip(args).install()
+    uv_pip(args + ["--exclude-newer-package=%s=%s" % (name, EDITABLE_SINCE) for name in BACKENDS if has_old_backends])
+
+
+def install_aside(name: str, packages: "list[str]", **variables: "str | None") -> Path:
     """Installs packages that only the build needs. Returns their directory."""
-    run(
-        [UV, "pip", "install", "--directory", "/", "--python", sys.executable, "--target", work / name] + packages, True
-    )
+    command = [UV, "pip", "install", "--directory", "/", "--python", sys.executable, "--target", work / name]
+    run(command + packages, True, **variables)
     return work / name
 
 
@@ -39,9 +69,20 @@ def pins_in(output: str) -> "dict[str, str]":
     return {normalize(name): normalize(name) + rest for name, rest in re.findall(r"^ \+ ([\w.-]+)(.*)", output, re.M)}
 
 
+def is_directory(pin: str) -> bool:
+    return os.path.isdir(unquote(pin.partition(" @ file://")[2]))
+
+
 def temporary_file(file: Path, text: str) -> str:
     atexit.register(file.unlink)
     return write(file, text)
+
+
+@functools.lru_cache(maxsize=None)
+def without_editables(file: Path, start: str) -> str:
+    """Returns a requirements file without the -e of the locations that match `start`."""
+    text, count = re.subn(r"(?m)^(-e|--editable)[ =]+(?=%s)" % start, "", read(file))
+    return temporary_file(file.with_name(".submarine-%d.txt" % hash((file, start))), text) if count else str(file)
 
 
 class UvPip:
@@ -50,6 +91,8 @@ class UvPip:
     def __init__(self) -> None:
         self.args = list(project["args"])
         self.constraints = []
+        # The requirements and constraints that torch_set.py adds.
+        self.added, self.preferred = [], []
         if project["tool"] != "pip":
             return
         # Relative paths in a list start at the file that holds it.
@@ -76,7 +119,13 @@ class UvPip:
 
     def _run(self, more, environment=prefix, quiet=False):
         options = indexes.pip_options() if project["tool"] == "pip" else []
-        return uv_pip(self.arguments() + options + more, environment, quiet) if self.args else ""
+        options += ["-c", write(work / "preferred.txt", "\n".join(self.preferred))] if self.preferred else []
+        args = self.arguments() + self.added
+        # uv's --no-editable still asks the backend for an editable build. `install` makes these editable.
+        for at, arg in enumerate(args if has_old_backends else []):
+            is_file = args[at - 1] == "-r"
+            args[at] = without_editables(directory / arg, "[./]|file:") if is_file else arg.replace("--editable=", "")
+        return uv_pip(args + options + more, environment, quiet) if self.args or self.added else ""
 
     def resolve(self, empty: Path) -> "dict[str, str]":
         output = self._run(["--dry-run"], empty, True)
@@ -89,7 +138,11 @@ class UvPip:
         return pins_in(output)
 
     def install(self, without: Sequence[str] = (), pins: Sequence[str] = ()) -> None:
+        local = dict(pin.split(" @ ") for pin in pins if has_old_backends and is_directory(pin))
+        without, pins = [*without, *local], [pin for pin in pins if pin.split(" @ ")[0] not in local]
         self._run(["--excludes", write(work / "excludes.txt", "\n".join(without)), *pins] if without else [])
+        if local:
+            install_editable(list(local.values()))
 
 
 class UvSync:
@@ -104,19 +157,20 @@ class UvSync:
         if main_file.suffix != ".lock":
             run([UV, "lock", "--python", sys.executable], True)
         check = ["--dry-run", "--frozen" if "--frozen" in project["args"] else "--locked"]
+        # A date would make the lock stale.
+        variables = WITHOUT_DATE if main_file.suffix == ".lock" else {}
         if indexes.mirror:
             # A lock counts as stale if it was made for another index than the configured one.
             try:
-                return pins_in(self._run(check + ["--offline"], empty, True, XDG_CONFIG_HOME=work))
+                return pins_in(self._run(check + ["--offline"], empty, True, XDG_CONFIG_HOME=work, **variables))
             except Failure:
                 say("Checking the lock against the cluster's package index")
-        return pins_in(self._run(check, empty, True))
+        return pins_in(self._run(check, empty, True, **variables))
 
     def install(self, without: Sequence[str] = (), pins: Sequence[str] = ()) -> None:
-        before = set(site_of(prefix).glob("*.dist-info"))
-        self._run(["--frozen"] + ["--no-install-package=" + name for name in without], prefix)
         # With --compile-bytecode, `uv sync` would also check each file of the packages that were already there.
-        compile_bytecode(map(Package, set(site_of(prefix).glob("*.dist-info")) - before))
+        with compiling_new_packages():
+            self._run(["--frozen"] + ["--no-install-package=" + name for name in without], prefix)
 
 
 class Poetry:
@@ -130,10 +184,12 @@ class Poetry:
             raise Failure(
                 "An offline cluster needs a poetry.lock. Run `poetry lock` on a computer with internet access"
             )
+        if as_of and main_file.suffix != ".lock":
+            raise Failure("Poetry cannot resolve as of a date. Add a poetry.lock, or use --python instead of --as-of")
         say("Installing Poetry")
         # The newest version that supports the project's Python is chosen.
         run([UV, "venv", "--directory", "/", "--python", sys.executable, work / "poetry"], True)
-        run([UV, "pip", "install", "--directory", "/", "--python", work / "poetry", POETRY], True)
+        run([UV, "pip", "install", "--directory", "/", "--python", work / "poetry", POETRY], True, **WITHOUT_DATE)
         self.args = list(project["args"])
 
     def _run(self, words, environment, quiet=False):
@@ -170,7 +226,7 @@ class Pip:
         found = getattr(importlib.util.find_spec("pip"), "origin", None)
         if not found and not os.path.exists(UV):
             raise Failure("The image has no pip, and the node has no uv. Ask your admin to install uv on the nodes")
-        location = Path(found).parents[1] if found else install_aside("pip", ["pip"])
+        location = Path(found).parents[1] if found else install_aside("pip", ["pip"], **WITHOUT_DATE)
         # The location leaves the path again, or pip would consider its packages installed.
         code = "import runpy, sys; sys.path[0] = sys.argv.pop(1); import pip; del sys.path[0]; runpy.run_module('pip', run_name='__main__')"
         options = ["install", "--no-warn-script-location", "--src", prefix / "src"]
@@ -181,10 +237,12 @@ Installer = Union[UvPip, UvSync, Poetry, Pip]
 
 
 def choose_installer() -> Installer:
-    if os.path.exists(UV) and sys.version_info >= (3, 8):
+    if os.path.exists(UV) and not (is_python_36 and project["tool"] == "poetry"):
         return {"uv": UvSync, "poetry": Poetry}.get(project["tool"], UvPip)()
+    if as_of and not os.path.exists(UV):
+        raise Failure("--as-of needs uv. Ask your admin to install it on the nodes")
     if not is_readable_by_pip():
-        raise Failure("This project needs Python 3.8 or newer, and uv on the node")
+        raise Failure("This project needs Python 3.7 or newer, and uv on the node")
     return Pip(UvPip().arguments())
 
 

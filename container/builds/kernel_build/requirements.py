@@ -1,16 +1,24 @@
 """Parses versions (PEP 440) and requirements (PEP 508) with `packaging`."""
 
 import contextlib
+import functools
 import importlib
 import re
+import sys
 from types import ModuleType
 
 
+@functools.lru_cache(maxsize=None)
 def _packaging(module: str) -> ModuleType:
     """Our copy is downloaded into this directory together with uv, and needs Python 3.8. Pip has another."""
-    for package in ("packaging.", "pip._vendor.packaging."):
-        with contextlib.suppress(ImportError, SyntaxError):
-            return importlib.import_module(package + module)
+    # A virtual environment may hide the pip of its Python.
+    sys.path.append("%s/lib/python3.%d/site-packages" % (sys.base_prefix, sys.version_info[1]))
+    try:
+        for package in ("packaging.", "pip._vendor.packaging."):
+            with contextlib.suppress(ImportError, SyntaxError):
+                return importlib.import_module(package + module)
+    finally:
+        sys.path.pop()
     raise SystemExit("error: This image's Python has neither pip nor `packaging`. Use an image that has pip.")
 
 
@@ -20,6 +28,30 @@ def normal_version(version: str) -> "str | None":
         return str(_packaging("version").Version(version))
     except ValueError:
         return None
+
+
+def is_newer(version: str, other: str) -> bool:
+    """A pre-release does not count."""
+    parse = _packaging("version").Version
+    return parse(version) > parse(other) and not parse(version).is_prerelease
+
+
+def allows(specifier: str, version: str) -> bool:
+    """Returns False for invalid text. Old projects write `>=3.6.*`, which uv accepts."""
+    try:
+        versions = _packaging("specifiers").SpecifierSet(re.sub(r"([<>]=?[ \d.]*)\.\*", r"\1", specifier))
+        return versions.contains(version, prereleases=True)
+    except ValueError:
+        return False
+
+
+def applies(line: str) -> bool:
+    """Returns whether a line is a requirement for this Python and platform."""
+    try:
+        marker = _packaging("requirements").Requirement(line).marker
+        return not marker or marker.evaluate()
+    except ValueError:
+        return False
 
 
 def name_of(requirement: str) -> str:

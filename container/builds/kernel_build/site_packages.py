@@ -14,6 +14,7 @@ from typing import Generator, Iterable
 
 from build_plan import prefix, read, work, write
 from requirements import normal_version
+from tool_output import run
 
 
 def normalize(name: str) -> str:
@@ -53,6 +54,13 @@ def packages_in(*directories: "str | Path") -> "dict[str, Package]":
     """Returns packages by name. As for imports, the first directory wins."""
     found = [Package(info) for directory in reversed(directories) for info in sorted(Path(directory).glob("*.*-info"))]
     return {package.name: package for package in found if package.name}
+
+
+def image_packages() -> "dict[str, Package]":
+    """Returns the packages that a task would have without this kernel, on the Python of the image or environment."""
+    python = os.environ.get("KERNEL_IMAGE_PYTHON")
+    paths = run([python, "-c", "import sys; print(*sys.path, sep='\\n')"], True).splitlines() if python else []
+    return packages_in(*(path for path in paths if path.endswith("-packages")))
 
 
 def site_of(environment: Path) -> Path:

@@ -15,9 +15,9 @@ NETWORK_ERROR = r"error sending request|(NewConnection|ConnectTimeout|Proxy|SSL)
 
 
 class Failure(Exception):
-    def __init__(self, output: str, is_printed: bool = True) -> None:
+    def __init__(self, output: str, is_printed: bool = True, status: int = 1) -> None:
         super().__init__(output)
-        self.output, self.is_printed = output, is_printed
+        self.output, self.is_printed, self.status = output, is_printed, status
 
     def find(self, pattern: str) -> "re.Match[str] | None":
         return re.search(pattern, self.output, re.M)
@@ -69,12 +69,12 @@ def report_progress(finished: threading.Event) -> None:
         say("Still working (%d min)" % minutes)
 
 
-def run(command: "Sequence[str | Path]", quiet: bool = False, **variables: "str | Path") -> str:
-    """Runs a command in the project's directory, and returns the end of its output. Raises Failure."""
+def run(command: "Sequence[str | Path]", quiet: bool = False, **variables: "str | Path | None") -> str:
+    """Runs a command in the project, and returns the end of its output. None unsets a variable. Raises Failure."""
     process = subprocess.Popen(
         [str(word) for word in command],
         cwd=str(directory),
-        env=dict(os.environ, **{name: str(value) for name, value in variables.items()}),
+        env={name: str(value) for name, value in {**os.environ, **variables}.items() if value is not None},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -88,5 +88,5 @@ def run(command: "Sequence[str | Path]", quiet: bool = False, **variables: "str 
             say(lines[-1])
     finished.set()
     if process.wait():
-        raise Failure("\n".join(lines), not quiet)
+        raise Failure("\n".join(lines), not quiet, process.returncode)
     return "\n".join(lines)
