@@ -74,8 +74,9 @@ fi
 shift
 [ -n "$_saved" ] && [ -n "$_locks" ] && _print_locks >"$_saved"
 [ -n "$_saved" ] && [ -n "$VIRTUAL_ENV" ] && [ "${SUBMARINE_NO_HOOKS:-0}" = 0 ] && _link_venv "$@" 2>/dev/null
-_warnings=/opt/submarine/kernels/project/.submarine/warnings
-[ -n "$_saved" ] && [ -f $_warnings ] && while IFS= read -r _line; do printf '%s\n' "$_line" >&2; done <$_warnings
+for _warnings in /opt/submarine/kernels/*/.submarine/warnings; do
+  [ -n "$_saved" ] && [ -f "$_warnings" ] && while IFS= read -r _line; do printf '%s\n' "$_line" >&2; done <"$_warnings"
+done
 # A shell in a session sees the packages that were installed there (session_packages.py).
 # shellcheck disable=SC3067 # Dash and BusyBox also have -O.
 [ -O /tmp/submarine-session/activate.sh ] && [ -n "$SUBMARINE_PACKAGES" ] && . /tmp/submarine-session/activate.sh

@@ -141,7 +141,7 @@ class Build:
             self.warnings.append("--as-of does not apply to build dependencies: the lock has newer or undated files.")
         if lines:
             args = ["--directory", "/", "--no-deps", "-r", write(work / "mirrored.txt", "\n".join(lines))]
-            uv_pip(args, **({} if is_dated else WITHOUT_DATE))
+            uv_pip(args, prefix, False, **({} if is_dated else WITHOUT_DATE))
 
     def add_setuptools(self):
         """Before Python 3.12, every environment had setuptools, so code imports pkg_resources without requiring it."""

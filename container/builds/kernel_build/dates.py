@@ -15,9 +15,9 @@ from tool_output import Failure
 FIXED = r"[0-9a-f]{7,}$|v?\d"
 
 
-def undated_in(releases: "dict[str, Release] | None") -> "list[str]":
+def undated_in(releases: "dict[str, Release]") -> "list[str]":
     """A version with a + is exempt from the date (indexes.py)."""
-    return sorted(name for name, one in (releases or {}).items() if not one.uploaded and "+" not in one.version)
+    return sorted(name for name, one in releases.items() if not one.uploaded and "+" not in one.version)
 
 
 def listed(names: "list[str]") -> str:
@@ -29,7 +29,7 @@ def require_dates(args: "list[str]") -> None:
     names = []
     with contextlib.suppress(NoAnswer):
         if resolve(args) is None:
-            found = resolve(args, UNDATED) or resolve(args, UNDATED, "--no-deps")
+            found = resolve(args, UNDATED) or resolve(args, UNDATED, "--no-deps") or {}
             names = [name for name in undated_in(found) if not look_up(["%s==%s" % (name, found[name].version)])]
     if not names:
         return

@@ -31,7 +31,8 @@ def find_candidates() -> "list[int]":
     in_conda = re.findall(r"(?m)(?:^|:)python *([=<>~!\d].*)", os.environ.get("KERNEL_CONDA", ""))
     request = ",".join(filter(None, [os.environ.get("KERNEL_PYTHON")] + in_conda))
     is_fixed = re.search(r"(^|,)=*\w", request) or pack or project.get("isOnPack")
-    if is_fixed or prefix.name != "project" or not os.path.exists(UV):
+    # The users of an environment rely on its image's packages.
+    if is_fixed or (prefix.name != "project" and not as_of) or not os.path.exists(UV):
         return []
     first = int(left[0]) if left else current
     older = range(first - 1, 6 if is_locked else 5, -1)
@@ -148,7 +149,7 @@ class PythonChoice:
         if releases is None:
             return None
         # uv takes an older release if that of the day has no file for this Python.
-        older = as_of and minor - 1 in candidates and resolve(self.args, "--no-deps", minor=minor - 1)
+        older = resolve(self.args, "--no-deps", minor=minor - 1) if as_of and minor - 1 in candidates else None
         return self._gaps(releases) | {
             "%s==%s" % (name, one.version)
             for name, one in (older or {}).items()

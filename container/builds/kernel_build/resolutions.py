@@ -45,13 +45,15 @@ def _compile(minor, lines, *args):
 def look_up(requirements: Iterable[str], *options: str, minor: int = sys.version_info[1]) -> "dict[str, Release]":
     """Returns the releases by name, without dependencies, or nothing if one is unavailable. Raises NoAnswer."""
     lines = tuple(sorted(requirements))
+    if not lines:
+        return {}
     sources = tuple(line for line in project["indexes"] if not indexes.is_replaced(line))
     ask = functools.partial(_compile, minor, sources + lines, "--no-deps", *options)
     # uv has usually just read these pages of the index.
     with contextlib.suppress(NoAnswer):
-        if lines and ask("--offline"):
+        if ask("--offline"):
             return ask("--offline")
-    return (lines and ask()) or {}
+    return ask() or {}
 
 
 def resolve(args: "list[str]", *options: str, minor: int = sys.version_info[1]) -> "dict[str, Release] | None":

@@ -71,7 +71,7 @@ class TorchSet:
             return resolve()
         except Failure:
             # The preferences are not the cause, and pip may take over.
-            installer.added = usual
+            installer.added, installer.preferred = usual, same
             raise
 
     def _replace(self, cause):
