@@ -16,6 +16,7 @@ import { FlowService } from '../kinds/flow/service.ts'
 import { sweepDriver } from '../kinds/flow/sweep.ts'
 import { Alerts } from '../compat/wandb/alerts.ts'
 import { Manifests } from '../compat/wandb/manifests.ts'
+import { RunLists } from '../compat/wandb/run-lists.ts'
 import { MirrorService } from '../kinds/mirror/service.ts'
 import { HubImports } from '../kinds/model/hub/imports.ts'
 import { ModelService } from '../kinds/model/service.ts'
@@ -81,7 +82,15 @@ export function createServices(given: ServiceDeps) {
     hubImports,
     mirror,
     mlflow: { deps, runs, runQueries, runFiles, models },
-    wandb: { deps, runs, runQueries, runFiles, alerts: new Alerts(), manifests: new Manifests(deps) },
+    wandb: {
+      deps,
+      runs,
+      runQueries,
+      runFiles,
+      alerts: new Alerts(),
+      manifests: new Manifests(deps),
+      runLists: new RunLists(),
+    },
     notebooks: specialized.notebook,
     sessions,
     conflictRestores: new ConflictRestores(deps, sessions, core.shells),

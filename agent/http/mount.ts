@@ -30,6 +30,8 @@ declare module 'fastify' {
     isStream?: boolean
     /** Its entry in the contract's table. */
     route?: Pick<Route, 'path' | 'access' | 'body' | 'upload' | 'stream'>
+    /** Replaces the `access` of a route that both reads and writes, once the caller is known. */
+    accessFor?: ((actor: Actor) => Action) | undefined
   }
   interface FastifyRequest {
     /** The caller, once authenticated. */
@@ -127,7 +129,7 @@ export function admission(services: CoreServices) {
   )
   const streams = new UserSlots(limits.streamsPerUser, 'streams and downloads open on one agent')
   return async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
-    const { route } = request.routeOptions.config
+    const { route, accessFor } = request.routeOptions.config
     if (!route || isOpen(route)) return
     const closed = new AbortController()
     reply.raw.once('close', () =>
@@ -135,8 +137,9 @@ export function admission(services: CoreServices) {
     )
     const { actor } = await whoAsks(services, route, request)
     request.actor = actor
-    checkSessionRoute(actor, request.method, route)
-    if (request.headers['content-type'] && request.method !== 'GET') checkScope(actor, route.access as Action)
+    const access = accessFor?.(actor) ?? route.access
+    checkSessionRoute(actor, request.method, { path: route.path, access })
+    if (request.headers['content-type'] && request.method !== 'GET') checkScope(actor, access as Action)
     // Uploads have limits of their own.
     if (route.upload) return widenWindow(request.raw)
     const release = await (route.stream ? streams : requests).wait(actor, closed.signal)

@@ -1,8 +1,9 @@
 import { addAbortSignal } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { type Action, ArtifactPath, limits, ProblemError } from '../../contract/index.ts'
+import { type Action, type Actor, ArtifactPath, limits, permits, ProblemError } from '../../contract/index.ts'
 import { tokenOf } from '../../contract/tracking/wandb.ts'
+import { ownTarget } from '../api/access/authorize.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { limited } from '../api/blobs.ts'
 import { attachment } from '../api/handlers.ts'
@@ -34,7 +35,8 @@ type Params = Record<'entity' | 'project' | 'run' | 'ticket' | 'end' | '*', stri
 interface WandbRoute {
   readonly method: 'GET' | 'POST' | 'PUT'
   readonly url: string
-  /** Returns a `Download` for GET, and else JSON or nothing. */
+  readonly accessFor?: (actor: Actor) => Action
+  /** Returns a `Download` for GET, and else JSON, its text or nothing. */
   readonly handle: (context: Context, params: Params, request: FastifyRequest) => Promise<unknown>
 }
 
@@ -58,7 +60,7 @@ export async function mountWandb(
     delete headers.cookie
   })
   app.addHook('onRequest', admit)
-  const mountRoute = (to: FastifyInstance, { method, url, handle }: WandbRoute) => {
+  const mountRoute = (to: FastifyInstance, { method, url, accessFor, handle }: WandbRoute) => {
     const access = method === 'GET' ? 'project:read' : 'project:log'
     const transfer =
       method === 'GET' ? { stream: 'bytes' as const } : to !== app && { upload: 'bytes' as const }
@@ -66,11 +68,12 @@ export async function mountWandb(
     for (const prefix of ['', '/~:end'])
       to.route({
         ...{ method, url: prefix + url, bodyLimit: 2 * limits.bodyBytes },
-        config: { route: { path: `/wandb${url}`, access, ...transfer } },
+        config: { route: { path: `/wandb${url}`, access, ...transfer }, accessFor },
         async handler(request, reply) {
-          const context = await contextOf(services, tickets, request, access)
+          const context = await contextOf(services, tickets, request, accessFor ?? (() => access))
           const origin = { address: request.ip, request: request.id }
           const answer = await withOrigin(origin, () => handle(context, request.params as Params, request))
+          if (typeof answer === 'string') reply.type('application/json')
           return method === 'GET' ? sendFile(request, reply, attachment(answer as Download)) : (answer ?? {})
         },
       })
@@ -88,6 +91,8 @@ const queryRoutes = (tickets: Tickets): WandbRoute[] => [
   {
     method: 'POST',
     url: '/graphql',
+    // Either permission admits a request. `answerQuery` and the resolvers check the one that they need.
+    accessFor: (actor) => (permits(actor, 'project:read', ownTarget(actor)) ? 'project:read' : 'project:log'),
     // Many clusters never get such a request, so they do not load the GraphQL library.
     handle: async (context, _, { body }) =>
       (await import('../compat/wandb/graphql.ts')).answerQuery(body, context),
@@ -132,13 +137,13 @@ async function contextOf(
   services: Services,
   tickets: Tickets,
   request: FastifyRequest,
-  access: Action,
+  accessFor: (actor: Actor) => Action,
 ): Promise<Context> {
   const base = `${entryOf(request, services).origin}/wandb`
   const token = credentialOf(request)?.token ?? ''
   // The token may have been revoked while the request waited for its turn.
   const actor = (request.actor = await services.account.actorOf(token))
-  const caller = wandbCaller(services.wandb, actor, access)
+  const caller = wandbCaller(services.wandb, actor, accessFor(actor))
   const links: Context['links'] = {
     uploadHeaders: [`Authorization:Bearer ${token}`],
     upload: (run, path) => `${base}/uploads/${run}/${encodeURIComponent(path.toWellFormed())}`,

@@ -28,17 +28,28 @@ export function unpackMedia(type: Media['type'], bytes: Uint8Array): Media {
   return { type, edges: numbers.slice(0, bins + 1), counts: numbers.slice(bins + 1) }
 }
 
+/** Like `groupMedia`, for entries that are not encoded yet. */
+export const encodeMedia = (entries: readonly MediaEntry[]) =>
+  groupMedia(
+    entries
+      .values()
+      .map(
+        ({ key, step, time, media }) =>
+          [key, step, time, media.type, packMedia(media).toString('base64')] as const,
+      ),
+  )
+
 /** Yields the entries in groups that each fit into one write. */
-export function* encodeMedia(entries: readonly MediaEntry[]): Generator<EncodedMedia[]> {
+export function* groupMedia(entries: Iterable<EncodedMedia>): Generator<EncodedMedia[]> {
   let [group, bytes]: [EncodedMedia[], number] = [[], 0]
-  for (const { key, step, time, media } of entries) {
-    const content = packMedia(media).toString('base64')
+  for (const entry of entries) {
+    const [key, , , , content] = entry
     const size = content.length + Buffer.byteLength(key) + 60
     if (group.length && (bytes + size > batchBytes || group.length === 1000)) {
       yield group
       ;[group, bytes] = [[], 0]
     }
-    group.push([key, step, time, media.type, content])
+    group.push(entry)
     bytes += size
   }
   if (group.length) yield group

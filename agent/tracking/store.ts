@@ -25,6 +25,7 @@ const seesSpool = new Set<Operation>([
   ...(['header', 'run', 'largeRun', 'search', 'keys', 'counts', 'file', 'files', 'children'] as const),
   ...(['history', 'series', 'workloadSeries', 'results', 'nestedRuns', 'mediaKeys', 'media'] as const),
   ...(['taskRuns', 'projectsAfterMove'] as const),
+  ...(['wandbSearch', 'wandbRunsNamed', 'wandbRun', 'wandbRuns', 'wandbHistory', 'wandbFiles'] as const),
 ])
 
 /** The cluster's runs, metric points and run files. It checks no permissions. */

@@ -39,7 +39,7 @@ export const decodeId = (id: string): string => Buffer.from(id.slice(0, 100), 'b
 
 const notFound = (what: string) => new ProblemError('not_found', `Artifact ${what.slice(0, 200)} not found.`)
 
-const artifactOf = (row: StoredRun): Artifact => ({
+export const artifactOf = (row: StoredRun): Artifact => ({
   ...(JSON.parse(fieldOf(row, 'attribute', 'wandb.artifact') ?? '{}') as Description),
   row,
 })

@@ -21,7 +21,7 @@ const Page = z.object({
 
 const checkReader = ({ deps, actor }: Context) => void callerOf(deps.cluster.state(), actor, 'project:read')
 
-function artifactView(context: Context, artifact: Artifact) {
+export function artifactView(context: Context, artifact: Artifact) {
   const { row, files } = artifact
   const [id, createdAt] = [encodeId(row.id), new Date(row.start_time).toISOString()]
   const collection = { __typename: 'ArtifactSequence', id, name: row.name, project: projectView(artifact) }

@@ -19,6 +19,7 @@ import { allProjects, projectByNumber, type ProjectRow, titleOf, ownProject } fr
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Manifests } from './manifests.ts'
+import type { RunLists } from './run-lists.ts'
 import { isOrWasUser } from '../../state/user-ids.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
 import { ownershipsOf } from '../../state/ownership.ts'
@@ -30,6 +31,7 @@ export interface WandbServices {
   readonly runQueries: RunQueries
   readonly runFiles: RunFiles
   readonly manifests: Manifests
+  readonly runLists: RunLists
   readonly alerts: { raise(input: unknown, context: Context): Promise<void> }
 }
 
@@ -42,6 +44,14 @@ export interface Context extends WandbServices {
     readonly upload: (run: string, path: string) => string
     readonly download: (run: string, path: string) => string
   }
+}
+
+/** The context of a GraphQL request. */
+export interface QueryContext extends Context {
+  /** Returns a placeholder that becomes this JSON in the response, which the main thread then need not parse. */
+  readonly embed: (json: string) => string
+  /** Whether the client accepts a bare NaN or Infinity in the response. */
+  readonly readsNaN: boolean
 }
 
 /** Returns the caller. Throws ProblemError `forbidden`, or `unsupported` during an upgrade from 0.2. */

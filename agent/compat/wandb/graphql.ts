@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import {
   buildSchema,
   type DocumentNode,
@@ -8,6 +9,8 @@ import {
   Kind,
   KnownArgumentNamesRule,
   KnownTypeNamesRule,
+  type OperationDefinitionNode,
+  OperationTypeNode,
   parse as parseQuery,
   type SelectionSetNode,
   validate,
@@ -16,7 +19,7 @@ import {
 import { z } from 'zod'
 import { ProblemError } from '../../../contract/index.ts'
 import { parse } from '../mlflow/route.ts'
-import { type Context, unsupported } from './context.ts'
+import { type Context, type QueryContext, unsupported, wandbCaller } from './context.ts'
 import { wandbError } from './errors.ts'
 import { rootValue, typeDefinitions } from './schema.ts'
 
@@ -26,14 +29,14 @@ const rules = [FieldsOnCorrectTypeRule, KnownArgumentNamesRule, KnownTypeNamesRu
 const [mostTokens, mostFields, mostLevels, mostAliases] = [2000, 250, 14, 4]
 /** Introspection through these fields is recursive. Clients ask only for the names of fields. */
 const recursive = new Set(['__schema', 'type', 'interfaces', 'possibleTypes'])
+/** A query can have one of these, so it cannot ask for the history of every run in a list. */
+const costly = new Set(['models', 'runs', 'history', 'events', 'sampledHistory', 'files', 'outputArtifacts'])
+const reads = new Set<unknown>(['models', 'runs', 'runCount', 'run'])
 
 const Request = z.object({
   query: z.string().max(20_000),
   variables: z.record(z.string(), z.unknown()).nullish(),
-  operationName: z
-    .string()
-    .nullish()
-    .transform((name) => name || undefined),
+  operationName: z.string().nullish(),
 })
 
 const alternatives: readonly (readonly [RegExp, what: string, hint: string])[] = [
@@ -41,37 +44,69 @@ const alternatives: readonly (readonly [RegExp, what: string, hint: string])[] =
   [/queue|launch/i, 'wandb launch', 'Use `submarine run`.'],
   [/link|registr|organization/i, "wandb's registry", 'Log the artifact, and use `submarine model register`.'],
   [/artifact|aliases/i, 'changing or listing artifacts', 'Log a new version, or use `submarine runs files`.'],
+  [
+    /^(UpsertBucket|DeleteRun|UpdateRunState|StopRun|deleteFiles)$/,
+    'changing or deleting runs with wandb.Api()',
+    'Use the console, `submarine runs`, or `wandb.init(id=ID, resume="must")`.',
+  ],
   [/rewind/i, 'rewinding runs', 'Use `resume="allow"`, or start a new run.'],
 ]
 
-/** Answers a GraphQL request. Throws the ProblemError of a resolver, `too_large` or `invalid_request`. */
-export async function answerQuery(body: unknown, context: Context): Promise<object> {
+/** Returns the response as an object or as JSON. Throws the ProblemError of a resolver, `forbidden`, `too_large` or `invalid_request`. */
+export async function answerQuery(body: unknown, context: Context): Promise<object | string> {
   const { query, variables, operationName } = parse(Request, body)
   const document = documentOf(query)
-  const operation = getOperationAST(document, operationName)
+  const operation = getOperationAST(document, operationName || undefined)
   if (!operation) throw new ProblemError('invalid_request', 'Expected one GraphQL operation.')
-  if (validate(schema, document, rules, { maxErrors: 1, hideSuggestions: true }).length) {
-    const name = operation.name?.value.slice(0, 100) ?? ''
-    const [, what, hint] = alternatives.find(([pattern]) => pattern.test(name)) ?? []
-    const refusal = unsupported(
-      what ?? `the wandb call ${name}`.trim(),
-      hint ??
-        'It stores runs and artifacts. Read them in the console, or with `submarine runs` or the Python SDK.',
-    )
-    // Older clients show only the status of a failed request that reads runs.
-    return wandbError(refusal).body
-  }
+  if (operation.operation !== OperationTypeNode.QUERY) wandbCaller(context, context.actor, 'project:log')
+  const isUpdate = operation.name?.value === 'UpsertBucket' && variables?.id && !query.includes('$name')
+  if (isUpdate || validate(schema, document, rules, { maxErrors: 1, hideSuggestions: true }).length)
+    return refusal(unsupportedCall(operation))
   checkSize(document, operation.selectionSet)
+  const marker = randomUUID()
+  const embedded: string[] = []
+  const contextValue: QueryContext = {
+    ...context,
+    embed: (json) => `${marker}${embedded.push(json) - 1}`,
+    // Clients that parse the response in Go always send this field, and those that use Python never do.
+    readsNaN: operationName === undefined,
+  }
   const { data, errors: [error] = [] } = await execute({
-    ...{ schema, document, operationName, rootValue },
-    contextValue: context,
+    schema,
+    document,
+    rootValue,
+    contextValue,
+    operationName: operation.name?.value,
     variableValues: variables,
   })
-  if (!error) return { data }
+  if (!error)
+    return JSON.stringify({ data }).replaceAll(
+      new RegExp(`"${marker}(\\d+)"`, 'g'),
+      (_, at) => embedded[Number(at)] ?? '',
+    )
+  const { originalError: cause, path } = error
+  if (!cause || cause instanceof GraphQLError || !path)
+    throw new ProblemError('invalid_request', error.message.slice(0, 500))
+  if (
+    cause instanceof ProblemError &&
+    path.some((name) => reads.has(name)) &&
+    (wandbError(cause).status === 400 || cause.code === 'data_damaged')
+  )
+    return refusal(cause)
   // The status tells the client whether to retry, so one failure fails the request.
-  if (error.originalError && !(error.originalError instanceof GraphQLError) && error.path)
-    throw error.originalError
-  throw new ProblemError('invalid_request', error.message.slice(0, 500))
+  throw cause
+}
+
+/** This has the status 200, because older clients show only the status of a failed request that reads runs. */
+const refusal = (problem: ProblemError) => wandbError(problem).body
+
+function unsupportedCall(operation: OperationDefinitionNode): ProblemError {
+  const name = operation.name?.value.slice(0, 100) ?? ''
+  const [, what, hint] = alternatives.find(([pattern]) => pattern.test(name)) ?? []
+  return unsupported(
+    what ?? `the wandb call ${name}`.trim(),
+    hint ?? 'See /docs/guide/wandb in the console for the supported calls.',
+  )
 }
 
 function documentOf(query: string): DocumentNode {
@@ -93,6 +128,7 @@ function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): void {
     ),
   )
   let [fields, aliases] = [0, 0]
+  const lists = new Set<string>()
   const count = (set: SelectionSetNode | undefined, level: number) => {
     for (const one of set?.selections ?? []) {
       const isField = one.kind === Kind.FIELD
@@ -102,6 +138,7 @@ function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): void {
         ++fields > mostFields ||
         level > mostLevels ||
         aliases > mostAliases ||
+        (isField && costly.has(one.name.value) && lists.add(one.name.value).size > 1) ||
         (isField && recursive.has(one.name.value))
       )
         throw new ProblemError('too_large', 'The GraphQL query is too large or too deep.')

@@ -1,7 +1,9 @@
 import { senderOf } from '../../api/tracking/caller.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Field } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
+import { membersOf, objectText } from '../../tracking/wandb/json-text.ts'
 import { type Context, fieldOf, now } from './context.ts'
 import {
   flatten,
@@ -90,7 +92,8 @@ export class RowWriter {
     // A run that starts again with the same ID, but is not resumed, overwrites its history.
     const overwrites = lines.offset === 0 && this.#progress.lines > 0 && !continued
     const last = new Map<string, number | undefined>()
-    await this.#eachRow(lines, async (row, line) => {
+    const storesRows = supportsLevel(this.#context.deps.cluster.state(), 3)
+    await this.#eachRow(lines, async (row, line, text) => {
       // Several processes that share a run leave the step to the server.
       const hasStep = Number.isSafeInteger(row._step)
       const given = hasStep ? (row._step as number) : line
@@ -100,7 +103,14 @@ export class RowWriter {
       this.#replaces = overwrites && hasStep
       if (line === 0 && !overwrites && !continued) await this.#backdate(time, row)
       if (this.#progress.importedUntil) this.#progress.importedUntil = time
-      for (const [key, value] of this.#valuesOf(row)) {
+      const values = this.#valuesOf(row)
+      if (storesRows && hasStep && values.size) {
+        const keys = [...values.keys(), ...Object.keys(row).filter((key) => !values.has(key))]
+        const json = step === given ? text : objectText(membersOf(text).set('_step', String(step)))
+        this.#queue.rows.add(step, time, keys, json)
+        if (this.#queue.isFull) await this.flush()
+      }
+      for (const [key, value] of values) {
         if (isBookkeeping(key) || value === null || !this.#queue.add(key, value, step, time)) continue
         if (last.size < mostKeys || last.has(key)) last.set(key, numberOf(value))
         if (this.#queue.isFull) await this.flush()
@@ -155,7 +165,12 @@ export class RowWriter {
     if (!given || !summary) return
     const withoutMedia = (_: string, value: unknown) =>
       isObject(value) && '_type' in value ? undefined : value
-    const text = given.length > longestSummary ? JSON.stringify(summary, withoutMedia) : given
+    const shorten = ([key, json]: [string, string]) =>
+      [key, json.includes('"_type"') ? JSON.stringify(summary[key], withoutMedia) : json] as const
+    await awaitTurn()
+    const canShorten = given.length > longestSummary && Object.keys(summary).length <= widestRow
+    const text = canShorten ? objectText(membersOf(given).entries().map(shorten)) : given
+    this.#queue.set([['attribute', 'wandb.summary_outdated', text.length > longestSummary ? 'true' : null]])
     if (text.length > longestSummary)
       this.warnings.add('saving the summary for resuming', 'It is larger than 256 KiB.')
     else this.#queue.set([['attribute', 'wandb.summary', text]])
@@ -201,14 +216,17 @@ export class RowWriter {
     this.#queue.set(tags.filter(([, key]) => isKey(key)).slice(0, 500))
   }
 
-  async #eachRow({ offset, content }: Lines, add: (row: Json, line: number) => Promise<void>): Promise<void> {
+  async #eachRow(
+    { offset, content }: Lines,
+    add: (row: Json, line: number, text: string) => Promise<void>,
+  ): Promise<void> {
     for (const [at, text] of content.entries()) {
       if (performance.now() > this.#turnEnds) {
         await awaitTurn()
         this.#turnEnds = performance.now() + 10
       }
       const row = this.#parse(text, 'a row')
-      if (row) await add(row, offset + at)
+      if (row) await add(row, offset + at, text)
     }
   }
 

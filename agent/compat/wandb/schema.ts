@@ -1,5 +1,6 @@
-// The part of wandb's GraphQL schema that its clients use for logging. Inputs are JSON that the resolvers validate, so a
-// newer client can add fields to them.
+// The part of wandb's GraphQL schema that its clients use for logging and reading. Inputs are JSON that the resolvers
+// validate, so a newer client can add fields to them.
+import { type GraphQLResolveInfo, Kind } from 'graphql'
 import { z } from 'zod'
 import { parse } from '../mlflow/route.ts'
 import { artifactIdOf, encodeId } from './artifact-store.ts'
@@ -11,7 +12,8 @@ import {
   useArtifact,
 } from './artifact-uploads.ts'
 import { artifactById, artifactByName } from './artifact-views.ts'
-import { type Context, placeOf, runIdOf } from './context.ts'
+import { type Context, placeOf, type QueryContext, runIdOf } from './context.ts'
+import { listProjects, ProjectReader } from './reads.ts'
 import { FileNames, projectView, resumeStatus, upsertRun } from './runs.ts'
 
 export const typeDefinitions = `
@@ -27,6 +29,7 @@ export const typeDefinitions = `
     entity(name: String): Entity
     project(name: String, entityName: String): Project
     model(name: String, entityName: String): Project
+    models(entityName: String, after: String, first: Int): Projects
     artifact(id: ID!): Artifact
     clientIDMapping(clientID: ID!): ClientIDMapping
   }
@@ -62,13 +65,33 @@ export const typeDefinitions = `
   type Project {
     id: ID, internalId: ID, name: String, entityName: String, entity: Entity, acceptsSummaryDelta: Boolean
     bucket(name: String!, missingOk: Boolean, desc: String): Bucket
+    createdAt: String, isBenchmark: Boolean, user: User, readOnly: Boolean, runCount(filters: JSONString): Int
+    runs(filters: JSONString, order: String, after: String, first: Int): Runs
     run(name: String!): Run
     artifact(name: String!): Artifact
     artifactType(name: String): ArtifactType
     artifactCollection(name: String!): ArtifactCollection
     artifactCollectionMembership(name: String!): ArtifactCollectionMembership
   }
-  type Run { stopped: Boolean }
+  type Projects { edges: [ProjectEdge], pageInfo: PageInfo }
+  type ProjectEdge { node: Project, cursor: String }
+  type Runs { edges: [RunEdge], pageInfo: PageInfo, totalCount: Int }
+  type RunEdge { node: Run, cursor: String }
+  type Run {
+    id: ID, projectId: ID, name: String, displayName: String, state: String, stopped: Boolean, readOnly: Boolean
+    tags: [String], group: String, jobType: String, sweepName: String, commit: String, description: String, notes: String
+    createdAt: String, heartbeatAt: String, user: User, config: JSONString, summaryMetrics: JSONString
+    systemMetrics: JSONString, historyLineCount: Float, historyKeys: JSON, fileCount: Int
+    history(samples: Int, minStep: Float, maxStep: Float): JSON
+    events(samples: Int): JSON
+    sampledHistory(specs: [JSONString]): [JSON]
+    parquetHistory(liveKeys: [String]): ParquetHistory
+    files(names: [String], pattern: String, after: String, first: Int): Files
+    outputArtifacts(after: String, first: Int): Artifacts
+  }
+  type ParquetHistory { parquetUrls: [String], liveData: JSON }
+  type Artifacts { edges: [ArtifactEdge], pageInfo: PageInfo, totalCount: Int }
+  type ArtifactEdge { node: Artifact, cursor: String }
   type Bucket {
     id: ID, name: String, displayName: String, description: String, notes: String, sweepName: String, tags: [String]
     config: JSONString, summaryMetrics: JSONString, wandbConfig(keys: [String]): JSONString, project: Project
@@ -80,12 +103,13 @@ export const typeDefinitions = `
   type File {
     id: ID, name: String, displayName: String, directUrl: String, storagePath: String, uploadUrl: String, uploadHeaders: [String]
     url(upload: Boolean): String, updatedAt: String, uploadMultipartUrls: Multipart, artifact: Identified
+    sizeBytes: Float, mimetype: String, md5: String
   }
   type Identified { id: ID, versionIndex: Int }
   type Multipart { uploadID: String, uploadUrlParts: [UploadPart] }
   type UploadPart { partNumber: Int, uploadUrl: String }
   type Files { uploadHeaders: [String], edges: [FileEdge], pageInfo: PageInfo }
-  type FileEdge { node: File }
+  type FileEdge { node: File, cursor: String }
   type PageInfo { endCursor: String, hasNextPage: Boolean }
   type ClientIDMapping { serverID: ID }
   type CreateArtifactPayload { artifact: Artifact }
@@ -124,18 +148,35 @@ const RunFiles = z.object({
 type Input = { input: unknown }
 type Named = { name: string }
 
-function project(
+/** Returns the names that a query selects directly below a field. A fragment has the name "". */
+const selected = ({ fieldNodes }: GraphQLResolveInfo) =>
+  fieldNodes
+    .flatMap((node) => node.selectionSet?.selections ?? [])
+    .map((one) => (one.kind === Kind.FIELD ? one.name.value : ''))
+
+async function project(
   { name, entityName }: { name?: string | null; entityName?: string | null },
-  context: Context,
+  context: QueryContext,
+  info: GraphQLResolveInfo,
 ) {
   const own = placeOf(context.caller, entityName, name)
+  const reader = new ProjectReader(context, entityName, own.project)
+  // Scripts catch the error that the client raises for a missing project. Logging asks before the project exists.
+  if (selected(info).includes('runs') && !(await reader.find())) return null
   // Artifacts can also be read from a project that another user has shared.
   const artifact = (ref: string) => artifactByName(context, { ...own, entity: entityName || own.entity }, ref)
   return {
     ...projectView(own),
     acceptsSummaryDelta: false,
     bucket: (run: Named) => resumeStatus(own, run.name, context),
-    run: { stopped: false },
+    isBenchmark: false,
+    createdAt: async () => (await reader.details()).createdAt,
+    user: async () => (await reader.details()).user,
+    runs: (search: unknown) => reader.runs(search),
+    runCount: (search: object) => reader.count(search),
+    // A client that logs asks this every few seconds, also without a leader or the permission to read.
+    run: (run: Named, _: Context, field: GraphQLResolveInfo) =>
+      selected(field).join() === 'stopped' ? { stopped: false } : reader.run(run.name),
     artifact: (ref: Named) => artifact(ref.name),
     artifactCollectionMembership: (ref: Named) => artifact(ref.name),
     artifactCollection: (collection: Named) => ({
@@ -172,6 +213,7 @@ export const rootValue = {
   entity: ({ name }: Named) => ({ id: name, name, xxhashDigestsEnabled: false }),
   project,
   model: project,
+  models: listProjects,
   artifact: artifactById,
   clientIDMapping: ({ clientID }: { clientID: string }, { caller }: Context) => ({
     serverID: encodeId(artifactIdOf(caller.user.name, clientID)),

@@ -1,7 +1,9 @@
 import type { MediaEntry } from '../../../contract/tracking/media.ts'
 import type { LoggedPoint } from '../../api/tracking/runs.ts'
 import type { Field } from '../../state/state.ts'
+import { groupMedia } from '../../tracking/media.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
+import { RowBlocks } from '../../tracking/wandb/row-blocks.ts'
 import type { Context } from './context.ts'
 import { isKey, mediaOf, numberOf } from './values.ts'
 import { isPermanent, type Warnings } from './warnings.ts'
@@ -33,6 +35,7 @@ function* batchesOf(series: Iterable<LoggedPoint[]>): Generator<LoggedPoint[]> {
 
 /** Collects the values of one request, and stores them in few, large writes. */
 export class WriteQueue {
+  readonly rows = new RowBlocks()
   readonly #context: Context
   readonly #run: StoredRun
   readonly #warnings: Warnings
@@ -51,7 +54,12 @@ export class WriteQueue {
   }
 
   get isFull(): boolean {
-    return this.#count >= mostPoints || this.#series.size > mostKeys || this.#media.length >= mostMedia
+    return (
+      this.#count >= mostPoints ||
+      this.#series.size > mostKeys ||
+      this.#media.length >= mostMedia ||
+      this.rows.isFull
+    )
   }
 
   /** Queues a number or media. Returns false, after a warning, if it is not valid. */
@@ -95,9 +103,12 @@ export class WriteQueue {
     await this.#addNames(series)
     // `finish` waits for this request. It is much quicker if all writes are in the spool before it starts to forward them.
     const caller = { ...this.#context.caller, skipsResults: true }
+    const blocks = [...groupMedia(await this.rows.take())]
+    if (blocks.length) this.#context.deps.space.check(0.5)
     const batches = [...batchesOf(series.values())]
     if (replaces) for (const points of batches.splice(0)) await runs.append(caller, id, points, [], true)
     await Promise.all([
+      ...blocks.map((entries) => runs.write(caller, { type: 'media', id, entries, replaces: true })),
       ...batches.map((points) => runs.append(caller, id, points)),
       ...fields.map((some) =>
         runs

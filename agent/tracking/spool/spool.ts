@@ -26,7 +26,9 @@ function topicOf([name, [first, second]]: Read): Topic | undefined {
   if (name === 'header') return `header:${String(first)}`
   if (name === 'results' || name === 'taskRuns') return `task:${String(second)}`
   const isOfRun = ['run', 'largeRun', 'file', 'files', 'children', 'history'].includes(name)
-  return isOfRun ? `run:${String(first)}` : undefined
+  return isOfRun || ['wandbRun', 'wandbHistory', 'wandbFiles'].includes(name)
+    ? `run:${String(first)}`
+    : undefined
 }
 
 /**

@@ -52,7 +52,7 @@ function pathsOf(db: Connection, run: number, key?: string): string[] {
     db.column<string>(
       `SELECT path FROM files WHERE run = ?1 AND path >= ?2 AND path < ?2 || char(1114111)
          AND path NOT GLOB 'artifacts/*/v[0-9]*/*'
-         AND NOT (path GLOB 'media/*' AND EXISTS (SELECT 1 FROM media WHERE run = ?1)) ORDER BY path`,
+         AND NOT (path GLOB 'media/*' AND EXISTS (SELECT 1 FROM media WHERE run = ?1 AND key >= ' ')) ORDER BY path`,
       ...[run, prefix],
     ),
   )

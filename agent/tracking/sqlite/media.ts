@@ -12,6 +12,9 @@ type RewindWrite = Extract<TrackingWrite, { type: 'rewind' }>
 /** SQL for the bytes that an entry is charged with, including its row, index entry and checksum. */
 export const mediaBytes = '60 + 2 * octet_length(key) + length(content)'
 
+/** SQL for the entries that hold the rows of a wandb history. They are not listed, and expire with the metrics. */
+export const isRowBlock = "key < ' '"
+
 const keysPerType = 2000
 const mostSteps = 1000
 
@@ -87,10 +90,10 @@ export const hasMedia = (db: Connection, run: number, [key, step]: EncodedMedia)
   !!db.get('SELECT 1 FROM media WHERE run = ? AND key = ? AND step = ?', run, key, step)
 
 /** Returns the keys of a run with the type of their last entry. It seeks from key to key, and skips their other entries. */
-const storedKeys = (db: Connection, run: number) =>
+export const storedKeys = (db: Connection, run: number) =>
   db.all<{ key: string; type: Media['type'] }>(
     `WITH RECURSIVE keys(name) AS (
-       SELECT min(key) FROM media WHERE run = ?1 UNION ALL
+       SELECT min(key) FROM media WHERE run = ?1 AND key >= ' ' UNION ALL
        SELECT (SELECT min(key) FROM media WHERE run = ?1 AND key > name) FROM keys WHERE name NOT NULL LIMIT 10000)
      SELECT name AS key, (SELECT type FROM media WHERE run = ?1 AND key = name ORDER BY step DESC LIMIT 1) AS type
      FROM keys WHERE name NOT NULL`,
@@ -117,7 +120,7 @@ export function mediaKeys(db: Connection, runs: ReadonlyMap<string, number>): Me
 }
 
 /** Returns up to `count` evenly spaced items. They include the last one, and if possible the first. */
-function spread<T>(all: readonly T[], count: number): T[] {
+export function spread<T>(all: readonly T[], count: number): T[] {
   if (all.length <= count) return [...all]
   if (count < 2) return all.slice(-1)
   return Array.from({ length: count }, (_, at) => all[Math.round((at * (all.length - 1)) / (count - 1))] as T)

@@ -2,6 +2,9 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import { heartbeatAttribute } from '../../../contract/tracking/run.ts'
 import type { MediaRequest } from '../../../contract/tracking/media.ts'
 import type { Point } from '../points.ts'
+import { wandbHistory } from '../wandb/history.ts'
+import { wandbFiles, wandbRun, wandbRuns } from '../wandb/runs.ts'
+import { wandbRunsNamed, wandbSearch } from '../wandb/search.ts'
 import { intact, verifiedRows, verifyAll } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import { content } from './content.ts'
@@ -108,6 +111,13 @@ const operations = {
       const found = byId(mediaOf, 'media')(db, run, query, mediaReplyBytes / runs.length)
       return found ? [{ run, ...found }] : []
     }),
+
+  wandbSearch,
+  wandbRunsNamed,
+  wandbRun,
+  wandbRuns,
+  wandbHistory,
+  wandbFiles: byId(wandbFiles, 'files'),
 
   workloadSeries,
   results,

@@ -2,7 +2,7 @@ import { pinnedTag } from '../../../contract/tracking/run.ts'
 import { pointBytes } from '../points.ts'
 import { intact } from './checksums.ts'
 import type { Connection } from './connection.ts'
-import { mediaBytes } from './media.ts'
+import { isRowBlock, mediaBytes } from './media.ts'
 
 /** The data of a run that a retention rule can delete. */
 export interface ExpirableData {
@@ -27,7 +27,7 @@ const isExpirable = (run: string) =>
 export const expirableHistories = (db: Connection, after: number, until = Infinity): ExpirableData[] =>
   db.all(
     `SELECT runs.n, id, name, owner, workload, max(coalesce(end_time, start_time), max(max_time)) AS ended,
-       sum(count - 1) * ${pointBytes} AS bytes
+       sum(count - 1) * ${pointBytes} + (SELECT total(${mediaBytes}) FROM media WHERE run = runs.n AND ${isRowBlock}) AS bytes
      FROM runs CROSS JOIN series ON run = runs.n
      WHERE runs.n > ? AND runs.n <= ? AND kind = 'run' AND count > 1 AND ${intact.runs} AND ${isExpirable('runs')}
      GROUP BY runs.n ORDER BY runs.n LIMIT 500`,
@@ -43,9 +43,9 @@ export const expirableFiles = (db: Connection, after: number, until = Infinity):
     `SELECT runs.n, runs.id, coalesce(source.name || '/', '') || runs.name AS name, runs.owner, runs.workload,
        max(coalesce(runs.end_time, runs.start_time), coalesce(source.end_time, 0), coalesce(
          (SELECT number FROM fields WHERE run = runs.n AND kind = 'attribute' AND key = '${lateUploadKey}'), 0)) AS ended,
-       runs.file_bytes + (SELECT total(${mediaBytes}) FROM media WHERE run = runs.n) AS bytes
+       runs.file_bytes + (SELECT total(${mediaBytes}) FROM media WHERE run = runs.n AND NOT ${isRowBlock}) AS bytes
      FROM runs LEFT JOIN runs AS source ON source.id = runs.source_run
-     WHERE runs.n > ? AND runs.n <= ? AND (runs.files OR EXISTS (SELECT 1 FROM media WHERE run = runs.n))
+     WHERE runs.n > ? AND runs.n <= ? AND (runs.files OR EXISTS (SELECT 1 FROM media WHERE run = runs.n AND NOT ${isRowBlock}))
        AND ${intact.runs} AND ${isExpirable('runs')} AND (source.n ISNULL OR ${isExpirable('source')})
      ORDER BY runs.n LIMIT 500`,
     ...[after, until],

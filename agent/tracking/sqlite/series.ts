@@ -29,7 +29,7 @@ const comparedChunks = 32
 export const seriesOf = (db: Connection, run: number, key: string) =>
   db.get<SeriesRow>(`SELECT * FROM series WHERE run = ? AND key = ? AND ${intact.series}`, run, key)
 
-const pointsIn = (db: Connection, chunk: number): Point[] =>
+export const pointsIn = (db: Connection, chunk: number): Point[] =>
   unpackPoints(
     db.column<Uint8Array>(
       `SELECT points FROM chunks WHERE n = ? AND ${intact.points}`,

@@ -10,7 +10,7 @@ import { addUsage, charge, fieldOf, nameTag, record, setFields, sizeOf, store } 
 import { deleteFiles, putFile, restoreFiles } from './file-writes.ts'
 import { fileOf, filesIn } from './files.ts'
 import { loggerField, loggersOf } from './loggers.ts'
-import { deleteMedia, hasMedia, putMedia, rewindMedia } from './media.ts'
+import { deleteMedia, hasMedia, isRowBlock, putMedia, rewindMedia } from './media.ts'
 import { moveRun } from './moves.ts'
 import { expirableFiles, expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
@@ -232,6 +232,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     const [history] = expirableHistories(db, run.n - 1, run.n)
     if (!history) return
     dropHistory(db, run.n)
+    deleteMedia(db, run.n, isRowBlock)
     const field_bytes = setFields(db, run, [['tag', expiredTag, dayOf(time)]])
     charge(db, run, { field_bytes, data_bytes: -history.bytes })
   },
@@ -241,7 +242,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     const run = existing(db, id)
     if (!expirableFiles(db, run.n - 1, run.n).length) return
     const paths = db.column<string>('DELETE FROM files WHERE run = ? RETURNING path', run.n)
-    const bytes = paths.reduce((sum, path) => sum + sizeOf(path), deleteMedia(db, run.n, 'true'))
+    const bytes = paths.reduce((sum, path) => sum + sizeOf(path), deleteMedia(db, run.n, `NOT ${isRowBlock}`))
     charge(db, run, { files: -run.files, file_bytes: -run.file_bytes, data_bytes: -bytes })
     const source = headerOf(db, run.source_run ?? '')
     for (const one of source ? [run, source] : [run]) record(db, one, ['tag', filesExpiredTag, dayOf(time)])

@@ -1,0 +1,119 @@
+// The rows of a wandb history as the client sent them. See docs/decisions/0114-wandb-reads.md.
+import { promisify } from 'node:util'
+import { deflateRaw, inflateRawSync } from 'node:zlib'
+import type { EncodedMedia } from '../../state/rows/tracking.ts'
+import { intact } from '../sqlite/checksums.ts'
+import type { Connection } from '../sqlite/connection.ts'
+
+/** The rows that a query can return. Each has all of `keys`, and a step from `from` up to, but not including, `to`. */
+export interface Selection {
+  readonly keys: readonly string[] | undefined
+  readonly from: number
+  readonly to: number
+}
+
+interface Block {
+  readonly step: number
+  readonly time: number
+  /** The steps of the rows, by their keys, which are joined by newlines. Sampling reads only this. */
+  readonly index: Map<string, number[]>
+  /** A line for each row: its step, a space, and its JSON. */
+  rows: string
+  /** The characters of the blocks before it. */
+  readonly offset: number
+}
+
+const blockCharacters = 64 * 1024
+/** A part in base64 fits into one write. */
+const partBytes = 192 * 1024
+const deflate = promisify(deflateRaw)
+
+/** The control character keeps these apart from the keys of users: see `isRowBlock`. */
+const keyOf = (stream: 'index' | 'rows', part = 0) => `\x01${stream}${part}`
+
+/** Collects rows into blocks, within which the steps never fall. */
+export class RowBlocks {
+  #blocks: Block[] = []
+  #step = 0
+  #characters = 0
+
+  get isFull(): boolean {
+    return this.#characters - (this.#blocks[0]?.offset ?? Infinity) > 16 << 20
+  }
+
+  /** `time` is in milliseconds since 1970. */
+  add(step: number, time: number, keys: readonly string[], json: string): void {
+    let block = this.#blocks.at(-1)
+    if (
+      !block ||
+      step < this.#step ||
+      (step > this.#step && this.#characters - block.offset > blockCharacters)
+    ) {
+      while ((this.#blocks.at(-1)?.step ?? -Infinity) >= step) this.#blocks.pop()
+      this.#blocks.push((block = { step, time, index: new Map(), rows: '', offset: this.#characters }))
+    }
+    // The Go client writes the keys of each row in a random order.
+    const shape = keys.toSorted().join('\n')
+    this.#characters += json.length + (block.index.has(shape) ? 0 : shape.length)
+    if (!block.index.get(shape)?.push(step)) block.index.set(shape, [step])
+    block.rows += `${step} ${json.replaceAll('\n', ' ')}\n`
+    this.#step = step
+  }
+
+  /** Removes the blocks, and returns them as entries to write in order, with `replaces`. */
+  async take(): Promise<EncodedMedia[]> {
+    const entries: EncodedMedia[] = []
+    for (const { step, time, index, rows } of this.#blocks.splice(0))
+      for (const stream of ['rows', 'index'] as const) {
+        const bytes = await deflate(stream === 'rows' ? rows : JSON.stringify([...index]), {
+          level: 1,
+          chunkSize: blockCharacters,
+        })
+        // Readers find a block by the first part of its index, so that comes last.
+        for (let part = Math.floor(bytes.length / partBytes); part >= 0; part--) {
+          const content = bytes.toString('base64', part * partBytes, (part + 1) * partBytes)
+          entries.push([keyOf(stream, part), step, time, 'file', content])
+        }
+      }
+    return entries
+  }
+}
+
+/** Returns the first step that has a block, or Infinity. */
+export const firstBlockStep = (db: Connection, run: number): number =>
+  db.column<number | null>('SELECT min(step) FROM media WHERE run = ? AND key = ?', run, keyOf('index'))[0] ??
+  Infinity
+
+function readStream(db: Connection, run: number, step: number, stream: 'index' | 'rows'): string {
+  db.checkTime()
+  const sql = `SELECT content FROM media WHERE run = ? AND key = ? AND step = ? AND ${intact.media}`
+  const parts: Uint8Array[] = []
+  do parts.push(db.column<Uint8Array>(sql, run, keyOf(stream, parts.length), step)[0] ?? Buffer.alloc(0))
+  while (parts.at(-1)?.length === partBytes)
+  return parts[0]?.length ? String(inflateRawSync(Buffer.concat(parts))) : ''
+}
+
+/** Returns the ascending steps of the selected rows, and a function that yields the rows of some of these steps. */
+export function blockRows(db: Connection, run: number, { keys = [], from, to }: Selection) {
+  const starts = db.column<number>(
+    `SELECT step FROM media WHERE run = ?1 AND key = ?2 AND step < ?4
+       AND step >= coalesce((SELECT max(step) FROM media WHERE run = ?1 AND key = ?2 AND step <= ?3), ?3) ORDER BY step`,
+    ...[run, keyOf('index'), from, to],
+  )
+  const blocks = starts.map((start, at) => ({
+    start,
+    steps: (JSON.parse(readStream(db, run, start, 'index')) as [string, number[]][])
+      .flatMap(([shape, steps]) => (new Set(keys).isSubsetOf(new Set(shape.split('\n'))) ? steps : []))
+      // A block that starts inside another one has rolled the rest of it back.
+      .filter((step) => step >= from && step < (starts[at + 1] ?? to))
+      .sort((a, b) => a - b),
+  }))
+  function* rowsAt(wanted: ReadonlySet<number>): Generator<string> {
+    for (const { start, steps } of blocks) {
+      const here = new Set(steps.filter((step) => wanted.has(step)))
+      for (const line of here.size ? readStream(db, run, start, 'rows').split('\n') : [])
+        if (here.has(parseInt(line))) yield line.slice(line.indexOf(' ') + 1)
+    }
+  }
+  return { steps: blocks.flatMap(({ steps }) => steps), rowsAt }
+}
