@@ -228,6 +228,15 @@ const mutation = (name: string, input: object) =>
   })
 const lines = (name: string, content: string[]) =>
   toWandb('files/ana/study/first/file_stream', { files: { [name]: { offset: 0, content } } })
+const wandbRead = (fields: string, a: string, b = 'name') =>
+  toWandb('graphql', {
+    query: `query ($a: JSON, $b: JSON) { project(name: "study") { ${fields} } }`,
+    variables: { a, b },
+  })
+const wandbSearch = (filters: string) =>
+  wandbRead('runs(filters: $a, order: $b) { edges { node { config historyKeys } } }', filters)
+const wandbHistory = (spec: object) =>
+  wandbRead('run(name: $b) { sampledHistory(specs: [$a]) }', JSON.stringify(spec), 'first')
 
 /** Starts the run that the attacks use. The attacks on the MLflow API may have archived its project. */
 async function startWandbRun() {
@@ -265,6 +274,9 @@ it(
           'query ($a: String, $b: String!) { project(name: $a) { artifact(name: $b) { id } bucket(name: $b) { id } } }',
         variables: { a: 'study', b: 'net:latest' },
       }),
+      wandbSearch('{}'),
+      wandbHistory({}),
+      wandbRead('run(name: "first") { files(pattern: $a, names: [$b]) { edges { node { url } } } }', '%'),
       ...['history.jsonl', 'events.jsonl', 'summary.json'].map((name) => lines(`wandb-${name}`, ['{"a":1}'])),
     ])
   },
@@ -284,6 +296,11 @@ it(
       mutation('upsertBucket', { name: 'first', modelName: 'study', config: text })
     for (const [label, request] of Object.entries({
       'many rows': history(list(50_000, (at) => `{"_step":${at},"a":NaN}`)),
+      'a whole history': wandbHistory({ samples: 1e9 }),
+      'many history keys': wandbHistory({ keys: list(24_000, String) }),
+      'a slow regular expression': wandbSearch(`{"name":{"$regex":"${'(.*)*'.repeat(100)}!"}}`),
+      'a deep filter': wandbSearch(deep),
+      'a wide filter': wandbSearch(`{"$or":[${list(9000, (at) => `{"config.a":${at}}`).join()}]}`),
       'many malformed rows': history(list(50_000, () => '{')),
       'many keys': history([wide(1_000_000, '1')]),
       'many invalid keys': history([`{${list(290_000, (at) => `"\\n${at}":1`).join()}}`]),

@@ -69,7 +69,11 @@ export class ProjectReader {
     const began = await this.#visible(runIdOf(this.#place, name))
     const inProject = (run?: { id: string; project: number }) =>
       run?.project === row?.status.number ? run?.id : undefined
-    const known = inProject(began) ?? inProject(await this.#visible(name))
+    // Newer clients ask for each run of a list again, so the usual cases must need no search.
+    const others = [{ entity: row?.team ?? caller.user.name }, { project: placeOf(caller).project }]
+    let known = inProject(began)
+    for (const id of [name, ...others.map((other) => runIdOf({ ...this.#place, ...other }, name))])
+      known ??= inProject(await this.#visible(id))
     const named =
       row && !known ? await runQueries.read(caller.user, 'wandbRunsNamed', this.#scopeOf(row), name) : []
     if (named.length > 1)

@@ -108,7 +108,11 @@ export class WriteQueue {
     const batches = [...batchesOf(series.values())]
     if (replaces) for (const points of batches.splice(0)) await runs.append(caller, id, points, [], true)
     await Promise.all([
-      ...blocks.map((entries) => runs.write(caller, { type: 'media', id, entries, replaces: true })),
+      ...blocks.map((entries) =>
+        runs
+          .write(caller, { type: 'media', id, entries, replaces: true })
+          .catch((error: unknown) => this.#warnings.addRefusal('rows for wandb.Api()', error)),
+      ),
       ...batches.map((points) => runs.append(caller, id, points)),
       ...fields.map((some) =>
         runs

@@ -3,20 +3,33 @@
 /** The JSON text of each member of an object. */
 export type Members = Map<string, string>
 
+function endOfString(json: string, start: number): number {
+  for (let end = start; (end = json.indexOf('"', end + 1)) > 0;) {
+    let escapes = 0
+    while (json[end - 1 - escapes] === '\\') escapes++
+    if (escapes % 2 === 0) return end
+  }
+  return json.length
+}
+
 /** Splits valid JSON text. Anything but an object has no members. */
-export function membersOf(json: string): Members {
+export function membersOf(json: string, isWanted?: (key: string) => boolean): Members {
   const members: Members = new Map()
   if (!json.trimStart().startsWith('{')) return members
   let depth = 0
-  let start = json.indexOf('{') + 1
-  let colon = 0
+  let start = 0
+  let key: string | undefined
   for (let at = 0; at < json.length; at++) {
     const char = json[at]
-    if (char === '"') for (at++; at < json.length && json[at] !== '"'; at++) at += Number(json[at] === '\\')
-    else if (depth === 1 && char === ':') colon = at
-    else if (depth === 1 && colon && (char === ',' || char === '}')) {
-      members.set(JSON.parse(json.slice(start, colon)) as string, json.slice(colon + 1, at).trim())
-      start = at + 1
+    if (char === '"') {
+      const end = endOfString(json, at)
+      key ??= json.slice(at + 1, end)
+      at = end
+    } else if (depth === 1 && char === ':') start = at + 1
+    else if (depth === 1 && key !== undefined && (char === ',' || char === '}')) {
+      if (key.includes('\\')) key = JSON.parse(`"${key}"`) as string
+      if (isWanted?.(key) ?? true) members.set(key, json.slice(start, at).trim())
+      key = undefined
     } else if (char === '{' || char === '[') depth++
     else if (char === '}' || char === ']') depth--
   }

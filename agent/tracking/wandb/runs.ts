@@ -3,6 +3,7 @@ import { crashedTag, heartbeatAttribute } from '../../../contract/tracking/run.t
 import { intact } from '../sqlite/checksums.ts'
 import type { Connection } from '../sqlite/connection.ts'
 import { headerOf, type RunHeader } from '../sqlite/runs.ts'
+import type { SeriesRow } from '../sqlite/series.ts'
 import { objectText } from './json-text.ts'
 import { firstBlockStep } from './row-blocks.ts'
 import { columnsOf, newRow } from './series-rows.ts'
@@ -15,7 +16,10 @@ export interface Scope {
 export type BriefHeader = Pick<
   RunHeader,
   'n' | 'id' | 'name' | 'owner' | 'status' | 'start_time' | 'end_time'
->
+> & {
+  /** Set in a search. The runs that it finds are verified when they are read. */
+  readonly skipsChecksums?: 1
+}
 
 /** A page ends early when its runs take about this many bytes. */
 const pageBytes = 4 << 20
@@ -30,16 +34,17 @@ const paramText = (value: string) =>
 const lastValues = (columns: ReturnType<typeof columnsOf>) =>
   columns.flatMap(({ key, series }) => (series ? [[key, String(series.last ?? NaN)] as const] : []))
 
+const selectField = 'SELECT value FROM fields WHERE run = ? AND kind = ? AND key = ?'
+const selectIntactField = `${selectField} AND ${intact.fields}`
 const storedField = (db: Connection, run: BriefHeader, kind: string, key: string) =>
-  db.column<string>(
-    `SELECT value FROM fields WHERE run = ? AND kind = ? AND key = ? AND ${intact.fields}`,
-    run.n,
-    kind,
-    key,
-  )[0]
+  db.column<string>(run.skipsChecksums ? selectField : selectIntactField, run.n, kind, key)[0]
+const inKeys = 'key IN (SELECT value FROM json_each(?2))'
 const tag = (key: string) => (db: Connection, run: BriefHeader) => storedField(db, run, 'tag', key)
 
-/** Each reads one field of a run. Times are milliseconds since 1970, and the config and the summary are JSON. */
+/**
+ * Each reads one field of a run. Times are milliseconds since 1970. The config and the summary are JSON, and can lack
+ * the keys that are not in `keys`, a JSON list.
+ */
 export const runFields = {
   name: (db, run) => storedField(db, run, 'tag', 'wandb.id') ?? run.id,
   displayName: (_, run) => run.name,
@@ -56,21 +61,31 @@ export const runFields = {
   createdAt: (_, run) => run.start_time,
   heartbeatAt: (db, run) =>
     Number(storedField(db, run, 'attribute', heartbeatAttribute) ?? run.end_time ?? run.start_time),
-  config: (db, run) =>
+  config: (db, run, keys?: string) =>
     storedField(db, run, 'attribute', 'wandb.config') ??
     objectText(
       db
         .all<Record<'key' | 'value', string>>(
-          `SELECT key, value FROM fields WHERE run = ? AND kind = 'param' AND ${intact.fields}`,
+          `SELECT key, value FROM fields WHERE run = ? AND kind = 'param' AND ${keys ? inKeys : '?2 ISNULL'} AND ${run.skipsChecksums ?? intact.fields}`,
           run.n,
+          keys ?? null,
         )
         .map(({ key, value }) => [key, `{"value":${paramText(value)}}`]),
     ),
-  summaryMetrics(db, run) {
+  summaryMetrics(db, run, keys?: string) {
     const sent = storedField(db, run, 'attribute', 'wandb.summary')
     // A summary that has grown too large is no longer saved.
     if (sent && !storedField(db, run, 'attribute', 'wandb.summary_outdated')) return sent
-    const columns = columnsOf(db, run)
+    const columns =
+      keys && !keys.includes('"_')
+        ? db
+            .all<SeriesRow>(
+              `SELECT key, last, step, time FROM series WHERE run = ? AND ${inKeys}`,
+              run.n,
+              keys,
+            )
+            .map((series) => ({ key: series.key, series }))
+        : columnsOf(db, run)
     const last = columns.flatMap(({ series }) => series ?? []).sort((a, b) => b.step - a.step)[0]
     return objectText([...(last ? newRow(run, last.step, last.time) : []), ...lastValues(columns)])
   },

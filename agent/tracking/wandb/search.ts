@@ -9,7 +9,7 @@ import { type BriefHeader, runFields, type Scope } from './runs.ts'
 type Candidate = BriefHeader & { config?: Members; summary?: Members }
 
 const batchRuns = 200
-const batchMs = 2000
+const batchMs = 1000
 const inScope = "project = ?1 AND runs.kind = 'run' AND deleted_at ISNULL AND (?2 ISNULL OR workload = ?2)"
 
 /** The config has the form `{KEY: {value}}`, and a path may or may not name that `value`. */
@@ -20,16 +20,19 @@ function configText(config: Members, path: string): string | undefined {
   return textAt(plain, path) ?? textAt(config, path) ?? textAt(plain, path.replace(/\.value$/, ''))
 }
 
-/** Returns a function that reads a field of a filter or an order. Throws ProblemError `unsupported`. */
-function readerOf(db: Connection, field: string): (run: Candidate) => unknown {
+/** Returns a function that reads one of `all` the fields of a search. Throws ProblemError `unsupported`. */
+function readerOf(db: Connection, field: string, all: readonly string[]): (run: Candidate) => unknown {
+  const paths = all.map((one) => one.slice(one.indexOf('.') + 1))
+  const isWanted = (key: string) => paths.some((one) => one.startsWith(key))
+  const keys = JSON.stringify([...new Set(paths.flatMap((one) => [one, one.replace(/\.value$/, '')]))])
   const [, document, path = ''] = /^(config|summary(?:_metrics|Metrics)?)\.(.{1,500})$/.exec(field) ?? []
   if (document)
     return (run) => {
       db.checkTime()
       const text =
         document === 'config'
-          ? configText((run.config ??= membersOf(runFields.config(db, run))), path)
-          : textAt((run.summary ??= membersOf(runFields.summaryMetrics(db, run))), path)
+          ? configText((run.config ??= membersOf(runFields.config(db, run, keys), isWanted)), path)
+          : textAt((run.summary ??= membersOf(runFields.summaryMetrics(db, run, keys), isWanted)), path)
       return text && parseValue(text)
     }
   const name = field
@@ -65,7 +68,11 @@ function withTimeLimit<T>(work: () => T): T {
  */
 export function wandbSearch(db: Connection, scope: Scope, filters: string, order: string): string[] {
   const { fields, matches } = compileFilter(filters)
-  const readers = fields.map((field) => ({ field, read: readerOf(db, field), isTime: isTimeField(field) }))
+  const readers = fields.map((field) => ({
+    field,
+    read: readerOf(db, field, [...fields, order]),
+    isTime: isTimeField(field),
+  }))
   // Clients see times in whole seconds, and compare with those.
   const valuesOf = (run: Candidate) =>
     new Map(
@@ -79,9 +86,9 @@ export function wandbSearch(db: Connection, scope: Scope, filters: string, order
       `the order ${order}`,
       'Order by one field with a single value, or sort the runs in Python.',
     )
-  const sortKeyOf = readerOf(db, order.replace(/^[+-]/, ''))
+  const sortKeyOf = readerOf(db, order.replace(/^[+-]/, ''), [...fields, order])
   const all = db.all<BriefHeader>(
-    `SELECT n, id, name, owner, status, start_time, end_time FROM runs WHERE ${inScope} ORDER BY start_time, n`,
+    `SELECT n, id, name, owner, status, start_time, end_time, 1 AS skipsChecksums FROM runs WHERE ${inScope} ORDER BY start_time, n`,
     ...[scope.project, scope.workload ?? null],
   )
   const found: { id: string; key: unknown }[] = []

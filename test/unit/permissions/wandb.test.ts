@@ -23,28 +23,49 @@ const run = runIdOf({ entity: 'ana', project: 'study' }, 'first')
 // prettier-ignore
 const may = {
   log:        '401 401 403 +   +   +   +   +   403 +   403 +   +   +   403',
-  logAndRead: '401 401 403 +   +   +   +   +   403 +   403 403 +   +   403',
+  logOrRead:  '401 401 +   +   +   +   +   +   403 +   +   +   +   +   +',
+  read:       '401 401 +   +   +   +   +   +   403 +   +   403 +   +   +',
   ownRun:     '401 401 403 404 404 +   404 404 403 +   403 +   404 404 403',
   write:      '401 401 403 404 404 +   404 +   403 +   403 +   404 403 403',
-  query:      '401 401 403 404 404 +   404 +   403 +   403 403 404 +   403',
   download:   '401 401 404 404 404 +   404 +   403 +   +   403 404 +   +',
   // A team's task cannot use the ID of its owner's private run.
   init:       '401 401 403 +   +   +   +   +   403 +   403 +   400 +   403',
-  resume:     '401 401 403 +   +   +   +   +   403 +   403 403 400 +   403',
+  resume:     '401 401 +   +   +   +   +   +   403 +   +   403 400 +   +',
 }
 
 const artifactOf = { artifactTypeName: 'data', artifactCollectionName: 'set', digest: 'd', clientID: 'c' }
 const inProject = (field: string) => `(name: "study", entityName: "ana") { ${field} }`
+const inRun = (field: string, name = 'first') => `project${inProject(`run(name: "${name}") { ${field} }`)}`
+
+/** The reads of `wandb.Api()`, each with a text that exactly the callers in `mayKnow` get. */
+const reads: Record<string, [query: string, text: string]> = {
+  models: ['models(entityName: "ana") { edges { node { name } } }', 'study'],
+  'project runs': [`project${inProject('runs { edges { node { config } } }')}`, marker],
+  'project runCount': [
+    `project${inProject('runCount(filters: "{\\"name\\":\\"first\\"}") runs { __typename }')}`,
+    '"runCount":1',
+  ],
+  'run by name': [inRun('config'), marker],
+  'run by ID': [inRun('notes', run), marker],
+  'run history': [inRun('history'), marker],
+  'run sampledHistory': [inRun('sampledHistory(specs: ["{}"])'), marker],
+  'run events': [inRun('events'), 'system.cpu'],
+  'run files': [inRun('files { edges { node { url } } }'), '/downloads/'],
+  'run outputArtifacts': [inRun('outputArtifacts { edges { node { description } } }'), marker],
+}
 
 // prettier-ignore
 const rows: readonly (readonly [name: string, expected: string, send: (client: Client, artifactID: string) => Promise<Answer>])[] = [
-  ['viewer',                   may.log,        ({ query }) => query('{ viewer { id } }')],
-  ['serverInfo',               may.log,        ({ query }) => query('{ serverInfo { cliVersionInfo } }')],
-  ['entity',                   may.log,        ({ query }) => query('{ entity(name: "ana") { name } }')],
-  ['clientIDMapping',          may.log,        ({ query }) => query(`{ clientIDMapping(clientID: "${marker}") { serverID } }`)],
+  ...Object.entries(reads).map(([name, [fields]]) => [name, may.read, ({ query }: Client) => query(`{ ${fields} }`)] as const),
+  ['project details',          may.download,   ({ query }) => query(`{ project${inProject('createdAt user { name }')} }`)],
+  ['run stopped',              may.logOrRead,  ({ query }) => query(`{ ${inRun('stopped')} }`)],
+  ['viewer',                   may.logOrRead,  ({ query }) => query('{ viewer { id } }')],
+  ['serverInfo',               may.logOrRead,  ({ query }) => query('{ serverInfo { cliVersionInfo } }')],
+  ['entity',                   may.logOrRead,  ({ query }) => query('{ entity(name: "ana") { name } }')],
+  ['clientIDMapping',          may.logOrRead,  ({ query }) => query(`{ clientIDMapping(clientID: "${marker}") { serverID } }`)],
   ['model',                    may.resume,     ({ query }) => query(`{ model${inProject('bucket(name: "first") { config notes }')} }`)],
-  ['project',                  may.logAndRead, ({ query }) => query(`{ project${inProject('artifact(name: "net:latest") { description }')} }`)],
-  ['artifact',                 may.query,      ({ query }, id) => query(`{ artifact(id: "${id}") { description } }`)],
+  ['project',                  may.read,       ({ query }) => query(`{ project${inProject('artifact(name: "net:latest") { description }')} }`)],
+  ['artifact',                 may.download,   ({ query }, id) => query(`{ artifact(id: "${id}") { description } }`)],
   ['createRunFiles',           may.ownRun,     ({ mutate, names }) => mutate('createRunFiles', { ...names, files: ['a'] })],
   ['markRunFilesUploaded',     may.log,        ({ mutate }) => mutate('markRunFilesUploaded', {})],
   ['notifyScriptableRunAlert', may.ownRun,     ({ mutate, names }) => mutate('notifyScriptableRunAlert', { ...names, title: 'a', text: 'b' })],
@@ -88,6 +109,10 @@ it.each(columns)(
     const owner = wandbClient(served.origin, tokens.owner)
     await owner.init({ notes: marker, config: `{"key":{"value":"${marker}"}}` })
     const artifactID = await logArtifact(owner, marker, { description: marker })
+    await owner.log([`{"_step":0,"note":"${marker}"}`], 0, {
+      'wandb-events.jsonl': { content: ['{"system.cpu":1}'] },
+    })
+    await owner.send('PUT', `uploads/${run}/notes.txt`, marker)
     const sharing = {
       visibility: 'private' as const,
       shares: [{ with: 'user:rita', level: 'read' as const }],
@@ -98,6 +123,8 @@ it.each(columns)(
       expect
         .soft(status === 200 ? '+' : String(status), `${name}: ${text}`)
         .toBe(statuses.split(/ +/)[columns.indexOf(caller)])
+      if (reads[name])
+        expect.soft(text.includes(reads[name][1]), `${name}: ${text}`).toBe(mayKnow.includes(caller))
       if (!mayKnow.includes(caller)) expect.soft(text, name).not.toContain(marker)
       else if (caller === 'owner' && ['model', 'project', 'artifact', 'GET artifactsV2'].includes(name))
         expect.soft(text, name).toContain(marker)

@@ -60,7 +60,8 @@ def log():
         for step, row in ROWS.items():
             run.log(dict(row), step=step, commit=True)
         run.summary["best"] = "yes"
-        Path(run.dir, "my notes.txt").write_text("saved")
+        Path("my notes.txt").write_text("saved")
+        run.save("my notes.txt")
         artifact = wandb.Artifact("net", "model")
         artifact.add_file(__file__)
         run.log_artifact(artifact)
@@ -83,8 +84,9 @@ def read_runs(api):
     same(run.user.username, api.default_entity)
     assert run.url.endswith(f"/wandb/{api.default_entity}/{project}/runs/a")
     assert "a" in ids({"created_at": run.created_at})
-    same(run.config, VALUES)
-    same(run.summary_metrics, {**ROWS[2405], **ROWS[2499], **VALUES, "best": "yes"})
+    # Clients send NaN in a config as null, and the newer ones leave None out of the summary.
+    same(run.config, {**VALUES, "nan": None})
+    same({"none": None, **run.summary_metrics}, {**ROWS[2405], **ROWS[2499], **VALUES, "best": "yes"})
     refused(lambda: ids({"config.list": {"$size": 3}}), "does not support the filter operator $size")
     refused(lambda: ids(order="-host"), "ordering runs by host")
     refused(lambda: list(api.runs("missing")), "Could not find project")
