@@ -175,6 +175,16 @@ describe('a history', () => {
     )
   })
 
+  it('is refused if two moved runs have its ID', async () => {
+    for (const project of ['one', 'two']) {
+      await client.init({ name: 'same', modelName: project })
+      await served.services.runs.edit(ana, runIdOf({ entity: 'ana', project }, 'same'), { project: 'study' })
+      await list('{}')
+      if (project === 'one') expect(await history(undefined, 'same')).toEqual([])
+    }
+    await expect(history(undefined, 'same')).rejects.toThrow('Several runs')
+  })
+
   it('is found in the old and the new project of a moved run', async () => {
     await served.services.runs.edit(ana, idOf('first'), { project: 'other' })
     for (const project of ['study', 'other'])

@@ -69,11 +69,8 @@ export class ProjectReader {
     const began = await this.#visible(runIdOf(this.#place, name))
     const inProject = (run?: { id: string; project: number }) =>
       run?.project === row?.status.number ? run?.id : undefined
-    // Newer clients ask for each run of a list again, so the usual cases must need no search.
-    const others = [{ entity: row?.team ?? caller.user.name }, { project: placeOf(caller).project }]
-    let known = inProject(began)
-    for (const id of [name, ...others.map((other) => runIdOf({ ...this.#place, ...other }, name))])
-      known ??= inProject(await this.#visible(id))
+    const listed = row && this.#context.runLists.idOf(row.status.number, name)
+    const known = inProject(began) ?? inProject(await this.#visible(listed || name))
     const named =
       row && !known ? await runQueries.read(caller.user, 'wandbRunsNamed', this.#scopeOf(row), name) : []
     if (named.length > 1)
@@ -132,6 +129,8 @@ export class ProjectReader {
       next += page.used
     }
     if (next === ids.length) runLists.take(key)
+    for (const { name, id } of runs)
+      if (![name, runIdOf(this.#place, name)].includes(id)) runLists.noteId(scope.project, name, id)
     const edges = runs.map((run) => ({ node: runView(this.#context, run), cursor: `${list} ${run.id}` }))
     return { ...connectionOf(edges, next < ids.length), totalCount: ids.length }
   }

@@ -1,3 +1,6 @@
+import { hash } from 'node:crypto'
+
+const maxNames = 100_000
 const maxIds = 500_000
 const maxLists = 200
 
@@ -7,6 +10,19 @@ const maxLists = 200
  */
 export class RunLists {
   readonly #lists = new Map<string, readonly string[]>()
+  readonly #ids = new Map<string, string>()
+
+  /** Newer clients ask for each listed run again by its name. For a moved run, that would take a search each time. */
+  noteId(project: number, name: string, id: string): void {
+    if (this.#ids.size >= maxNames) this.#ids.clear()
+    const isUnique = (this.idOf(project, name) ?? id) === id
+    this.#ids.set(hash('sha256', `${project} ${name}`), isUnique ? id : '')
+  }
+
+  /** Returns the noted ID, or "" if several runs have the name. It checks no permissions. */
+  idOf(project: number, name: string): string | undefined {
+    return this.#ids.get(hash('sha256', `${project} ${name}`))
+  }
 
   /** Returns the IDs of a list, and forgets it until it is saved again. */
   take(key: string): readonly string[] | undefined {
