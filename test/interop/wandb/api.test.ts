@@ -33,6 +33,8 @@ describe(
           name,
           '--scope',
           'project:read',
+          '--scope',
+          'cluster:read',
         )
         const { stdout, stderr } = await runCli(['env'], { env: { ...hosts.env, SUBMARINE_TOKEN: token } })
         expect(stderr).toContain('the variables include your current one')
