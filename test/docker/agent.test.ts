@@ -31,7 +31,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
   const containersOf = (task: string) =>
     engine.docker.listContainers({ all: true, filters: { label: [`submarine.task=${task}`] } })
 
-  it('passes the checks of the doctor, called with the Python SDK', async () => {
+  it('passes the checks of the doctor, called with the Python SDK', needs.fullRun, async () => {
     const script = `
       client = submarine.Client()
       events = list(client.doctor.run())
@@ -103,7 +103,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(await lab.logOf(id)).toEqual(['7'])
   })
 
-  it('reports an OOM kill and a missing image as failure reasons', async () => {
+  it('reports an OOM kill and a missing image as failure reasons', needs.fullRun, async () => {
     const eater = 'a=x; while true; do a=$a$a; done'
     const hungry = await lab.submit({ name: 'hungry', command: eater, resources: 'cpu=0.5, memory=32Mi' })
     const nowhere = await lab.submit({
@@ -116,27 +116,31 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(await lab.ended(nowhere.id)).toMatchObject({ state: 'Failed', reason: { code: 'image_missing' } })
   })
 
-  it('reports the OOM kill of a child process for a running task and a succeeded task', async () => {
-    const eat = 'python3 -c "x=bytearray(600*2**20)" 2>&1 || true'
-    const resources = 'cpu=0.5, memory=128Mi'
-    const done = await lab.submit({ name: 'done', command: eat, resources })
-    const running = await lab.submit({
-      name: 'running',
-      command: `${eat}; sleep 600`,
-      resources,
-      workdir: '/tmp',
-    })
-    const warning = /^\[submarine\] Out of memory \(OOM\).*128 MiB/
-    expect(await lab.ended(done.id)).toMatchObject({ state: 'Succeeded', oom_killed: true })
-    expect(await lab.logOf(done.id)).toContainEqual(expect.stringMatching(warning))
-    const seen = await lab.until(running.id, ({ oom_killed }) => oom_killed === true)
-    expect(seen).toMatchObject({ state: 'Running', tasks: [{ oom_killed: true }] })
-    await lab.client().call('experiments.stop', { params: { experiment: running.id } })
-    await lab.ended(running.id)
-    const log = await lab.logOf(running.id)
-    expect(log[0]).toMatch(/^\[submarine\] The working directory is \/tmp/)
-    expect(log.filter((line) => warning.test(line))).toHaveLength(1)
-  })
+  it(
+    'reports the OOM kill of a child process for a running task and a succeeded task',
+    needs.fullRun,
+    async () => {
+      const eat = 'python3 -c "x=bytearray(600*2**20)" 2>&1 || true'
+      const resources = 'cpu=0.5, memory=128Mi'
+      const done = await lab.submit({ name: 'done', command: eat, resources })
+      const running = await lab.submit({
+        name: 'running',
+        command: `${eat}; sleep 600`,
+        resources,
+        workdir: '/tmp',
+      })
+      const warning = /^\[submarine\] Out of memory \(OOM\).*128 MiB/
+      expect(await lab.ended(done.id)).toMatchObject({ state: 'Succeeded', oom_killed: true })
+      expect(await lab.logOf(done.id)).toContainEqual(expect.stringMatching(warning))
+      const seen = await lab.until(running.id, ({ oom_killed }) => oom_killed === true)
+      expect(seen).toMatchObject({ state: 'Running', tasks: [{ oom_killed: true }] })
+      await lab.client().call('experiments.stop', { params: { experiment: running.id } })
+      await lab.ended(running.id)
+      const log = await lab.logOf(running.id)
+      expect(log[0]).toMatch(/^\[submarine\] The working directory is \/tmp/)
+      expect(log.filter((line) => warning.test(line))).toHaveLength(1)
+    },
+  )
 
   it('kills a container that ignores SIGTERM after the grace period', async () => {
     const { id } = await lab.submit({

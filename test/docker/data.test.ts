@@ -39,43 +39,47 @@ describe('datasets and downloads', needs.engine, () => {
     await hosts?.stop()
   })
 
-  it('runs code from an archive with an uploaded dataset', async () => {
+  it('runs code from an archive with an uploaded dataset', needs.fullRun, async () => {
     expect(
       await admin.ok(sh('wc -l shop.csv /data/shop.csv', '--archive', url, '--dataset', 'sales:/data')),
     ).toContain('8 total')
   })
 
-  it('fetches the image and the datasets of pending jobs, and starts a job with them', async () => {
-    const submit = async (script: string, ...options: string[]) =>
-      (await admin.ok(sh(script, '--detach', ...options))).trim()
-    const prefetched = (id: string) =>
-      expect
-        .poll(() => admin.ok(['experiment', 'why', id]), { timeout: 90_000, interval: 250 })
-        .toContain('The inputs are ready on gpu-1.')
-    const cached = () => readdirSync(path.join(hosts.directory, 'gpu-1/agent/trees')).sort()
-    const archive = path.join(hosts.directory, 'image.tar')
-    writeFileSync(archive, savedArchive([{ layers: [layerOf('a')], names: ['next:1'] }]))
-    await admin.ok(['image', 'import', archive])
-    await admin.ok(['dataset', 'set', 'web', '--url', url])
-    await admin.ok(['model', 'register', 'tiny', '--from', path.join(directory, 'shop.csv')])
-    const busy = await submit('exec sleep 600', '--cpu', '2')
-    const image = hosts.machine('gpu-1').engine.docker.getImage('next:1')
-    await expect(image.inspect()).rejects.toThrow(/no such image/i)
-    const withImage = await submit('true', '--image', 'next:1')
-    const inputs = ['--dataset', 'web:/web', '--dataset', 'sales:/data', '--model', 'tiny:/model']
-    const withData = await submit('ls /web/job.tar.gz /data/shop.csv /model/shop.csv', ...inputs)
-    await prefetched(withImage)
-    await image.inspect()
-    await prefetched(withData)
-    const before = cached()
-    for (const id of [withImage, busy]) await admin.ok(['stop', id])
-    await expect
-      .poll(() => admin.json('experiment', 'get', withData), { timeout: 90_000, interval: 250 })
-      .toMatchObject({ state: 'Succeeded' })
-    expect(cached()).toEqual(before)
-  })
+  it(
+    'fetches the image and the datasets of pending jobs, and starts a job with them',
+    needs.fullRun,
+    async () => {
+      const submit = async (script: string, ...options: string[]) =>
+        (await admin.ok(sh(script, '--detach', ...options))).trim()
+      const prefetched = (id: string) =>
+        expect
+          .poll(() => admin.ok(['experiment', 'why', id]), { timeout: 90_000, interval: 250 })
+          .toContain('The inputs are ready on gpu-1.')
+      const cached = () => readdirSync(path.join(hosts.directory, 'gpu-1/agent/trees')).sort()
+      const archive = path.join(hosts.directory, 'image.tar')
+      writeFileSync(archive, savedArchive([{ layers: [layerOf('a')], names: ['next:1'] }]))
+      await admin.ok(['image', 'import', archive])
+      await admin.ok(['dataset', 'set', 'web', '--url', url])
+      await admin.ok(['model', 'register', 'tiny', '--from', path.join(directory, 'shop.csv')])
+      const busy = await submit('exec sleep 600', '--cpu', '2')
+      const image = hosts.machine('gpu-1').engine.docker.getImage('next:1')
+      await expect(image.inspect()).rejects.toThrow(/no such image/i)
+      const withImage = await submit('true', '--image', 'next:1')
+      const inputs = ['--dataset', 'web:/web', '--dataset', 'sales:/data', '--model', 'tiny:/model']
+      const withData = await submit('ls /web/job.tar.gz /data/shop.csv /model/shop.csv', ...inputs)
+      await prefetched(withImage)
+      await image.inspect()
+      await prefetched(withData)
+      const before = cached()
+      for (const id of [withImage, busy]) await admin.ok(['stop', id])
+      await expect
+        .poll(() => admin.json('experiment', 'get', withData), { timeout: 90_000, interval: 250 })
+        .toMatchObject({ state: 'Succeeded' })
+      expect(cached()).toEqual(before)
+    },
+  )
 
-  it('previews the beginning of a large dataset file', async () => {
+  it('previews the beginning of a large dataset file', needs.fullRun, async () => {
     const { columns, rows, truncated } = await admin.json<TablePreview>(
       'dataset',
       'preview',

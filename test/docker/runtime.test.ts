@@ -642,7 +642,7 @@ print('x' * 300000)`
     return { state, close }
   }
 
-  test('starts containers when the Docker Engine is in a Swarm without a leader', async () => {
+  test('starts containers when the Docker Engine is in a Swarm without a leader', needs.fullRun, async () => {
     const socket = path.join(root, 'leaderless.sock')
     const { state, close } = await engineWithoutLeader(socket)
     try {

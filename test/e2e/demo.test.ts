@@ -119,64 +119,56 @@ describe('the demo', () => {
   })
 
   describe('a machine without Docker', () => {
-    it(
-      'runs the demo with --once without Docker or Python, and leaves no process behind',
-      needs.fullRun,
-      async () => {
-        const bin = await mkdtemp('/tmp/no-python-')
-        onTestFinished(() => rm(bin, { recursive: true }))
-        await symlink('/bin/false', path.join(bin, 'python3'))
-        const demo = new Demo(['--once'], noEngine, `${bin}:${process.env.PATH}`)
-        await demo.says(/(sub-1, sub-2, sub-3)/)
-        expect((await leftovers()).length).toBeGreaterThanOrEqual(3)
-        expect(await demo.ended(), demo.stderr).toBe(0)
-        expect(outcomeOf(demo)).toEqual(expectedOutcome('process'))
-        expect(demo.stderr).toMatch(
-          /^(Building the console …\n)?Docker Engine is not running.*\n.*without isolation/,
-        )
-        expect(demo.stderr).not.toMatch(/warn/i)
-        expect(demo.stderr.match(/Trial \d/g)).toHaveLength(6)
-        expect(await leftovers()).toEqual([])
-      },
-    )
+    it('runs the demo with --once without Docker or Python, and leaves no process behind', async () => {
+      const bin = await mkdtemp('/tmp/no-python-')
+      onTestFinished(() => rm(bin, { recursive: true }))
+      await symlink('/bin/false', path.join(bin, 'python3'))
+      const demo = new Demo(['--once'], noEngine, `${bin}:${process.env.PATH}`)
+      await demo.says(/(sub-1, sub-2, sub-3)/)
+      expect((await leftovers()).length).toBeGreaterThanOrEqual(3)
+      expect(await demo.ended(), demo.stderr).toBe(0)
+      expect(outcomeOf(demo)).toEqual(expectedOutcome('process'))
+      expect(demo.stderr).toMatch(
+        /^(Building the console …\n)?Docker Engine is not running.*\n.*without isolation/,
+      )
+      expect(demo.stderr).not.toMatch(/warn/i)
+      expect(demo.stderr.match(/Trial \d/g)).toHaveLength(6)
+      expect(await leftovers()).toEqual([])
+    })
 
-    it(
-      '`demo` refuses to run twice at once, and stops even its orphaned tasks on Ctrl-C',
-      needs.fullRun,
-      async () => {
-        const first = new Demo([], noEngine)
-        const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
-        const login = await first.says(/Login +(admin \/ \S+)/)
-        const second = new Demo(['--once'], noEngine)
-        expect(await second.ended()).toBe(1)
-        expect(second.stdout).toBe('')
-        expect(second.stderr).toContain('already running')
-        expect(second.stderr).toContain(address)
-        expect(second.stderr).toContain(login)
+    it('`demo` refuses to run twice at once, and stops even its orphaned tasks on Ctrl-C', async () => {
+      const first = new Demo([], noEngine)
+      const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
+      const login = await first.says(/Login +(admin \/ \S+)/)
+      const second = new Demo(['--once'], noEngine)
+      expect(await second.ended()).toBe(1)
+      expect(second.stdout).toBe('')
+      expect(second.stderr).toContain('already running')
+      expect(second.stderr).toContain(address)
+      expect(second.stderr).toContain(login)
 
-        const [, password = ''] = login.split(' / ')
-        const session = await fetch(`${address}/api/v2/login`, {
-          method: 'POST',
-          headers: { 'content-type': 'application/json', origin: address },
-          body: JSON.stringify({ user: 'admin', password }),
-        })
-        expect(session.ok).toBe(true)
-        expect(await (await fetch(`${address}/`)).text()).toContain('<script type="module"')
+      const [, password = ''] = login.split(' / ')
+      const session = await fetch(`${address}/api/v2/login`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json', origin: address },
+        body: JSON.stringify({ user: 'admin', password }),
+      })
+      expect(session.ok).toBe(true)
+      expect(await (await fetch(`${address}/`)).text()).toContain('<script type="module"')
 
-        await first.says(/(Press Ctrl-C to stop it)/)
-        const curl = await first.says(/^ +(curl .*)$/m)
-        const answer = execSync(curl, { encoding: 'utf8', stdio: 'pipe', env: { PATH: process.env.PATH } })
-        expect(JSON.parse(answer)).toEqual({ predictions: ['Adelie', 'Gentoo'] })
-        const { token } = (await session.json()) as { token: string }
-        await killUnderTask(address, token)
-        first.interrupt()
-        expect(await first.ended(), first.stderr).toBe(0)
-        expect(await leftovers()).toEqual([])
-        await expect(fetch(address)).rejects.toThrow()
-      },
-    )
+      await first.says(/(Press Ctrl-C to stop it)/)
+      const curl = await first.says(/^ +(curl .*)$/m)
+      const answer = execSync(curl, { encoding: 'utf8', stdio: 'pipe', env: { PATH: process.env.PATH } })
+      expect(JSON.parse(answer)).toEqual({ predictions: ['Adelie', 'Gentoo'] })
+      const { token } = (await session.json()) as { token: string }
+      await killUnderTask(address, token)
+      first.interrupt()
+      expect(await first.ended(), first.stderr).toBe(0)
+      expect(await leftovers()).toEqual([])
+      await expect(fetch(address)).rejects.toThrow()
+    })
 
-    it('stops all demo processes on Ctrl-C during the experiment', needs.fullRun, async () => {
+    it('stops all demo processes on Ctrl-C during the experiment', async () => {
       const demo = new Demo(['--once'], noEngine)
       await demo.says(/(epoch)/)
       demo.interrupt()
@@ -213,7 +205,7 @@ describe('the demo', () => {
       expect(outcomeOf(demo)).toEqual(expectedOutcome('docker'))
     })
 
-    it('stops the demo container on Ctrl-C', needs.fullRun, async () => {
+    it('stops the demo container on Ctrl-C', async () => {
       const demo = new Demo([], `unix://${engine.socket}`)
       await demo.says(/(epoch)/)
       expect(await engine.docker.listContainers()).toHaveLength(1)

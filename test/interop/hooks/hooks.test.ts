@@ -97,7 +97,7 @@ describe(
       expect(result.stdout).toContain('replayed: [401, 401, 401] trusted: True')
     })
 
-    it('runs unusual programs with the hooks as Python does without them', async () => {
+    it('runs unusual programs with the hooks as Python does without them', needs.fullRun, async () => {
       const log = await run(
         'SUBMARINE_MIRROR=https://task:key@agent:1/mirror python unusual.py',
         '--call-endpoints',
@@ -106,7 +106,7 @@ describe(
       expect(log).toMatch(/The hook for wandb failed and was skipped \(.*SUBMARINE_NO_HOOKS=1/)
     })
 
-    it('turns off the hooks with SUBMARINE_NO_HOOKS, and still tracks runs', async () => {
+    it('turns off the hooks with SUBMARINE_NO_HOOKS, and still tracks runs', needs.fullRun, async () => {
       const script = `import sys, mlflow, submarine; mlflow.log_metric("loss", 1); print("hooks:", "HookFinder" in str(sys.meta_path))`
       expect(await run(`python -c '${script}'`, '--env', 'SUBMARINE_NO_HOOKS=1')).toContain('hooks: False')
     })
