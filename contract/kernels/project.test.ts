@@ -39,6 +39,20 @@ test('names the package files of a project that are not used', async () => {
   expect(project?.notes.join()).toMatch(/env_cu118.yml, env_cu121.yml.*--kernel FILE.*Pipfile/)
 })
 
+test.each([
+  ['uv.lock', 'python', ['--group=dev']],
+  ['uv.lock', 'uv run --no-dev fit', ['--no-dev']],
+  ['uv.lock', 'uv run --all-extras fit', ['--all-extras', '--extra=gpu', '--group=dev']],
+  ['poetry.lock', 'python', ['--group=dev', '--group=lint', '--all-groups']],
+])('lists the options that a build of %s for `%s` satisfies', async (lock, line, expected) => {
+  const tables = 'optional-dependencies.gpu = []\n[dependency-groups]\ndev = []\nlint = []'
+  const project = await select(
+    { [lock]: '', 'pyproject.toml': pyproject + tables },
+    { command: line.split(' ') },
+  )
+  expect(project?.uvOptions).toEqual(expected)
+})
+
 test('takes extras and groups from the options of `uv run`, but not from those of its program', async () => {
   const command = ['/bin/sh', '-c', 'uv sync --group=eval && uv run -w six --extra gpu fit --extra other']
   const project = await select({ 'uv.lock': '', 'pyproject.toml': pyproject }, { command })

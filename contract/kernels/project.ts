@@ -15,6 +15,7 @@ import {
   Settings,
   withinLimit,
 } from './project-files.ts'
+import { satisfiedOptions } from './satisfied-options.ts'
 import { allowedMinors } from './python-versions.ts'
 
 export type { ProjectFiles }
@@ -46,7 +47,7 @@ export interface Project {
   readonly editable?: 'required' | 'optional' | undefined
   /** The script whose inline metadata is used. */
   readonly script?: string
-  /** The options of `uv run` that the result satisfies. Absent unless the command uses uv or there is a uv.lock. */
+  /** The options of `uv run` that the result satisfies. Absent unless the command or the project uses uv or Poetry. */
   readonly uvOptions?: string[] | undefined
 }
 type Choice = Omit<Project, 'directory' | 'notes'> & { readonly note?: string }
@@ -145,7 +146,12 @@ async function findProject(code: ProjectFiles, request: ProjectRequest): Promise
   const python = kernel.python ?? choice.kernel?.python
   const { note, ...project } = python ? { ...chosen, python } : await withPython(source, chosen)
   const notes = [...(note ? [note] : []), ...notesOn(source, project, named ? [] : found)]
-  const uvOptions = command.usesUv || project.tool === 'uv' ? uvArgs(source) : undefined
+  const usesTool =
+    command.usesUv ||
+    project.tool === 'uv' ||
+    project.tool === 'poetry' ||
+    source.pyproject.has('tool.poetry')
+  const uvOptions = usesTool ? satisfiedOptions(source.pyproject, project, uvArgs(source)) : undefined
   return project.tool || notes.length ? { ...project, directory, notes, uvOptions } : undefined
 }
 
