@@ -187,11 +187,9 @@ export function coreHandlers(services: CoreServices) {
     'runs.edit': ({ actor, params, body }) => runs.edit(actor, params.run, body),
     'runs.purge': ({ actor, params }) => runs.purge(actor, params.run),
     'runs.log': ({ actor, params, body }) => runs.log(actor, params.run, body),
-    'runs.export': async ({ actor, params, query }) => {
-      const lines = await runQueries.csv(actor, params.run, query.key)
-      const open = async () => Readable.from(lines, { objectMode: false })
-      return { name: 'metrics.csv', type: 'text/csv', attachment: true, open }
-    },
+    'runs.export': async ({ actor, params, query }) =>
+      csvFile('metrics.csv', await runQueries.csv(actor, params.run, query.key)),
+    'runs.csv': async ({ actor, body }) => csvFile('runs.csv', await runQueries.table(actor, body)),
     'runs.files': ({ actor, params, query }) => runFiles.browse(actor, params.run, query),
     'runs.download': async ({ actor, params, query }) => {
       const file = attachment(await runFiles.download(actor, params.run, query.path))
@@ -291,4 +289,9 @@ function textFile(name: string, type: string, text: string): FileReply {
 function wantsText({ headers }: FastifyRequest): boolean {
   const accept = headers.accept ?? ''
   return accept.includes('text/plain') && !accept.includes('text/event-stream')
+}
+
+function csvFile(name: string, lines: AsyncIterable<string>) {
+  const open = async () => Readable.from(lines, { objectMode: false })
+  return { name, type: 'text/csv; charset=utf-8', attachment: true, open }
 }

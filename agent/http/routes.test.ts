@@ -125,6 +125,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'sessions.open': {},
   'publicAccess.update': { urls: [] },
   'runs.search': {},
+  'runs.csv': {},
   'runs.create': {},
   'runs.edit': { status: 'FINISHED' },
   'runs.log': { metrics: [{ key: 'loss', value: 'NaN', time: 1 }] },

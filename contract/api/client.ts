@@ -44,7 +44,7 @@ export interface Client {
   /** The raw response of a `stream: 'bytes'` route, or of an upload. */
   raw<K extends RouteId>(
     id: K,
-    input: Omit<CallInput<K>, 'body'>,
+    input: Omit<CallInput<K>, 'body'> & { body?: CallInput<K>['body'] },
     body?: NonNullable<RequestInit['body']>,
   ): Promise<Response>
 }

@@ -119,6 +119,9 @@ export const limits = {
   /** The parameters, tags, inputs and metric names of one run, and its files. */
   runBytes: 8 * MiB,
   runFiles: 100_000,
+  /** The runs in one CSV file, and their different parameters, metrics and tags. */
+  exportedRuns: 100_000,
+  exportedKeys: 20_000,
   /** One user's runs and points, which every node stores. A point takes 24 bytes. */
   trackingBytes: 8192 * MiB,
   /** The run data that a node holds for one user's tasks while it has no leader. Files count as storage. */

@@ -162,6 +162,11 @@ export const RunSearch = z
   .meta({ id: 'RunSearch' })
 export type RunSearch = z.output<typeof RunSearch>
 
+export const RunExport = RunSearch.omit({ page_size: true, page_token: true })
+  .extend({ max_runs: z.int().min(1).optional().describe('Export only the first runs. Default: all.') })
+  .meta({ id: 'RunExport' })
+export type RunExport = z.output<typeof RunExport>
+
 export const SeriesRequest = z
   .strictObject({
     runs: z.array(line(200)).min(1).max(100),

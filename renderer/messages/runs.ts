@@ -15,6 +15,9 @@ export const t = texts({
   table: ['Table', '表格'],
   allShown: ['All runs are shown', '已显示全部运行'],
   someShown: ['Selected runs are shown', '已显示所选运行'],
+  exportCsv: ['Export CSV', '导出 CSV'],
+  exporting: [(size: string) => `Exporting: ${size}`, (size) => `正在导出：${size}`],
+  exportFailed: ['Could not export the runs', '无法导出运行'],
   columns: ['Columns', '列'],
   searchFields: ['Search parameters and metrics', '搜索参数和指标'],
   chosenFields: [

@@ -1,3 +1,4 @@
+import { csvRow } from '../../../contract/grammar/csv.ts'
 import {
   type Actor,
   holdsResources,
@@ -168,13 +169,5 @@ const columns = [
   'completion_tokens',
 ] as const satisfies readonly (keyof UsageRow)[]
 
-/** Formats rows as CSV (RFC 4180), escaping values that a spreadsheet would run as formulas. */
-function csvOf(rows: readonly UsageRow[]): string {
-  const cell = (value: string | number | null): string => {
-    if (typeof value !== 'string') return value === null ? '' : String(value)
-    const text = /^[=+\-@\t\r]/.test(value) ? `'${value}` : value
-    return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
-  }
-  const lines = rows.map((row) => columns.map((column) => cell(row[column])).join(','))
-  return [columns.join(','), ...lines, ''].join('\r\n')
-}
+const csvOf = (rows: readonly UsageRow[]): string =>
+  [columns, ...rows.map((row) => columns.map((column) => row[column]))].map(csvRow).join('')

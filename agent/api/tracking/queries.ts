@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { type Actor, limits } from '../../../contract/index.ts'
-import type { RunSearch, RunSeries, SeriesRequest } from '../../../contract/tracking/run.ts'
+import type { RunExport, RunSearch, RunSeries, SeriesRequest } from '../../../contract/tracking/run.ts'
 import { allProjects, projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { type Condition, parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { jsonValue, type Point } from '../../tracking/points.ts'
@@ -11,8 +11,9 @@ import { mayKnowResource } from '../access/authorize.ts'
 import { ownerOf, UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'
 import { readToken, writeToken } from '../paging.ts'
-import { type Caller, callerMay, confinedError, reaches, readsOwnRuns } from './caller.ts'
+import { type Caller, callerMay, callerOf, confinedError, reaches, readsOwnRuns } from './caller.ts'
 import { projectNamed, projectNotFound } from './projects.ts'
+import { runTable } from './run-table.ts'
 import type { RunService } from './runs.ts'
 import { restorerOf } from './trash.ts'
 import { runView } from './views.ts'
@@ -47,23 +48,29 @@ export class RunQueries {
   async search(actor: Actor, query: RunSearch) {
     const caller = await this.#runs.reader(actor)
     const state = this.#deps.tracking.state()
-    const projects = query.projects?.map((ref) => this.#project(caller, ref)) ?? allProjects(state)
-    const closed = projects.filter(
-      (row) => !mayKnowResource(caller.user, row) && reaches(caller, row) && readsOwnRuns(state, caller, row),
-    )
+    const { projects, search } = this.#parse(caller, query)
     const { runs, ...page } = await this.searchIn(caller, projects, {
-      kind: 'run',
-      own: { user: caller.user.name, projects: closed.map(({ status }) => status.number) },
-      workload: query.experiment,
-      view: query.deleted ? 'deleted' : 'active',
-      filter: parseFilter(query.filter).map(withStatusName),
-      order: query.order_by.map(parseOrdering),
-      numericParams: true,
-      keys: query.keys,
+      ...search,
       limit: query.page_size,
       page_token: query.page_token,
     })
     return { items: runs.map((run) => runView(state, caller, run)), ...page }
+  }
+
+  /** Returns the runs that `search` would find as CSV text. */
+  async table(actor: Actor, query: RunExport): Promise<AsyncIterable<string>> {
+    const { user } = await this.#runs.reader(actor)
+    const limit = Math.min(query.max_runs ?? Infinity, limits.exportedRuns + 1)
+    return runTable({
+      read: (name, ...args) => this.read(user, name, ...args),
+      projects: () =>
+        new Map(allProjects(this.#deps.tracking.state()).map(({ id, status }) => [status.number, id])),
+      search: async () => {
+        const caller = callerOf(this.#deps.cluster.state(), actor, 'project:read')
+        const { projects, search } = this.#parse(caller, query)
+        return { ...search, ...(await this.#scope(caller, projects)), offset: 0, limit }
+      },
+    })
   }
 
   /** Searches those of the projects that the caller may read. A page of large runs can be shorter than `limit`. */
@@ -72,29 +79,12 @@ export class RunQueries {
     projects: readonly ProjectRow[],
     query: Omit<Search, 'projects' | 'confined' | 'offset'> & { page_token?: string | undefined },
   ) {
-    const visible = projects.filter((row) => mayKnowResource(caller.user, row))
-    const numbers = (isReached: boolean) =>
-      visible.filter((row) => reaches(caller, row) === isReached).map(({ status }) => status.number)
-    const { job } = caller
-    // MLflow's client looks for its run in the project where it started it.
-    const moved =
-      job && caller.logger === 'mlflow'
-        ? await this.read(caller.user, 'projectsAfterMove', job.workload.id, job.task.id, [
-            ...numbers(true),
-            ...numbers(false),
-          ])
-        : []
-    const exists = (number: number) => projectByNumber(this.#deps.tracking.state(), number)
-    const confined = job && {
-      projects: [...numbers(false), ...moved.filter(exists)],
-      workload: job.workload.id,
-    }
+    const { restorer, ...scope } = await this.#scope(caller, projects)
     const offset = readToken(Cursor, query.page_token)?.offset ?? 0
     const { runs, total } = await this.read(caller.user, 'search', {
-      restorer: restorerOf(caller.user, visible),
+      restorer,
       ...query,
-      projects: numbers(true),
-      confined,
+      ...scope,
       offset,
     })
     const next = offset + runs.length
@@ -157,6 +147,47 @@ export class RunQueries {
     return this.#turns.run(ownerOf(this.#deps.cluster.state(), actor), () =>
       this.#deps.tracking.read(name, ...args),
     )
+  }
+
+  #parse(caller: Caller, query: RunExport) {
+    const state = this.#deps.tracking.state()
+    const projects = query.projects?.map((ref) => this.#project(caller, ref)) ?? allProjects(state)
+    const closed = projects.filter(
+      (row) => !mayKnowResource(caller.user, row) && reaches(caller, row) && readsOwnRuns(state, caller, row),
+    )
+    const search = {
+      kind: 'run',
+      own: { user: caller.user.name, projects: closed.map(({ status }) => status.number) },
+      workload: query.experiment,
+      view: query.deleted ? 'deleted' : 'active',
+      filter: parseFilter(query.filter).map(withStatusName),
+      order: query.order_by.map(parseOrdering),
+      numericParams: true,
+      keys: query.keys,
+    } as const
+    return { projects, search }
+  }
+
+  /** Returns the fields that limit a search to the runs that the caller may read. */
+  async #scope(caller: Caller, projects: readonly ProjectRow[]) {
+    const visible = projects.filter((row) => mayKnowResource(caller.user, row))
+    const numbers = (isReached: boolean) =>
+      visible.filter((row) => reaches(caller, row) === isReached).map(({ status }) => status.number)
+    const { job } = caller
+    // MLflow's client looks for its run in the project where it started it.
+    const moved =
+      job && caller.logger === 'mlflow'
+        ? await this.read(caller.user, 'projectsAfterMove', job.workload.id, job.task.id, [
+            ...numbers(true),
+            ...numbers(false),
+          ])
+        : []
+    const exists = (number: number) => projectByNumber(this.#deps.tracking.state(), number)
+    const confined = job && {
+      projects: [...numbers(false), ...moved.filter(exists)],
+      workload: job.workload.id,
+    }
+    return { restorer: restorerOf(caller.user, visible), projects: numbers(true), confined }
   }
 
   #project(caller: Caller, ref: string): ProjectRow {

@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream'
+import papa from 'papaparse'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Actor, UserActor } from '../../../contract/index.ts'
-import { parentTag, type RunData, RunSearch } from '../../../contract/tracking/run.ts'
+import { parentTag, type RunData, RunExport, RunSearch } from '../../../contract/tracking/run.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import { endRuns, publishUsage, purgeRuns } from '../../tracking/maintenance.ts'
@@ -45,6 +46,65 @@ function taskOf(workload: string, more: Parameters<World['submit']>[1] = {}) {
   world.run(workload)
   return { kind: 'task', task, workload, attempt: 1 } as const
 }
+
+describe('run export', () => {
+  const start = (query: Partial<RunExport> = {}, actor: Actor = ana) =>
+    api.runQueries.table(actor, RunExport.parse(query))
+  const rowsOf = async (text: AsyncIterable<string>) =>
+    papa.parse<Record<string, string>>((await Array.fromAsync(text)).join(''), {
+      header: true,
+      skipEmptyLines: true,
+    }).data
+  const namesOf = async (text: AsyncIterable<string>) =>
+    (await rowsOf(text)).map((row) => row.run_name).join('')
+
+  it('escapes formulas but not numbers, and tells NaN from a missing value', async () => {
+    await logged('=1+1', { params: { loss: '-1e-3', sum: '-1+A1', at: ' @A1' }, metrics: loss(-2, 'NaN') })
+    await logged('empty')
+    expect(await rowsOf(await start())).toMatchObject([
+      {
+        run_name: "'=1+1",
+        'params.loss': '-1e-3',
+        'params.sum': "'-1+A1",
+        'params.at': "' @A1",
+        'metrics.loss': 'NaN',
+        'min.loss': '-2',
+      },
+      { project: 'ana/vision', 'params.loss': '', 'metrics.loss': '' },
+    ])
+    const chosen = await rowsOf(await start({ keys: ['sum'], max_runs: 1 }))
+    expect(chosen.flatMap(Object.keys).filter((key) => key.includes('.'))).toEqual(['params.sum'])
+  })
+
+  it('exports each run once although the order changes between batches', async () => {
+    const tags = Object.fromEntries(Array.from({ length: 80 }, (_, at) => [`t${at}`, 'x'.repeat(8000)]))
+    const ids: string[] = []
+    for (const name of '1234') ids.push(await logged(name, { tags, metrics: loss(Number(name)) }))
+    async function* whileLogging() {
+      for await (const text of await start({ order_by: ['metrics.loss'] })) {
+        yield text
+        await api.runs.log(ana, ids.pop() ?? '', { metrics: loss(9, -ids.length) })
+        await logged('new', { metrics: loss(-9) })
+      }
+    }
+    expect(await namesOf(whileLogging())).toBe('1234')
+    expect(ids).toHaveLength(1)
+  })
+
+  it("shows neither the runs nor the keys of another user's project", async () => {
+    await logged('a', { params: { secret: '1' } })
+    expect(await Array.fromAsync(await start({}, bob))).toEqual([expect.not.stringContaining('secret')])
+    await refused(start({ projects: ['ana/vision'] }, bob), 'not_found')
+  })
+
+  it('leaves out a run that is deleted during the export', async () => {
+    const id = await logged('a')
+    await logged('b')
+    const text = await start({ projects: ['vision'] })
+    await api.runs.edit(ana, id, { deleted: true })
+    expect(await namesOf(text)).toBe('b')
+  })
+})
 
 describe('run search', () => {
   beforeEach(async () => {

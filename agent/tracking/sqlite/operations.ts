@@ -17,8 +17,9 @@ import { discardPreview, extendPreview, type PreviewStep } from './preview.ts'
 import { countWorkloadRuns, nestedRuns, objective, results, workloadSeries } from './results.ts'
 import { expirableFiles, expirableHistories, sizesByProject } from './retention.ts'
 import { headerOf, type LostPart, requireComplete, runOf } from './runs.ts'
+import { tableKeys, tableRows } from './run-table.ts'
 import { salvage } from './salvage.ts'
-import { search } from './search.ts'
+import { search, searchIds } from './search.ts'
 import { pageOfPoints, sample, seriesOf, type Window } from './series.ts'
 import {
   filesOfRuns,
@@ -86,6 +87,9 @@ const operations = {
   /** Like `run`, but on the thread for queries. */
   largeRun: runOf,
   search,
+  searchIds,
+  tableKeys,
+  tableRows,
   file: byId(fileOf),
   files: byId(filesIn, 'files'),
   children: byId(childrenOf, 'files'),

@@ -13,6 +13,8 @@ export interface Search {
   /** Further projects, of which only the runs of one user are searched. */
   readonly own?: { readonly projects: readonly number[]; readonly user: string }
   readonly workload?: string | undefined
+  /** Searches only these runs, without scanning their projects. */
+  readonly ids?: readonly string[]
   readonly view: 'active' | 'deleted' | 'all'
   /** Leaves out the deleted runs that this user cannot restore, with their logged models and artifacts. */
   readonly restorer?: Restorer | undefined
@@ -51,27 +53,7 @@ const attributes = new Map(
  * threads. Throws ProblemError `invalid_request` or `too_large`.
  */
 export function search(db: Connection, query: Search): { runs: string[]; total: number } {
-  const values: SQLInputValue[] = []
-  const bind: Bind = (value) => `?${values.push(value)}`
-  const { own, confined, workload, view, restorer, numericParams = false } = query
-  const projects = [...query.projects, ...(own?.projects ?? [])]
-  const where = [
-    `project IN ${listOf([...projects, ...(confined?.projects ?? [])], bind)} AND kind = ${bind(query.kind)}`,
-    confined && `(project IN ${listOf(projects, bind)} OR workload = ${bind(confined.workload)})`,
-    own?.projects.length && `(project NOT IN ${listOf(own.projects, bind)} OR owner = ${bind(own.user)})`,
-    workload !== undefined && `workload = ${bind(workload)}`,
-    view !== 'all' && `deleted_at ${view === 'active' ? 'ISNULL' : 'NOTNULL'}`,
-    restorer && (view !== 'active' || query.kind !== 'run') && visibleSql(restorer, bind),
-    'check_time()',
-    ...query.filter.map((condition) => conditionSql(condition, numericParams, bind)),
-  ]
-  const order = query.order.flatMap((ordering) => orderSql(ordering, numericParams, bind))
-  const rows = db.all<{ id: string; total: number }>(
-    `WITH found AS MATERIALIZED (SELECT n FROM runs WHERE ${where.filter(Boolean).join(' AND ')})
-     SELECT id, (SELECT count(*) FROM found) AS total FROM found CROSS JOIN runs USING (n) WHERE check_time()
-     ORDER BY ${[...order, 'start_time DESC', 'id'].join()} LIMIT ${bind(query.limit)} OFFSET ${bind(query.offset)}`,
-    ...values,
-  )
+  const rows = matches(db, query)
   const runs: string[] = []
   let bytes = 0
   for (const { id } of rows) {
@@ -81,6 +63,35 @@ export function search(db: Connection, query: Search): { runs: string[]; total: 
     if ((bytes += run.length) > pageBytes) break
   }
   return { runs, total: rows[0]?.total ?? 0 }
+}
+
+/** Like `search`, but returns only the IDs. */
+export const searchIds = (db: Connection, query: Search): string[] => matches(db, query).map(({ id }) => id)
+
+function matches(db: Connection, query: Search) {
+  const values: SQLInputValue[] = []
+  const bind: Bind = (value) => `?${values.push(value)}`
+  const { own, confined, workload, view, restorer, numericParams = false } = query
+  const projects = [...query.projects, ...(own?.projects ?? [])]
+  const where = [
+    query.ids && `id IN ${listOf(query.ids, bind)}`,
+    // A unary plus stops SQLite from using a column's index.
+    `${query.ids ? '+' : ''}project IN ${listOf([...projects, ...(confined?.projects ?? [])], bind)} AND kind = ${bind(query.kind)}`,
+    confined && `(project IN ${listOf(projects, bind)} OR workload = ${bind(confined.workload)})`,
+    own?.projects.length && `(project NOT IN ${listOf(own.projects, bind)} OR owner = ${bind(own.user)})`,
+    workload !== undefined && `workload = ${bind(workload)}`,
+    view !== 'all' && `deleted_at ${view === 'active' ? 'ISNULL' : 'NOTNULL'}`,
+    restorer && (view !== 'active' || query.kind !== 'run') && visibleSql(restorer, bind),
+    'check_time()',
+    ...query.filter.map((condition) => conditionSql(condition, numericParams, bind)),
+  ]
+  const order = query.order.flatMap((ordering) => orderSql(ordering, numericParams, bind))
+  return db.all<{ id: string; total: number }>(
+    `WITH found AS MATERIALIZED (SELECT n FROM runs WHERE ${where.filter(Boolean).join(' AND ')})
+     SELECT id, (SELECT count(*) FROM found) AS total FROM found CROSS JOIN runs USING (n) WHERE check_time()
+     ORDER BY ${[...order, 'start_time DESC', 'id'].join()} LIMIT ${bind(query.limit)} OFFSET ${bind(query.offset)}`,
+    ...values,
+  )
 }
 
 const listOf = (values: readonly unknown[], bind: Bind) =>

@@ -6,7 +6,9 @@ import { failedWith } from '../../../contract/api/problem.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { isInside } from '../../../contract/grammar/text.ts'
 import type { RunFile } from '../../../contract/tracking/run.ts'
+import { UsageError } from '../../failure.ts'
 import { print, printItem } from '../../output/print.ts'
+import { ProgressLine } from '../../output/progress.ts'
 import { describeRun, keyOf, runTable } from '../../output/runs.ts'
 import { type Column, plain, table } from '../../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
@@ -24,7 +26,8 @@ interface ListOptions extends CommonOptions {
   sort?: string[]
   column?: string[]
   deleted?: boolean
-  limit: number
+  limit?: number
+  csv?: boolean
 }
 
 export function runsVerbs(program: Command, tool: Tool): void {
@@ -48,8 +51,7 @@ export function runsVerbs(program: Command, tool: Tool): void {
   verb(runs, 'export <run> [metric]', 'Print every point of a run as CSV').action(
     (run: string, key: string | undefined, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
-        const { body } = await client.raw('runs.export', { params: { run }, query: { key } })
-        for await (const text of body?.pipeThrough(new TextDecoderStream()) ?? []) tool.terminal.out(text)
+        await printCsv(tool, await client.raw('runs.export', { params: { run }, query: { key } }))
       }),
   )
   addFiles(runs, tool)
@@ -135,20 +137,47 @@ function addList(runs: Command, tool: Tool): void {
     .option('--sort <column>', 'Order, such as "metrics.accuracy DESC" or "min.loss" (repeatable)', repeated)
     .option('--column <key>', 'Parameter, metric or tag to show (repeatable)', repeated)
     .option('--deleted', 'List the deleted runs')
-    .option('--limit <n>', 'Maximum number of runs', integerOption(1, 100_000), 50)
+    .option(
+      '--limit <n>',
+      'Maximum number of runs (default: 50, or all with --csv)',
+      integerOption(1, 100_000),
+    )
+    .option('--csv', 'Print the runs as CSV, with all parameters, metrics and tags')
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
         const { project: projects, filter, sort: order_by, deleted } = options
         const keys = options.column?.map(keyOf)
         const body = { projects, filter, order_by, keys, deleted }
+        if (options.csv && options.output !== 'table')
+          throw new UsageError('--csv and --output cannot be used together.', 'Use only one of them.')
+        if (options.csv)
+          return printCsv(tool, await client.raw('runs.csv', { body: { ...body, max_runs: options.limit } }))
         const page = await collect(
           (next) => client.call('runs.search', { body: { ...body, ...next } }),
-          options.limit,
+          options.limit ?? 50,
         )
         print(tool.terminal, options.output, page, () => runTable(page.items, options.column, order_by))
         if (page.next_page_token) tool.terminal.err('There are more runs. Use --limit to see them.\n')
       }),
     )
+}
+
+async function printCsv({ terminal }: Tool, { body }: Response): Promise<void> {
+  const progress = new ProgressLine(terminal, 'Exporting')
+  let bytes = 0
+  try {
+    for await (const text of body?.pipeThrough(new TextDecoderStream('utf-8', { ignoreBOM: true })) ?? []) {
+      progress.clear()
+      terminal.out(text)
+      progress.update((bytes += Buffer.byteLength(text)))
+    }
+  } catch (cause) {
+    throw new Error('The export was interrupted, and its output is incomplete. Run the command again.', {
+      cause,
+    })
+  } finally {
+    progress.clear()
+  }
 }
 
 const fileColumns: Column<RunFile>[] = [

@@ -4,6 +4,7 @@ import { MediaKey, MediaKeysRequest, MediaRequest, RunMedia } from '../../tracki
 import {
   Run,
   RunData,
+  RunExport,
   RunFile,
   RunInput,
   RunPatch,
@@ -36,6 +37,7 @@ export const runRoutes = {
   'projects.keys': { method: 'GET', path: '/projects/{project}/keys', summary: 'List up to 2,000 keys of each kind in the 1,000 newest runs of a project', access: 'project:read', status: 200, reply: Keys, problems: reading },
   'runs.counts': { method: 'GET', path: '/run-counts', summary: 'Count the runs of each project', access: 'project:read', status: 200, reply: Counts, problems: ['busy'] },
   'runs.search': { method: 'POST', path: '/run-searches', summary: 'Search runs', access: 'project:read', body: RunSearch, status: 200, reply: z.object({ items: z.array(Run), total: z.int(), next_page_token }), problems: [...reading, 'too_large'] },
+  'runs.csv': { method: 'POST', path: '/run-exports', summary: 'Download the matching runs as CSV, with one row for each run', access: 'project:read', body: RunExport, status: 200, stream: 'bytes', problems: [...reading, 'too_large'] },
   'runs.series': { method: 'POST', path: '/run-series', summary: 'Get one metric of several runs, downsampled for a chart', access: 'project:read', body: SeriesRequest, status: 200, reply: z.object({ series: z.array(RunSeries) }), problems: [...reading, 'too_large'] },
   'runs.mediaKeys': { method: 'POST', path: '/run-media-keys', summary: 'List the keys of the images, audio, videos, texts, histograms and tables of several runs, up to 2,000 of each type', access: 'project:read', body: MediaKeysRequest, status: 200, reply: z.object({ items: z.array(MediaKey) }), problems: [...reading, 'too_large'] },
   'runs.media': { method: 'POST', path: '/run-media', summary: 'Get the media of one key in several runs; runs without the key are left out', access: 'project:read', body: MediaRequest, status: 200, reply: z.object({ items: z.array(RunMedia) }), problems: [...reading, 'too_large'] },

@@ -11,6 +11,7 @@
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import RichText from '../../ui/RichText.svelte'
   import CodeBlock from '../../ui/CodeBlock.svelte'
+  import ExportButton from './ExportButton.svelte'
   import FieldPicker from './FieldPicker.svelte'
   import { parseFields } from './fields.ts'
   import ProjectResults from './ProjectResults.svelte'
@@ -83,6 +84,7 @@
         change={(columns) => router.setQuery({ columns, view })}
       />
     {/if}
+    <ExportButton {project} filter={body.filter} order={body.order_by} disabled={!runs.length} />
     <Choice label={t.view} options={views} current={view} select={(view) => router.turnTo({ view })} />
   </RunToolbar>
   {#if found.problem}<ProblemView problem={found.problem} />{/if}

@@ -136,6 +136,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'storages.login': () => ({ body: { access_key: 'a', secret_key: 'b' } }),
   'datasets.preview': () => ({ query: { path: 'a.csv' } }),
   'datasets.download': () => ({ query: { path: 'a.csv' } }),
+  'runs.csv': () => ({ body: {} }),
   'runs.search': () => ({ body: {} }),
   'runs.mediaKeys': () => ({ body: { runs: [privateRun] } }),
   'runs.media': () => ({ body: { runs: [privateRun], key: 'samples' } }),

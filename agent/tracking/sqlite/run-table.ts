@@ -1,0 +1,92 @@
+// The table of runs as CSV. The columns have the names that filters use.
+import { csvRow, type CsvValue } from '../../../contract/grammar/csv.ts'
+import { commandText } from '../../../contract/workload/command-text.ts'
+import type { Connection } from './connection.ts'
+import { runOf, type StoredRun } from './runs.ts'
+import { searchIds, type Search } from './search.ts'
+
+/** The keys that get a column. */
+export type TableKeys = Record<'params' | 'metrics' | 'tags', string[]>
+
+/** A batch of rows ends after about this many characters. */
+const batchSize = 1 << 20
+
+const timeOf = (ms: number | null) => (ms === null ? null : new Date(ms).toJSON())
+const attributes: Record<string, (run: StoredRun, project: string | undefined) => CsvValue> = {
+  run_id: ({ id }) => id,
+  run_name: ({ name }) => name,
+  project: (_, project) => project,
+  user_id: ({ owner }) => owner,
+  status: ({ status }) => status,
+  // The reason's text can quote a log, which has fewer readers.
+  reason: ({ reason }) => reason?.code,
+  start_time: (run) => timeOf(run.start_time),
+  end_time: (run) => timeOf(run.end_time),
+  duration_seconds: (run) => (run.end_time === null ? null : (run.end_time - run.start_time) / 1000),
+  experiment: ({ job }) => job?.experiment,
+  command: ({ job }) => job && commandText(job.command),
+  git_commit: ({ job }) => job?.git?.commit,
+}
+
+/** Returns up to `limit` keys of each kind that these runs have, or only those among `only`. */
+export function tableKeys(
+  db: Connection,
+  ids: readonly string[],
+  limit: number,
+  only?: readonly string[],
+): TableKeys {
+  const keysIn = (table: string) =>
+    db.column<string>(
+      `SELECT DISTINCT own.key FROM json_each(?1) AS given CROSS JOIN runs ON runs.id = given.value
+       CROSS JOIN ${table} AND run = runs.n AND check_time()
+         AND (?3 ISNULL OR own.key IN (SELECT value FROM json_each(?3))) LIMIT ?2`,
+      JSON.stringify(ids),
+      limit,
+      only ? JSON.stringify(only) : null,
+    )
+  return {
+    params: keysIn("fields AS own WHERE own.kind = 'param'"),
+    metrics: keysIn('series AS own WHERE true'),
+    tags: keysIn("fields AS own WHERE own.kind = 'tag'"),
+  }
+}
+
+/** Returns the first row. Without its byte order mark, Excel would not read the file as UTF-8. */
+export function tableHeader({ params, metrics, tags }: TableKeys): string {
+  const columns = Object.entries({ params, metrics, min: metrics, max: metrics, tags })
+  return `\uFEFF${csvRow([...Object.keys(attributes), ...columns.flatMap(([kind, keys]) => keys.map((key) => `${kind}.${key}`))])}`
+}
+
+/** Returns the rows for the first `count` of the IDs. It leaves out runs that are no longer in the search's projects. */
+export function tableRows(
+  db: Connection,
+  search: Search,
+  ids: string[],
+  keys: TableKeys,
+  projects: ReadonlyMap<number, string>,
+): { text: string; count: number } {
+  const visible = new Set(searchIds(db, { ...search, ids, filter: [], order: [] }))
+  let text = ''
+  let count = 0
+  for (const id of ids) {
+    if (text.length > batchSize) break
+    db.checkTime()
+    const run = visible.has(id) && runOf(db, id, search.keys)
+    if (run) text += rowOf(run, keys, projects.get(run.project))
+    count++
+  }
+  return { text, count }
+}
+
+function rowOf(run: StoredRun, keys: TableKeys, project: string | undefined): string {
+  const fields = new Map(run.fields.map(({ kind, key, value }) => [`${kind}.${key}`, value]))
+  const metrics = new Map(run.metrics)
+  return csvRow([
+    ...Object.values(attributes).map((valueOf) => valueOf(run, project)),
+    ...keys.params.map((key) => fields.get(`param.${key}`)),
+    ...(['last', 'min', 'max'] as const).flatMap((which) =>
+      keys.metrics.map((key) => metrics.get(key)?.[which]),
+    ),
+    ...keys.tags.map((key) => fields.get(`tag.${key}`)),
+  ])
+}

@@ -1,0 +1,42 @@
+<script lang="ts">
+  import Download from '@lucide/svelte/icons/download'
+  import { formatBytes } from '../../../contract/grammar/bytes.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { t } from '../../messages/runs.ts'
+  import Button from '../../ui/Button.svelte'
+  import { save } from '../../ui/save.ts'
+
+  interface Props {
+    /** OWNER/NAME. */
+    project: string
+    filter: string
+    order: string[]
+    disabled: boolean
+  }
+  const { project, filter, order, disabled }: Props = $props()
+  const { api, notices } = getConsole()
+  /** The bytes received so far, during an export. */
+  let bytes = $state<number>()
+
+  async function download() {
+    const name = `${project.replaceAll('/', '-')}-runs.csv`
+    bytes = 0
+    try {
+      const { body } = await api.raw('runs.csv', { body: { projects: [project], filter, order_by: order } })
+      const parts: BlobPart[] = []
+      const write = (part: Uint8Array<ArrayBuffer>) => {
+        parts.push(part)
+        bytes = (bytes ?? 0) + part.length
+      }
+      await body?.pipeTo(new WritableStream({ write }))
+      save(name, new Blob(parts, { type: 'text/csv' }))
+    } catch (error) {
+      notices.bad(t.exportFailed, error)
+    }
+    bytes = undefined
+  }
+</script>
+
+<Button icon={Download} busy={bytes !== undefined} {disabled} onclick={() => void download()}>
+  {bytes ? t.exporting(formatBytes(bytes)) : t.exportCsv}
+</Button>
