@@ -137,6 +137,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     ...(row.pinned && { pinned: true }),
     ...(expiredOf(state, row) && { expired: expiredOf(state, row) }),
     spec: row.spec,
+    ...scriptNotes(row.spec),
     ...(row.model_notes && { model_notes: row.model_notes.map(noteView) }),
     ...(row.resume_notes && { resume_notes: row.resume_notes.map(noteView) }),
     ...(row.parent && { parent: row.parent }),
@@ -157,6 +158,12 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
 }
 
 export const noteView = (text: Message) => reasonView({ code: text.key, text })
+
+/** Returns the notes about the job scripts of a spec. Several roles can run the same script. */
+export function scriptNotes({ roles }: Experiment['spec']): Pick<Experiment, 'script_notes'> {
+  const notes = Object.values(roles).flatMap(({ job_script }) => job_script?.notes.map(noteView) ?? [])
+  return notes.length ? { script_notes: [...new Map(notes.map((one) => [one.message, one])).values()] } : {}
+}
 
 const unknownLiveness: NodeLiveness = { liveness: 'unknown', silent_ms: null, usage: null }
 

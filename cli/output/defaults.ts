@@ -3,6 +3,8 @@ import { counted } from '../../contract/grammar/counted.ts'
 import type { Resources } from '../../contract/grammar/resources.ts'
 import type { RoleSpec } from '../../contract/workload/spec.ts'
 import { plain } from './table.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
+import type { Terminal } from '../terminal.ts'
 
 type Role = Partial<Pick<RoleSpec, 'resources' | 'defaulted'> & { image: string | null }>
 
@@ -21,4 +23,12 @@ export function defaultsNote(roles: Readonly<Record<string, Role>>): string {
     if (resources?.gpu && options) text += `Resources${of}: ${sizeText(resources)} (change with ${options})\n`
   }
   return text
+}
+
+/** Returns the lines that say what a job takes from its script, and what has no effect. */
+export function scriptNotes(terminal: Terminal, { script_notes = [] }: Experiment): string {
+  const warning = `${terminal.paint('yellow', 'warning:')} `
+  return script_notes
+    .map(({ code, message }) => `${code === 'script.taken' ? '' : warning}${plain(message)}\n`)
+    .join('')
 }

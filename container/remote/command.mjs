@@ -68,6 +68,8 @@ export class Command {
       ...mlflowTrust(env, `${this.#state}/cas.pem`),
       `export PATH="$HOME/.local/bin:$PATH" PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}"${quote(sdk)}`,
       cwd ? `cd ${quote(cwd)} || exit` : `[ "$PWD" != / ] || cd /code`,
+      // Without a container, /code does not exist and /tmp is shared.
+      `[ "$SLURM_TMPDIR" != /tmp ] || export SLURM_SUBMIT_DIR="$PWD" SLURM_TMPDIR="$(mktemp -d || echo /tmp/$$)"`,
       `echo $$ >${quote(`${this.#state}/pid`)}`,
       `set -- ${command.map(quote).join(' ')}`,
       // An agent of version 0.3 sends no supervisor.

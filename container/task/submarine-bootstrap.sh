@@ -81,4 +81,6 @@ done
 # shellcheck disable=SC3067 # Dash and BusyBox also have -O.
 [ -O /tmp/submarine-session/activate.sh ] && [ -n "$SUBMARINE_PACKAGES" ] && . /tmp/submarine-session/activate.sh
 export PATH="$PATH:${0%/*}"
+# A login shell restores this (login-path.sh).
+export SUBMARINE_PATH="$PATH"
 exec "$@"

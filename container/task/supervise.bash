@@ -332,6 +332,8 @@ fi
 [[ $1 = host ]] && export SUBMARINE_SUPERVISOR=$$-$RANDOM$RANDOM
 [[ /proc/self/fd/0 -ef /dev/null ]] && exec <>/dev/null
 trap '_is_stopping=1' TERM
+# Many job scripts source this file, and a new home lacks it.
+[[ $1 = container && $SLURM_SUBMIT_DIR && ! -e ~/.bashrc ]] && : 2>/dev/null >>~/.bashrc
 # shellcheck source=/dev/null # It is checked by itself.
 [[ $SUBMARINE_HUB ]] && . "${0%/*}/hub-cache.bash" && link_hub_caches
 # shellcheck disable=SC2064 # The signal's name must expand now.

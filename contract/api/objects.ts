@@ -420,6 +420,12 @@ export const Experiment = ExperimentSummary.omit({ command: true })
       .array(Reason)
       .optional()
       .describe('Which commits of its Hugging Face models the tasks got.'),
+    script_notes: z
+      .array(Reason)
+      .optional()
+      .describe(
+        'The options that come from the #SBATCH lines of its script, and warnings about that script.',
+      ),
     resume_notes: z
       .array(Reason)
       .optional()

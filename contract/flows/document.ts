@@ -128,7 +128,8 @@ function mergedKernel(base: Document, { kernel, image, environment = image }: Do
   return { ...inherited, ...Object.fromEntries(joined) }
 }
 
-function resourceEntries(resources: unknown): [string, unknown][] | undefined {
+/** Returns the keys and values of a `resources` field, which is an object or text. */
+export function resourceEntries(resources: unknown): [string, unknown][] | undefined {
   if (isDocument(resources)) return Object.entries(resources)
   const read = typeof resources === 'string' ? resourceParts(resources) : undefined
   return read && 'parts' in read ? read.parts : undefined

@@ -62,3 +62,10 @@ export function isInside(path: string): boolean {
 
 /** The Raft index of an object's last change. It is used as the ETag and to resume watches. */
 export const ResourceVersion = z.int().min(0)
+
+/** Converts text to a valid name, replacing other characters with "-". Returns "" if nothing is left. */
+export const toName = (text: string): string =>
+  text
+    .replaceAll(/[^A-Za-z0-9._-]+/g, '-')
+    .slice(0, 63)
+    .replaceAll(/^[._-]+|[._-]+$/g, '')

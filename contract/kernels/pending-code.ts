@@ -1,7 +1,8 @@
-import { isDocument } from '../flows/document.ts'
+import { isDocument, omitFields } from '../flows/document.ts'
 import { nameOf, parentOf } from '../trees/path.ts'
 import { type ExperimentInput, parseSpec } from '../workload/spec.ts'
 import { selectProject } from './project.ts'
+import { isJobScript, maxScriptBytes, scriptFiles } from '../job-script/command.ts'
 
 /** Whether a file shows that its directory holds Python code. */
 export const isPythonFile = (path: string): boolean =>
@@ -9,16 +10,38 @@ export const isPythonFile = (path: string): boolean =>
 
 /**
  * Returns the spec for a dry run whose code is not uploaded yet. `UV_PYTHON` stands in for Python code, so that the cluster
- * chooses the same default image. `files` maps each path to a reader of its text. Throws ProblemError `invalid_spec`.
+ * chooses the same default image, and a job script is sent along.
+ * `files` maps each path to a reader of its text. Throws ProblemError `invalid_spec`.
  */
-export async function withPendingCode(
-  input: ExperimentInput,
-  files: ReadonlyMap<string, () => Promise<string>>,
-): Promise<ExperimentInput> {
+export async function withPendingCode(input: ExperimentInput, files: Files): Promise<ExperimentInput> {
   if ('experiment' in input && isDocument(input.experiment)) {
     const nested = { experiment: await withPendingCode(input.experiment as ExperimentInput, files) }
     return { ...input, ...nested }
   }
+  return { ...(await withPython(input, files)), ...(await jobScriptsOf(input, files)) }
+}
+
+type Files = ReadonlyMap<string, () => Promise<string>>
+
+async function jobScriptsOf(input: ExperimentInput, files: Files): Promise<Partial<ExperimentInput>> {
+  const parsed = parseSpec(omitFields(input, ['sweep']))
+  const roles = 'spec' in parsed ? Object.values(parsed.spec.roles) : []
+  const scripts = new Map<string, string>()
+  for (const { path = '' } of roles.flatMap((role) => scriptFiles(role))) {
+    // A symlink may lead to a file that only the nodes have.
+    const text = await files
+      .get(path)?.()
+      .then(
+        (all) => all.slice(0, maxScriptBytes),
+        () => '',
+      )
+    // A sweep would take the braces for a placeholder.
+    if (text && isJobScript(text)) scripts.set(path, text.replaceAll('{{', '{ '))
+  }
+  return scripts.size ? { pending_scripts: Object.fromEntries(scripts) } : {}
+}
+
+async function withPython(input: ExperimentInput, files: Files): Promise<ExperimentInput> {
   const paths = [...files.keys()]
   if (input.environment || !paths.some(isPythonFile) || !isDocument(input.env ?? {})) return input
   const parsed = parseSpec(input)

@@ -27,6 +27,7 @@ import { volumes } from './volumes.ts'
 import { workspaces } from './workspaces.ts'
 import { warnings } from './warnings.ts'
 import { handover } from './handover.ts'
+import { jobScripts } from './job-scripts.ts'
 
 /** Creates and renders what a cluster says: events, reasons and warnings. One catalog lets them nest. */
 export const { message, render } = catalog({
@@ -49,6 +50,7 @@ export const { message, render } = catalog({
   ...network,
   ...gangs,
   ...handover,
+  ...jobScripts,
   ...flows,
   ...remote,
   ...resume,

@@ -50,6 +50,7 @@ export function withChanges(spec: WorkloadSpec, changes: JobChanges): WorkloadSp
   const { resources = {}, timeout, priority, queue } = changes
   const changed = {
     ...spec,
+    ...(hasChanges({ resources, timeout }) && { roles: withoutScriptOptions(spec) }),
     ...(timeout && { timeout_seconds: timeout }),
     ...(priority && { priority }),
     ...(queue && { queue }),
@@ -57,14 +58,26 @@ export function withChanges(spec: WorkloadSpec, changes: JobChanges): WorkloadSp
   if (!hasChanges({ resources })) return changed
   const names = Object.keys(spec.roles)
   const name = changes.role ?? (names.length === 1 ? names[0] : undefined) ?? ''
-  const role = names.includes(name) && spec.roles[name]
+  const role = names.includes(name) && changed.roles[name]
   if (!role)
     throw invalidSpecField(
       '/role',
       `expected one of the roles of ${spec.name}: ${names.join(', ')}`,
       'Use --role to choose the role whose resources change.',
     )
-  return { ...changed, roles: { ...spec.roles, [name]: withResources(role, resources) } }
+  return { ...changed, roles: { ...changed.roles, [name]: withResources(role, resources) } }
+}
+
+/** The note that lists the options from a job script would no longer be true. */
+function withoutScriptOptions(spec: WorkloadSpec): WorkloadSpec['roles'] {
+  const roles = { ...spec.roles }
+  for (const [name, { job_script: script, ...role }] of Object.entries(roles))
+    if (script)
+      roles[name] = {
+        ...role,
+        job_script: { ...script, notes: script.notes.filter(({ key }) => key !== 'script.taken') },
+      }
+  return roles
 }
 
 function withResources(before: RoleSpec, changes: ResourceChanges): RoleSpec {

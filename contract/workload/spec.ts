@@ -43,8 +43,9 @@ import { Code, CodeInput } from '../data/sources.ts'
 import { dataFields, dataFieldsOf, dataInput, faultsOfData } from '../data/spec-fields.ts'
 import { faultsOfSql, sandboxImage } from '../data/sql.ts'
 import { Sweep } from '../flows/sweep.ts'
-import { isDocument } from '../flows/document.ts'
+import { isDocument, resourceEntries } from '../flows/document.ts'
 import { ImageRecipe } from '../cluster/image-build.ts'
+import { MessageSchema } from '../api/reason.ts'
 
 /** The experiment types in the requirements (E2). `adhoc` is an alias of `script`. */
 export const experimentTypes = [
@@ -201,6 +202,10 @@ const SpecInput = z.strictObject({
     .optional()
     .describe('Start TensorBoard when the experiment starts to run.'),
   after: After,
+  pending_scripts: z
+    .record(z.string().max(2048), z.string().max(64 * 1024))
+    .optional()
+    .describe('Only for a dry run before the code is uploaded: the text of the job script, by its path.'),
   call_endpoints: CallEndpoints,
   ...notebookInput,
   ...schedulingInput,
@@ -250,6 +255,15 @@ const Role = z.strictObject({
   resources: Resources,
   gpu: GpuNeed.optional(),
   defaulted: Defaulted.optional(),
+  job_script: z
+    .object({
+      name: Name.optional().describe('The job name in the script.'),
+      tasks: z.int().optional().describe('The number of Slurm tasks that share the CPUs.'),
+      variables: z.array(z.string()).optional().describe('The SLURM_ variables that tasks get.'),
+      notes: z.array(MessageSchema),
+    })
+    .optional()
+    .describe('Set if the command is a script with #SBATCH lines, or names one.'),
   command: z.array(z.string()).describe("Empty to run the image's CMD."),
   entrypoint: z.array(z.string()).optional(),
   workdir: z.string().optional(),
@@ -316,6 +330,18 @@ export function parseSpec(input: unknown): ParsedSpec {
   if (bytes <= limits.specBytes) return canonical(data, moved)
   const message = `the spec is ${formatBytes(bytes)} with the command and variables of every role; the limit is ${formatBytes(limits.specBytes)}. Put large values in a file and upload it with the code`
   return { errors: [{ pointer: original('', moved), message }] }
+}
+
+/** Returns the field `pending_scripts` of a valid input. The canonical spec does not have it. */
+export const pendingScripts = (input: unknown): Record<string, string> =>
+  (readDesignSpelling(input).value as ExperimentInput | undefined)?.pending_scripts ?? {}
+
+/** Whether a valid input has a number of GPUs for a role. The canonical spec does not tell `gpu: 0` from no number. */
+export function hasGpuCount(input: unknown, role: string): boolean {
+  const spec = readDesignSpelling(input).value as ExperimentInput | undefined
+  return !!resourceEntries(spec?.roles?.[role]?.resources ?? spec?.resources)?.some(
+    ([key, value]) => /gpu$/i.test(key) && (!isDocument(value) || 'count' in value),
+  )
 }
 
 /** Size of a value as JSON, in bytes of UTF-8. */

@@ -23,7 +23,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/doctor', 'Doctor', 'PyTorch image'],
   ['/experiments', 'Experiments', 'gone-wrong'],
   // This text is in the editor, which is loaded lazily.
-  ['/experiments/new', 'New experiment', 'gpu: 0'],
+  ['/experiments/new', 'New experiment', 'resources:'],
   ['/experiments/{ended}', 'penguins', 'accuracy'],
   ['/experiments/{ended}?tab=log', 'penguins', 'epoch'],
   ['/experiments/{ended}?tab=artifacts', 'penguins', 'model.json'],

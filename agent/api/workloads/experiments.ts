@@ -56,7 +56,7 @@ export function createExperiments(deps: ServiceDeps) {
         return costly.run(actor, () => deps.features.submitDocument(deps, actor, input, options))
       const spec = await readSpec(cluster, actor, input)
       const { tasks, bytes } = sizeOfSpec(spec)
-      const submit = () => create(deps, actor, spec, options)
+      const submit = () => create(deps, actor, spec, { ...options, input })
       // These take long to plan, apply or copy. One at a time, they leave time for heartbeats and for other users.
       return options.dryRun || tasks > 16 || bytes > 16 * 1024 ? costly.run(actor, submit) : submit()
     },

@@ -27,16 +27,20 @@ import { mayUseUpload } from '../access/authorize.ts'
 import { stateWith } from './archive.ts'
 import { type ServiceDeps, spacePatienceMs, type SpecStep } from '../context.ts'
 import { explainSpec } from './explanations.ts'
-import { experimentView, noteView } from '../views.ts'
+import { experimentView, noteView, scriptNotes } from '../views.ts'
 import type { Idempotency } from '../../state/commands/resources.ts'
 import { checkRunnable } from './compute.ts'
 import { checkUnsavedTasks } from '../../state/unsaved.ts'
+import { withDownloads } from '../data/downloads.ts'
+import { withJobScripts, withScriptHint } from './job-script/apply.ts'
 
 export interface CreateOptions {
   readonly dryRun: boolean
   readonly idempotencyKey?: string | undefined
   /** The document that the spec was derived from. The key stands for it, because a template can change. */
   readonly request?: object
+  /** The document that the spec was parsed from. Only the fields that it leaves out can come from a job script. */
+  readonly input?: unknown
   readonly lineage?: { readonly parent: string; readonly child: ChildOf }
 }
 
@@ -67,12 +71,37 @@ export async function create(
   requested: ExperimentSpec,
   options: CreateOptions,
 ): Promise<Experiment> {
-  const { cluster, space } = deps
+  const { cluster } = deps
   const owner = userOf(actor)
   const idempotency = idempotencyOf(owner, requested, options)
   const earlier = await earlierResult(cluster, idempotency)
   if (earlier) return earlier
   checkUnsavedTasks(cluster.state(), owner)
+  const fetched = options.dryRun ? requested : await withCode(deps, actor, requested)
+  const spec = await withJobScripts(deps, fetched, options)
+  return submit(deps, actor, spec, { ...options, idempotency }).catch((error: unknown) => {
+    throw withScriptHint(error, spec)
+  })
+}
+
+/** Downloads the code of a spec that passes its checks, because a job script in it can change the spec. */
+async function withCode(deps: ServiceDeps, actor: Actor, requested: ExperimentSpec): Promise<ExperimentSpec> {
+  if (!requested.code || requested.code.upload) return requested
+  const spec = await withResume(deps, actor, await resolveSpec(deps, actor, requested))
+  await waitForSpace(deps.space, spacePatienceMs)
+  checkRunnable(deps.cluster.state(), spec, userOf(actor))
+  const { code } = await withDownloads(deps, actor, { ...spec, localize_artifacts: undefined })
+  return { ...requested, code }
+}
+
+async function submit(
+  deps: ServiceDeps,
+  actor: Actor,
+  requested: ExperimentSpec,
+  { idempotency, ...options }: CreateOptions & { idempotency: Idempotency | undefined },
+): Promise<Experiment> {
+  const { cluster, space } = deps
+  const owner = userOf(actor)
   const spec = await withResume(deps, actor, await resolveSpec(deps, actor, requested))
   if (options.dryRun) {
     // Require a leader. Without one, the plan would wrongly report all nodes as unreachable.
@@ -270,6 +299,7 @@ export function preview(spec: ExperimentSpec, owner: string, { now = Date.now }:
     description: spec.description ?? '',
     tags: {},
     spec,
+    ...scriptNotes(spec),
     state: 'Accepted',
     reason: null,
     stop_requested: false,

@@ -42,6 +42,7 @@ import { extremesOf } from './search.ts'
 import { checkRunnable } from '../../api/workloads/compute.ts'
 import { resolveId } from '../../state/ownership.ts'
 import { pinAfter } from './after.ts'
+import { withJobScripts, withScriptHint } from '../../api/workloads/job-script/apply.ts'
 
 /** Runs `work`, and passes the pointer of each of its errors through `move`. */
 export async function located<T>(move: (pointer: string) => string, work: () => T | Promise<T>): Promise<T> {
@@ -129,7 +130,8 @@ export class Preparation {
     if (formOf(document) === 'sweep') return this.#checkSweep(document)
     if (formOf(document) === 'pipeline') return this.#checkPipeline(document)
     const [{ cluster }, owner] = [this.#deps, userOf(this.#actor)]
-    const requested = await readSpec(cluster, this.#actor, document)
+    const parsed = await readSpec(cluster, this.#actor, document)
+    const requested = await withJobScripts(this.#deps, parsed, { input: document, dryRun: true })
     if (requested.interactive)
       throw invalidSpec([{ pointer: '/interactive', message: 'not allowed in a pipeline or a sweep' }])
     const spec = await resolveSpec(
@@ -138,9 +140,13 @@ export class Preparation {
       this.#registers ? { ...requested, models: undefined } : requested,
     )
     await withResume(this.#deps, this.#actor, spec)
-    checkQueue(cluster.state(), spec)
-    checkContainer(cluster.state(), spec, owner)
-    checkRunnable(cluster.state(), spec, owner)
+    try {
+      checkQueue(cluster.state(), spec)
+      checkContainer(cluster.state(), spec, owner)
+      checkRunnable(cluster.state(), spec, owner)
+    } catch (error) {
+      throw withScriptHint(error, spec)
+    }
     this.#count(sizeOfSpec(spec), times)
   }
 

@@ -86,7 +86,7 @@ export async function submitPrepared(
 ): Promise<Experiment> {
   const { cluster, now = Date.now } = deps
   if (formOf(document) === 'spec')
-    return create(deps, actor, await readSpec(cluster, actor, document), options)
+    return create(deps, actor, await readSpec(cluster, actor, document), { ...options, input: document })
   const [owner, { spec, flow }] = [userOf(actor), flowOf(actor, document)]
   await checkTeam(deps, actor, spec)
   if (options.dryRun) return { ...preview(spec, owner, deps), progress: flow.progress }

@@ -44,13 +44,19 @@ export function outcomeOf(
 export interface Cause {
   readonly line?: string
   readonly hint?: Message | undefined
+  /** Says why an exit with code 0 is a failure. */
+  readonly ended?: Message
 }
 
 /** Adds the cause to a failure. A server that ended before it was ready has failed, even with code 0. */
-export function withCause(outcome: Outcome, { line = '', hint }: Cause, isServer: boolean): Outcome {
+export function withCause(
+  outcome: Outcome,
+  { line = '', hint, ...found }: Cause,
+  isServer: boolean,
+): Outcome {
   if (!line && !hint) return outcome
   const { reason } = outcome
-  const ended = reason?.text ?? message('endpoint.exited')
+  const ended = reason?.text ?? found.ended ?? message('endpoint.exited')
   const cause = ended.key === 'exit.code' ? { ...ended, args: { ...ended.args, isExplained: true } } : ended
   const text = message('server.last_line', { cause, line, ...(hint && { hint }) })
   // Python names the file in other permission errors, but does not name a failed bind.

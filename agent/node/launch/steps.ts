@@ -16,6 +16,7 @@ import { withQuery } from './sql.ts'
 import { withWorkspace } from './workspace.ts'
 import { withSessionLogin } from './session-login.ts'
 import { withHubCache } from './hub-cache.ts'
+import { withSlurmVariables } from './job-script.ts'
 
 /** Returns the launch with one feature added, or unchanged if the attempt does not use it. Throws StartFailure. */
 type LaunchStep = (
@@ -48,6 +49,7 @@ const withSecrets: LaunchStep = async (launch, attempt, context) => {
 export const launchSteps: readonly LaunchStep[] = [
   withCache,
   withCheck,
+  withSlurmVariables,
   withPeers,
   withQuery,
   withKernels,

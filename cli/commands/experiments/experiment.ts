@@ -14,7 +14,7 @@ import { explanationText } from '../../output/explain.ts'
 import { eventLine, experimentDetails, unreachableWarnings } from '../../output/describe.ts'
 import { experimentTable } from '../../output/experiment-table.ts'
 import { unpinnedImagesNote } from '../../output/unpinned-images.ts'
-import { defaultsNote } from '../../output/defaults.ts'
+import { defaultsNote, scriptNotes } from '../../output/defaults.ts'
 import { print } from '../../output/print.ts'
 import { stateLine } from '../../output/run-status.ts'
 import { listCodeOption } from '../../code-upload/code.ts'
@@ -110,7 +110,7 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
     const show = (e: Experiment, text: () => string) => print(terminal, options.output, e, text)
     if (options.dryRun) {
       const checked = await create(await beforeUpload(input, listing), { dry_run: '1' })
-      terminal.err(defaultsNote(checked.spec.roles))
+      terminal.err(scriptNotes(terminal, checked) + defaultsNote(checked.spec.roles))
       const plan = checked.plan ? explanationText(terminal, checked.plan, checked.tasks.length) : ''
       return show(checked, () => `${checked.name} is valid.\n${plan}`)
     }
@@ -120,7 +120,9 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
       input = withFields(input, { code: await uploadDirectory(terminal, connection, listing) })
     }
     const created = await create(await withDownloads(terminal, connection.client, input))
-    terminal.err(defaultsNote(created.spec.roles) + unpinnedImagesNote(created))
+    terminal.err(
+      scriptNotes(terminal, created) + defaultsNote(created.spec.roles) + unpinnedImagesNote(created),
+    )
     terminal.err(chosenFilesText(created.spec))
     const { interactive } = created.spec
     if (!interactive && !options.wait && options.waitTimeout === undefined)
@@ -188,6 +190,7 @@ function listVerbs(experiment: Command, tool: Tool): void {
           () =>
             experimentDetails(terminal, found) +
             lineage +
+            scriptNotes(terminal, found) +
             resumeWarnings(terminal, found) +
             (children ? `\n${childrenTable(found, children.items)}` : ''),
         )

@@ -16,6 +16,7 @@ import { askText } from '../../prompt.ts'
 import type { Terminal } from '../../terminal.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import { childLine, nextSteps } from '../../output/children.ts'
+import { scriptNotes } from '../../output/defaults.ts'
 
 /**
  * Prints log lines to the stream they came from, prefixed with the task if there are several. Returns their
@@ -72,10 +73,15 @@ async function printChildren(
       if (!child.id || child.state === 'Accepted' || shown.get(child.id) === status) continue
       shown.set(child.id, status)
       terminal.err(childLine(flow, child))
+      // All trials run the same script.
+      if (spec.sweep && !printed.size) {
+        printed.add(child.id)
+        terminal.err(scriptNotes(terminal, await client.call('experiments.get', request(child.id))))
+      }
       if (!showLog || spec.sweep || !child.started_at || printed.has(child.id)) continue
       printed.add(child.id)
       const step = await client.call('experiments.get', request(child.id))
-      terminal.err(chosenFilesText(step.spec))
+      terminal.err(scriptNotes(terminal, step) + chosenFilesText(step.spec))
       if (step.tasks.length || step.progress)
         lines += await printLogs(terminal, connection, step, query, format, signal)
     }

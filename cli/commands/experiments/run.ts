@@ -13,7 +13,7 @@ import { previewProject } from '../../kernels/preview.ts'
 import { chosenFilesText } from '../../output/chosen-files.ts'
 import { experimentDetails } from '../../output/describe.ts'
 import { explanationText } from '../../output/explain.ts'
-import { defaultsNote } from '../../output/defaults.ts'
+import { defaultsNote, scriptNotes } from '../../output/defaults.ts'
 import { print } from '../../output/print.ts'
 import { listDirectory } from '../../code-upload/listing.ts'
 import { showListing } from '../../code-upload/notices.ts'
@@ -32,6 +32,7 @@ import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
 import { codeOptions, dataFieldsOf, type DataOptions, dataOptions, withDownloads } from './data-options.ts'
 import { formOf } from '../../../contract/flows/document.ts'
 import { withHubModels } from './hub-models.ts'
+import { toName } from '../../../contract/grammar/text.ts'
 
 export interface RunOptions
   extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
@@ -100,7 +101,11 @@ export const distributedOptions = (command: Command): Command =>
     .optionsGroup('Options:')
 
 export function runOptions(command: Command): Command {
-  command.option('--name <name>', 'Experiment name (default: the name of the working directory)', nameOption)
+  command.option(
+    '--name <name>',
+    'Experiment name (default: from #SBATCH, or the name of the working directory)',
+    nameOption,
+  )
   taskOptions(command, {
     image: 'that of your default environment, or else a Python image',
     memory: "1Gi, or the GPUs' share of a node",
@@ -193,16 +198,24 @@ export async function run(
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (listing?.entries.length) {
       // Validate first, so that an invalid spec does not cost an upload.
-      await connection.client.call('experiments.create', {
-        query: { dry_run: '1' },
-        body: await beforeUpload(spec, listing),
-      })
+      spec.name = await checkedName(connection, await beforeUpload(spec, listing), options)
       spec.code = await uploadDirectory(terminal, connection, listing)
     }
     const body = await withDownloads(terminal, connection.client, spec)
+    if (options.git ?? options.archive) body.name = await checkedName(connection, body, options)
     const experiment = await connection.client.call('experiments.create', { body })
     await follow(terminal, connection, experiment, options)
   })
+}
+
+/** Checks a spec with a dry run. Returns the name in its job script, unless the options give the job a name. */
+async function checkedName(
+  { client }: Connection,
+  body: ExperimentInput,
+  { name, resume }: RunOptions,
+): Promise<string> {
+  const { spec } = await client.call('experiments.create', { query: { dry_run: '1' }, body })
+  return (name ?? resume) ? body.name : (spec.roles.worker?.job_script?.name ?? body.name)
 }
 
 /**
@@ -216,7 +229,7 @@ export async function follow(
   { detach, output }: Pick<RunOptions, 'detach' | 'output'>,
   earlier?: LogQuery['earlier'],
 ): Promise<void> {
-  terminal.err(defaultsNote(experiment.spec.roles))
+  terminal.err(scriptNotes(terminal, experiment) + defaultsNote(experiment.spec.roles))
   terminal.err(chosenFilesText(experiment.spec) + resumeWarnings(terminal, experiment))
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
   terminal.err(`${experiment.id} (${experiment.name}) ${earlier ? 'queued again' : 'submitted'}\n`)
@@ -249,9 +262,15 @@ export function demoVerb(program: Command, tool: Tool): void {
 /** Shows the placement. Uploads nothing, because the placement does not depend on the files. */
 async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): Promise<void> {
   const { terminal } = tool
-  await connected(tool, options, async ({ client }) => {
-    const preview = await client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
-    terminal.err(defaultsNote(preview.spec.roles) + resumeWarnings(terminal, preview))
+  await connected(tool, options, async (connection) => {
+    if (spec.pending_scripts) spec.name = await checkedName(connection, spec, options)
+    const preview = await connection.client.call('experiments.create', {
+      query: { dry_run: '1' },
+      body: spec,
+    })
+    terminal.err(
+      scriptNotes(terminal, preview) + defaultsNote(preview.spec.roles) + resumeWarnings(terminal, preview),
+    )
     print(terminal, options.output, preview, () =>
       preview.plan
         ? explanationText(terminal, preview.plan, preview.tasks.length)
@@ -296,12 +315,7 @@ function defaultName({ cwd, env: { HOME, SUBMARINE_SESSION: session } }: Termina
 
 /** Derives a name from the last part of a path, replacing invalid characters with "-". */
 export function nameFrom(directory: string): string {
-  const name = path
-    .basename(directory)
-    .replaceAll(/[^A-Za-z0-9._-]+/g, '-')
-    .slice(0, 63)
-    .replaceAll(/^[._-]+|[._-]+$/g, '')
-  return name || 'run'
+  return toName(path.basename(directory)) || 'run'
 }
 
 /** Validates the spec locally, before the directory is packed and uploaded. */

@@ -6,17 +6,22 @@
   import ProblemView from '../../ui/ProblemView.svelte'
   import { dryRunSummary } from './dry-run.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
+  import { render } from '../../../contract/messages/cluster.ts'
+  import { language } from '../../messages/language.ts'
 
   const { form }: { form: NewExperiment } = $props()
   const rest = $derived(form.errors.rest)
   const answer = $derived(form.plan === undefined ? undefined : dryRunSummary(form.plan))
   const chosen = $derived(
-    Object.entries(form.plannedRoles).flatMap(([role, { image = '', resources, defaulted = [] }]) => [
-      ...(defaulted.includes('image') ? [t.chosenImage(role, image)] : []),
-      ...(resources.gpu && defaulted.length
-        ? [t.chosenResources(role, resources.cpu, bytes(resources.memory))]
-        : []),
-    ]),
+    Object.entries(form.plannedRoles).flatMap(
+      ([role, { image = '', resources, defaulted = [], job_script }]) => [
+        ...(job_script?.notes.map((note) => render(note, language)) ?? []),
+        ...(defaulted.includes('image') ? [t.chosenImage(role, image)] : []),
+        ...(resources.gpu && defaulted.length
+          ? [t.chosenResources(role, resources.cpu, bytes(resources.memory))]
+          : []),
+      ],
+    ),
   )
 </script>
 

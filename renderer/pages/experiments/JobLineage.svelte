@@ -41,8 +41,10 @@
   {:else}<a href={href('experiment', { id })}>{name} ({id})</a>{/if}
 {/snippet}
 
-{#each [...(experiment.resume_notes ?? []), ...(experiment.model_notes ?? [])] as { message, text } (message)}
-  <p role="note" class:plain={text?.key === 'hub.mounted'}>{text ? render(text, language) : message}</p>
+{#each [...(experiment.script_notes ?? []), ...(experiment.resume_notes ?? []), ...(experiment.model_notes ?? [])] as { message, text } (message)}
+  <p role="note" class:plain={['hub.mounted', 'script.taken'].includes(text?.key ?? '')}>
+    {text ? render(text, language) : message}
+  </p>
 {/each}
 {#if experiment.spec.resume ?? rows.length > 1}
   <Card title={t.lineage} flush><Table label={t.lineage} {rows} {columns} key={(one) => one.id} /></Card>

@@ -42,7 +42,7 @@ describe('conversion between the form and a spec', () => {
     expect(toInput(filled)).toEqual({
       name: 'a',
       command: 'true',
-      resources: { gpu: 0 },
+      resources: {},
     })
     expect(specOf(toInput(filled)).roles['worker']?.command).toEqual(['/bin/sh', '-c', 'true'])
   })

@@ -10,6 +10,7 @@ import { defaultBackoff } from '../../../contract/workload/scheduling-input.ts'
 import {
   type ExperimentInput,
   type ExperimentSpec,
+  hasGpuCount,
   parseSpec,
   type RoleSpec,
 } from '../../../contract/workload/spec.ts'
@@ -95,7 +96,7 @@ export const emptyForm = (): FormValues => ({
   workdir: '',
   cpu: '',
   memory: '',
-  gpus: '0',
+  gpus: '',
   gpuModel: '',
   gpuMemory: '',
   timeout: '',
@@ -255,6 +256,8 @@ export function fromInput(input: unknown): FormValues | undefined {
   return {
     ...fromSpec(isImplied ? { ...spec, roles: { worker } } : spec),
     nodes: String(nodes ?? ''),
+    // A number, even 0, would override a job script.
+    ...(!worker.resources.gpu && !hasGpuCount(input, 'worker') && { gpus: '' }),
     ...(typeof timeout === 'string' ? { timeout } : {}),
     ...(typeof sync_interval === 'string' ? { syncInterval: sync_interval } : {}),
     ...(typeof array === 'string' ? { array } : {}),

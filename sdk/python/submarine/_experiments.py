@@ -61,7 +61,7 @@ class Experiment:
             spec = found["spec"]
             warn(f"Resuming {spec['resume']} with its {', '.join(['outputs', *found['inherited']])}.")
         created = self._client.experiments.create(**spec)
-        for one in created.get("resume_notes", []):
+        for one in created.get("script_notes", []) + created.get("resume_notes", []):
             warn(one["message"])
         self._id = created["id"]
         kernels = [one for role in created["spec"]["roles"].values() for one in role.get("kernels", [])]

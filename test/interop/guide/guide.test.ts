@@ -109,9 +109,10 @@ submarine endpoint stop tree
   })
 
   it('runs the commands of the guide "Coming from Slurm"', async () => {
-    expect(
-      await follow('slurm', read('docs/guide/coming-from-slurm.md'), 'job', { 'job/notes.txt': '' }),
-    ).toContain('seed 4')
+    const page = read('docs/guide/coming-from-slurm.md')
+    expect(await follow('slurm', page, 'job', { 'job/job.sh': codeBlocks(page, 'text')[0] })).toContain(
+      'seed 4',
+    )
   })
 
   it.each(globSync('*/README.md', { cwd: path.join(root, 'examples') }).map((file) => path.dirname(file)))(

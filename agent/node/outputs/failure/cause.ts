@@ -12,6 +12,8 @@ import { credentialsIn, mask } from '../../inputs/secrets/mask.ts'
 import { mirrorHint } from './mirror-misses.ts'
 import { withPackageHint } from './package-hint.ts'
 import { readUpload } from './missing-files.ts'
+import { missingLauncher } from './batch-commands.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
 
 /** This is enough for the tracebacks of eight ranks and their launcher. */
 const tail = 1000
@@ -25,6 +27,10 @@ export async function causeOf(attempt: Attempt, context: RunnerContext, signal: 
   if (!kind || !record.exit) return {}
   const lines = await lastLines(attempt, context)
   const { exitCode, finishedAt } = record.exit
+  // Without `set -e`, a script goes on after `srun`, and its last command decides the exit code.
+  const hasSkippedWork = isJobScript(attempt) && lines.some(({ text }) => missingLauncher.test(text))
+  const srunHint = hasSkippedWork ? message('hint.srun') : undefined
+  if (kind === 'task' && exitCode === 0) return { hint: srunHint, ended: message('script.step_failed') }
   const final = kind === 'build' ? undefined : finalError(lines, exitCode, Date.parse(finishedAt))
   const found =
     kind === 'task' ? final : kind === 'start' && exitCode === 1 && final ? final : likelyError(lines)
@@ -44,7 +50,7 @@ export async function causeOf(attempt: Attempt, context: RunnerContext, signal: 
   })
   return {
     line: shortened(error, longest.task),
-    hint: missed && /No module named/.test(error) ? missed : await advise(hint ?? missed),
+    hint: missed && /No module named/.test(error) ? missed : (srunHint ?? (await advise(hint ?? missed))),
   }
 }
 
@@ -56,8 +62,11 @@ function kindOf(attempt: Attempt, { reports }: RunnerContext): 'build' | 'start'
   if (workload.build) return attempt.savesOutputs ? undefined : 'build'
   if (attempt.server && !reports.current(task.id, task.attempt)?.server) return 'start'
   const isExplained = [exit?.failure, exit?.oomKilled, oomKilled].some(Boolean)
-  return exit?.exitCode && !isExplained && !workload.session ? 'task' : undefined
+  const isSuspect = exit?.exitCode === 0 ? isJobScript(attempt) : exit?.exitCode
+  return isSuspect && !isExplained && !workload.session ? 'task' : undefined
 }
+
+const isJobScript = ({ task, workload }: Attempt) => !!workload.spec.roles[task.role]?.job_script
 
 async function lastLines({ task, server }: Attempt, { streams }: RunnerContext): Promise<Line[]> {
   const key = { task: task.id, attempt: task.attempt, kind: 'log' } as const

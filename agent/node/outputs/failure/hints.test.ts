@@ -14,6 +14,10 @@ const insufficient = 'RuntimeError: CUDA error: CUDA driver version is insuffici
 // The GPU errors are from public bug reports: pytorch/xla 6971, alphafold 1023, Fooocus 1313 and nunif 702.
 test.each([
   [noModule('hydra'), '--with hydra-core'],
+  ['job.sh: 4: srun: not found', 'torchrun'],
+  ['job.sh: line 3: module: command not found', '`module`'],
+  ["CondaError: Run 'conda init' before 'conda activate'", 'conda'],
+  ['job.sh: line 5: /apps/etc/profile.d/conda.sh: No such file or directory', 'conda'],
   [noModule('wandb'), '--with wandb'],
   ['/usr/bin/python3: No module named pytest', '--with pytest'],
   [noModule('mingpt'), '--env PYTHONPATH=/code/src`'],

@@ -6,6 +6,7 @@ import type { CodeFiles } from './code-files.ts'
 import type { Input } from '../../../../contract/workload/inputs.ts'
 import { skippedHint, type Upload, windowsPathHint } from './missing-files.ts'
 import { aptPackages, notFromApt, notOnPypi, ownModules, pythonPackages } from './package-names.ts'
+import { batchHint } from './batch-commands.ts'
 
 export interface Failure {
   /** The final error with secrets masked, or "" if there is none. */
@@ -45,7 +46,7 @@ export async function hintFor(failure: Failure): Promise<Message | undefined> {
   // PyTorch may only warn about the driver. CUDA also calls a driver insufficient if the task has none.
   if (oldDriver.test(error) || (noCuda.test(error) && log.some((line) => oldDriver.test(line))))
     return !hasGpu && error.includes('insufficient') ? message('hint.no_gpu') : message('hint.old_driver')
-  return readOnlyHint(failure) ?? (await crlfHint(failure)) ?? windowsPathHint(error)
+  return batchHint(error) ?? readOnlyHint(failure) ?? (await crlfHint(failure)) ?? windowsPathHint(error)
 }
 
 /** `torch.save` names only the file, and safetensors only the cause. */

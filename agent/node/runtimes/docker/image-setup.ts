@@ -16,12 +16,14 @@ import { type ImageFile, type ImageFiles, type ImageTree, isOpen } from './image
 import { bashOf } from './supervisor.ts'
 import { homeOf, type ImageNames, usualPath } from '../../environment/task-user.ts'
 import { isSavedPath } from '../../attempt/output-rules.ts'
+import { prepareStartupFiles, type StartupFiles } from './login-shell.ts'
 
 /** How an attempt runs in its image. */
 export interface ImageSetup extends Pick<ImageCommand, 'command' | 'workdir' | 'notes'> {
   readonly names: ImageNames
   /** The path of the image's Bash, if it has one. */
   readonly bash?: string | undefined
+  readonly startupFiles?: StartupFiles
   /** The image's ENV. */
   readonly imageEnv: Readonly<Record<string, string>>
   /** The variables that replace the defaults for the task's user. */
@@ -71,10 +73,18 @@ export async function imageSetup(
   if (launch.asks.user !== 'root') {
     const adapted = await forTaskUser(launch, files, { ...common, user, mounted })
     const entersWorkdir = await mayLeadToHost(launch, files, command.workdir)
-    return { ...common, ...adapted, entersWorkdir, notes: [...notesWith(adapted.env), ...adapted.notes] }
+    const startupFiles = await prepareStartupFiles(launch, files, mounted, adapted.env['HOME'])
+    return {
+      ...common,
+      ...adapted,
+      entersWorkdir,
+      startupFiles,
+      notes: [...notesWith(adapted.env), ...adapted.notes],
+    }
   }
   const [env, ownCache] = [{ HOME: imageEnv['HOME'] ?? user.home }, await hasOwnCache(files, imageEnv)]
-  return { ...common, notes: notesWith(env), env, ownCache, groups: [], directories: [] }
+  const startupFiles = await prepareStartupFiles(launch, files, mounted, env.HOME)
+  return { ...common, notes: notesWith(env), env, startupFiles, ownCache, groups: [], directories: [] }
 }
 
 interface Facts extends ImageCommand, Pick<ImageSetup, 'imageEnv'> {

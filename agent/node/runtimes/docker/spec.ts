@@ -4,7 +4,7 @@ import { toolsPath } from '../../../../contract/kernels/kernel.ts'
 import { cacheTarget } from '../../host/cache/task-view.ts'
 import type { Launch } from '../../attempt/runtime.ts'
 import { firstBootstrap } from '../../environment/bootstrap.ts'
-import { homeOf, personEnvironment, personFiles } from '../../environment/task-user.ts'
+import { homeOf, personEnvironment, personFiles, usualPath } from '../../environment/task-user.ts'
 import { mirrorSettingsOf } from '../../environment/mirror.ts'
 import { taskCommand } from '../../environment/script.ts'
 import { caBundleOf } from '../../environment/tracking.ts'
@@ -15,6 +15,7 @@ import type { ImageSetup } from './image-setup.ts'
 import { lowPortsClosed, lowPortsOpen, servesLowPort } from './low-ports.ts'
 import type { Owner } from './owner.ts'
 import { type TaskView, taskVariables } from '../../environment/variables.ts'
+import { withStartupFiles } from './login-shell.ts'
 
 /** The capabilities of the engine's host that affect containers. */
 export interface Host {
@@ -127,7 +128,8 @@ export function containerSpec(
     },
     HostConfig: withImage(hostConfig(launch, host), host.setup),
   }
-  return host.setup?.entersWorkdir ? enteredByUser(spec) : spec
+  const whole = withStartupFiles(spec, host.setup?.startupFiles, host.setup?.imageEnv['PATH'] ?? usualPath)
+  return host.setup?.entersWorkdir ? enteredByUser(whole) : whole
 }
 
 function withImage(config: HostConfig = {}, setup: ImageSetup | undefined): HostConfig {

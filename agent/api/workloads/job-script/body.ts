@@ -1,0 +1,45 @@
+// Finds what the commands of a job script expect from Slurm. The script is not parsed, so the results only warn.
+import type { RoleSpec, WorkloadSpec } from '../../../../contract/index.ts'
+import { optionalVariables, usualVariables } from '../../../../contract/job-script/variables.ts'
+import type { Message } from '../../../../contract/messages/catalog.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
+import { limited } from './options.ts'
+
+const calls = [
+  ['hint.srun', /(^|[\s;&|("'])srun\s/],
+  ['hint.sbatch', /(^|[\s;&|(`])sbatch\s/],
+  ['hint.scontrol', /(^|[\s;&|(`])scontrol\s/],
+  ['hint.module_load', /\bmodule (load|add|purge|restore)\b|^\s*ml [a-zA-Z]/],
+  ['hint.conda_activate', /(conda|mamba|source) activate\b/],
+] as const
+
+/** Returns the SLURM_ variables to set, and warnings about the variables and commands that are missing. */
+export function readBody(
+  file: string,
+  text: string,
+  { array }: WorkloadSpec,
+  { env }: RoleSpec,
+  isUpgraded: boolean,
+): { variables: string[]; notes: Message[] } {
+  const lines = text.split('\n').map((line) => line.replace(/(^|\s)#.*/, ''))
+  const body = lines.join('\n')
+  const named = new Set(body.match(/(?<=[$"'({ ])SLURMD?_[A-Z_]{1,40}\b/g))
+  const assigned = new Set(body.match(/(?<!echo ["']?)\bSLURM_[A-Z_]{1,40}(?==)/g))
+  // A script without directives may test these variables to find out where it runs.
+  const optional = /^#SBATCH/m.test(text) ? optionalVariables.filter((name) => named.has(name)) : []
+  const variables: string[] = [
+    ...usualVariables.filter((name) => !!array || !name.includes('ARRAY')),
+    ...optional,
+  ]
+  // A node of version 0.3 sets none.
+  const unset = [...named].filter(
+    (name) => !(isUpgraded && variables.includes(name)) && !assigned.has(name) && !(name in env),
+  )
+  const notes = calls.flatMap(([key, pattern]) => {
+    const line = lines.findIndex((one) => one && pattern.test(one)) + 1
+    return line ? message('script.calls', { file, line, hint: message(key) }) : []
+  })
+  if (unset.length) notes.push(message('script.unset', { file, items: limited(unset) }))
+  if (text.includes('\r\n') && !file.endsWith('.py')) notes.push(message('hint.crlf', { file }))
+  return { variables, notes }
+}
