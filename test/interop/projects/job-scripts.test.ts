@@ -76,9 +76,7 @@ python train.py "$SLURM_ARRAY_TASK_ID" $((SLURM_JOB_ID - SLURM_ARRAY_JOB_ID)) "$
       'job.sh',
     )
     expect(first.stdout, first.stderr).toMatch(/^2 \d{9}\n$/)
-    expect((await site.debian.cli(project, 'experiment', 'retry', 'cloned')).stdout).toBe(
-      first.stdout,
-    )
+    expect((await site.debian.cli(project, 'experiment', 'retry', 'cloned')).stdout).toBe(first.stdout)
   })
 
   it('fails a script that goes on after a missing srun, and explains sbatch', async () => {

@@ -146,6 +146,8 @@ test.each([
 
 test.each([
   ['-N 2', {}, /line 2 .*Add --nodes 2/],
+  // From the multi-node example of mila-iqia/mila-docs.
+  ['--ntasks=4 --ntasks-per-node=2', {}, /Add --nodes 2/],
   ['-G a10:1', {}, /line 2 .*RTX 3090.*Add --gpu 1/],
   ['--mem=3T', {}, /^Unschedulable.*--memory 3072Gi \(line 2\)/],
   ['-a 1-5000', {}, /at most 1024/],

@@ -37,7 +37,8 @@ export class ScriptOptions {
     this.#file = file
     this.#lines = readDirectives(text)
     const excess = this.#lines.directives[maxOptions]
-    if (excess) throw this.refusal(excess, `expected at most ${maxOptions} options`, 'Remove some of the lines.')
+    if (excess)
+      throw this.refusal(excess, `expected at most ${maxOptions} options`, 'Remove some of the lines.')
     this.#effects = new Map(
       this.#lines.directives.flatMap(splitGres).map((one) => [one, { effect: 'ignored' }]),
     )

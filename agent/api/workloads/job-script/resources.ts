@@ -35,13 +35,15 @@ export function withResources(request: Request, given: RoleSpec): { role: RoleSp
 
 /** Slurm runs the script on the first node only, and `--nodes` runs it on each. The user has to choose that. */
 function nodesOf({ options, spec }: Request, { replicas }: RoleSpec): number {
-  const line = options.last('nodes')
-  const nodes = parseCount(line?.value.split('-')[0] ?? '')
+  const countOf = (option: string) => parseCount(options.last(option)?.value.split('-')[0] ?? '') ?? NaN
+  const implied = Math.ceil(countOf('ntasks') / countOf('ntasks-per-node'))
+  const line = options.last('nodes') ?? options.last('ntasks')
+  const nodes = countOf('nodes') || implied
   if (!line || !nodes) return 1
   if (nodes > 1 && replicas === 1 && spec.type === 'script')
     throw options.refusal(
       line,
-      'Slurm starts the other nodes with srun, which this cluster does not have',
+      `the script asks for ${nodes} nodes, but this cluster has no srun to start programs on them`,
       `Add --nodes ${nodes} to run the whole script on each node, with torchrun in place of srun. For one node, add --nodes 1.`,
     )
   options.record(line, nodes === replicas ? null : 'overridden')
