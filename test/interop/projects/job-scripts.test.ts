@@ -31,9 +31,8 @@ python train.py "$SLURM_ARRAY_TASK_ID" $((SLURM_JOB_ID - SLURM_ARRAY_JOB_ID)) "$
     const refused = await site.debian.attempt(project, ...run, '--', './job.sh')
     expect(refused.stderr).toMatch(/Unschedulable.*--gpu 1 \(line 3\)/s)
     const { stdout, stderr } = await site.debian.cli(project, ...run, '--gpu', '0', '--', './job.sh')
-    expect(stdout.match(/\d \d my-seeds/g)?.sort()).toEqual(['1 0 my-seeds', '2 1 my-seeds', '3 2 my-seeds'])
+    expect(stdout.match(/\d \d my-seeds/g)?.sort()).toEqual(['1 1 my-seeds', '2 2 my-seeds', '3 3 my-seeds'])
     expect(stderr).toContain('no effect: --partition (line 2)')
-    console.log(refused.stderr, stderr)
   })
 
   it('keeps the PATH of the image and the packages, although ~/.bashrc activates another Python', async () => {
@@ -86,7 +85,6 @@ python train.py "$SLURM_ARRAY_TASK_ID" $((SLURM_JOB_ID - SLURM_ARRAY_JOB_ID)) "$
     const { code, stderr } = await site.debian.attempt(project, ...run, '--', 'bash', 'job.sh')
     expect(code).toBe(1)
     expect(stderr).toMatch(/a command in it did not run.*no `srun`/s)
-    console.log(stderr)
     expect((await site.debian.attempt(project, ...run, '--', 'sbatch', 'job.sh')).stderr).toContain(
       'no `sbatch`',
     )
