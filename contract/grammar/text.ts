@@ -68,4 +68,4 @@ export const toName = (text: string): string =>
   text
     .replaceAll(/[^A-Za-z0-9._-]+/g, '-')
     .slice(0, 63)
-    .replaceAll(/^[._-]+|[._-]+$/g, '')
+    .replaceAll(/^[._-]+|[._-]{1,63}$/g, '')
