@@ -80,7 +80,7 @@ const project =
     const name = normalPackageName(params.name)
     // The links to the files are relative.
     if (!url.split('?')[0]?.endsWith('/')) return reply.redirect(`${encodeURIComponent(name)}/`)
-    const files = (await mirror.content(actor)).packageFiles('pip', name)
+    const files = await mirror.indexFiles(actor, name)
     if (!files.length)
       throw await mirror.missing(actor, `The package ${name}`, {
         type: 'pip',

@@ -62,11 +62,14 @@ export async function addToMirror(terminal: Terminal, names: string[], options: 
       terminal,
       new Map(Object.entries(request?.files ?? {})),
       async (collection) => {
+        collection.dates.inMirror = request?.upload_times ?? {}
         const sources = new Sources(collection, options, request?.python ?? usualPython)
         const projects = files.filter((file) => !isRequest(file))
         await sources.addOwn(names, projects)
         const failed = await sources.addMisses(misses)
-        if (!collection.files.size && !collection.snapshots.length) return { failed }
+        const dated = collection.dates.changedCount
+        if (dated) terminal.err(`Adding the upload dates of ${counted(dated, 'file')} that the mirror has.\n`)
+        if (!collection.files.size && !collection.snapshots.length && !dated) return { failed }
         const fetched = [...new Set(misses.flat().map(labelOf))].filter((label) => !failed.includes(label))
         // Other users chose these names.
         if (fetched.length)

@@ -7,7 +7,13 @@ import { type Dispatcher, fetch } from 'undici'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { bodyFrom } from '../../contract/hub/repository.ts'
-import { hubFile, type HubSnapshot, wheelsDirectory, wheelsFile } from '../../contract/mirror/content.ts'
+import {
+  hubFile,
+  type HubSnapshot,
+  uploadTimesFile,
+  wheelsDirectory,
+  wheelsFile,
+} from '../../contract/mirror/content.ts'
 import { nameOf, parentOf } from '../../contract/trees/path.ts'
 import { UsageError } from '../failure.ts'
 import { ProgressLine } from '../output/progress.ts'
@@ -23,6 +29,7 @@ import {
   type StoredFile,
 } from './download-cache.ts'
 import { NetworkSettings } from './network-settings.ts'
+import { UploadDates } from './upload-dates.ts'
 
 /** The files that a mirror already has: the SHA-256 of each path. */
 export type Inventory = ReadonlyMap<string, string>
@@ -37,6 +44,7 @@ export class Collection {
   readonly settings: NetworkSettings
   readonly dispatcher: Dispatcher
   readonly files = new Map<string, RemoteFile | StoredFile>()
+  readonly dates = new UploadDates()
   readonly snapshots: HubSnapshot[] = []
   /** The entries of each conda subdirectory's repodata.json, by file name. */
   readonly condaRecords = new Map<string, Map<string, object>>()
@@ -152,6 +160,8 @@ export class Collection {
     for (const [at, { location }] of files)
       if (parentOf(at) === wheelsDirectory) pythons[nameOf(at)] = await requiresPython(location, nameOf(at))
     if (Object.keys(pythons).length) indexes.set(wheelsFile, pythons)
+    const times = this.dates.indexOf(files)
+    if (Object.keys(times).length) indexes.set(uploadTimesFile, times)
     for (const [directory, records] of this.condaRecords) {
       const having = (end: string) => Object.fromEntries([...records].filter(([name]) => name.endsWith(end)))
       const index = {

@@ -108,11 +108,12 @@ export async function addProjectFile(
   const locks = path.basename(given) === 'pyproject.toml' ? ['uv.lock', 'poetry.lock'] : []
   const file = locks.map((name) => path.join(directory, name)).find(existsSync) ?? given
   const add = (wanted: Omit<Requirements, 'mayBuild'>) =>
-    packages.add({ ...wanted, provided, mayBuild: true }, target)
+    packages.add({ project: directory, ...wanted, provided, mayBuild: true }, target)
   const name = path.basename(file)
   if (name === 'uv.lock') {
     const args = 'export --frozen --offline --no-emit-local --project'.split(' ')
     const locked = listAt(readToml(file), 'package')
+    collection.dates.learnFromLock(locked)
     await add(
       fromIndexes(requirementLines(await packages.uv([...args, directory])), locked, 'source.registry'),
     )
@@ -130,7 +131,7 @@ export async function addProjectFile(
         'source.url',
       ),
     )
-    await add({ lines: [poetryRequirement] })
+    await add({ lines: [poetryRequirement], project: undefined })
   } else if (/\.lock$|^pylock\.|^Pipfile/.test(name))
     throw new UsageError(`Cannot read ${name}.`, 'Export a requirements file with the tool that wrote it.')
   else await add({ lines, file, options: strategyFor(lines) })
@@ -149,6 +150,7 @@ function fromIndexes(pins: string[], locked: unknown[], field: string) {
   return {
     lines: [...others.map((url) => `--extra-index-url ${url}`), ...exact],
     options: ['--no-deps', ...bestMatch],
+    isLocked: true,
   }
 }
 

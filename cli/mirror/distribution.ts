@@ -9,6 +9,8 @@ import { backendRequirements } from '../kernels/project-requirements.ts'
 export interface Target {
   readonly arch: 'x64' | 'arm64'
   readonly python: string
+  /** Only files that were uploaded before this RFC 3339 time are chosen. */
+  readonly asOf?: string | undefined
 }
 
 export const machineOf = (arch: Target['arch']): string => (arch === 'x64' ? 'x86_64' : 'aarch64')

@@ -12,6 +12,8 @@ import {
   parseDistribution,
   Repodata,
   repodataPath,
+  UploadTimes,
+  uploadTimesFile,
 } from '../../contract/mirror/content.ts'
 import type { MirrorImport } from '../../contract/mirror/mirror.ts'
 import { nameOf } from '../../contract/trees/path.ts'
@@ -45,7 +47,8 @@ export async function namesIn({ files }: MirrorContent): Promise<string[]> {
       : undefined
   }
   const repositories = HubSnapshot.array().safeParse(await read(hubFile)).data ?? []
-  const wheels = [...files.keys()].flatMap((at) => parseDistribution(nameOf(at))?.name ?? [])
+  const dated = Object.keys(UploadTimes.safeParse(await read(uploadTimesFile)).data ?? {})
+  const wheels = [...files.keys(), ...dated].flatMap((at) => parseDistribution(nameOf(at))?.name ?? [])
   const conda: string[] = []
   for (const subdir of condaSubdirs)
     conda.push(

@@ -19,6 +19,8 @@ export const MirrorRequest = z.object({
   misses: z.array(z.array(MirrorMissInput).max(limits.mirrorMisses)).max(10_000),
   /** The SHA-256 of each file in the mirror. */
   files: z.record(z.string(), z.string()),
+  /** The upload time of each pip file, or null. A cluster of version 0.3 lists none, and cannot import any. */
+  upload_times: z.record(z.string(), z.string().nullish()).default({}),
 })
 export type MirrorRequest = z.output<typeof MirrorRequest>
 
@@ -27,15 +29,15 @@ export async function requestOf(client: Client): Promise<MirrorRequest> {
   // An admin's import is for all users, so it must not depend on content that only the admin gets.
   const shared = (await client.call('me.get', {})).role === 'admin' ? 'true' : 'false'
   const { items } = await client.call('mirror.content', { query: { files: 'true', shared } })
+  const files = items.flatMap((item) => item.files ?? [])
   return {
     format: 1,
     python: (await defaultPython(client)) ?? misses.find((miss) => miss.python)?.python,
     misses: [...Map.groupBy(misses, ({ workload, owner }) => workload ?? owner).values()].map((group) =>
       group.map(({ type, name, python, arch }) => ({ type, name, python, arch })),
     ),
-    files: Object.fromEntries(
-      items.flatMap(({ files = [] }) => files.map(({ path, sha256 }) => [path, sha256])),
-    ),
+    files: Object.fromEntries(files.map(({ path, sha256 }) => [path, sha256])),
+    upload_times: Object.fromEntries(files.map(({ path, uploaded_at }) => [path, uploaded_at])),
   }
 }
 

@@ -1,15 +1,27 @@
 // The layout of the tree that one import adds to the mirror. The packs of version 0.2 have the same `wheels` and `conda`.
 import { z } from 'zod'
-import { line, Sha256 } from '../grammar/text.ts'
+import { line, Sha256, Time } from '../grammar/text.ts'
 
 /** Holds wheels and source distributions, without subdirectories. */
 export const wheelsDirectory = 'wheels'
 /** Maps the name of a file in `wheels` to its Requires-Python. The file is optional, and so is each entry. */
 export const wheelsFile = 'wheels.json'
+/** Holds `UploadTimes`. The file is optional, and so is each entry. */
+export const uploadTimesFile = 'upload-times.json'
 /** Is a conda channel: `SUBDIR/repodata.json` and `SUBDIR/FILE`. */
 export const condaDirectory = 'conda'
 /** Lists the tree's `HubSnapshot`s. */
 export const hubFile = 'hub.json'
+
+/**
+ * Says when pip files were uploaded to their source index (PEP 700), by file name. An entry can be for a file of another
+ * import, so that dating a file does not carry or store it again.
+ */
+export const UploadTimes = z.record(
+  line(255),
+  z.object({ sha256: Sha256, time: z.iso.datetime({ precision: 3 }) }),
+)
+export type UploadTimes = z.output<typeof UploadTimes>
 
 const part = '\\w[\\w.-]{0,95}'
 /** `ORG/NAME`, or a name from before the hub had organizations, such as `gpt2`. */
@@ -72,6 +84,10 @@ export function parseDistribution(file: string): { name: string; version: string
   return name && version ? { name: normalPackageName(name), version } : undefined
 }
 
+const UploadedAt = Time.nullish().describe(
+  'Only for pip: the time of the upload to the source index. null: unknown.',
+)
+
 /** A package or a repository that the mirror serves. */
 export const MirrorItem = z
   .object({
@@ -81,9 +97,15 @@ export const MirrorItem = z
     version: z.string().describe('The commit of a model or dataset.'),
     private: z.boolean().describe('A gated or private repository, which only its importer gets.'),
     bytes: z.int(),
+    uploaded_at: UploadedAt,
     files: z
       .array(
-        z.object({ path: z.string().describe('Its path in an import.'), bytes: z.int(), sha256: Sha256 }),
+        z.object({
+          path: z.string().describe('Its path in an import.'),
+          bytes: z.int(),
+          sha256: Sha256,
+          uploaded_at: UploadedAt,
+        }),
       )
       .optional()
       .describe('Only with `files=true`.'),

@@ -52,6 +52,7 @@ const missFields = {
     .optional()
     .describe('The version of Python that needs the package.'),
   arch: z.enum(['x64', 'arm64']).optional(),
+  as_of: Time.max(40).optional().describe('Only a file that was published before this time will do.'),
 }
 
 export const MirrorMissInput = z

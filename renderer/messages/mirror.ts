@@ -28,6 +28,7 @@ export const t = texts({
   type: ['Type', '类型'],
   allTypes: ['All', '全部'],
   version: ['Version', '版本'],
+  published: ['Published', '发布日期'],
   search: ['Search the content', '搜索内容'],
   private: ['Private', '私有'],
   privateHint: ['Only its importer gets a gated or private repository.', '受限或私有仓库仅供导入者使用。'],

@@ -26,8 +26,7 @@ export function projectJson(name: string, files: readonly PackageFile[]): object
       hashes: { sha256: one.entry.sha256 },
       'requires-python': one.requiresPython,
       size: one.entry.bytes,
-      // With `exclude-newer`, uv ignores a file without a time.
-      'upload-time': new Date(Math.min(Math.max(0, one.entry.mtime_us / 1000), Date.now())).toISOString(),
+      'upload-time': one.uploadedAt,
     })),
   }
 }

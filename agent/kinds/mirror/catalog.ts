@@ -14,6 +14,8 @@ import {
   parseDistribution,
   Repodata,
   repodataPath,
+  UploadTimes,
+  uploadTimesFile,
   wheelsDirectory,
   wheelsFile,
 } from '../../../contract/mirror/content.ts'
@@ -37,6 +39,8 @@ export interface PackageFile extends StoredFile {
   /** The file's name. For conda, it is `SUBDIR/FILE`. */
   readonly file: string
   readonly requiresPython?: string | undefined
+  /** When a pip file was uploaded to its source index, in RFC 3339. */
+  readonly uploadedAt?: string | undefined
   /** Its entry in a conda channel's repodata.json, as JSON. Parsed, it could take many times the memory. */
   readonly record?: string
 }
@@ -53,6 +57,8 @@ export interface Snapshot extends Omit<HubSnapshot, 'omitted'> {
 export interface Catalog {
   readonly packages: readonly PackageFile[]
   readonly snapshots: readonly Snapshot[]
+  /** Also dates the files of other catalogs. */
+  readonly uploadTimes?: UploadTimes
   /** About how much memory it takes, in bytes. */
   readonly bytes: number
 }
@@ -110,7 +116,11 @@ export async function readCatalog(blobs: Store, tree: TreeRef): Promise<Catalog>
     await awaitTurn()
     return parse(path, json, schema)
   }
-  const packages = wheelsOf(files, (await readJson(wheelsFile, Wheels)) ?? {})
+  const uploadTimes = (await readJson(uploadTimesFile, UploadTimes)) ?? {}
+  const packages = wheelsOf(files, (await readJson(wheelsFile, Wheels)) ?? {}).map((one): PackageFile => ({
+    ...one,
+    uploadedAt: uploadTimeOf(one, uploadTimes),
+  }))
   for (const subdir of condaSubdirs) {
     const repodata = await readJson(repodataPath(subdir), Repodata)
     for (const [name, record] of condaRecordsOf(repodata)) {
@@ -127,7 +137,18 @@ export async function readCatalog(blobs: Store, tree: TreeRef): Promise<Catalog>
       })
     }
   }
-  return { packages, snapshots: snapshotsOf(files, (await readJson(hubFile, Snapshots)) ?? []), bytes }
+  return {
+    packages,
+    uploadTimes,
+    snapshots: snapshotsOf(files, (await readJson(hubFile, Snapshots)) ?? []),
+    bytes,
+  }
+}
+
+/** Returns the time that `times` has for a file with this name and content. */
+export function uploadTimeOf({ file, entry }: PackageFile, times: UploadTimes = {}): string | undefined {
+  const found = times[file]
+  return found?.sha256 === entry.sha256 ? found?.time : undefined
 }
 
 function parse<T>(path: string, json: string, schema: z.ZodType<T>): T {

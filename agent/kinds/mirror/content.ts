@@ -1,16 +1,24 @@
 import { releaseKey } from '../../../contract/kernels/python-versions.ts'
 import type { HubType, MirrorItem } from '../../../contract/mirror/content.ts'
-import { GitId, hubDirectory, normalPackageName, parseHubAddress } from '../../../contract/mirror/content.ts'
+import {
+  GitId,
+  hubDirectory,
+  normalPackageName,
+  parseDistribution,
+  parseHubAddress,
+} from '../../../contract/mirror/content.ts'
 import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
-import type { Catalog, PackageFile, Snapshot, StoredFile } from './catalog.ts'
+import { type Catalog, type PackageFile, type Snapshot, type StoredFile, uploadTimeOf } from './catalog.ts'
 
 /** The hub ignores case. */
 export const isSameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
 
-const releases = new WeakMap<PackageFile, string>()
+type DatedFile = Pick<PackageFile, 'name' | 'version' | 'uploadedAt'>
+
+const releases = new WeakMap<DatedFile, string>()
 
 /** Returns the `releaseKey` of a file. Parsing it again for each comparison would let a large import stall the agent. */
-export function releaseOf(file: PackageFile): string {
+export function releaseOf(file: DatedFile): string {
   const release = releases.get(file) ?? releaseKey(file.version)
   releases.set(file, release)
   return release
@@ -20,6 +28,7 @@ export function releaseOf(file: PackageFile): string {
 export class MirrorContent {
   readonly #catalogs: readonly Catalog[]
   readonly #merged = new Map<Snapshot, Snapshot>()
+  #dates: DatedFile[] | undefined
 
   constructor(catalogs: readonly Catalog[]) {
     this.#catalogs = catalogs
@@ -33,6 +42,15 @@ export class MirrorContent {
         if (one.type === type && one.name === (name ?? one.name) && !files.has(one.file))
           files.set(one.file, one)
     return [...files.values()]
+  }
+
+  /** Returns when a pip file was uploaded to its source index, in RFC 3339, if that is known. */
+  uploadedAt(file: PackageFile): string | undefined {
+    for (const { uploadTimes } of this.#catalogs) {
+      const time = uploadTimeOf(file, uploadTimes)
+      if (time) return time
+    }
+    return file.uploadedAt
   }
 
   /** Returns every stored part of a repository. An old name counts only if no repository has it as its own. */
@@ -59,11 +77,17 @@ export class MirrorContent {
   }
 
   /** Whether the content has the package or repository of a miss. Only exact versions are compared. */
-  fills({ type, name }: MirrorMissInput): boolean {
+  fills({ type, name, as_of }: MirrorMissInput): boolean {
     if (type !== 'hub') {
       const [, base = '', version] = /^([\w.-]+)(?:\[.*\])?(?:==([\w.+!]+)$)?/.exec(name) ?? []
       const files = this.packageFiles(type, type === 'pip' ? normalPackageName(base) : base)
       const release = version && releaseKey(version)
+      if (type === 'pip' && as_of)
+        return this.#datedFiles(normalPackageName(base)).some(
+          (file) =>
+            Date.parse(file.uploadedAt ?? '') < Date.parse(as_of) &&
+            (!version || releaseOf(file) === release),
+        )
       return files.some((file) => !version || releaseOf(file) === release)
     }
     const wanted = parseHubAddress(name)
@@ -71,15 +95,31 @@ export class MirrorContent {
     return !!found && (!wanted.path || found.files.has(wanted.path))
   }
 
+  /** Returns the files of a pip package, including those of which the content has only the date. */
+  #datedFiles(name: string): DatedFile[] {
+    this.#dates ??= this.#catalogs.flatMap(({ uploadTimes = {} }) =>
+      Object.entries(uploadTimes).flatMap(([file, { time }]) => {
+        const named = parseDistribution(file)
+        return named ? { ...named, uploadedAt: time } : []
+      }),
+    )
+    return [...this.packageFiles('pip', name), ...this.#dates.filter((one) => one.name === name)]
+  }
+
   items(withFiles: boolean): MirrorItem[] {
     const item = (
       fields: Omit<MirrorItem, 'bytes'>,
-      files: [path: string, file: StoredFile][],
+      files: [path: string, file: StoredFile, uploadedAt?: string | null | undefined][],
     ): MirrorItem => ({
       ...fields,
       bytes: files.reduce((sum, [, { entry }]) => sum + entry.bytes, 0),
       ...(withFiles && {
-        files: files.map(([path, { entry }]) => ({ path, bytes: entry.bytes, sha256: entry.sha256 ?? '' })),
+        files: files.map(([path, { entry }, uploaded_at]) => ({
+          path,
+          bytes: entry.bytes,
+          sha256: entry.sha256 ?? '',
+          uploaded_at,
+        })),
       }),
     })
     const commits = Map.groupBy(
@@ -97,9 +137,11 @@ export class MirrorContent {
     )
     const packages = [...versions.values()].map((files) => {
       const { type, name, version } = files[0] as PackageFile
+      const times = type === 'pip' ? files.map((file) => this.uploadedAt(file) ?? null) : []
+      const [earliest = times[0]] = times.filter((time) => time !== null).sort()
       return item(
-        { type, name, version, private: false },
-        files.map((file) => [file.entry.path, file]),
+        { type, name, version, private: false, uploaded_at: earliest },
+        files.map((file, at) => [file.entry.path, file, times[at]]),
       )
     })
     return [...repositories, ...packages]

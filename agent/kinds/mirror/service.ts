@@ -18,10 +18,10 @@ import type { MirrorImportRow } from '../../state/rows/mirror.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { confinementOf } from '../../state/shared-workloads.ts'
 import { userActorOf } from '../../state/user-ids.ts'
-import { type Catalog, readStored, type StoredFile } from './catalog.ts'
+import { type Catalog, type PackageFile, readStored, type StoredFile } from './catalog.ts'
 import { MirrorContent } from './content.ts'
 import { MissRecorder } from './misses.ts'
-import { isImportOf, isStored, MirrorSources, withoutPrivate } from './sources.ts'
+import { isImportOf, isStored, MirrorSources, sharedPart, withoutPrivate } from './sources.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import { conflictsOf } from './conflicts.ts'
 import { checkMayDelete } from './rules.ts'
@@ -100,7 +100,7 @@ export class MirrorService {
       })
     const catalog = await this.#imports.run(actor, () => this.#sources.ofUpload(state, upload))
     const items = new MirrorContent([catalog]).items(false)
-    if (!items.length)
+    if (!items.length && !Object.keys(catalog.uploadTimes ?? {}).length)
       throw new ProblemError('invalid_request', 'The upload has no packages, models or datasets.', {
         hint: 'Create the content with `submarine mirror add`.',
       })
@@ -183,6 +183,22 @@ export class MirrorService {
     )
   }
 
+  /**
+   * Returns the files of a pip package, with the dates that the index shows. uv ignores an undated file if a project sets
+   * `exclude-newer`, so such a file counts as old, except in a build with `--as-of` (docs/decisions/0111).
+   */
+  async indexFiles(actor: Actor, name: string): Promise<PackageFile[]> {
+    const content = await this.content(actor)
+    const workload =
+      actor.kind === 'task' ? this.#deps.cluster.state().workloads.get(actor.workload) : undefined
+    const fallback = workload?.spec.roles['build']?.env['KERNEL_AS_OF']
+      ? undefined
+      : new Date(0).toISOString()
+    return content
+      .packageFiles('pip', name)
+      .map((file) => ({ ...file, uploadedAt: content.uploadedAt(file) ?? fallback }))
+  }
+
   /** Records a miss if it can, and returns the ProblemError `not_found` for the client. `what` starts its sentence. */
   async missing(actor: Actor, what: string, miss: MirrorMissInput): Promise<ProblemError> {
     const detail = `${what} is not in the cluster's offline mirror.`
@@ -250,7 +266,8 @@ export class MirrorService {
   }
 
   async #filledBy(catalog: Catalog, { owner, approved_by }: Pick<MirrorImport, 'owner' | 'approved_by'>) {
-    const [own, shared] = [new MirrorContent([catalog]), new MirrorContent([withoutPrivate(catalog)])]
+    const own = new MirrorContent([catalog])
+    const shared = new MirrorContent([sharedPart(catalog, { owner, approved_by })])
     const filled: string[] = []
     for (const miss of this.#deps.cluster.state().mirrorMisses.values()) {
       await awaitTurn()

@@ -27,6 +27,15 @@ export const withoutPrivate = (catalog: Catalog): Catalog => ({
   snapshots: catalog.snapshots.filter((snapshot) => !snapshot.private),
 })
 
+/** Returns the part of an approved import that other users get. A member's date could hide the file of another import. */
+export const sharedPart = (
+  catalog: Catalog,
+  { owner, approved_by }: Pick<MirrorImportRow, 'owner' | 'approved_by'>,
+): Catalog => ({
+  ...withoutPrivate(catalog),
+  ...(approved_by !== owner && { uploadTimes: {} }),
+})
+
 /** Finds and reads the catalogs of imports, packs and registered models. */
 export class MirrorSources {
   readonly #blobs: Pick<Blobs, 'open'>
@@ -74,7 +83,8 @@ export class MirrorSources {
         ...(!isImportOf(user, row) && row.approved_by !== row.owner && { approval: row.resource_version }),
         read: async () => {
           const catalog = await this.ofUpload(state, row.upload)
-          return isImportOf(user, row) && !confined ? catalog : withoutPrivate(catalog)
+          if (isImportOf(user, row)) return confined ? withoutPrivate(catalog) : catalog
+          return sharedPart(catalog, row)
         },
       }))
   }

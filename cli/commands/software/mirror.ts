@@ -58,6 +58,7 @@ const itemColumns: Column<MirrorItem>[] = [
   { title: 'TYPE', cell: ({ type }) => type },
   { title: 'NAME', cell: (item) => plain(namesOf(item)) + (item.private ? ' (private)' : '') },
   { title: 'VERSION', cell: ({ version }) => plain(version).replace(/^([0-9a-f]{12})[0-9a-f]{28}$/, '$1') },
+  { title: 'PUBLISHED', cell: ({ uploaded_at }) => uploaded_at?.slice(0, 10) ?? '-' },
   { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
 ]
 

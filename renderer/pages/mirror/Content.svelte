@@ -35,6 +35,7 @@
     { key: 'name', title: words.name, cell: name, by: (row) => row.name, grow: true },
     { key: 'type', title: t.type, text: (row) => types[row.type], by: (row) => row.type },
     { key: 'version', title: t.version, text: (row) => (isCommit(row) ? short(row.version) : row.version) },
+    { key: 'published', title: t.published, text: (row) => row.uploaded_at?.slice(0, 10) ?? '' },
     { key: 'size', title: words.size, text: (row) => bytes(row.bytes), by: (row) => row.bytes, end: true },
   ]
   const options = [['', t.allTypes] as const, ...Object.entries(types)]
