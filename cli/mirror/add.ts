@@ -10,12 +10,14 @@ import { plain } from '../output/table.ts'
 import { confirmIfInteractive } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { Collection } from './collection.ts'
-import { addCondaPackages } from './conda.ts'
-import { addDefinition, addProjectFile, projectPython, providedByConda } from './definitions.ts'
-import type { Target } from './distribution.ts'
+import { addCondaPackages, addInterpreter } from './conda.ts'
+import { addDefinition, providedByConda } from './definitions.ts'
+import { minorVersion, type Target } from './distribution.ts'
 import { addHubFiles } from './hub-files.ts'
 import { importContent } from './import.ts'
 import { inTree, writeMirrorFile } from './mirror-file.ts'
+import { addProject, type ProjectOptions, timeOf } from './project.ts'
+import { choosePython, pythonCandidates } from './python-choice.ts'
 import { PythonPackages } from './python-packages.ts'
 import { type MirrorRequest, readRequest, requestOf } from './request.ts'
 
@@ -23,6 +25,7 @@ export interface AddOptions {
   readonly file?: string[]
   readonly preset?: PresetName
   readonly python?: string[]
+  readonly asOf?: string
   readonly arch?: Target['arch']
   readonly exclude?: string[]
   readonly allowBuild?: boolean
@@ -49,6 +52,8 @@ export async function addToMirror(terminal: Terminal, names: string[], options: 
   const { file: files = [], preset, to, context } = options
   const [requestFile, ...others] = files.filter(isRequest)
   if (others.length) throw new UsageError('Only one request file can be used at a time.')
+  if (preset && options.asOf)
+    throw new UsageError('--as-of does not apply to a preset.', 'Add the preset separately.')
   const wantsMisses = !names.length && !files.length && !preset
   // A file may be meant for another cluster than the current one, so it is complete unless the user names the cluster.
   const asksCluster = wantsMisses || (!requestFile && (!to || !!context))
@@ -63,7 +68,7 @@ export async function addToMirror(terminal: Terminal, names: string[], options: 
       new Map(Object.entries(request?.files ?? {})),
       async (collection) => {
         collection.dates.inMirror = request?.upload_times ?? {}
-        const sources = new Sources(collection, options, request?.python ?? usualPython)
+        const sources = new Sources(collection, options, request)
         const projects = files.filter((file) => !isRequest(file))
         await sources.addOwn(names, projects)
         const failed = await sources.addMisses(misses)
@@ -126,41 +131,48 @@ class Sources {
   readonly #collection: Collection
   readonly #packages: PythonPackages
   readonly #options: AddOptions
-  readonly #python: string
+  readonly #image: ProjectOptions['image']
 
-  constructor(collection: Collection, options: AddOptions, python: string) {
+  constructor(collection: Collection, options: AddOptions, request: MirrorRequest | undefined) {
     this.#collection = collection
     this.#packages = new PythonPackages(collection)
     this.#options = options
-    this.#python = python
+    this.#image = { python: request?.python ?? usualPython, hasTorch: !!request?.has_torch }
   }
 
   async addOwn(names: string[], files: string[]): Promise<void> {
     const [collection, { terminal }] = [this.#collection, this.#collection]
-    const { arch = 'x64', python: pythons, preset, exclude = [] } = this.#options
+    const { arch = 'x64', python: pythons, asOf, preset, exclude = [] } = this.#options
     const conda = names.flatMap((name) => /^conda:(\w.*)/.exec(name)?.[1] ?? [])
     const pip = names.filter((name) => !/^(hf:\/\/|conda:\w)/.test(name))
     for (const name of names) if (name.startsWith('hf://')) await addHubFiles(collection, name)
-    for (const file of files.map((given) => path.resolve(terminal.cwd, given)))
-      for (const python of pythons ?? [projectPython(file, this.#python)]) {
-        this.#announce(path.basename(file), { arch, python })
-        await addProjectFile(collection, this.#packages, file, { arch, python }, exclude)
+    const lines = pip.filter((name) => !isLocal(name))
+    for (const python of pythons ?? [undefined]) {
+      const options = { arch, python, asOf, exclude, image: this.#image, names: lines }
+      for (const file of files) {
+        const { target, hasNames } = await addProject(
+          collection,
+          this.#packages,
+          path.resolve(terminal.cwd, file),
+          options,
+        )
+        await this.#addPip(hasNames ? pip.filter(isLocal) : pip, target)
       }
-    for (const python of pythons ?? [this.#python]) {
-      const target = { arch, python }
+      if (!preset && !conda.length && (files.length || !pip.length)) continue
+      const target = await this.#targetOf(python, asOf, arch)
       if (preset)
         await addDefinition(collection, this.#packages, presets[preset], {
           ...target,
-          sessionPythons: [python],
+          sessionPythons: [target.python],
         })
       if (conda.length) await this.#addConda(conda, target)
-      if (pip.length) await this.#addPip(pip, target)
+      if (!files.length) await this.#addPip(pip, target)
     }
   }
 
   /** Returns the misses that cannot be fetched. One user's typing error must not block the others. */
   async addMisses(byWorkload: MirrorRequest['misses']): Promise<string[]> {
-    const { python: pythons = [this.#python], arch = 'x64' } = this.#options
+    const { python: pythons = [undefined], asOf, arch = 'x64' } = this.#options
     const [failed, seen] = [new Set<string>(), new Set<string>()]
     const add = async (misses: MirrorMissInput[]): Promise<void> => {
       const [[first], names] = [misses, misses.map(({ name }) => name)]
@@ -168,7 +180,7 @@ class Sources {
       try {
         if (first.type === 'hub') return await addHubFiles(this.#collection, first.name, true)
         for (const python of first.python ? [first.python] : pythons) {
-          const target = { python, arch: first.arch ?? arch }
+          const target = await this.#targetOf(python, first.as_of ?? asOf, first.arch ?? arch)
           await (first.type === 'conda'
             ? this.#addConda(names, target)
             : this.#addRequirements(names, target))
@@ -183,8 +195,8 @@ class Sources {
       }
     }
     // The packages of one workload must suit each other, and its pip packages can depend on its conda packages.
-    const keyOf = ({ type, name, python, arch: its }: MirrorMissInput) =>
-      type === 'hub' ? name : `${type} ${python} ${its}`
+    const keyOf = ({ type, name, python, arch: its, as_of }: MirrorMissInput) =>
+      type === 'hub' ? name : `${type} ${python} ${its} ${as_of}`
     for (const misses of byWorkload)
       for (const group of Map.groupBy(
         misses.toSorted((a, b) => a.type.localeCompare(b.type)),
@@ -195,13 +207,14 @@ class Sources {
   }
 
   async #addConda(conda: string[], target: Target): Promise<void> {
-    this.#announce(conda.join(', '), target)
+    this.#packages.announce(conda.join(', '), { ...target, asOf: undefined })
     // A name such as python=3.11 decides the version itself.
     const python = conda.some((name) => /^python\b(?!-)/.test(name)) ? undefined : target.python
     await addCondaPackages(this.#collection, { channels: ['conda-forge'], conda }, { ...target, python })
   }
 
   async #addPip(names: string[], target: Target): Promise<void> {
+    if (!names.length) return
     const { cwd } = this.#collection.terminal
     const lines = names.map((name) => (isLocal(name) ? pathToFileURL(path.resolve(cwd, name)).href : name))
     // The user's own directory has to be built.
@@ -213,14 +226,40 @@ class Sources {
     })
   }
 
-  #addRequirements(lines: string[], target: Target, isOwn = false): Promise<void> {
+  async #addRequirements(lines: string[], given: Target, isOwn = false): Promise<void> {
     const { allowBuild = false, exclude = [] } = this.#options
-    const provided = [...exclude, ...providedByConda(this.#collection, lines)]
-    this.#announce(lines.length > 3 ? counted(lines.length, 'package') : lines.join(', '), target)
-    return this.#packages.add({ lines, provided, mayBuild: allowBuild || isOwn }, target)
+    const provided = [...exclude, ...(given.asOf ? [] : providedByConda(this.#collection, lines))]
+    const wanted = { lines, provided, mayBuild: allowBuild || isOwn }
+    const what = lines.length > 3 ? counted(lines.length, 'package') : lines.join(', ')
+    let target = given
+    this.#packages.announce(what, target)
+    try {
+      await this.#packages.add(wanted, target)
+    } catch (error) {
+      // An offline build cannot know that its old pins have no wheels for the Python that its hint names.
+      const candidates = pythonCandidates(given.python, '', undefined)
+      target = { ...given, python: await choosePython(this.#packages.resolver, wanted, given, candidates) }
+      if (target.python === given.python) throw error
+      this.#collection.terminal.err(
+        `warning: Python ${given.python} has no wheels for ${plain(what)}. Adding those for Python ${target.python} instead. Run your code with --python ${target.python}.\n`,
+      )
+      await this.#packages.add(wanted, target)
+    }
+    if (target === given && !target.asOf) return
+    if (target.python !== this.#image.python)
+      await addInterpreter(this.#collection, target.python, target.arch)
+    await this.#packages.addSetuptools(target)
   }
 
-  #announce(what: string, { python, arch }: Target): void {
-    this.#collection.terminal.err(`Resolving ${plain(what)} for Python ${python} on ${arch} …\n`)
+  /** `python` and `date` are values of `--python` and `--as-of`. */
+  async #targetOf(
+    python: string | undefined,
+    date: string | undefined,
+    arch: Target['arch'],
+  ): Promise<Target> {
+    const asOf = await timeOf(date, this.#collection.terminal.cwd)
+    if (python && !python.startsWith('<=')) return { arch, asOf, python: minorVersion(python) }
+    const [best = ''] = pythonCandidates(python?.slice(2) ?? this.#image.python, '', asOf)
+    return { arch, asOf, python: best }
   }
 }

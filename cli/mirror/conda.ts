@@ -3,10 +3,11 @@ import { readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { condaDirectory } from '../../contract/mirror/content.ts'
 import { nameOf } from '../../contract/trees/path.ts'
+import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 import type { Collection } from './collection.ts'
 import type { Target } from './distribution.ts'
-import { runProgram } from './program.ts'
+import { ProgramError, runProgram } from './program.ts'
 
 export interface CondaTarget extends Pick<Target, 'arch'> {
   /** The oldest glibc that the packages must work with. The default is 2.28. */
@@ -63,6 +64,33 @@ export async function addCondaPackages(
     condaRecords.get(directory)?.set(fn, record)
   }
   return new Map(records.map(({ name, version }) => [name, version]))
+}
+
+/** Adds the Python that builds install if their image lacks it. A failure is a warning, because the image may have it. */
+export async function addInterpreter(
+  collection: Collection,
+  python: string,
+  arch: Target['arch'],
+): Promise<void> {
+  const { terminal } = collection
+  if (python.endsWith('t'))
+    throw new UsageError(
+      `Cannot choose wheels for the free-threaded Python ${python}.`,
+      'Add the wheels as files.',
+    )
+  terminal.err(`Resolving Python ${python} from conda-forge …\n`)
+  try {
+    await addCondaPackages(
+      collection,
+      { channels: ['conda-forge'], conda: [`python=${python}`, 'pip'] },
+      { arch, python },
+    )
+  } catch (error) {
+    if (!(error instanceof UsageError || error instanceof ProgramError)) throw error
+    terminal.err(
+      `warning: Python ${python} itself is not added: ${error.message}\nUnless your image has it, run: submarine mirror add conda:python=${python} conda:pip\n`,
+    )
+  }
 }
 
 /** Returns the directory of the unpacked micromamba package for the target. `work` is a temporary directory. */

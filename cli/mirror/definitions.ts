@@ -1,19 +1,19 @@
 // Adds the packages of an environment's definition, or of a project's file.
 import { existsSync } from 'node:fs'
 import path from 'node:path'
+import { asOfTime } from '../../contract/kernels/as-of.ts'
 import { type Definition, requirementLines } from '../../contract/kernels/definition.ts'
 import { packagesOf } from '../../contract/kernels/kernel.ts'
 import { notebookPackages } from '../../contract/kernels/presets.ts'
-import { allowedMinors } from '../../contract/kernels/python-versions.ts'
 import { editors, isEditor } from '../../contract/notebooks/editors.ts'
 import { UsageError } from '../failure.ts'
-import { readDefinition, readText } from '../kernels/definition-file.ts'
-import { buildRequirements, listAt, packageName, readToml, valueAt } from '../kernels/project-requirements.ts'
+import { readText } from '../kernels/definition-file.ts'
+import { listAt, packageName, readToml, valueAt } from '../kernels/project-requirements.ts'
 import type { Collection } from './collection.ts'
-import { addCondaPackages } from './conda.ts'
-import { fitsTarget, type Target } from './distribution.ts'
-import { readIfPresent } from './network-settings.ts'
-import type { PythonPackages, Requirements } from './python-packages.ts'
+import { addCondaPackages, addInterpreter } from './conda.ts'
+import { fitsTarget, minorVersion, type Target } from './distribution.ts'
+import type { PythonPackages } from './python-packages.ts'
+import type { Requirements } from './resolver.ts'
 
 /** Sessions add `notebookPackages` to these versions of Python. The first one's packages are preferred for the others. */
 export const notebookPythons = ['3.14', '3.13', '3.12', '3.11', '3.10', '3.9']
@@ -40,11 +40,13 @@ export async function addDefinition(
 ): Promise<void> {
   const { channels, conda, pip, constraints } = packagesOf(kernel)
   const editor = isEditor(kernel.name) ? editors[kernel.name] : undefined
-  const wanted = { channels, conda: pip.length ? [...conda, 'pip'] : conda }
+  const implied = [...(pip.length ? ['pip'] : []), ...(kernel.python ? [`python=${kernel.python}`] : [])]
+  const wanted = { channels, conda: [...conda, ...implied] }
   const versions = conda.length
     ? await addCondaPackages(collection, wanted, { arch, cuda, glibc: editor?.glibc })
     : undefined
-  const version = versions?.get('python')?.split('.', 2).join('.') ?? python
+  if (!conda.length && kernel.python) await addInterpreter(collection, kernel.python, arch)
+  const version = versions?.get('python') ?? kernel.python ?? python
   if (pip.length && !version)
     throw new UsageError(
       "Cannot tell the version of the image's Python.",
@@ -53,10 +55,9 @@ export async function addDefinition(
   if (pip.length && version) {
     const provided = conda.length ? providedByConda(collection, pip) : []
     const lines = [...pip, 'pip']
-    await packages.add(
-      { lines, constraints, provided, options: strategyFor(lines), mayBuild: true },
-      { arch, python: version },
-    )
+    const target = { arch, python: minorVersion(version), asOf: kernel.asOf && asOfTime(kernel.asOf) }
+    if (!conda.length && (kernel.python ?? kernel.asOf)) await packages.addSetuptools(target)
+    await packages.add({ lines, constraints, provided, options: strategyFor(lines), mayBuild: true }, target)
   }
   for (const one of editor ? sessionPythons : [])
     await packages.add({ lines: notebookPackages(), mayBuild: false }, { arch, python: one })
@@ -80,62 +81,52 @@ function strategyFor(lines: readonly string[]): string[] {
   return indexes.length && indexes.every(isPublic) ? bestMatch : []
 }
 
-/** Returns the version of Python that the project of a file asks for, if it rules out `usual`. */
-export function projectPython(file: string, usual: string): string {
-  const beside = (name: string) => path.join(path.dirname(file), name)
-  const pinned = /3\.\d+/.exec(readIfPresent(beside('.python-version')))?.[0]
-  const range = String(valueAt(readToml(beside('pyproject.toml')), 'project.requires-python'))
-  const distance = (minor: number) => Math.abs(minor - Number(usual.slice(2)))
-  const [nearest] = allowedMinors(range, [...Array(30).keys()]).sort((a, b) => distance(a) - distance(b))
-  return pinned ?? (nearest ? `3.${nearest}` : usual)
+/** Returns the lock of a pyproject.toml, or else the file itself. */
+function mainFile(given: string): string {
+  const locks = path.basename(given) === 'pyproject.toml' ? ['uv.lock', 'poetry.lock'] : []
+  return locks.map((name) => path.join(path.dirname(given), name)).find(existsSync) ?? given
 }
 
-/** Adds what a build of the project installs: the packages of the file, and the project's build backend. */
-export async function addProjectFile(
-  collection: Collection,
-  packages: PythonPackages,
+/** Reads the packages of a project's file for any of the targets. Throws UsageError for an unsupported lock. */
+export async function requirementsOf(
+  { terminal, dates }: Collection,
+  { resolver }: PythonPackages,
   given: string,
-  target: Target,
-  provided: readonly string[],
-): Promise<void> {
-  const { terminal } = collection
-  if (/\.ya?ml$/.test(given))
-    return addDefinition(collection, packages, await readDefinition(terminal, given), {
-      ...target,
-      sessionPythons: [target.python],
-    })
-  const [lines, directory] = [requirementLines(await readText(terminal, given)), path.dirname(given)]
-  const locks = path.basename(given) === 'pyproject.toml' ? ['uv.lock', 'poetry.lock'] : []
-  const file = locks.map((name) => path.join(directory, name)).find(existsSync) ?? given
-  const add = (wanted: Omit<Requirements, 'mayBuild'>) =>
-    packages.add({ project: directory, ...wanted, provided, mayBuild: true }, target)
-  const name = path.basename(file)
+  targets: readonly Target[],
+): Promise<Omit<Requirements, 'mayBuild'>> {
+  const lines = requirementLines(await readText(terminal, given))
+  const file = mainFile(given)
+  const { dir: project, base: name } = path.parse(file)
   if (name === 'uv.lock') {
     const args = 'export --frozen --offline --no-emit-local --project'.split(' ')
     const locked = listAt(readToml(file), 'package')
-    collection.dates.learnFromLock(locked)
-    await add(
-      fromIndexes(requirementLines(await packages.uv([...args, directory])), locked, 'source.registry'),
-    )
-    for (const local of locked.flatMap((one) => [
-      ...listAt(one, 'source.editable'),
-      ...listAt(one, 'source.directory'),
-    ]))
-      await add({ lines: buildRequirements(path.resolve(directory, String(local))) })
-  } else if (name === 'poetry.lock') {
+    dates.learnFromLock(locked)
+    const pins = requirementLines(await resolver.uv([...args, project]))
+    return { ...fromIndexes(pins, locked, 'source.registry'), project }
+  }
+  if (name === 'poetry.lock') {
     const locked = listAt(readToml(file), 'package')
-    await add(
-      fromIndexes(
-        locked.flatMap((one) => poetryLine(one, target)),
-        locked,
-        'source.url',
-      ),
-    )
-    await add({ lines: [poetryRequirement], project: undefined })
-  } else if (/\.lock$|^pylock\.|^Pipfile/.test(name))
+    const pins = locked.flatMap((one) => poetryLine(one, targets))
+    return fromIndexes(pins, locked, 'source.url')
+  }
+  if (/\.lock$|^pylock\.|^Pipfile/.test(name))
     throw new UsageError(`Cannot read ${name}.`, 'Export a requirements file with the tool that wrote it.')
-  else await add({ lines, file, options: strategyFor(lines) })
-  if (/\.(toml|lock)$/.test(name)) await add({ lines: buildRequirements(directory) })
+  return { lines, file, project, options: strategyFor(lines) }
+}
+
+/** Adds the tools that install the project of a file, and its local packages. */
+export async function addBuildTools(packages: PythonPackages, given: string, target: Target): Promise<void> {
+  const file = mainFile(given)
+  const { dir: project, base: name } = path.parse(file)
+  if (name === 'poetry.lock')
+    await packages.add({ lines: [poetryRequirement], mayBuild: true }, { ...target, asOf: undefined })
+  const locked = name === 'uv.lock' ? listAt(readToml(file), 'package') : []
+  const locals = locked.flatMap((one) => [
+    ...listAt(one, 'source.editable'),
+    ...listAt(one, 'source.directory'),
+  ])
+  if (['pyproject.toml', 'setup.py'].some((one) => existsSync(path.join(project, one)))) locals.push('.')
+  for (const local of locals) await packages.addBackend(path.resolve(project, String(local)), project, target)
 }
 
 /** container/builds/kernel_build/installers.py installs this. */
@@ -155,11 +146,13 @@ function fromIndexes(pins: string[], locked: unknown[], field: string) {
 }
 
 /** Older locks have no markers, so a package without a file for the target is taken to be for another platform. */
-function poetryLine(locked: unknown, target: Target): string[] {
+function poetryLine(locked: unknown, targets: readonly Target[]): string[] {
   const [name, version, optional, markers] = ['name', 'version', 'optional', 'markers'].map((key) =>
     valueAt(locked, key),
   )
-  const files = listAt(locked, 'files').filter((file) => fitsTarget(String(valueAt(file, 'file')), target))
+  const files = listAt(locked, 'files').filter((file) =>
+    targets.some((target) => fitsTarget(String(valueAt(file, 'file')), target)),
+  )
   if (valueAt(locked, 'source.type') === 'git')
     throw new UsageError(
       `${String(name)} comes from git.`,

@@ -13,6 +13,9 @@ export interface Target {
   readonly asOf?: string | undefined
 }
 
+/** Returns 3.10 for 3.10.4. */
+export const minorVersion = (python: string): string => `3.${parseInt(python.slice(2))}`
+
 export const machineOf = (arch: Target['arch']): string => (arch === 'x64' ? 'x86_64' : 'aarch64')
 
 /** Whether the file with this name can be installed on the target (PEP 425). A source distribution can. */

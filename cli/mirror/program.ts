@@ -4,7 +4,16 @@ import { text } from 'node:stream/consumers'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** Runs a program and returns its stdout. Throws an error with its output if it fails, and UsageError if it is missing. */
+export class ProgramError extends Error {
+  readonly exitCode: number | null
+
+  constructor(output: string, exitCode: number | null) {
+    super(output)
+    this.exitCode = exitCode
+  }
+}
+
+/** Runs a program and returns its stdout. Throws ProgramError with its output if it fails, and UsageError if it is missing. */
 export async function runProgram(
   program: string,
   args: string[],
@@ -20,10 +29,11 @@ export async function runProgram(
     throw new UsageError(`${program} not found.`, 'Install it, and add it to your PATH.')
   })
   if (child.exitCode === 0) return stdout
-  throw new Error(
+  throw new ProgramError(
     (stdout + stderr)
       .slice(-4000)
       .replace(/^error: /, '')
       .trim(),
+    child.exitCode,
   )
 }

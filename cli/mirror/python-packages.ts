@@ -1,69 +1,61 @@
-// Chooses the files of pip packages. uv resolves them, because pip would evaluate markers for this computer.
-import { copyFile, mkdtemp, readdir, readFile, realpath, writeFile } from 'node:fs/promises'
+// Chooses the files of pip packages.
+import { copyFile, mkdtemp, readdir, realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { parse, stringify } from 'smol-toml'
 import { parseDistribution, wheelsDirectory } from '../../contract/mirror/content.ts'
 import { nameOf, parentOf } from '../../contract/trees/path.ts'
 import { UsageError } from '../failure.ts'
 import { buildRequirements, packageName } from '../kernels/project-requirements.ts'
+import { plain } from '../output/table.ts'
 import type { Collection } from './collection.ts'
-import { buildNeeds, fitsTarget, machineOf, type Target } from './distribution.ts'
+import { buildNeeds, fitsTarget, type Target } from './distribution.ts'
 import { cachedDownload, describeFile, type RemoteFile } from './download-cache.ts'
-import { openUv, type Uv } from './uv.ts'
+import { backendsAsOf, type Locked, type LockedFile, type Requirements, Resolver } from './resolver.ts'
 
 export const hashOption = / --hash[= ][\w:]+/g
 
-/** Packages that are installed together. */
-export interface Requirements {
-  /** The lines of a requirements file. */
-  readonly lines: readonly string[]
-  /** A project's file, which uv reads instead of `lines`. Its local packages come with the code of a run. */
-  readonly file?: string
-  /** The directory whose uv settings apply, such as `exclude-newer`. */
-  readonly project?: string | undefined
-  /** The lines are the pins of a lock. Dates and the project's settings then apply only to build requirements. */
-  readonly isLocked?: boolean
-  readonly constraints?: readonly string[]
-  /** Packages that are installed already. They and their own dependencies are left out. */
-  readonly provided?: readonly string[]
-  /** More arguments for `uv pip compile`. */
-  readonly options?: readonly string[]
-  /** Whether the code of source distributions may run on this computer. */
-  readonly mayBuild: boolean
-}
-
-/** The fields of pylock.toml (PEP 751) that we use. */
-type LockedFile = { url?: string; path?: string; size?: number; hashes?: { sha256?: string } }
-type Locked = {
-  name: string
-  version?: string
-  wheels?: LockedFile[]
-  directory?: { path: string }
-} & Partial<Record<'sdist' | 'archive', LockedFile>>
-
 type Candidate = RemoteFile & { uploadedAt: string | undefined }
-type Pin = { name: string; version: string }
+
+/** Builds install a directory with backends of at least this date (container/builds/kernel_build/installers.py). */
+const editableSince = '2022-11-01T23:59:59Z'
 
 const pathOf = ({ name }: { name: string }) => `${wheelsDirectory}/${name}`
 
 export class PythonPackages {
   readonly #collection: Collection
   readonly #done = new Set<string>()
-  #uv: Promise<Uv> | undefined
+  readonly resolver: Resolver
 
   constructor(collection: Collection) {
     this.#collection = collection
+    this.resolver = new Resolver(collection)
   }
 
-  readonly uv: Uv = async (args, options) => (await (this.#uv ??= openUv(this.#collection)))(args, options)
+  announce(what: string, { python, arch, asOf }: Target): void {
+    const date = asOf ? ` as of ${asOf.slice(0, 10)}` : ''
+    this.#collection.terminal.err(`Resolving ${plain(what)} for Python ${python} on ${arch}${date} …\n`)
+  }
+
+  /** Adds the setuptools that builds give to older code, which imports pkg_resources without requiring it. */
+  async addSetuptools(target: Target): Promise<void> {
+    if (target.asOf || Number(target.python.slice(2)) < 12)
+      await this.add({ lines: ['setuptools<81'], mayBuild: false }, target)
+  }
+
+  /** Adds what the editable installation of a directory needs. `project` is as in `Requirements`. */
+  async addBackend(directory: string, project: string | undefined, target: Target): Promise<void> {
+    const wanted = { lines: buildRequirements(directory), project, mayBuild: true }
+    await this.add(wanted, target)
+    if (target.asOf && target.asOf < editableSince)
+      await this.add({ ...wanted, options: backendsAsOf(editableSince) }, target)
+  }
 
   /** Adds the files that the mirror lacks. Without a date, it prefers the versions that the mirror has. */
   async add(wanted: Requirements, target: Target): Promise<void> {
     const key = JSON.stringify([wanted, target])
-    if (!wanted.lines.length || this.#done.has(key)) return
+    if (!(wanted.lines.length || wanted.added?.length) || this.#done.has(key)) return
     const present = target.asOf ? [] : this.#present(target)
-    let packages = await this.#resolve(wanted, target, present)
+    let packages = await this.resolver.resolve(wanted, target, present)
     // The mirror's torch 2.9.0+cpu satisfies torch 2.9.0, and does not need its CUDA packages.
     const variants = packages
       .filter(({ name, version }) =>
@@ -71,7 +63,7 @@ export class PythonPackages {
       )
       .map(({ name }) => name)
     if (variants.length && !wanted.lines.join().includes('--hash'))
-      packages = await this.#resolve(
+      packages = await this.resolver.resolve(
         { ...wanted, provided: [...(wanted.provided ?? []), ...variants] },
         target,
         present,
@@ -92,93 +84,13 @@ export class PythonPackages {
       })
   }
 
-  /** Wheels for glibc 2.28 run in almost every image, but some packages have only newer ones. */
-  async #resolve(wanted: Requirements, target: Target, preferred: Pin[]): Promise<Locked[]> {
-    const sources = (packages: Locked[]) => packages.filter(({ wheels, sdist }) => sdist && !wheels).length
-    const portable = this.#compile(wanted, target, preferred, 28)
-    const count = await portable.then(sources, () => Infinity)
-    const newer = count
-      ? await this.#compile(wanted, target, preferred, 39).catch(() => undefined)
-      : undefined
-    if (!newer || sources(newer) >= count) return portable
-    this.#collection.terminal.err(
-      'warning: Some of these wheels need an image with a glibc newer than 2.28.\n',
-    )
-    return newer
-  }
-
-  /** `glibc` is the minor version. */
-  async #compile(wanted: Requirements, target: Target, preferred: Pin[], glibc: number): Promise<Locked[]> {
-    const { work, settings } = this.#collection
-    const {
-      lines,
-      file,
-      project = work,
-      isLocked,
-      constraints = [],
-      provided = [],
-      options = [],
-      mayBuild,
-    } = wanted
-    const write = async (name: string, content: readonly string[]) => {
-      await writeFile(path.join(work, name), content.join('\n'))
-      return path.join(work, name)
-    }
-    settings.learnLogins(lines)
-    // uv keeps the versions that it finds in its output file.
-    const packages = preferred.map(({ name, version }) => ({ name, version: version.split('+')[0] }))
-    const output = await write('pylock.toml', [
-      stringify({ 'lock-version': '1.0', 'created-by': 'submarine', packages }),
-    ])
-    const args = [
-      ...[
-        'pip',
-        'compile',
-        file ?? (await write('requirements.in', lines)),
-        '--quiet',
-        '--output-file',
-        output,
-      ],
-      ...[
-        '--constraints',
-        await write('constraints.txt', constraints),
-        '--excludes',
-        await write('excludes.txt', provided),
-      ],
-      ...[
-        '--python-version',
-        target.python,
-        '--python-platform',
-        `${machineOf(target.arch)}-manylinux_2_${glibc}`,
-      ],
-      ...options,
-      ...(target.asOf && !isLocked ? ['--exclude-newer', target.asOf] : []),
-      ...(mayBuild ? [] : ['--no-build']),
-    ]
-    const hasIndex = lines.some((line) => /^(-i|--index-url|--no-index)/.test(line))
-    const env = {
-      UV_INDEX_URL: undefined,
-      UV_DEFAULT_INDEX: hasIndex ? undefined : settings.index,
-      UV_EXTRA_INDEX_URL: this.#collection.terminal.env.UV_EXTRA_INDEX_URL ?? settings.pip('extra-index-url'),
-    }
-    await this.uv(args, { cwd: isLocked ? work : project, env }).catch((error: Error) => {
-      if (!error.message.includes('--no-build')) throw error
-      throw new UsageError(
-        error.message.replace(/\s*hint: .*/s, ''),
-        'A package without a wheel runs its own code on this computer. If you trust it, add --allow-build.',
-      )
-    })
-    return (parse(await readFile(output, 'utf8'))['packages'] ?? []) as Locked[]
-  }
-
   async #addPackage(locked: Locked, wanted: Requirements, target: Target): Promise<void> {
     const { files, dates, work, cache, terminal } = this.#collection
     const { project, mayBuild } = wanted
     if (locked.directory) {
       const directory = path.resolve(work, locked.directory.path)
-      if (wanted.file)
-        return this.add({ lines: buildRequirements(directory), project, mayBuild: true }, target)
-      if (await this.#build(directory, target, (name) => fitsTarget(name, target))) return
+      if (wanted.file) return this.addBackend(directory, project, target)
+      if (await this.#build(directory, undefined, (name) => fitsTarget(name, target))) return
       throw new UsageError(
         `The wheel of ${directory} does not fit Python ${target.python} on ${target.arch} Linux.`,
         'Build the wheel on such a machine, and add that file.',
@@ -201,7 +113,7 @@ export class PythonPackages {
       const source = path.join(await mkdtemp(path.join(work, 'source-')), best.name)
       await copyFile(stored.location, source)
       // If this fails, the cluster builds the source.
-      const wheel = await this.#build(source, target, (name) => name.endsWith('-any.whl')).catch(
+      const wheel = await this.#build(source, target.asOf, (name) => name.endsWith('-any.whl')).catch(
         () => undefined,
       )
       if (wheel) dates.add(wheel, best.uploadedAt)
@@ -279,13 +191,13 @@ export class PythonPackages {
   /** Builds a wheel, and adds it if its name is accepted. Returns that name. */
   async #build(
     source: string,
-    { asOf }: Target,
+    asOf: string | undefined,
     accepts: (name: string) => boolean,
   ): Promise<string | undefined> {
     const { work, files, terminal, settings } = this.#collection
     terminal.err(`Building ${path.basename(source)} …\n`)
     const output = await mkdtemp(path.join(work, 'wheel-'))
-    await this.uv(['build', '--wheel', '--out-dir', output, source], {
+    await this.resolver.uv(['build', '--wheel', '--out-dir', output, source], {
       env: { UV_DEFAULT_INDEX: settings.index, ...(asOf && { UV_EXCLUDE_NEWER: asOf }) },
     })
     const name = (await readdir(output)).find((one) => one.endsWith('.whl') && accepts(one))

@@ -15,6 +15,8 @@ export const MirrorRequest = z.object({
     .string()
     .regex(/^3\.\d{1,2}$/)
     .optional(),
+  /** Whether their image or environment most likely has PyTorch. */
+  has_torch: z.boolean().default(false),
   /** The misses of each workload. */
   misses: z.array(z.array(MirrorMissInput).max(limits.mirrorMisses)).max(10_000),
   /** The SHA-256 of each file in the mirror. */
@@ -29,28 +31,31 @@ export async function requestOf(client: Client): Promise<MirrorRequest> {
   // An admin's import is for all users, so it must not depend on content that only the admin gets.
   const shared = (await client.call('me.get', {})).role === 'admin' ? 'true' : 'false'
   const { items } = await client.call('mirror.content', { query: { files: 'true', shared } })
+  const usual = await describeDefault(client)
   const files = items.flatMap((item) => item.files ?? [])
   return {
     format: 1,
-    python: (await defaultPython(client)) ?? misses.find((miss) => miss.python)?.python,
+    python:
+      /\bpy(?:thon)?[ =:-]*(3\.\d{1,2})\b/.exec(usual)?.[1] ??
+      misses.find((miss) => miss.python && !miss.as_of)?.python,
+    has_torch: /\b(py)?torch\b/.test(usual),
     misses: [...Map.groupBy(misses, ({ workload, owner }) => workload ?? owner).values()].map((group) =>
-      group.map(({ type, name, python, arch }) => ({ type, name, python, arch })),
+      group.map(({ type, name, python, arch, as_of }) => ({ type, name, python, arch, as_of })),
     ),
     files: Object.fromEntries(files.map(({ path, sha256 }) => [path, sha256])),
     upload_times: Object.fromEntries(files.map(({ path, uploaded_at }) => [path, uploaded_at])),
   }
 }
 
-/** Returns the version in the default environment's conda packages, or in the name of its image. */
-async function defaultPython(client: Client): Promise<string | undefined> {
+/** Returns the default environment's packages and the name of its image, as one text. */
+async function describeDefault(client: Client): Promise<string> {
   const { user, cluster } = await client.call('environmentDefaults.get', {})
   const environment = user ?? cluster
   const found =
     environment && (await client.call('environments.get', { params: { environment } }).catch(ifMissing))
-  if (!found) return undefined
-  return /\bpy(?:thon)?[ =:-]*(3\.\d{1,2})\b/.exec(
-    [...packagesOf(found.kernel ?? {}).conda, found['docker-image']].join(),
-  )?.[1]
+  if (!found) return ''
+  const { conda, pip } = packagesOf(found.kernel ?? {})
+  return [`python=${found.kernel?.python}`, ...conda, found['docker-image'], ...pip].join()
 }
 
 /** Throws UsageError unless the file is a valid request. Other users write these, so they can hold only names. */

@@ -85,14 +85,22 @@ export const Mirror = z
   .meta({ id: 'Mirror' })
 export type Mirror = z.output<typeof Mirror>
 
-/** Returns the command that fetches misses, for a POSIX shell. */
-export function fillCommand(misses: readonly MirrorMissInput[]): string {
+const quoted = (word: string) => (/^[\w@:/.+=-]+$/.test(word) ? word : `'${word}'`)
+
+/** Returns the command that fetches misses, for a POSIX shell. The fields of `project` must have no quotes. */
+export function fillCommand(
+  misses: readonly MirrorMissInput[],
+  project?: { file: string; python: string | undefined },
+): string {
   const words = misses.map(({ type, name }) => (type === 'conda' ? `conda:${name}` : name))
-  const python = misses.find((miss) => miss.python)?.python
+  const python = project?.python ?? misses.find((miss) => miss.python)?.python
+  const asOf = misses.find((miss) => miss.as_of)?.as_of?.replace('T23:59:59Z', '')
   return [
     'submarine mirror add',
-    ...[...new Set(words)].map((word) => (/^[\w@:/.+=-]+$/.test(word) ? word : `'${word}'`)),
-    ...(python ? [`--python ${python}`] : []),
+    ...(project ? ['-f', quoted(project.file)] : []),
+    ...[...new Set(words)].map(quoted),
+    ...(python ? [`--python ${quoted(python)}`] : []),
+    ...(asOf ? [`--as-of ${asOf}`] : []),
     ...(misses.some(({ arch }) => arch === 'arm64') ? ['--arch arm64'] : []),
   ].join(' ')
 }

@@ -47,5 +47,5 @@ export class MissRecorder {
   }
 }
 
-const idOf = (owner: string, { type, name, python, arch }: MirrorMissInput) =>
-  `miss-${hash('sha256', JSON.stringify([owner, type, name, python, arch])).slice(0, 20)}`
+const idOf = (owner: string, { type, name, python, arch, as_of = '' }: MirrorMissInput) =>
+  `miss-${hash('sha256', JSON.stringify([owner, type, name, python, arch]) + as_of).slice(0, 20)}`

@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CallOutput } from '../../../contract/api/client.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
+import { AsOf } from '../../../contract/kernels/as-of.ts'
 import { presets } from '../../../contract/kernels/presets.ts'
 import { type MirrorItem, namesOf } from '../../../contract/mirror/content.ts'
 import {
@@ -125,7 +126,7 @@ function describeMisses({ offline, misses }: Mirror): string {
     ? ''
     : 'Tasks do not use the mirror, because the cluster is not set to offline. An admin can run:\n  submarine environment settings --offline on\n\n'
   if (!misses.length) return `${note}No misses.\n`
-  const groups = Map.groupBy(misses, ({ python, arch }) => `${python} ${arch}`)
+  const groups = Map.groupBy(misses, ({ python, arch, as_of }) => `${python} ${arch} ${as_of}`)
   return `${note}${table(missColumns, misses)}
 To add them all, run \`submarine mirror add\` on a computer with internet access, or choose from:
 ${[...groups.values()].map((some) => `  ${fillCommand(some)}\n`).join('')}If that computer cannot reach the cluster, start with \`submarine mirror request\`.
@@ -137,8 +138,15 @@ const describeImport = ({ id, packages, repositories, bytes, approved_by }: Mirr
   (approved_by ? '' : `Only you get this content, until an admin runs: submarine mirror approve ${id}\n`)
 
 function pythonVersions(value: string, earlier: string[] = []): string[] {
-  if (!/^3\.\d{1,2}$/.test(value)) throw new InvalidArgumentError('expected a version such as 3.12')
+  if (!/^(<=3\.\d{1,2}|3\.\d{1,2}(\.\d{1,2})?)$/.test(value))
+    throw new InvalidArgumentError('expected a version such as 3.12')
   return [...earlier, value]
+}
+
+function asOfDate(value: string): string {
+  const { error } = AsOf.safeParse(value)
+  if (error) throw new InvalidArgumentError(error.issues[0]?.message ?? '')
+  return value
 }
 
 function addVerb(group: Command, { terminal }: Tool): void {
@@ -153,7 +161,7 @@ function addVerb(group: Command, { terminal }: Tool): void {
     )
     .option(
       '-f, --file <file>',
-      'requirements.txt, pyproject.toml, uv.lock, poetry.lock, environment.yml, or a request file (repeatable)',
+      'requirements.txt, pyproject.toml, uv.lock, poetry.lock, environment.yml, kernel.lock.yml, or a request file (repeatable)',
       repeated,
     )
     .addOption(
@@ -163,8 +171,13 @@ function addVerb(group: Command, { terminal }: Tool): void {
     )
     .option(
       '--python <version>',
-      'Version of Python (repeatable; default: that of the miss, the project or the default environment)',
+      'Version of Python, or a limit such as "<=3.11" (repeatable; default: that of the miss, or the one that a run chooses)',
       pythonVersions,
+    )
+    .option(
+      '--as-of <date>',
+      'Add the packages of this date, such as 2023-11-01, or "commit" for the date of the git commit',
+      asOfDate,
     )
     .addOption(
       new Option('--arch <arch>', 'CPU architecture of the nodes (default: x64)').choices(['x64', 'arm64']),

@@ -1,4 +1,6 @@
 // Finds what a failed attempt has missed in the offline mirror.
+import path from 'node:path'
+import type { WorkloadSpec } from '../../../../contract/index.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import { fillCommand, MirrorMissInput } from '../../../../contract/mirror/mirror.ts'
@@ -30,11 +32,34 @@ export async function mirrorHint(
   // The index records only the name of a package, and the installer then reports its versions.
   const isRepeated = ({ name }: MirrorMissInput) =>
     misses.some((other) => other.name.startsWith(name) && /^[[<>=!~]/.test(other.name.slice(name.length)))
-  const command = fillCommand(misses.filter((miss) => !isRepeated(miss)))
+  const project = datedProject(workload.spec, misses)
+  const command = fillCommand(
+    misses.filter((miss) => !isRepeated(miss) && !(project && miss.type === 'conda')),
+    project,
+  )
   await appendNotes(context, task.id, task.attempt, [
     `To add the missing content to the mirror, run this on a computer with internet access: ${command}`,
   ])
   return command.length > longestCommand ? message('hint.mirror_many') : message('hint.mirror', { command })
+}
+
+/**
+ * Returns the file of a build with `--as-of`, if `mirror add` can read it. The misses alone would leave out each package of
+ * which the mirror has an older version than that of the date.
+ */
+function datedProject({ roles, code }: WorkloadSpec, misses: readonly MirrorMissInput[]) {
+  const {
+    KERNEL_AS_OF: asOf,
+    KERNEL_FILE: file = '',
+    KERNEL_PYTHON: request = '',
+  } = roles['build']?.env ?? {}
+  if (!asOf || !/^[\w./ -]*(\.txt|\.in|\.ya?ml|pyproject\.toml|setup\.py|(uv|poetry)\.lock)$/.test(file))
+    return undefined
+  const newest = misses.find((miss) => miss.python)?.python
+  return {
+    file: path.posix.relative(`/${code?.directory ?? ''}`, `/${file}`),
+    python: /^3\.[\d.]+$/.test(request) ? request : newest && `<=${newest}`,
+  }
 }
 
 /** Reads the lines of `say_missing` in container/builds/build-kernel.sh, which quote requirements as users write them. */
@@ -46,8 +71,8 @@ export async function missesIn(
   const { mayApply } = await import('./markers.ts')
   const misses = new Map<string, MirrorMissInput>()
   for (const line of log) {
-    const [, type, python, text] =
-      /^Needed from the mirror \((pip|conda)(?:, Python (.+?))?\): (.*)/.exec(line) ?? []
+    const [, type, python, as_of, text] =
+      /^Needed from the mirror \((pip|conda)(?:, Python (.+?))?(?:, as of (.+?))?\): (.*)/.exec(line) ?? []
     const [requirement = '', marker] = text?.replace(/(^|\s)(#|--hash|\\$).*/, '').split(';') ?? []
     // Conda also writes `CHANNEL::NAME VERSION BUILD`.
     const words = requirement.trim().replace(/^.*::/, '')
@@ -55,7 +80,13 @@ export async function missesIn(
       /[\s()]/g,
       '',
     )
-    const { data } = MirrorMissInput.safeParse({ type, name, ...(python && { python }), arch })
+    const { data } = MirrorMissInput.safeParse({
+      type,
+      name,
+      ...(python && { python }),
+      arch,
+      ...(as_of && { as_of }),
+    })
     if (data && (!marker || (await mayApply(marker, data)))) misses.set(`${type} ${name}`, data)
   }
   return [...misses.values()].slice(0, mostMisses)
