@@ -150,13 +150,13 @@ class Sources {
     for (const python of pythons ?? [undefined]) {
       const options = { arch, python, asOf, exclude, image: this.#image, names: lines }
       for (const file of files) {
-        const { target, hasNames } = await addProject(
+        const { target, rest } = await addProject(
           collection,
           this.#packages,
           path.resolve(terminal.cwd, file),
           options,
         )
-        await this.#addPip(hasNames ? pip.filter(isLocal) : pip, target)
+        await this.#addPip([...rest, ...pip.filter(isLocal)], target)
       }
       if (!preset && !conda.length && (files.length || !pip.length)) continue
       const target = await this.#targetOf(python, asOf, arch)

@@ -130,7 +130,7 @@ export async function addBuildTools(packages: PythonPackages, given: string, tar
 }
 
 /** container/builds/kernel_build/installers.py installs this. */
-const poetryRequirement = 'poetry<=2.5.3'
+export const poetryRequirement = 'poetry<=2.5.3'
 
 /** Lets uv find exactly the locked versions in the lock's indexes. `field` names a package's index. */
 function fromIndexes(pins: string[], locked: unknown[], field: string) {

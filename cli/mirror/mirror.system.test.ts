@@ -44,6 +44,8 @@ const wheels = {
   'fast-1.0-cp313-cp313-manylinux_2_17_x86_64': [],
   'fast-1.0-cp313-cp313-manylinux_2_17_aarch64': [],
   'fast-1.0-py3-none-any': [],
+  'old-1.0-cp311-cp311-manylinux_2_17_x86_64': [],
+  'setuptools-1.0-py3-none-any': [],
   'modern-1.0-py3-none-manylinux_2_35_x86_64': [],
 }
 const writeWheels = `
@@ -277,6 +279,9 @@ describe('submarine mirror', needs.python, () => {
       env: { PATH, HOME: cwd, UV_DEFAULT_INDEX },
     })
     await project('torch', 'fast')
+    const time = '2024-05-06T07:08:09.000Z'
+    const lock = await readFile(path.join(cwd, 'uv.lock'), 'utf8')
+    await writeFile(path.join(cwd, 'uv.lock'), lock.replace(/cuda-1.0-.*?"/, `$&, upload-time = "${time}"`))
     await writeFile(path.join(cwd, '.python-version'), '3.13')
     await ok('laptop', 'mirror add -f pyproject.toml --to a.tar')
     expect((await wheelsIn('a.tar')).map((name) => name.split('-', 3).join('-'))).toEqual([
@@ -284,6 +289,32 @@ describe('submarine mirror', needs.python, () => {
       'cuda-1.0-py3',
       'fast-1.0-cp313',
       'torch-1.0-py3',
+    ])
+    // The index has no dates.
+    expect(await jsonIn('a.tar', 'upload-times.json')).toMatchObject({
+      'cuda-1.0-py3-none-any.whl': { time },
+    })
+  })
+
+  it('explains that --as-of needs an index with upload dates', async () => {
+    expect((await cli('laptop', 'mirror add cuda --as-of 2024-01-01 --python 3.8')).said).toContain('PEP 700')
+  })
+
+  it("adds an older Python's packages, and a PyTorch to replace that of the image", async () => {
+    await writeFile(path.join(cwd, 'r.txt'), 'old')
+    await writeFile(
+      path.join(cwd, 'r.json'),
+      JSON.stringify({ format: 1, files: {}, misses: [], has_torch: true }),
+    )
+    const { said } = await cli(
+      'laptop',
+      'mirror add -f r.txt -f r.json --to a.tar --exclude numpy --exclude torchvision',
+    )
+    expect(said).toContain('Resolving Python 3.11 from conda-forge')
+    expect((await wheelsIn('a.tar')).map((name) => name.split('-')[0])).toEqual([
+      'old',
+      'setuptools',
+      'torch',
     ])
   })
 

@@ -9,7 +9,7 @@ import { git } from '../code-upload/git.ts'
 import { readDefinition, readText } from '../kernels/definition-file.ts'
 import type { Collection } from './collection.ts'
 import { addInterpreter } from './conda.ts'
-import { addBuildTools, addDefinition, requirementsOf } from './definitions.ts'
+import { addBuildTools, addDefinition, poetryRequirement, requirementsOf } from './definitions.ts'
 import { minorVersion, type Target } from './distribution.ts'
 import { readIfPresent } from './network-settings.ts'
 import { choosePython, pythonCandidates } from './python-choice.ts'
@@ -37,13 +37,13 @@ export async function timeOf(asOf: string | undefined, directory: string): Promi
   return requireCommitTime((await git(directory, 'cat-file', 'commit', 'HEAD'))?.toString())
 }
 
-/** Adds the project of a file. Returns the chosen target, and whether `names` are added too. */
+/** Adds the project of a file. Returns the chosen target, and the `names` that are not added yet. */
 export async function addProject(
   collection: Collection,
   packages: PythonPackages,
   file: string,
   options: ProjectOptions,
-): Promise<{ target: Target; hasNames: boolean }> {
+): Promise<{ target: Target; rest: readonly string[] }> {
   const { terminal } = collection
   const { arch, image, names, exclude: provided } = options
   const isDefinition =
@@ -90,10 +90,14 @@ export async function addProject(
     )
   } else await packages.add(wanted, target)
   await addBuildTools(packages, file, target)
-  if (conda.length || !losesImage) return { target, hasNames: false }
+  if (conda.length || !losesImage) return { target, rest: names }
   await addInterpreter(collection, fixed ?? python, arch)
   await packages.addSetuptools(target)
-  return { target, hasNames: !wanted.isLocked && (await addTogether(packages, wanted, target, options)) }
+  if (!wanted.isLocked)
+    return { target, rest: (await addTogether(packages, wanted, target, options)) ? [] : names }
+  // A lock can have newer versions than those of the date.
+  const locked = wanted.lines.map((line) => line.replace('===', '==').split(' ', 1)[0])
+  return { target, rest: names.filter((name) => !locked.includes(name) && name !== poetryRequirement) }
 }
 
 /** Adds the names and a replacement for the image's PyTorch, in versions that suit `wanted`. Returns whether it did. */

@@ -102,6 +102,8 @@ export class PythonPackages {
     // A source distribution in the mirror may still lack the build requirements of this date.
     if (!best || (isPresent && (!target.asOf || best.name.endsWith('.whl')))) return
     dates.add(best.name, best.uploadedAt)
+    if (target.asOf && !best.uploadedAt && !wanted.isLocked && !best.name.includes('+'))
+      terminal.err(`warning: ${best.name} has no upload date, so a run with --as-of cannot use it.\n`)
     const local =
       locked.archive?.path && (await describeFile(await realpath(path.resolve(work, locked.archive.path))))
     if (best.name.endsWith('.whl')) return void files.set(pathOf(best), local || best)

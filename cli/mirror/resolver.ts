@@ -143,7 +143,7 @@ function dateOptions({ lines, isLocked }: Requirements, { asOf }: Target): strin
 
 /** Throws uv's error, with advice if there is any. */
 function explain(error: Error): never {
-  if (/has no publish time|is missing an upload date/.test(error.message))
+  if (/has no publish time|filtered by `exclude-newer`(?![^]*published\s+at)/.test(error.message))
     throw new UsageError(
       error.message,
       'A date needs a package index that lists upload dates (PEP 700), such as PyPI. Set UV_DEFAULT_INDEX to one.',

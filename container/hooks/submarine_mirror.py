@@ -42,12 +42,17 @@ def missing_in(output: str) -> "str | None":
     return None
 
 
+def cutoff_in(output: str) -> str:
+    """Returns the RFC 3339 time of the `exclude-newer` that uv names in its error, or an empty string."""
+    return "".join(re.findall(r"uploaded\s+before\s+([\d-]+T[\d:.]+Z)", output)[:1])
+
+
 def _serves_packages():
     """A site that has its own index uses the cluster's mirror only for other content."""
     return _INDEX in os.environ.get("UV_PROXY_INDEX", "")
 
 
-def _report(requirement, python="%d.%d" % sys.version_info[:2]):
+def _report(requirement, python="%d.%d" % sys.version_info[:2], as_of=""):
     """Records a miss, because the index cannot see one of a version. Returns a sentence with `fillCommand`."""
     import json
     import shlex
@@ -56,6 +61,7 @@ def _report(requirement, python="%d.%d" % sys.version_info[:2]):
 
     is_arm = os.uname().machine == "aarch64"
     miss = {"type": "pip", "name": requirement, "python": python, "arch": "arm64" if is_arm else "x64"}
+    miss.update({"as_of": as_of} if as_of else {})
     headers = {"authorization": "Bearer " + os.environ.get("SUBMARINE_TOKEN", ""), "content-type": "application/json"}
     request = Request(
         os.environ["SUBMARINE_API"] + "/api/v2/mirror/misses", json.dumps({"misses": [miss]}).encode(), headers
@@ -67,7 +73,7 @@ def _report(requirement, python="%d.%d" % sys.version_info[:2]):
     command = "submarine mirror add %s --python %s%s" % (shlex.quote(requirement), python, " --arch arm64" * is_arm)
     return "%s is not in the cluster's offline mirror. On a computer with internet access, run `%s`." % (
         requirement,
-        command,
+        command + (as_of and " --as-of " + as_of),
     )
 
 
@@ -146,7 +152,7 @@ def _run_uv(command, env=None):
     with contextlib.suppress(Exception):
         missing = process.wait() and _serves_packages() and missing_in(text)
         if missing:
-            _tell(_report(missing, *re.findall(r"Using C?Python (3\.\d+)", text)[:1]))
+            _tell(_report(missing, *re.findall(r"Using C?Python (3\.\d+)", text)[:1], as_of=cutoff_in(text)))
     return process.returncode
 
 

@@ -352,6 +352,56 @@ describe('misses of the mirror', () => {
   })
 })
 
+describe('upload dates', () => {
+  const time = '2025-06-07T14:37:00.000Z'
+  const undated = '1970-01-01T00:00:00.000Z'
+  const wheel = { [`wheels/${numpy}`]: 'real' }
+  const dated = (at = time) => ({
+    'upload-times.json': JSON.stringify({ [numpy]: { sha256: hash('sha256', 'real'), time: at } }),
+  })
+  async function timeOf(user: User) {
+    const page = await index(user, 'pypi/simple/numpy/', { accept: 'application/vnd.pypi.simple.v1+json' })
+    return ((await page.json()) as { files: Record<string, string>[] }).files[0]?.['upload-time']
+  }
+
+  it('dates the file of an earlier import, but not another file with its name', async () => {
+    await add('admin', wheel)
+    await add('ana', { [`wheels/${numpy}`]: 'patched' })
+    expect(await timeOf('bob')).toBe(undated)
+    await add('admin', dated())
+    expect([await timeOf('bob'), await timeOf('ana')]).toEqual([time, undated])
+  })
+
+  it("lets a member date another import's file only for themselves, also after approval", async () => {
+    await add('admin', wheel)
+    await approve((await add('ana', { ...wheel, ...dated() })).id)
+    expect([await timeOf('ana'), await timeOf('bob')]).toEqual([time, undated])
+  })
+
+  it("serves the date of a member's approved file, until an admin corrects it", async () => {
+    const early = '2010-01-01T00:00:00.000Z'
+    await approve((await add('ana', { ...wheel, ...dated(early) })).id)
+    expect(await timeOf('bob')).toBe(early)
+    await add('admin', dated())
+    expect(await timeOf('bob')).toBe(time)
+  })
+
+  it('fills a miss that has a date only with a file from before that date', async () => {
+    const dates = ['2024-01-01T00:00:00Z', '2026-01-01T00:00:00Z']
+    await served.services.mirror.report(
+      actorOf('bob'),
+      dates.map((as_of) => ({ type: 'pip', name: 'numpy', as_of })),
+    )
+    await add('admin', wheel)
+    expect(await missesOf('bob')).toHaveLength(2)
+    await add('admin', dated())
+    expect((await mirrorOf('bob')).misses).toMatchObject([{ as_of: dates[0] }])
+  })
+
+  it('refuses an invalid date', () =>
+    expect(add('ana', dated('today'))).rejects.toThrow('upload-times.json has an error'))
+})
+
 it('lists the files of a package as HTML and JSON, and those of a conda channel', async () => {
   const record = { name: 'a', version: '1', depends: [] }
   await add('admin', {

@@ -1,4 +1,4 @@
-// Three hosts that cannot reach the internet, and this machine as the connected computer.
+// Hosts that cannot reach the internet, and this machine as the connected computer.
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect } from 'vitest'
@@ -45,8 +45,8 @@ export class Site {
   }
 
   /** Disposing of `cleanup` stops the site, also after a failed start. */
-  static async start(cleanup: AsyncDisposableStack): Promise<Site> {
-    const hosts = cleanup.adopt(await Hosts.start(3, { share: ['6', '16Gi'] }), (one) => one.stop())
+  static async start(cleanup: AsyncDisposableStack, hostCount = 3): Promise<Site> {
+    const hosts = cleanup.adopt(await Hosts.start(hostCount, { share: ['6', '16Gi'] }), (one) => one.stop())
     await loadDebianImage(hosts.machine('gpu-1').engine.docker)
     // Until then, the agent would ask a registry for the image.
     await eventually(
@@ -74,11 +74,15 @@ export class Site {
     cwd: string,
     command: string,
     env = this.hosts.env,
+    options: string[] = [],
   ): Promise<{ code: number | null; output: string }> {
-    const { code, stdout, stderr } = await runCli(['run', ...taskOptions, '--', 'sh', '-c', command], {
-      env,
-      cwd,
-    })
+    const { code, stdout, stderr } = await runCli(
+      ['run', ...taskOptions, ...options, '--', 'sh', '-c', command],
+      {
+        env,
+        cwd,
+      },
+    )
     return { code, output: stdout + stderr }
   }
 
@@ -94,10 +98,10 @@ export class Site {
   }
 
   /** Runs `submarine mirror add` on the connected computer, and returns the path of its file. */
-  async fetch(args: string[], more: Variables = {}): Promise<string> {
+  async fetch(args: string[], more: Variables = {}, cwd = this.hosts.directory): Promise<string> {
     const file = path.join(this.hosts.directory, `carried-${++this.#files}.tar`)
     const env = { ...this.connected, ...more }
-    const { code, stderr } = await runCli(['mirror', 'add', ...args, '--to', file], { env })
+    const { code, stderr } = await runCli(['mirror', 'add', ...args, '--to', file], { env, cwd })
     expect(code, stderr).toBe(0)
     return file
   }
@@ -116,10 +120,10 @@ export class Site {
   }
 
   /** Runs the last command that `output` advises, and imports its file. */
-  async followAdvice(output: string): Promise<void> {
+  async followAdvice(output: string, cwd?: string): Promise<void> {
     const words = [...output.matchAll(/submarine mirror add ([^`\n]*)/g)].at(-1)?.[1]
     expect(words, output).toBeDefined()
-    await this.import(await this.fetch(words?.replaceAll("'", '').split(' ') ?? []))
+    await this.import(await this.fetch(words?.replaceAll("'", '').split(' ') ?? [], {}, cwd))
   }
 
   /** Carries all recorded misses over in one file. */
