@@ -71,6 +71,7 @@ export async function choosePython(
       fewest = Math.min(fewest, count)
       if (!fewest) break
     }
+    if (fewest === Infinity) break
   }
   return best
 }
