@@ -238,7 +238,15 @@ class Sources {
     } catch (error) {
       // An offline build cannot know that its old pins have no wheels for the Python that its hint names.
       const candidates = pythonCandidates(given.python, '', undefined)
-      target = { ...given, python: await choosePython(this.#packages.resolver, { ...wanted, mayBuild: false }, given, candidates) }
+      target = {
+        ...given,
+        python: await choosePython(
+          this.#packages.resolver,
+          { ...wanted, mayBuild: false },
+          given,
+          candidates,
+        ),
+      }
       if (target.python === given.python) throw error
       this.#collection.terminal.err(
         `warning: Python ${given.python} has no wheels for ${plain(what)}. Adding those for Python ${target.python} instead. Run your code with --python ${target.python}.\n`,

@@ -47,7 +47,17 @@ fail() {
 }
 
 # say_missing pip|conda reads requirements, and prints them for agent/node/outputs/failure/mirror-misses.ts.
-say_missing() { sed -n "s/^ *[A-Za-z0-9_].*/Needed from the mirror ($1${version:+, Python $version}): &/p"; }
+say_missing() {
+  sed -n "s/^ *[A-Za-z0-9_].*/Needed from the mirror ($1${version:+, Python $version}${KERNEL_AS_OF:+, as of $KERNEL_AS_OF}): &/p"
+}
+
+# Prints the packages that kernel_build adds to a Python from conda-forge: setuptools, and the image's PyTorch.
+list_replacements() {
+  case $version in 3.[6-9] | 3.1[01]) echo 'setuptools<81' ;; esac
+  case $KERNEL_FILE in *.lock) return ;; esac
+  "$KERNEL_IMAGE_PYTHON" -Ic 'from importlib.util import find_spec as has
+if has("torch"): print(*filter(has, ["torch", "numpy", "torchvision", "torchaudio"]), sep="\n")' || true
+}
 
 # Conda packages must be solved together, so all are listed. Without Python, the pip packages cannot be checked either.
 list_needs() {
@@ -57,6 +67,7 @@ list_needs() {
   sed "${version:+s/^python *[>~]=.*/python=$version/}" "$work/packages.txt" | say_missing conda
   {
     printf '%s\n' "$KERNEL_PIP"
+    [ -n "$KERNEL_CONDA" ] || list_replacements
     case $KERNEL_FILE in
     *.txt) cat "/code/$KERNEL_FILE" ;;
     *uv.lock) (cd "$(dirname "/code/$KERNEL_FILE")" && $uv export --frozen --offline --no-hashes --no-emit-local) ;;

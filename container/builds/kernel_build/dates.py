@@ -6,7 +6,7 @@ from typing import Iterable
 
 import indexes
 from build_plan import as_of, is_conda, is_locked, main_file, work, write
-from python_choice import current, index_pins
+from python_choice import index_pins
 from resolutions import UNDATED, NoAnswer, Release, look_up, resolve
 from site_packages import Package
 from tool_output import Failure
@@ -35,7 +35,7 @@ def require_dates(args: "list[str]") -> None:
         return
     remedy = "Use an index that has them (PEP 700)"
     if indexes.is_cluster_mirror:
-        remedy = "Add the packages again with `submarine mirror add --as-of %s --python 3.%d`" % (as_of, current)
+        remedy = "Add these packages to the mirror again"
     raise Failure(
         "--as-of needs upload dates, and the package index has none for %s. %s, or pin the versions and remove --as-of"
         % (listed(names), remedy)
