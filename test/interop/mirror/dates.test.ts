@@ -80,7 +80,7 @@ describe(
       const { output } = await run(cwd, '--as-of', '2024-02-01')
       expect(output).toMatch(/needs upload dates.* six\. Add .* again/)
       expect(output).toContain("mirror add -f requirements.txt six --python '<=3.11' --as-of 2024-02-01`")
-      await site.hosts.cli(['environment', 'set', 'usual', '--image', 'python:3.11', '--no-build'])
+      await site.hosts.cli(['environment', 'set', 'usual', '--image', 'python:3.11'])
       await site.hosts.cli(['environment', 'default', 'usual'])
       const request = path.join(cwd, '../request.json')
       await site.hosts.cli(['mirror', 'request', '--to', request])
