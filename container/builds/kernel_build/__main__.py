@@ -143,14 +143,18 @@ class Build:
             args = ["--directory", "/", "--no-deps", "-r", write(work / "mirrored.txt", "\n".join(lines))]
             uv_pip(args, prefix, False, **({} if is_dated else WITHOUT_DATE))
 
-    def add_setuptools(self):
+    def needs_setuptools(self):
         """Before Python 3.12, every environment had setuptools, so code imports pkg_resources without requiring it."""
         is_old = as_of or (sys.version_info < (3, 12) and (python_choice.reason or not is_locked))
-        if is_old and not self.below and not (site / "setuptools").exists():
+        return is_old and not self.below
+
+    def add_setuptools(self):
+        if self.needs_setuptools() and not (site / "setuptools").exists():
             try:
                 uv_pip(["--directory", "/", TOOLS["pkg_resources"]], quiet=True)
-            except Failure:
-                self.warnings.append("Could not install setuptools. If the code needs it, add --with 'setuptools<81'.")
+            except Failure as failure:
+                # Nothing requires it, and a mirror or a pack may lack it.
+                say("Continuing without setuptools. " + failure.summary())
 
     def resolve(self):
         # An edit of a C file must not update the dependencies.
@@ -179,7 +183,8 @@ class Build:
             if package.origin.get("url", "").startswith("file:"):
                 return False
             if name not in self.wanted:
-                return keeps_added and name not in before
+                is_added = keeps_added or (name == "setuptools" and self.needs_setuptools())
+                return is_added and name not in before
             return self.wanted[name] == (before.get(name) if package.origin else package.pin())
 
         unwanted = {name for name, package in installed.items() if not is_wanted(name, package)}
