@@ -43,6 +43,8 @@ interface WandbRoute {
 /** The client sends up to 10 MiB of lines at once, and escapes their quotes. */
 const linesBytes = 20 * 1024 ** 2
 const linesMs = 150_000
+/** Python's `requests` replaces `Authorization` with the key that `wandb.login` has saved in ~/.netrc, which is incomplete. */
+const uploadHeader = 'x-submarine-upload-token'
 
 /** Serves the API of the wandb client, and leads the links that it prints to the console. */
 export async function mountWandb(
@@ -54,7 +56,9 @@ export async function mountWandb(
   app.addHook('onRequest', async ({ headers, params }, reply) => {
     reply.header('cache-control', 'no-store')
     const { ticket, end } = params as Partial<Params>
-    const key = ticket ? tickets.open(ticket).token : basicPasswordOf(headers)
+    const key = ticket
+      ? tickets.open(ticket).token
+      : (headers[uploadHeader]?.toString() ?? basicPasswordOf(headers))
     if (key !== undefined) headers.authorization = `Bearer ${tokenOf(key, end)}`
     // Responses repeat the token, which must stay hidden from scripts if it is the console's cookie.
     delete headers.cookie
@@ -145,7 +149,7 @@ async function contextOf(
   const actor = (request.actor = await services.account.actorOf(token))
   const caller = wandbCaller(services.wandb, actor, accessFor(actor))
   const links: Context['links'] = {
-    uploadHeaders: [`Authorization:Bearer ${token}`],
+    uploadHeaders: [`Authorization:Bearer ${token}`, `${uploadHeader}:${token}`],
     upload: (run, path) => `${base}/uploads/${run}/${encodeURIComponent(path.toWellFormed())}`,
     download: (run, path) => `${base}/downloads/${tickets.issue({ token, run, path })}`,
   }

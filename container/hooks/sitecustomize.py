@@ -133,4 +133,8 @@ if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ and not _is_off(
     # The agent's value would override the CAs that a program sets on a requests session, and the hook replaces it.
     if os.environ.get("REQUESTS_CA_BUNDLE", "").endswith("/submarine-cas.pem"):
         del os.environ["REQUESTS_CA_BUNDLE"]
+    # A child process may get another PYTHONPATH, and thus no hooks. It inherits this value, which os.environ does not show.
+    _has_own_cas = "REQUESTS_CA_BUNDLE" in os.environ or "CURL_CA_BUNDLE" in os.environ
+    if os.environ.get("SSL_CERT_FILE", "").endswith("/submarine-cas.pem") and not _has_own_cas:
+        os.putenv("REQUESTS_CA_BUNDLE", os.environ["SSL_CERT_FILE"])
 _run_hidden_module()

@@ -16,13 +16,22 @@ _VARIABLES = ("WANDB_BASE_URL", "WANDB_API_KEY", "WANDB_APP_URL")
 
 def connect(wandb: ModuleType, patch: "Callable[..., None]") -> None:
     """Makes wandb trust the cluster's CA, and use the user's own account or server as soon as one is named."""
-    if not any(_is_ours(os.environ.get(name)) for name in _VARIABLES) or not hasattr(wandb, "teardown"):
+    if not any(_is_ours(os.environ.get(name)) for name in _VARIABLES) or not hasattr(wandb, "setup"):
         return
     if os.environ.get("SUBMARINE_CA"):
         _trust(os.environ["SUBMARINE_CA"], patch)
     _leave_cluster(wandb, _own_variable() or _own_file())
     for owner, name in ((wandb, "login"), (wandb, "init"), (wandb, "setup"), (wandb.Api, "__init__")):
         patch(owner, name, _check_for(wandb, getattr(owner, name)))
+    if hasattr(wandb.util, "auto_project_name"):
+        patch(wandb.util, "auto_project_name", _omit_relative_program)
+
+
+def _omit_relative_program(args, _options):
+    """The cluster recognizes a derived project name by the script's path, but cannot know that the task has run `cd`."""
+    in_subdirectory = os.getcwd().startswith("/code/") and not os.path.exists(".git")
+    if args and in_subdirectory and not os.path.isabs(args[0] or "") and _is_ours(os.environ.get("WANDB_BASE_URL")):
+        args[0] = None
 
 
 def _is_ours(value):
@@ -75,7 +84,10 @@ def _own_argument(arguments):
     values = {name: arguments.get(name) for name in ("key", "api_key", "host", "relogin")}
     settings = arguments.get("settings") or arguments.get("overrides")
     if not isinstance(settings, dict):
-        settings = {name: getattr(settings, name) for name in getattr(settings, "model_fields_set", ())}
+        # Before 0.19, the default address cannot be told from a chosen one.
+        is_default = getattr(settings, "base_url", None) == "https://" + _HOSTED[0]
+        names = getattr(settings, "model_fields_set", ["api_key"] if is_default else ["api_key", "base_url"])
+        settings = {name: getattr(settings, name, None) for name in names}
     values.update({"settings." + name: settings.get(name) for name in ("api_key", "base_url")})
     name = _first_own(values)
     return name and "the argument " + name
@@ -100,7 +112,10 @@ def _leave_cluster(wandb, reason):
     for name in ours:
         del os.environ[name]
     # The client may have read the variables already.
-    wandb.teardown()
+    if hasattr(wandb, "teardown"):
+        wandb.teardown()
+    else:
+        sys.modules["wandb.sdk.wandb_setup"]._setup(_reset=True)
     print(
         "submarine: wandb uses your own account or server instead of the cluster, because of %s."
         " To log to the cluster, remove it." % reason,
@@ -109,13 +124,18 @@ def _leave_cluster(wandb, reason):
 
 
 def _trust(ca, patch):
-    """Gives the CA to the client's Go process and to its Python requests, whatever CAs the script has chosen."""
+    """Gives the CA to the client's background process and to its Python requests, whatever CAs the script has chosen."""
 
     def start_with_ca(args, options):
         command = args[1] if len(args) > 1 else options.get("args")
         if isinstance(command, list) and command and os.path.basename(str(command[0])) == "wandb-core":
             env = options["env"] = dict(options.get("env") or os.environ)
             env["SSL_CERT_DIR"] = (env.get("SSL_CERT_DIR") or "/etc/ssl/certs") + ":" + os.path.dirname(ca)
+        elif isinstance(command, list) and "wandb" in command and "service" in command:
+            # Before 0.18 the process runs Python, and has no hook if the script has replaced PYTHONPATH.
+            env = options["env"] = dict(options.get("env") or os.environ)
+            if env.get("SSL_CERT_FILE", "").endswith("/submarine-cas.pem"):
+                env.setdefault("REQUESTS_CA_BUNDLE", env["SSL_CERT_FILE"])
 
     patch(subprocess.Popen, "__init__", start_with_ca)
     try:

@@ -68,7 +68,7 @@ export interface Place {
 }
 
 /** The client's name for the project of a script that names none. */
-const unnamed = 'uncategorized'
+export const unnamed = 'uncategorized'
 
 const isTeamOf = ({ user }: Caller, entity: string) =>
   entity !== user.name && Object.hasOwn(user.teams ?? {}, entity)

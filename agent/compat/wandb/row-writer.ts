@@ -1,3 +1,4 @@
+import { xAxisTag } from '../../../contract/tracking/run.ts'
 import { senderOf } from '../../api/tracking/caller.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
@@ -15,6 +16,7 @@ import {
   parseRow,
   textOf,
   widestRow,
+  withFileNames,
 } from './values.ts'
 import { Warnings } from './warnings.ts'
 import { WriteQueue } from './write-queue.ts'
@@ -47,6 +49,9 @@ export const progressOf = (run: StoredRun) =>
     attempt?: number
     continued?: Continuation
   }
+
+/** Marks a run whose client copies TensorBoard's events into its history. */
+export const syncAttribute = 'wandb.sync_tensorboard'
 
 const clockSkewMs = 5000
 const mostKeys = 10_000
@@ -92,6 +97,7 @@ export class RowWriter {
     // A run that starts again with the same ID, but is not resumed, overwrites its history.
     const overwrites = lines.offset === 0 && this.#progress.lines > 0 && !continued
     const last = new Map<string, number | undefined>()
+    const withGlobalStep: string[] = []
     const storesRows = supportsLevel(this.#context.deps.cluster.state(), 3)
     await this.#eachRow(lines, async (row, line, text) => {
       // Several processes that share a run leave the step to the server.
@@ -110,8 +116,10 @@ export class RowWriter {
         this.#queue.rows.add(step, time, keys, json)
         if (this.#queue.isFull) await this.flush()
       }
-      for (const [key, value] of values) {
+      for (const [key, logged] of values) {
+        const value = withFileNames(logged, key, given)
         if (isBookkeeping(key) || value === null || !this.#queue.add(key, value, step, time)) continue
+        if ('global_step' in row && !last.has(key) && last.size < mostKeys) withGlobalStep.push(key)
         if (last.size < mostKeys || last.has(key)) last.set(key, numberOf(value))
         if (this.#queue.isFull) await this.flush()
       }
@@ -119,9 +127,24 @@ export class RowWriter {
     })
     if (this.#replaces) await this.flush()
     this.#replaces = false
+    this.#plotByGlobalStep(withGlobalStep.filter((key) => last.get(key) !== undefined))
     for (const [key, value] of last)
       if (this.#logged.size < mostKeys) this.#logged.set(key, String(value ?? ''))
     this.#queue.set([['attribute', 'wandb.logged', JSON.stringify([...this.#logged])]])
+  }
+
+  /** The step of a copied event only counts rows. TensorBoard's own is the x axis of new keys, unless the script has set one. */
+  #plotByGlobalStep(keys: readonly string[]): void {
+    if (!fieldOf(this.#run, 'attribute', syncAttribute)) return
+    const declared = new Set(this.#run.fields.map(({ key }) => key).filter((key) => key.startsWith(xAxisTag)))
+    if (declared.values().some((tag) => tag.endsWith('*'))) return
+    const tags = keys
+      .filter((key) => key !== 'global_step' && !this.#logged.has(key))
+      .slice(0, 500)
+      .map((key) => xAxisTag + key)
+    this.#queue.set(
+      tags.filter((tag) => isKey(tag) && !declared.has(tag)).map((tag) => ['tag', tag, 'global_step']),
+    )
   }
 
   /** The client does not say when an offline run began, but its first row does. */

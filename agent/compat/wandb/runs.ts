@@ -18,7 +18,8 @@ import {
   runIdOf,
   unsupported,
 } from './context.ts'
-import { progressOf } from './row-writer.ts'
+import { derivedAttribute, placeOfRun } from './derived-project.ts'
+import { progressOf, syncAttribute } from './row-writer.ts'
 import { flatten, isKey, isObject, type Json, numberOf, parseRow, textOf } from './values.ts'
 import { Warnings } from './warnings.ts'
 
@@ -57,7 +58,8 @@ export async function upsertRun({ input }: { input: unknown }, context: Context)
   if (update.sweep) throw unsupported("wandb's sweeps", 'Use `submarine sweep`, and unset WANDB_SWEEP_ID.')
   if (/"branch_point"\s*:\s*\{[^}]{0,200}"run_id"/.test(update.config ?? ''))
     throw unsupported('forking runs', 'Remove `fork_from`, or use `resume="allow"`.')
-  const place = placeOf(caller, update.entityName, update.modelName)
+  const asked = placeOf(caller, update.entityName, update.modelName)
+  const place = await placeOfRun(context, asked, update.name, update.jobProgram)
   const id = runIdOf(place, update.name)
   const given = update.displayName?.replaceAll(/\p{C}/gu, ' ').slice(0, 500) || undefined
   const before = await existingRun(context, place, update.name)
@@ -69,6 +71,7 @@ export async function upsertRun({ input }: { input: unknown }, context: Context)
     await runs.start(caller, await projectFor(context, place), { id, name: given }, [
       ['attribute', heartbeatAttribute, String(now(context))],
       ['tag', crashedTag, null],
+      ['attribute', derivedAttribute, place === asked ? null : asked.project],
     ])
   const run = before ?? (await runs.load(caller, id))
   // The client repeats the name that it knows, which must not undo a change in the console.
@@ -136,7 +139,14 @@ function configFields(text: string, warnings: Warnings): Field[] {
     else warnings.add(`the parameter ${key}`, 'A key can have one line of 250 characters, and a value 6,000.')
     return []
   })
-  return [['attribute', 'wandb.config', text], ...params, ...axisTags(internal)]
+  return [['attribute', 'wandb.config', text], ...params, ...axisTags(internal), ...syncFields(internal)]
+}
+
+/** Field 3 of the client's `TelemetryRecord` lists the features in use: 34 is `tensorboard.patch`, and 35 `sync_tensorboard`. */
+function syncFields(internal: unknown): Field[] {
+  const features = isObject(internal) && isObject(internal.t) && internal.t[3]
+  const syncs = Array.isArray(features) && (features.includes(34) || features.includes(35))
+  return syncs ? [['attribute', syncAttribute, 'true']] : []
 }
 
 /**
@@ -158,8 +168,9 @@ function axisTags(internal: unknown): Field[] {
 }
 
 /** Returns what the client needs to resume a run, or null if there is none. */
-export async function resumeStatus(place: Place, name: string, context: Context) {
+export async function resumeStatus(asked: Place, name: string, context: Context) {
   callerOf(context.deps.cluster.state(), context.actor, 'project:read')
+  const place = await placeOfRun(context, asked, name)
   const run = await existingRun(context, place, name)
   if (!run) return null
   const { lines, events, step, runtime } = progressOf(run)

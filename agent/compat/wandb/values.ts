@@ -82,6 +82,18 @@ const fileTypes = new Map<unknown, readonly [type: string, list?: string]>([
   ['object3D', ['file', 'objects']],
 ])
 
+/** Adds the file names that clients before 0.12.10 leave out of an image list. `step` is the client's. */
+export function withFileNames(value: unknown, key: string, step: number): unknown {
+  if (!isObject(value) || value._type !== 'images/separated' || value.filenames) return value
+  const format = textOf(value.format ?? 'png').slice(0, 10)
+  // One more than a step can have, so that a longer list is refused.
+  const length = Math.min(numberOf(value.count) ?? 0, 129)
+  return {
+    ...value,
+    filenames: Array.from({ length }, (_, at) => `media/images/${key}_${step}_${at}.${format}`),
+  }
+}
+
 /** Returns the media for a value that is not a number. Throws ProblemError if it is malformed or too large. */
 export function mediaOf(value: unknown, user: string): Media {
   if (!isObject(value)) {

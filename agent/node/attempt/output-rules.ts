@@ -20,6 +20,9 @@ const mayBeExcluded = /^\.|^node_modules$|^__pycache__$|\.env$|^config\.json$/
 /** A script can move its home, as with `export HOME=/work`, and the agent cannot know where. */
 const homeSetting = /^\.(azure|config|docker|gnupg|huggingface|kaggle|kube|local|pgpass|s3cfg|\w+_history)$/
 
+/** wandb 0.10 writes the task's token here, and other users can read the outputs while the token is valid. */
+const wandbDebugLog = /wandb\/(offline-)?run-[^/]+\/logs\/debug\.log$/
+
 /** The top-level directories of the operating system (Filesystem Hierarchy Standard 3.0), and hidden ones. */
 const systemName =
   /^(\..*|bin|boot|dev|etc|home|lib(32|64|x32)?|nix|opt|proc|root|run|sbin|sys|tmp|usr|var)$/s
@@ -67,6 +70,7 @@ export class OutputRules {
       (type === 'symlink' && this.#modelLinks.has(path))
     )
       return true
+    if (wandbDebugLog.test(path)) return true
     if (isBelow(path, 'output')) return false
     const name = path.slice(path.lastIndexOf('/') + 1)
     if (parentOf(path) === 'home' && name.startsWith('.')) return true

@@ -55,6 +55,13 @@ test("rewrites MLflow UI links in a task's log to the node's address, but not AP
   expect(rewrite(`${api}/mlflow/api/2.0 failed`)).toBe(`${api}/mlflow/api/2.0 failed`)
 })
 
+test('rewrites the links of a wandb client that ignores WANDB_APP_URL', () => {
+  const line = `View run at ${api}/wandb/~${token.slice(-22)}/ana/study/runs/1`
+  expect(withConsoleLinks(line, api, 'gpu-1:7443')).toBe(
+    'View run at https://gpu-1:7443/wandb/ana/study/runs/1',
+  )
+})
+
 const wandbOf = (env: Record<string, string>) =>
   Object.fromEntries(Object.entries(env).filter(([name]) => /^(WANDB|SSL)_/.test(name)))
 

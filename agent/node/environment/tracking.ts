@@ -103,12 +103,13 @@ function forMlflow(given: Variables, bundle: string | undefined): Variables {
 }
 
 /**
- * Points the run links in a log line to the node's `address` (HOST:PORT). MLflow derives them from `api`, which only
- * the task can reach. Also removes the end of the token from MLflow's address.
+ * Points the run links in a log line to the node's `address` (HOST:PORT). MLflow and wandb 0.10 derive them from `api`,
+ * which only the task can reach. Also removes the end of the token from their addresses.
  */
 export function withConsoleLinks(line: string, api: string, address: string | undefined): string {
-  if (!line.includes('/mlflow/')) return line
+  if (!line.includes('/mlflow/') && !line.includes('/wandb/~')) return line
   return line
-    .replaceAll(/\/mlflow\/~[\w-]{22}/g, '/mlflow')
+    .replaceAll(/(\/mlflow|\/wandb)\/~[\w-]{22}/g, '$1')
+    .replace(` at ${api}/wandb/`, ` at ${consoleUrlOf(api, address)}/wandb/`)
     .replace(`${api}/mlflow/#/`, `${consoleUrlOf(api, address)}/mlflow/#/`)
 }

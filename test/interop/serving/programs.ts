@@ -118,7 +118,7 @@ export async function buildPythonImage(docker: Docker, bin: string): Promise<voi
   )
 }
 
-async function librariesOf(program: string): Promise<string[]> {
+export async function librariesOf(program: string): Promise<string[]> {
   const { stdout } = await exec('ldd', [program])
   return Array.from(stdout.matchAll(/=> (\S+)/g), ([, file = '']) => path.normalize(file))
 }
