@@ -45,7 +45,9 @@ const timeText = (ms: number) => (new Date(ms).toJSON() as string | null)?.repla
 /** Returns the resolvers of a run that the caller may read. */
 export function runView(context: QueryContext, run: WandbRun) {
   const history = async (given: unknown, options: Pick<HistoryQuery, 'format' | 'isSystem'>) => {
-    const { samples, minStep: from, maxStep: to, keys } = parse(Range, given)
+    const { samples, minStep: from, maxStep, keys } = parse(Range, given)
+    // With keys, client 0.32 names the last step of a page. Older clients name the step after it.
+    const to = maxStep + Number(options.format === 'json' && samples === maxStep - from + 1)
     const rows = await context.runQueries.read(context.caller.user, 'wandbHistory', run.id, {
       ...options,
       from,

@@ -102,6 +102,8 @@ def read_history(api):
     same([row["_step"] for row in rows], list(ROWS))
     assert all(row["_timestamp"] > 1e9 and row["_runtime"] >= 0 for row in rows)
     same(list(run.scan_history(min_step=7, max_step=11, page_size=3)), [ROWS[7], ROWS[9]])
+    same([row["loss"] for row in run.scan_history(keys=["loss"])], [row["loss"] for row in rows[:-1]])
+    same(list(run.scan_history(keys=["int"])), [{"int": 3}])
     sparse = [row for row in ROWS.values() if "val/acc" in row]
     same(list(run.scan_history(keys=["loss", "epoch", "val/acc"])), sparse)
     same(run.history(keys=["loss", "val/acc"], x_axis="epoch", pandas=False), sparse)
