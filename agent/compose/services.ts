@@ -8,7 +8,7 @@ import { DatasetService } from '../kinds/dataset/service.ts'
 import { createServingRuntimes } from '../kinds/endpoint/runtimes.ts'
 import { EndpointService } from '../kinds/endpoint/service.ts'
 import { BuildService } from '../kinds/environment/builds.ts'
-import { createEnvironmentDefaults } from '../kinds/environment/service.ts'
+import { createEnvironmentDefaults, EnvironmentService } from '../kinds/environment/service.ts'
 import { afterController } from '../api/workloads/after.ts'
 import { flowController } from '../kinds/flow/controller.ts'
 import { PipelineDriver } from '../kinds/flow/pipeline.ts'
@@ -54,7 +54,10 @@ export function createServices(given: ServiceDeps) {
     template: new TemplateService(deps),
     volume: new VolumeService(deps),
   }
-  const byKind: Partial<Record<KindName, unknown>> = specialized
+  const byKind: Partial<Record<KindName, unknown>> = {
+    ...specialized,
+    environment: new EnvironmentService(deps),
+  }
   const models = new ModelService(deps, runFiles)
   const sessions = new SessionService(deps, audit)
   const mirror = new MirrorService(deps)

@@ -27,6 +27,7 @@ test.each([
     `# platform: linux-64\n@EXPLICIT\n${forge}/python-3.10.13-hd12c33a_0_cpython.conda#f3a8`,
     { dependencies: ['python=3.10.13=hd12c33a_0_cpython'], pip: [] },
   ],
+  ['thop=0.0.31-2005241907=pypi_0', { pip: ['thop==0.0.31-2005241907'] }],
   ['# Name  Version  Build  Channel\nsix   1.16.0   pypi_0   pypi', { pip: ['six==1.16.0'] }],
   ['Package Version\n------- -------\nsix     1.16.0\nown 0.1 /home/ana/own', { pip: ['six==1.16.0'] }],
 ])('reads the export %j', (text, kernel) => expect(read(text)).toEqual(kernel))

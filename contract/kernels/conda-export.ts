@@ -9,8 +9,8 @@ type Row = Readonly<Record<'line' | 'name' | 'version' | 'build', string>>
 
 /** A package in `conda list --export`, `conda list` and `conda list --explicit`. */
 const rowFormats = [
-  /^([\w.-]+)==?(\d[\w.+!]*)==?([\w.+]+)$/,
-  /^([\w.-]+) (\d[\w.+!]*) ([\w.+]+|<pip>)(?: \S+)?$/,
+  /^([\w.-]+)==?(\d[\w.+!-]*)==?([\w.+]+)$/,
+  /^([\w.-]+) (\d[\w.+!-]*) ([\w.+]+|<pip>)(?: \S+)?$/,
   /^https:\/\/(?:repo\.anaconda\.com\/pkgs\/\w+|conda\.anaconda\.org\/(?:conda-forge|pytorch|nvidia))\/[\w-]+\/([\w.-]+)-([\w.+]+)-([\w.+]+)\.(?:conda|tar\.bz2)(?:#\S+)?$/,
 ]
 /** Builds of Anaconda's and PyTorch's channels. */

@@ -11,11 +11,27 @@ import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
-import { findResource, findVersion } from '../../api/resources.ts'
+import { findResource, findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
 import { type State, theCluster } from '../../state/state.ts'
 import { computeOf } from '../../state/computes.ts'
 import { checkNotByAlias } from '../../state/ownership.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
+import { checkVersions } from './versions.ts'
+
+/** Refuses an environment whose Python version or date the cluster cannot use. */
+export class EnvironmentService extends ResourceService<'environment'> {
+  readonly #deps: ServiceDeps
+
+  constructor(deps: ServiceDeps) {
+    super(deps, 'environment')
+    this.#deps = deps
+  }
+
+  protected override async prepare(actor: Actor, request: PutRequest<'environment'>) {
+    checkVersions(this.#deps, request.fields.kernel)
+    return super.prepare(actor, request)
+  }
+}
 
 export function createEnvironmentDefaults({ cluster }: ServiceDeps) {
   return {

@@ -5,7 +5,7 @@ import { stringify } from 'yaml'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
 import { type Definition, formatDefinition } from '../../../contract/kernels/definition.ts'
-import { countPackages, lockFile } from '../../../contract/kernels/kernel.ts'
+import { countPackages, type Kernel, lockFile } from '../../../contract/kernels/kernel.ts'
 import { type PresetName, presets } from '../../../contract/kernels/presets.ts'
 import { type Environment, environmentKind } from '../../../contract/kinds/environment.ts'
 import type { Connection } from '../../connection/open.ts'
@@ -25,7 +25,7 @@ import type { KindCommand } from '../kind-command.ts'
 import { yesOption } from '../../prompt.ts'
 
 type DefinitionOptions = Partial<
-  Record<'file' | 'image' | 'vmImage' | 'cuda' | 'driver' | 'description', string>
+  Record<'file' | 'image' | 'vmImage' | 'cuda' | 'driver' | 'description' | 'python' | 'asOf', string>
 > & { preset?: PresetName }
 type Show = (environment: Environment, options: CommonOptions) => void
 
@@ -63,6 +63,7 @@ const definitionOptions = (command: Command) =>
         .choices(Object.keys(presets))
         .conflicts('file'),
     )
+    .option('--as-of <date>', 'Use the packages of this date, such as 2023-11-01 ("" removes it)')
     .option('--cuda <version>', 'CUDA version that the GPU driver must support, such as 12.4 ("" removes it)')
     .option('--driver <version>', 'Oldest GPU driver to run on, such as 550 ("" removes it)')
     .option('--vm-image <image>', 'VM image, for reference only; not used to run tasks ("" removes it)')
@@ -90,6 +91,21 @@ async function definitionOf(
   }
 }
 
+function setVersions(
+  definition: Pick<Definition, 'kernel'>,
+  { python, asOf }: Pick<Kernel, 'python' | 'asOf'>,
+): void {
+  if ((python ?? asOf) === undefined) return
+  const kernel = { ...definition.kernel, ...definedFields({ python, asOf }) }
+  for (const key of ['python', 'asOf'] as const) if (kernel[key] === '') delete kernel[key]
+  if (asOf && !countPackages(kernel))
+    throw new UsageError(
+      '--as-of has no effect, because the environment has no packages.',
+      'Add them with --file.',
+    )
+  definition.kernel = kernel
+}
+
 function requireImage({ 'docker-image': image }: Definition): string {
   if (image) return image
   throw new UsageError(
@@ -100,6 +116,7 @@ function requireImage({ 'docker-image': image }: Definition): string {
 
 function setVerb(group: Command, tool: Tool, show: Show): void {
   definitionOptions(verb(group, 'set', 'Create an environment, or add a new version of it'))
+    .option('--python <version>', 'Python version, such as 3.10 ("" removes it)')
     .option('--no-kernel', 'Remove the packages')
     .option('--apt <package>', 'System package to add to the image (repeatable; "" removes all)', repeated)
     .option('--team <name>', 'Let the members of a team use the new environment')
@@ -115,6 +132,7 @@ function setVerb(group: Command, tool: Tool, show: Show): void {
           for (const key of ['vm-image', 'cuda', 'driver'] as const) if (all[key] === '') delete all[key]
           if (options.apt) all.apt = options.apt.filter(Boolean)
           if (!options.kernel) delete all.kernel
+          setVersions(all, options)
           // A pack has only the packages of the kernel that it was created for.
           if (JSON.stringify(all.kernel) !== JSON.stringify(before?.kernel)) delete all.packages
           const body = { ...all, 'docker-image': requireImage(all) }
@@ -146,7 +164,10 @@ function buildVerbs(group: Command, tool: Tool): void {
         if (!options.conda && !options.lock) return terminal.out(formatDefinition(found))
         if (!found.kernel) throw new UsageError(`Environment ${found.id} has no conda or pip packages.`)
         const experiment = options.lock && (await build(terminal, connection, environment))
-        const { pip, ...conda } = found.kernel
+        const { pip, python, asOf, ...conda } = found.kernel
+        if (python) conda.dependencies = [`python=${python}`, ...(conda.dependencies ?? [])]
+        if (asOf && !experiment)
+          terminal.err(`warning: A conda file cannot hold the date ${asOf}. Use --lock for exact versions.\n`)
         if (!experiment)
           return terminal.out(
             stringify(
@@ -200,6 +221,7 @@ function packVerbs(group: Command, tool: Tool, show: Show): void {
     .action(async (given: string | undefined, options: DefinitionOptions & PackOptions & { to?: string }) => {
       const definition = await definitionOf(terminal, given, options, readPackDefinition)
       requireImage(definition)
+      setVersions(definition, { asOf: options.asOf })
       const file = path.resolve(terminal.cwd, options.to ?? `${definition.name}.pack.tar`)
       await (await import('../../kernels/pack.ts')).writePack(terminal, definition, file, options)
       terminal.out(
