@@ -1,4 +1,5 @@
 import type { Experiment } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { isFinal } from '../../contract/workload/states.ts'
 import { readLogs } from '../connection/logs.ts'
 import type { Connection } from '../connection/open.ts'
@@ -31,6 +32,24 @@ export async function followBuilds(
     const built = followBuild(terminal, connection, id, signal, terminal.live && collapse)
     if ((await built.finally(() => tail.length && terminal.live?.([]))).state === 'Succeeded') continue
     return tail.forEach((line) => terminal.err(`${line}\n`))
+  }
+}
+
+/** Prints what the finished build of a server's packages chose, such as another Python. A job has this in its own log. */
+export async function printBuildNotes(
+  terminal: Terminal,
+  { client }: Connection,
+  { spec }: Experiment,
+): Promise<void> {
+  const experiment = Object.values(spec.roles)[0]?.kernels?.find(({ name }) => name === 'project')?.build
+  if (!experiment) return
+  try {
+    const params = { experiment, task: 'build-0', path: '.submarine/warnings' }
+    const text = await (await client.raw('experiments.artifact', { params })).text()
+    for (const line of text.split('\n', 20).filter(Boolean)) terminal.err(`${plain(line)}\n`)
+  } catch (error) {
+    // A build that failed or installed nothing has no such file.
+    if (!(error instanceof ProblemError)) throw error
   }
 }
 

@@ -69,7 +69,7 @@ list_needs() {
     printf '%s\n' "$KERNEL_PIP"
     [ -n "$KERNEL_CONDA" ] || list_replacements
     case $KERNEL_FILE in
-    *.txt) cat "/code/$KERNEL_FILE" ;;
+    *.txt) [ -n "$KERNEL_PIP$KERNEL_CONDA" ] || cat "/code/$KERNEL_FILE" ;;
     *uv.lock) (cd "$(dirname "/code/$KERNEL_FILE")" && $uv export --frozen --offline --no-hashes --no-emit-local) ;;
     esac
     case $KERNEL_FILE in *pyproject.toml | *uv.lock)

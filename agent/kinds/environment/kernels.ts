@@ -133,10 +133,6 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   const isConda = packagesOf(own.kernel).conda.length > 0
   if (shared && files[0] && (isConda || (tool !== 'pip' && !own.isOnPack)))
     notes.push(`${files[0]} replaces the Python packages of the environment ${row?.id ?? shared.name}.`)
-  else if (below[0] && own.kernel.python && own.kernel.python !== below[0].kernel.python)
-    notes.push(
-      `The packages of the environment ${below[0].name} are used only if it has the same Python version.`,
-    )
   return { layers: isConda ? [own] : [...below, own], notes: [...versionNotes(own.kernel), ...notes] }
 }
 

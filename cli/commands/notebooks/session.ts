@@ -9,7 +9,7 @@ import { editorNames } from '../../../contract/notebooks/editors.ts'
 import { isActive, type Session, SessionInput, sessionSizes } from '../../../contract/notebooks/session.ts'
 import type { Connection } from '../../connection/open.ts'
 import { Exit, exitCode } from '../../failure.ts'
-import { followBuilds } from '../../kernels/follow.ts'
+import { followBuilds, printBuildNotes } from '../../kernels/follow.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../../kernels/options.ts'
 import { previewProject } from '../../kernels/preview.ts'
 import { chosenFilesText } from '../../output/chosen-files.ts'
@@ -219,7 +219,11 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
       )
     const session = await connection.client.call('sessions.create', { body })
     terminal.err(defaultsNote({ lab: { ...session, image: session.environment } }))
-    if (body.code) terminal.err(chosenFilesText((await findExperiment(connection.client, session.id)).spec))
+    if (body.code ?? body.kernel) {
+      const workload = await findExperiment(connection.client, session.id)
+      terminal.err(chosenFilesText(workload.spec))
+      if (session.reason?.code !== 'kernel_building') await printBuildNotes(terminal, connection, workload)
+    }
     terminal.err(workspaceNote(session))
     if (options.detach) return print(terminal, options.output, session, () => `${session.id}\n`)
     await openNewSession(terminal, connection, session, options)
@@ -236,6 +240,7 @@ export async function openNewSession(
   if (session.reason?.code === 'kernel_building') {
     const workload = await findExperiment(connection.client, session.id)
     await orInterrupt((signal) => followBuilds(terminal, connection, workload, signal), detached(session))
+    await printBuildNotes(terminal, connection, workload)
   }
   await open(terminal, connection, session, options)
 }

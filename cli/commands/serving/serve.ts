@@ -7,7 +7,8 @@ import { callExample, curlExample, exampleRequest } from '../../../contract/serv
 import { servingProtocols } from '../../../contract/serving/protocols.ts'
 import { modelTasks } from '../../../contract/serving/tasks.ts'
 import type { Connection } from '../../connection/open.ts'
-import { UsageError } from '../../failure.ts'
+import { ifMissing, UsageError } from '../../failure.ts'
+import { printBuildNotes } from '../../kernels/follow.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../../kernels/options.ts'
 import { previewProject } from '../../kernels/preview.ts'
 import { chosenFilesText } from '../../output/chosen-files.ts'
@@ -158,18 +159,19 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
     for (const note of sizeNotes(deployed)) terminal.err(`note: ${note}\n`)
     if (options.detach) return print(terminal, options.output, deployed, () => `${deployed.id}\n`)
     const endpoint = await awaitRollout(terminal, connection, deployed)
-    if (body.code && !isPreviewed) terminal.err(await replicaFilesText(connection, endpoint))
+    const started = (body.code ?? body.kernel) && (await replicaOf(connection, endpoint))
+    if (started && !isPreviewed) terminal.err(chosenFilesText(started.spec))
+    if (started) await printBuildNotes(terminal, connection, started)
     const text = options.output === 'table' ? await howToCall(terminal, connection, endpoint) : ''
     print(terminal, options.output, endpoint, () => text)
     terminal.err(hints(endpoint, options))
   })
 }
 
-async function replicaFilesText({ client }: Connection, { replicas, revision }: Endpoint): Promise<string> {
+async function replicaOf({ client }: Connection, { replicas, revision }: Endpoint) {
   const experiment = replicas.find((one) => one.revision === revision)?.id
-  return experiment
-    ? chosenFilesText((await client.call('experiments.get', { params: { experiment } })).spec)
-    : ''
+  // A user who edits another's endpoint may be unable to read its replicas.
+  return experiment && client.call('experiments.get', { params: { experiment } }).catch(ifMissing)
 }
 
 function fieldsOf(terminal: Terminal, command: Command, args: string[]) {

@@ -52,6 +52,27 @@ describe('options for older code', suite, () => {
     expect(stdout.trim()).toBe('21.3')
   })
 
+  it("takes the date from --git, and repeats the build's notes when it is reused", async () => {
+    const prepare = `${oldCommit}; git clone -q --bare . ${site.git.root}/public/old.git`
+    const project = await site.debian.create({ files, prepare })
+    const run = [
+      'run',
+      '--image',
+      debianImage,
+      '--git',
+      `${site.git.https}/public/old.git`,
+      '--as-of',
+      'commit',
+      ...train,
+    ]
+    expect((await site.debian.cli(project, ...run)).stdout.trim()).toBe('21.3')
+    const { stderr } = await site.debian.cli(project, ...run)
+    expect(stderr).toMatch(/as of 2022-12-01T12:00:00Z.*Using Python 3\.10/s)
+    expect(stderr).not.toContain('Installing packages')
+    const [build] = await site.builds().then((all) => all.slice(-1))
+    await site.debian.cli(project, 'cp', `${build}:.submarine/warnings`, '.')
+  })
+
   it('installs a Python version without packages, and one from a conda export', async () => {
     const exported =
       '_libgcc_mutex=0.1=main\npackaging=21.3=pyhd3eb1b0_0\npython=3.10.4=h12debd9_0\nsix=1.16.0=pypi_0'
