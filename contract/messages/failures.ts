@@ -45,9 +45,10 @@ export const failures = templates({
     ({ used, date }) =>
       `如果 ${used} 的软件包仍然过新，请尝试更早的日期，例如${date ? ` \`--as-of ${date}\`` : '代码首次发布的日期'}。`,
   ],
-  'hint.requirements': [
-    'The code also has a requirements.txt. To use it instead of the conda file, add `--kernel requirements.txt`.',
-    '代码中还有 requirements.txt。如需用它代替 conda 文件，请添加 `--kernel requirements.txt`。',
+  'hint.without_conda': [
+    ({ file }: Args<'file'>) =>
+      `The code also has a ${file}. To use it instead of the conda file, add \`--kernel ${file}\`.`,
+    ({ file }) => `代码中还有 ${file}。如需用它代替 conda 文件，请添加 \`--kernel ${file}\`。`,
   ],
   'hint.mirror': [
     ({ command }: Args<'command'>) =>

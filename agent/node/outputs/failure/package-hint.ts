@@ -28,8 +28,9 @@ export async function withPackageHint(
     return failure.hint
   const directory = folders.of(task.id, task.attempt).code
   const isConda = isBuild && env?.['KERNEL_CONDA'] && /(?<!\.lock)\.ya?ml$/.test(file ?? '')
-  if (isConda && existsSync(path.join(directory, code.directory ?? '', 'requirements.txt')))
-    return failure.hint ?? message('hint.requirements')
+  const exists = (name: string) => existsSync(path.join(directory, code.directory ?? '', name))
+  const other = isConda && ['requirements.txt', 'setup.py', 'pyproject.toml'].find(exists)
+  if (other) return failure.hint ?? message('hint.without_conda', { file: other })
   const times = () => codeTimes(directory, signal)
   try {
     return await withAsOfHint({
