@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { readExport } from './conda-export.ts'
 
 const read = (text: string) => readExport(text, 'requirements.txt')?.kernel
+const forge = 'https://mirror.example/cloud/conda-forge/linux-64'
 
 test.each([
   ['numpy=1.26.4=py312_0\r\ntqdm>=4', { python: '3.12', pip: ['numpy==1.26.4', 'tqdm>=4'] }],
@@ -21,6 +22,10 @@ test.each([
   [
     '# platform: win-64\npython=3.10.13=h4de0772_0_cpython\npywin32=306=py310h00ffb61_2\nsix=1.16.0=pypi_0',
     { python: '3.10', pip: ['six==1.16.0'] },
+  ],
+  [
+    `# platform: linux-64\n@EXPLICIT\n${forge}/python-3.10.13-hd12c33a_0_cpython.conda#f3a8`,
+    { dependencies: ['python=3.10.13=hd12c33a_0_cpython'], pip: [] },
   ],
   ['thop=0.0.31-2005241907=pypi_0', { pip: ['thop==0.0.31-2005241907'] }],
   ['# Name  Version  Build  Channel\nsix   1.16.0   pypi_0   pypi', { pip: ['six==1.16.0'] }],

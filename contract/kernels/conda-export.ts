@@ -11,7 +11,7 @@ type Row = Readonly<Record<'line' | 'name' | 'version' | 'build', string>>
 const rowFormats = [
   /^([\w.-]+)==?(\d[\w.+!-]*)==?([\w.+]+)$/,
   /^([\w.-]+) (\d[\w.+!-]*) ([\w.+]+|<pip>)(?: \S+)?$/,
-  /^https:\/\/(?:repo\.anaconda\.com\/pkgs\/\w+|conda\.anaconda\.org\/(?:conda-forge|pytorch|nvidia))\/[\w-]+\/([\w.-]+)-([\w.+]+)-([\w.+]+)\.(?:conda|tar\.bz2)(?:#\S+)?$/,
+  /^https:\/\/(?:[^/\s]+\/){1,4}(?:pkgs\/\w+|conda-forge|pytorch|nvidia)\/[\w-]+\/([\w.-]+)-([\w.+]+)-([\w.+]+)\.(?:conda|tar\.bz2)(?:#\S+)?$/,
 ]
 /** Builds of Anaconda's and PyTorch's channels. */
 const foreignBuild = /^main$|h06a4308|hd3eb1b0|^py3\.\d/
