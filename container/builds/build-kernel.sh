@@ -86,7 +86,9 @@ explain() {
     fail "Cannot reach a conda channel. Check its name, ask your admin for a mirror," \
       "or use \`submarine environment pack\` on a connected machine."
   fi
-  cause=$(grep -E 'does not exist|not installable|nothing provides' "$work/log" | head -n 1)
+  # The solver prints a tree, in which only the leaves are whole sentences.
+  cause=$(grep -E 'does not exist|not installable|nothing provides|which conflicts' "$work/log" |
+    grep -Ev '(requires|options) *$' | head -n 1)
   if [ -n "$cause" ] && [ -n "$uses_cluster_mirror" ]; then list_needs; fi
   [ -n "$cause" ] || cause=$(grep -Ei 'error|critical' "$work/log" | tail -n 1)
   cause=$(printf '%s' "$cause" | sed 's/^[^A-Za-z0-9_]*//; s/[.;]$//' | cut -c 1-300)

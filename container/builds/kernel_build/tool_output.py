@@ -12,6 +12,10 @@ from typing import Sequence
 from build_plan import directory, pack
 
 NETWORK_ERROR = r"error sending request|(NewConnection|ConnectTimeout|Proxy|SSL)Error|All attempts to connect"
+# The Debian packages of programs that source packages often run.
+BUILD_PROGRAMS = {name: name for name in ["cmake", "gfortran", "make", "pkg-config", "swig"]}
+BUILD_PROGRAMS.update(mpicc="libopenmpi-dev", protoc="protobuf-compiler")
+NOT_INSTALLED = r"'{0}'( failed)?: No such file|No such file or directory: '{0}'| {0}: (command )?not found"
 
 
 class Failure(Exception):
@@ -49,10 +53,13 @@ class Failure(Exception):
             return " Create the pack again for these packages and this image's Python."
         if self.find(r"needs to be updated"):
             return " Run `uv lock`."
-        if self.find(r"command '\S*(cc|\+\+)' failed: No such file|No such file or directory: '\S*(cc|\+\+)'"):
+        if self.find(NOT_INSTALLED.format(r"\S*\b(g?cc|[cg]\+\+)")):
             return " The image has no compiler. Add --apt build-essential."
         if self.find(r"Git executable not found|Cannot find command 'git'"):
             return " Add --apt git."
+        for program, package in BUILD_PROGRAMS.items():
+            if self.find(NOT_INSTALLED.format(program)):
+                return " The image has no %s. Add --apt %s." % (program, package)
         return ""
 
 

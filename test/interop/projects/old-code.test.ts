@@ -59,6 +59,12 @@ setup(name="paper", version="1", packages=["paper"], package_dir={"": "src"}, in
       options: ['--python', '3.9', '--as-of', '2021-02-01'],
     }))
 
+  it('installs a pandas whose metadata only the pip of its time accepts', async () => {
+    const project = await site.debian.create(requirements('pandas'))
+    const command = ['--', 'sh', '-c', print('pandas.__version__')]
+    expect(await site.debian.run(project, '--as-of', '2019-07-01', ...command)).toBe('0.24.2')
+  })
+
   it('refuses a date for an index without upload dates', async () => {
     await site.index.addWheel('lab-tool', '1.0')
     const project = await site.debian.create(fromLab('lab-tool'))

@@ -339,6 +339,13 @@ describe('bad input', suite, () => {
       'import setuptools\nraise OSError("CUDA_HOME is not set")\nsetuptools.setup()\n',
       /setup\.py.*: .*CUDA_HOME is not set/,
     ],
+    [
+      'a missing build program',
+      plain,
+      'setup.py',
+      'import setuptools, subprocess\nsubprocess.run(["swig"])\nsetuptools.setup()\n',
+      /setup\.py.*: .*Add --apt swig/,
+    ],
     ['a missing interpreter', locked, '.python-version', '3.99\n', /\.python-version: .*3\.99/],
   ]
   for (const [title, good, file, content, reason] of cases)
