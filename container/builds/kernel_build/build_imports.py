@@ -11,9 +11,10 @@ import shutil
 
 import indexes
 from build_plan import definition, prefix, project, work, write
+from compiled_packages import is_compiled
 from installers import Installer, Pip, install_aside, uv_pip
 from requirements import pin_in
-from site_packages import packages_in, site_of
+from site_packages import Package, normalize, packages_in, site_of
 from tool_output import Failure, run, say
 
 # An extension must be compiled against the version that it will run with, so these go into the kernel.
@@ -74,6 +75,18 @@ class BuildImports:
             uv_pip(["-r", write(work / "first.txt", "\n".join(project["indexes"] + missing))] + indexes.pip_options())
         if "torch" in self.seen:
             target_gpus()
+
+    def warnings(self, own: "dict[str, Package]") -> "list[str]":
+        """Without nvcc, PyTorch's extensions leave out their CUDA code and report success."""
+        names = [name for name in sorted(map(normalize, self.deferred)) if name in own and is_compiled(own[name])]
+        sites = [site_of(prefix)] + ([] if "torch" in own else self.below)
+        has_cuda = any(os.path.exists("%s/torch/lib/libc10_cuda.so" % site) for site in sites)
+        if "torch" not in self.seen or not names or not has_cuda or shutil.which("nvcc"):
+            return []
+        return [
+            "Compiled %s without CUDA, because the image has no nvcc. " % ", ".join(names)
+            + "If that causes an error, use --image with a CUDA devel image that matches PyTorch."
+        ]
 
     def _missing(self, wanted):
         available = set(packages_in(site_of(prefix))) | (set(packages_in(*self.below)) - set(wanted))

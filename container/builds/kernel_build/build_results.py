@@ -79,6 +79,7 @@ def _write_notes(build, own):
         cause = "--as-of" if as_of else "Python 3.%d" % sys.version_info[1]
         notes.append("With %s, the Python packages of the image or environment are not used." % cause)
     warnings = build.warnings + build.torch.warnings(build.wanted, own) + (dates.exceptions(own) if as_of else [])
+    warnings += build.imports.warnings(own)
     notes += ["Warning: " + warning for warning in dict.fromkeys(warnings)]
     write(records / "warnings", "".join(note + "\n" for note in notes))
 

@@ -9,7 +9,7 @@ import threading
 from pathlib import Path
 from typing import Sequence
 
-from build_plan import directory, pack
+from build_plan import directory, main_file, pack, project
 
 NETWORK_ERROR = r"error sending request|(NewConnection|ConnectTimeout|Proxy|SSL)Error|All attempts to connect"
 # The Debian packages of programs that source packages often run.
@@ -60,6 +60,11 @@ class Failure(Exception):
         for program, package in BUILD_PROGRAMS.items():
             if self.find(NOT_INSTALLED.format(program)):
                 return " The image has no %s. Add --apt %s." % (program, package)
+        # Before 2021, pip installed conflicting pins. The package's own ranges often still have a solution.
+        if self.find(r"depends on .* and you require") and main_file.suffix == ".txt":
+            for file in project["files"]:
+                if Path(file).name == "setup.py" and "--editable=." in project["args"]:
+                    return " To install only the dependencies in setup.py, add --kernel %s." % file
         return ""
 
 

@@ -65,6 +65,15 @@ setup(name="paper", version="1", packages=["paper"], package_dir={"": "src"}, in
     expect(await site.debian.run(project, '--as-of', '2019-07-01', ...command)).toBe('0.24.2')
   })
 
+  it('offers setup.py if the pins beside it conflict', async () => {
+    const { files } = requirements('six==1.4.1', 'python-dateutil==2.8.2')
+    const project = await site.debian.create({
+      files: { ...files, 'setup.py': 'import setuptools\nsetuptools.setup(name="paper")' },
+    })
+    const { stderr } = await site.debian.attempt(project, 'run', '--image', debianImage, 'true')
+    expect(stderr).toMatch(/Failed: .*add --kernel setup\.py/)
+  })
+
   it('refuses a date for an index without upload dates', async () => {
     await site.index.addWheel('lab-tool', '1.0')
     const project = await site.debian.create(fromLab('lab-tool'))
