@@ -95,12 +95,44 @@ describe('searching', () => {
     ['{"created_at":{"$gt":"yesterday"}}', 'expected a time'],
     ['{"name":{"$regex":"[[:alpha:]]"}}', 'Invalid regular expression'],
     ['{"notes":{"$regex":"(a+)+b"}}', 'takes too long'],
+    [JSON.stringify({ name: { $regex: String.raw`\p{L}`.repeat(20) } }), 'too complex'],
   ])('refuses %s in a form that old clients show', async (filter, message) => {
     await expect(list(filter)).rejects.toThrow(new RegExp(`^200 .*${message}`))
   })
 
   it('refuses the histories of a whole list', async () => {
     await expect(read('runs { edges { node { history } } }')).rejects.toThrow('too large')
+  })
+
+  it('refuses several histories in one response', async () => {
+    const run = 'run(name: "a") { history }'
+    await expect(read(`${run} again: ${run}`)).rejects.toThrow('too large')
+  })
+
+  it("never answers for another team or user with the caller's own runs", async () => {
+    served.world.addUser('bob')
+    served.world.addTeam('bio', { bob: 'member' })
+    const bob = wandbClient(served.origin, served.world.logIn('bob'), 'bio')
+    await bob.init({ name: 'theirs' })
+    await client.init({ modelName: null })
+    const firstIn = async (entity: string, name: string) =>
+      valueIn(
+        await client.query(
+          `{ project(entityName: "${entity}", name: "${name}") { runs { edges { node { name } } } } }`,
+        ),
+        'name',
+      )
+    expect([await firstIn('bio', 'study'), await firstIn('bob', 'uncategorized')]).toEqual(['', ''])
+    served.world.log.propose(
+      {
+        type: 'resource.share',
+        kind: 'project',
+        id: 'bob/study',
+        sharing: { visibility: 'private', shares: [{ with: 'user:ana', level: 'read' }] },
+      },
+      { ...ana, name: 'bob' },
+    )
+    expect(await firstIn('bio', 'study')).toBe('theirs')
   })
 
   it('continues a list that the agent has forgotten', async () => {
@@ -135,6 +167,29 @@ describe('a history', () => {
     await client.log([row(2, '"a":2')], 2)
     await client.log([row(1, '"a":9', 2000)], 3)
     expect(parsed(await history())).toMatchObject([{ a: 0 }, { a: 9 }])
+  })
+
+  it('loses no rows when a second process resumes a run that is still logging', async () => {
+    await client.log([row(0, '"a":0')])
+    await client.log([row(1, '"a":1'), row(2, '"a":2')], 1)
+    await client.log([row(1, '"score":9', 2000)], 1)
+    expect(parsed(await history())).toMatchObject([{ a: 0 }, { a: 1, score: 9 }, { a: 2 }])
+    // A new start has one writer again, even if that repeats a request.
+    for (const step of [0, 1, 1]) await client.log([row(step, '"a":true', 3000)], step)
+    expect(parsed(await history())).toMatchObject([{ a: true }, { a: true }])
+  })
+
+  it('has the rows of a run that is resumed in shared mode', async () => {
+    await client.log([row(0, '"a":0')])
+    await client.log(['{"a":1}'], 1)
+    expect(parsed(await history())).toMatchObject([{ a: 0 }, { a: 1 }])
+  })
+
+  it("lists a moved run by the cluster's ID if its own would lead to another run", async () => {
+    const moved = runIdOf({ entity: 'ana', project: 'old' }, 'first')
+    await client.init({ modelName: 'old' })
+    await served.services.runs.edit(ana, moved, { project: 'study' })
+    expect((await list('{}')).names).toBe(`first${moved}`)
   })
 
   it('joins the metrics and media from version 0.3 with later rows', async () => {

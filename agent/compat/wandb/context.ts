@@ -22,6 +22,7 @@ import type { Manifests } from './manifests.ts'
 import type { RunLists } from './run-lists.ts'
 import { isOrWasUser } from '../../state/user-ids.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
+import { defaultProject } from '../../../contract/kinds/project.ts'
 import { ownershipsOf } from '../../state/ownership.ts'
 
 /** The services that wandb's requests are translated to. */
@@ -89,13 +90,19 @@ export const runIdOf = ({ entity, project }: Place, name: string): string =>
 const teamTitles = ({ entity, project }: Place) => [project, `${entity}/${project}`]
 
 /**
- * Returns the project of a place, which the caller may not be allowed to see. The entity can also be another user. A
+ * Returns the project of a place, which the caller may not be allowed to see. The entity can be any user or team. A
  * team's project is the oldest with that name. Its title and sharing can change, and would let a member redirect others.
  */
 export function findProject({ deps, caller }: Context, place: Place): ProjectRow | undefined {
   const [state, { entity, project }] = [deps.tracking.state(), place]
-  if (project === unnamed) return projectNamed(state, caller, usualProject(caller))
-  if (isTeamOf(caller, entity))
+  const isOwn = entity === caller.user.name || isTeamOf(caller, entity)
+  const isOtherUser = !isOwn && isOrWasUser(state, entity)
+  const isOtherTeam = !isOwn && !isOtherUser && state.teams.has(entity)
+  if (project === unnamed && !isOtherTeam)
+    return isOtherUser
+      ? ownProject(state, entity, defaultProject)
+      : projectNamed(state, caller, usualProject(caller))
+  if (isOtherTeam || isTeamOf(caller, entity))
     return allProjects(state)
       .filter(
         ({ id, team }) =>
@@ -105,7 +112,6 @@ export function findProject({ deps, caller }: Context, place: Place): ProjectRow
         (a, b) =>
           Number(isNewTo(entity, a)) - Number(isNewTo(entity, b)) || a.status.number - b.status.number,
       )[0]
-  const isOtherUser = entity !== caller.user.name && isOrWasUser(state, entity)
   if (!isOtherUser) return projectNamed(state, caller, project)
   return (
     ownProject(state, entity, project) ??

@@ -31,6 +31,8 @@ const [mostTokens, mostFields, mostLevels, mostAliases] = [2000, 250, 14, 4]
 const recursive = new Set(['__schema', 'type', 'interfaces', 'possibleTypes'])
 /** A query can have one of these, so it cannot ask for the history of every run in a list. */
 const costly = new Set(['models', 'runs', 'history', 'events', 'sampledHistory', 'files', 'outputArtifacts'])
+/** Each of these can take 32 MiB until the client has read the response, so a query cannot repeat them either. */
+const histories = new Set(['history', 'events', 'sampledHistory'])
 const reads = new Set<unknown>(['models', 'runs', 'runCount', 'run'])
 
 const Request = z.object({
@@ -138,6 +140,7 @@ function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): void {
         ++fields > mostFields ||
         level > mostLevels ||
         aliases > mostAliases ||
+        (isField && histories.has(one.name.value) && lists.size > 0) ||
         (isField && costly.has(one.name.value) && lists.add(one.name.value).size > 1) ||
         (isField && recursive.has(one.name.value))
       )

@@ -17,9 +17,11 @@ import { projectView } from './runs.ts'
 const Name = z.string().max(500)
 const Search = Page.extend({ filters: z.string().max(500_000).nullish(), order: Name.nullish() })
 
-/** Unlike for logging, the entity can also be another user. */
+/** Unlike for logging, the entity can also be another user or team. */
 const entityOf = ({ deps, caller }: QueryContext, given: string | null | undefined) =>
-  given && isOrWasUser(deps.cluster.state(), given) ? given : placeOf(caller, given).entity
+  given && (isOrWasUser(deps.cluster.state(), given) || deps.cluster.state().teams.has(given))
+    ? given
+    : placeOf(caller, given).entity
 
 /** Answers the fields of one project in one request. Every method throws ProblemError `forbidden` unless the caller may read runs. */
 export class ProjectReader {
@@ -96,6 +98,15 @@ export class ProjectReader {
     })
   }
 
+  /** Clients read a listed run by this name. A moved run's own can belong to a run that began in this project. */
+  async #listedName({ id, name, projectId }: WandbRun): Promise<string> {
+    const began = runIdOf(this.#place, name)
+    if (id === name || id === began) return name
+    if ((await this.#visible(began))?.project === projectId) return id
+    this.#context.runLists.noteId(projectId, name, id)
+    return name
+  }
+
   #scopeOf(row: ProjectRow): Scope {
     const { caller } = this.#context
     return {
@@ -129,8 +140,7 @@ export class ProjectReader {
       next += page.used
     }
     if (next === ids.length) runLists.take(key)
-    for (const { name, id } of runs)
-      if (![name, runIdOf(this.#place, name)].includes(id)) runLists.noteId(scope.project, name, id)
+    for (const run of runs) run.name = await this.#listedName(run)
     const edges = runs.map((run) => ({ node: runView(this.#context, run), cursor: `${list} ${run.id}` }))
     return { ...connectionOf(edges, next < ids.length), totalCount: ids.length }
   }

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { xAxisTag } from '../../../contract/tracking/run.ts'
 import { senderOf } from '../../api/tracking/caller.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
@@ -5,6 +6,7 @@ import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Field } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import { membersOf, objectText } from '../../tracking/wandb/json-text.ts'
+import { sharedAttribute } from '../../tracking/wandb/row-blocks.ts'
 import { type Context, fieldOf, now } from './context.ts'
 import {
   flatten,
@@ -47,6 +49,8 @@ export const progressOf = (run: StoredRun) =>
   ) as Record<'lines' | 'events' | 'step' | 'runtime', number> & {
     importedUntil?: number
     attempt?: number
+    /** A digest of the first row of the last request. */
+    request?: string
     continued?: Continuation
   }
 
@@ -96,6 +100,7 @@ export class RowWriter {
     const firstLine = continued ? (continued.line ??= lines.offset) : 0
     // A run that starts again with the same ID, but is not resumed, overwrites its history.
     const overwrites = lines.offset === 0 && this.#progress.lines > 0 && !continued
+    let isShared = this.#noteRequest(lines)
     const last = new Map<string, number | undefined>()
     const withGlobalStep: string[] = []
     const storesRows = supportsLevel(this.#context.deps.cluster.state(), 3)
@@ -110,6 +115,7 @@ export class RowWriter {
       if (line === 0 && !overwrites && !continued) await this.#backdate(time, row)
       if (this.#progress.importedUntil) this.#progress.importedUntil = time
       const values = this.#valuesOf(row)
+      isShared ||= !hasStep && values.size > 0
       if (storesRows && hasStep && values.size) {
         const keys = [...values.keys(), ...Object.keys(row).filter((key) => !values.has(key))]
         const json = step === given ? text : objectText(membersOf(text).set('_step', String(step)))
@@ -125,12 +131,21 @@ export class RowWriter {
       }
       Object.assign(this.#progress, { lines: line + 1, step, runtime: numberOf(row._runtime) || 0 })
     })
+    if (isShared || overwrites) this.#queue.set([['attribute', sharedAttribute, isShared ? 'true' : null]])
     if (this.#replaces) await this.flush()
     this.#replaces = false
     this.#plotByGlobalStep(withGlobalStep.filter((key) => last.get(key) !== undefined))
     for (const [key, value] of last)
       if (this.#logged.size < mostKeys) this.#logged.set(key, String(value ?? ''))
     this.#queue.set([['attribute', 'wandb.logged', JSON.stringify([...this.#logged])]])
+  }
+
+  /** Returns whether another process has sent lines with these numbers. One client repeats only its last request. */
+  #noteRequest({ offset, content: [first = ''] }: Lines): boolean {
+    const digest = hash('sha256', first).slice(0, 16)
+    const { lines, request = digest } = this.#progress
+    this.#progress.request = digest
+    return offset > 0 && offset < lines && request !== digest
   }
 
   /** The step of a copied event only counts rows. TensorBoard's own is the x axis of new keys, unless the script has set one. */

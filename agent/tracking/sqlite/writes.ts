@@ -5,6 +5,7 @@ import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts
 import { expiredTag, filesExpiredTag, heartbeatAttribute } from '../../../contract/tracking/run.ts'
 import type { Field, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
 import { decodePoints, pointBytes } from '../points.ts'
+import { isCurrentBlock } from '../wandb/row-blocks.ts'
 import type { Connection } from './connection.ts'
 import { addUsage, charge, fieldOf, nameTag, record, setFields, sizeOf, store } from './fields.ts'
 import { deleteFiles, putFile, restoreFiles } from './file-writes.ts'
@@ -68,9 +69,12 @@ function isLate(db: Connection, { sender, ...write }: TrackingWrite): boolean {
 function additionsOf(db: Connection, write: TrackingWrite): TrackingWrite | undefined {
   if (write.type === 'put_file')
     return fileOf(db, existing(db, write.id).n, write.file.path) ? undefined : write
-  if (write.type === 'media' && !write.replaces) {
+  if (write.type === 'media') {
     const { n } = existing(db, write.id)
-    return { ...write, entries: write.entries.filter((entry) => !hasMedia(db, n, entry)) }
+    const entries = write.entries.filter((entry) =>
+      write.replaces ? isCurrentBlock(db, n, entry) : !hasMedia(db, n, entry),
+    )
+    return write.replaces && !entries.length ? undefined : { ...write, entries, replaces: undefined }
   }
   if (write.type !== 'log' || write.replaces) return undefined
   const fields = write.fields.filter(([kind, key]) => fieldOf(db, write.id, kind, key) === undefined)

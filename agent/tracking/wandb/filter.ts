@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { checkJsonSize, quoteNonFinite } from '../../../contract/api/untrusted-json.ts'
+import { checkCompileTime } from './regex-trial.ts'
 
 type Test<T = unknown> = (value: T) => boolean
 /** The values that a run has for the fields of a filter. */
@@ -10,6 +11,7 @@ type Values = ReadonlyMap<string, unknown>
 const maxFields = 64
 const maxValues = 20_000
 const maxPattern = 1000
+const maxRegexes = 200
 
 export const unsupportedSearch = (what: string, hint: string) =>
   new ProblemError('unsupported', `This cluster does not support ${what.slice(0, 300)}.`, { hint })
@@ -81,7 +83,9 @@ function timeOf(text: unknown): number {
   return time
 }
 
-function regexTest(pattern: unknown, options: unknown = ''): Test {
+function regexTest(regexes: RegExp[], pattern: unknown, options: unknown = ''): Test {
+  if (regexes.length >= maxRegexes)
+    throw invalid(`expected at most ${maxRegexes} uses of $regex and $options`)
   if (
     typeof pattern !== 'string' ||
     pattern.length > maxPattern ||
@@ -98,6 +102,7 @@ function regexTest(pattern: unknown, options: unknown = ''): Test {
     .replaceAll(/\\([^a-zA-Z0-9])/gu, (_, char: string) => `\\u{${char.codePointAt(0)?.toString(16)}}`)
   try {
     const regex = new RegExp(source, [...new Set(`u${flags}${options}`)].join(''))
+    regexes.push(regex)
     return orItem((value) => typeof value === 'string' && regex.test(value))
   } catch (error) {
     throw invalid((error as Error).message)
@@ -106,7 +111,8 @@ function regexTest(pattern: unknown, options: unknown = ''): Test {
 
 const comparisons = new Map(Object.entries({ $gt: [1], $gte: [0, 1], $lt: [-1], $lte: [-1, 0] }))
 
-function conditionTest(condition: unknown, isTime: boolean): Test {
+/** Adds the regular expressions that the test uses to `regexes`. */
+function conditionTest(condition: unknown, isTime: boolean, regexes: RegExp[]): Test {
   const literal = (value: unknown) => (isTime ? timeOf(value) : value)
   if (!isObject(condition) || !Object.keys(condition).some((key) => key.startsWith('$')))
     return oneOf([literal(condition)])
@@ -117,10 +123,10 @@ function conditionTest(condition: unknown, isTime: boolean): Test {
     if (operator === '$in') return oneOf(items())
     if (operator === '$nin') return not(oneOf(items()))
     if (operator === '$all') return items().length ? every(items().map((one) => oneOf([one]))) : () => false
-    if (operator === '$not') return not(conditionTest(operand, isTime))
+    if (operator === '$not') return not(conditionTest(operand, isTime, regexes))
     if (operator === '$exists') return (value) => (value !== undefined) === !!operand
     if (['$regex', '$options'].includes(operator) && !isTime)
-      return regexTest(condition.$regex, condition.$options)
+      return regexTest(regexes, condition.$regex, condition.$options)
     const signs = comparisons.get(operator)
     if (!signs)
       throw unsupportedSearch(
@@ -142,6 +148,7 @@ export const isTimeField = (field: string): boolean => /^(created|updated|heartb
  */
 export function compileFilter(json: string): { fields: string[]; matches: Test<Values> } {
   const fields = new Set<string>()
+  const regexes: RegExp[] = []
   const testOf = (filter: unknown): Test<Values> => {
     if (!isObject(filter)) throw invalid('expected a dictionary')
     const tests = Object.entries(filter).map(([key, operand]): Test<Values> => {
@@ -150,14 +157,16 @@ export function compileFilter(json: string): { fields: string[]; matches: Test<V
       if (key === '$nor') return not(some(listOf(key, operand).map(testOf)))
       if (key === '$not') return not(every([operand].flat().map(testOf)))
       if (fields.add(key).size > maxFields) throw invalid(`expected at most ${maxFields} different fields`)
-      const test = conditionTest(operand, isTimeField(key))
+      const test = conditionTest(operand, isTimeField(key), regexes)
       return (values) => test(values.get(key))
     })
     return every(tests)
   }
   checkJsonSize(json, maxValues)
   try {
-    return { matches: testOf(parseValue(json)), fields: [...fields] }
+    const matches = testOf(parseValue(json))
+    checkCompileTime(regexes)
+    return { matches, fields: [...fields] }
   } catch (error) {
     throw error instanceof SyntaxError ? invalid('expected JSON') : error
   }

@@ -6,8 +6,11 @@ import { fieldOf } from '../sqlite/fields.ts'
 import { spread } from '../sqlite/media.ts'
 import { headerOf, requireComplete } from '../sqlite/runs.ts'
 import { membersOf, objectText, textAt } from './json-text.ts'
-import { blockRows, firstBlockStep, type Selection } from './row-blocks.ts'
+import { blockRows, firstBlockStep, type Selection, sharedAttribute } from './row-blocks.ts'
 import { columnsOf, historyTooLarge, maxHistoryBytes, seriesRows } from './series-rows.ts'
+
+/** Each request of the client adds a block, about 6,000 a day. Reading this many indexes takes about a second. */
+const sampledBlocks = 10_000
 
 const formats = {
   /** Each row is a string with JSON. */
@@ -33,7 +36,8 @@ export function wandbHistory(db: Connection, id: string, query: HistoryQuery): s
   const run = headerOf(db, id)
   if (!run) throw new ProblemError('not_found', `Run ${id} not found.`)
   for (const part of ['metrics', 'media'] as const) requireComplete(db, run.n, part)
-  const firstBlock = isSystem ? Infinity : firstBlockStep(db, run.n)
+  const usesBlocks = !isSystem && !fieldOf(db, id, 'attribute', sharedAttribute)
+  const firstBlock = usesBlocks ? firstBlockStep(db, run.n) : Infinity
   const expired = firstBlock === Infinity && fieldOf(db, id, 'tag', expiredTag)
   if (expired)
     throw new ProblemError(
@@ -47,7 +51,7 @@ export function wandbHistory(db: Connection, id: string, query: HistoryQuery): s
   const early = { ...query, to: Math.min(query.to, firstBlock) }
   const sources = [
     seriesRows(db, run, early.from < early.to ? columnsOf(db, run, isSystem) : [], early, samples),
-    ...(isSystem ? [] : [blockRows(db, run.n, query)]),
+    ...(usesBlocks ? [blockRows(db, run.n, query, Math.max(samples, sampledBlocks))] : []),
   ]
   const wanted = spread(
     sources.flatMap(({ steps }) => steps),
@@ -59,10 +63,12 @@ export function wandbHistory(db: Connection, id: string, query: HistoryQuery): s
   for (const [at, source] of sources.entries())
     for (const whole of source.rowsAt(new Set(at ? wanted : wanted.filter((step) => step < early.to)))) {
       const row = keys ? pick(db, whole, keys) : whole
-      if (row) rows.push(row)
-      if ((bytes += row?.length ?? 0) > maxHistoryBytes) throw historyTooLarge()
+      if (!row) continue
+      const text = formats[query.format](row)
+      rows.push(text)
+      if ((bytes += Buffer.byteLength(text)) > maxHistoryBytes) throw historyTooLarge()
     }
-  return `[${spread(rows, samples).map(formats[query.format]).join()}]`
+  return `[${spread(rows, samples).join()}]`
 }
 
 /** Returns a row with only these keys, or undefined if it lacks one. */

@@ -4,6 +4,8 @@ import { deflateRaw, inflateRawSync } from 'node:zlib'
 import type { EncodedMedia } from '../../state/rows/tracking.ts'
 import { intact } from '../sqlite/checksums.ts'
 import type { Connection } from '../sqlite/connection.ts'
+import { spread } from '../sqlite/media.ts'
+import { pointsIn, seriesOf } from '../sqlite/series.ts'
 
 /** The rows that a query can return. Each has all of `keys`, and a step from `from` up to, but not including, `to`. */
 export interface Selection {
@@ -11,6 +13,9 @@ export interface Selection {
   readonly from: number
   readonly to: number
 }
+
+/** The steps of a stored block, without `end`. */
+type Span = Record<'start' | 'end', number>
 
 interface Block {
   readonly step: number
@@ -22,6 +27,9 @@ interface Block {
   /** The characters of the blocks before it. */
   readonly offset: number
 }
+
+/** Marks a run to which several processes log. Their blocks replace each other, so its history comes from the metrics. */
+export const sharedAttribute = 'wandb.shared'
 
 const blockCharacters = 64 * 1024
 /** A part in base64 fits into one write. */
@@ -84,6 +92,12 @@ export const firstBlockStep = (db: Connection, run: number): number =>
   db.column<number | null>('SELECT min(step) FROM media WHERE run = ? AND key = ?', run, keyOf('index'))[0] ??
   Infinity
 
+/** Whether an entry is part of a block that no newer block has rolled back. */
+export function isCurrentBlock(db: Connection, run: number, [key, step, time]: EncodedMedia): boolean {
+  const sql = 'SELECT time FROM media WHERE run = ? AND key = ? AND step <= ? ORDER BY step DESC LIMIT 1'
+  return key.startsWith('\x01') && (db.column<number>(sql, run, keyOf('index'), step)[0] ?? time) <= time
+}
+
 function readStream(db: Connection, run: number, step: number, stream: 'index' | 'rows'): string {
   db.checkTime()
   const sql = `SELECT content FROM media WHERE run = ? AND key = ? AND step = ? AND ${intact.media}`
@@ -93,19 +107,51 @@ function readStream(db: Connection, run: number, step: number, stream: 'index' |
   return parts[0]?.length ? String(inflateRawSync(Buffer.concat(parts))) : ''
 }
 
-/** Returns the ascending steps of the selected rows, and a function that yields the rows of some of these steps. */
-export function blockRows(db: Connection, run: number, { keys = [], from, to }: Selection) {
+/** Returns up to `count` of the blocks that have the rarest metric among `keys`. Other keys can be in any block. */
+function sampleOf(db: Connection, run: number, all: Span[], keys: readonly string[], count: number): Span[] {
+  const named = keys.filter((key) => !/^_(step|timestamp|runtime)$/.test(key))
+  if (!named.length) return spread(all, count)
+  const metrics = named.flatMap((key) => seriesOf(db, run, `wandb/${key}`) ?? seriesOf(db, run, key) ?? [])
+  const [rarest] = metrics.sort((a, b) => a.count - b.count)
+  if (!rarest || metrics.length < named.length) return all
+  const steps = Float64Array.from(
+    db.column<number>('SELECT n FROM chunks WHERE series = ?', rarest.n).flatMap((chunk) => {
+      db.checkTime()
+      return pointsIn(db, chunk).map(([step]) => step)
+    }),
+  ).sort()
+  let at = 0
+  const hasStep = ({ start, end }: Span) => {
+    while ((steps[at] ?? Infinity) < start) at++
+    return (steps[at] ?? Infinity) < end
+  }
+  return spread(all.filter(hasStep), count)
+}
+
+/**
+ * Returns the ascending steps of the selected rows, and a function that yields the rows of some of these steps. If there
+ * are more than `maxBlocks` blocks, the steps can be a sample.
+ */
+export function blockRows(
+  db: Connection,
+  run: number,
+  { keys = [], from, to }: Selection,
+  maxBlocks: number,
+) {
   const starts = db.column<number>(
     `SELECT step FROM media WHERE run = ?1 AND key = ?2 AND step < ?4
        AND step >= coalesce((SELECT max(step) FROM media WHERE run = ?1 AND key = ?2 AND step <= ?3), ?3) ORDER BY step`,
     ...[run, keyOf('index'), from, to],
   )
-  const blocks = starts.map((start, at) => ({
+  // A block that starts inside another one has rolled the rest of it back.
+  const all = starts.map((start, at) => ({ start, end: starts[at + 1] ?? to }))
+  const required = new Set(keys)
+  const spans = all.length > maxBlocks ? sampleOf(db, run, all, keys, maxBlocks) : all
+  const blocks = spans.map(({ start, end }) => ({
     start,
     steps: (JSON.parse(readStream(db, run, start, 'index')) as [string, number[]][])
-      .flatMap(([shape, steps]) => (new Set(keys).isSubsetOf(new Set(shape.split('\n'))) ? steps : []))
-      // A block that starts inside another one has rolled the rest of it back.
-      .filter((step) => step >= from && step < (starts[at + 1] ?? to))
+      .flatMap(([shape, steps]) => (required.isSubsetOf(new Set(shape.split('\n'))) ? steps : []))
+      .filter((step) => step >= from && step < end)
       .sort((a, b) => a - b),
   }))
   function* rowsAt(wanted: ReadonlySet<number>): Generator<string> {
