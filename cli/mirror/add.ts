@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { asOfLabel } from '../../contract/kernels/as-of.ts'
 import { failedWith } from '../../contract/api/problem.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { type PresetName, presets } from '../../contract/kernels/presets.ts'
@@ -86,7 +87,8 @@ export async function addToMirror(terminal: Terminal, names: string[], options: 
         const labels = [...names, ...projects].map((name) =>
           isLocal(name) ? path.basename(path.resolve(terminal.cwd, name)) : name,
         )
-        const requested = [...labels, ...(preset ? [`--preset ${preset}`] : []), ...fetched]
+        const date = options.asOf ? [asOfLabel(options.asOf)] : []
+        const requested = [...date, ...labels, ...(preset ? [`--preset ${preset}`] : []), ...fetched]
           .slice(0, 50)
           .map((label) =>
             plain(label)

@@ -17,6 +17,10 @@ const timeText = (date: Date) => `${date.toISOString().slice(0, 19)}Z`
 export const asOfTime = (text: string): string =>
   text.includes('T') ? timeText(new Date(text)) : `${text}T23:59:59Z`
 
+/** Returns the entry for a valid `--as-of` among the requested names of a mirror import. */
+export const asOfLabel = (asOf: string): string =>
+  `--as-of ${asOf === 'commit' ? asOf : asOfTime(asOf).slice(0, 10)}`
+
 /** Returns the committer's time (RFC 3339) in the output of `git cat-file commit`, which may be inside JSON text. */
 export function commitTime(text = ''): string | undefined {
   const seconds = /(?:\n|\\n)committer [^>]{0,500}> (\d{1,10}) /.exec(text.slice(0, 16_384))?.[1]

@@ -50,7 +50,7 @@ test.each([
     { [lock]: '', 'pyproject.toml': pyproject + tables },
     { command: line.split(' ') },
   )
-  expect(project?.uvOptions).toEqual(expected)
+  expect(project?.satisfied).toEqual(expected)
 })
 
 test('takes extras and groups from the options of `uv run`, but not from those of its program', async () => {

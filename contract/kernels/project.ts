@@ -47,8 +47,10 @@ export interface Project {
   readonly editable?: 'required' | 'optional' | undefined
   /** The script whose inline metadata is used. */
   readonly script?: string
-  /** The options of `uv run` that the result satisfies. Absent unless the command or the project uses uv or Poetry. */
+  /** The options of `uv run` that the user selected. Absent unless the command uses uv or there is a uv.lock. */
   readonly uvOptions?: string[] | undefined
+  /** All options that the result satisfies, also for Poetry. They follow from the files, so a build's key omits them. */
+  readonly satisfied?: string[] | undefined
 }
 type Choice = Omit<Project, 'directory' | 'notes'> & { readonly note?: string }
 
@@ -146,13 +148,10 @@ async function findProject(code: ProjectFiles, request: ProjectRequest): Promise
   const python = kernel.python ?? choice.kernel?.python
   const { note, ...project } = python ? { ...chosen, python } : await withPython(source, chosen)
   const notes = [...(note ? [note] : []), ...notesOn(source, project, named ? [] : found)]
-  const usesTool =
-    command.usesUv ||
-    project.tool === 'uv' ||
-    project.tool === 'poetry' ||
-    source.pyproject.has('tool.poetry')
-  const uvOptions = usesTool ? satisfiedOptions(source.pyproject, project, uvArgs(source)) : undefined
-  return project.tool || notes.length ? { ...project, directory, notes, uvOptions } : undefined
+  const uvOptions = command.usesUv || project.tool === 'uv' ? uvArgs(source) : undefined
+  const usesTool = !!uvOptions || project.tool === 'poetry' || source.pyproject.has('tool.poetry')
+  const satisfied = usesTool ? satisfiedOptions(source.pyproject, project, uvArgs(source)) : undefined
+  return project.tool || notes.length ? { ...project, directory, notes, uvOptions, satisfied } : undefined
 }
 
 async function namedFile(code: ProjectFiles, root: string, given: string): Promise<string> {

@@ -48,6 +48,8 @@ export interface Layer {
   readonly glibc?: string | undefined
   /** The kernel is left empty if the image has no Python. */
   readonly needsPython?: boolean
+  /** How often it was built again because the mirror got more packages of its date. */
+  readonly generation?: number
 }
 
 /** A kernel's build target: a role with its image and architecture, on top of the kernels in `below`. */
@@ -69,14 +71,18 @@ export function buildKey(layer: Layer, base: Base): string {
 }
 
 function dependenciesKey(layer: Layer, { role, below }: Base): string {
-  const { name, kernel, owner, environment, packages, cuda, project, variables = {} } = layer
+  const { name, kernel, owner, environment, packages, cuda, project, generation, variables = {} } = layer
   // The image runs the build, so its author decides what even a portable kernel contains.
   const image = role.image_build ?? role.image_digest ?? role.image
   const parts = [owner, environment, name, packagesOf(kernel), packages, cuda, image, role.image_arch, below]
   const own = project
     ? [instructionsOf(layer), project.inputs.dependencies, project.inputs.origins, layer.author]
     : []
-  const settings = Object.entries({ ...variables, ...versionVariables(layer) })
+  const settings = Object.entries({
+    ...variables,
+    ...versionVariables(layer),
+    ...(generation && { generation }),
+  })
   return hash('sha256', JSON.stringify([...parts, ...own, ...settings]))
 }
 
@@ -96,7 +102,8 @@ function instructionsOf({ kernel, project }: Layer): object {
   const { pinnedToIndex } = project.inputs
   // The spec is replicated. The tools read any password from the project's own files.
   const indexes = project.inputs.indexes.map((line) => line.replace(/:\/\/[^/\s]*@/, '://'))
-  return { ...project.plan, notes: undefined, kernel: undefined, with: project.with, indexes, pinnedToIndex }
+  const omitted = { notes: undefined, kernel: undefined, satisfied: undefined }
+  return { ...project.plan, ...omitted, with: project.with, indexes, pinnedToIndex }
 }
 
 function projectVariables(layer: Layer, base: Base): Record<string, string | undefined> {
@@ -113,6 +120,7 @@ function projectVariables(layer: Layer, base: Base): Record<string, string | und
   return {
     KERNEL_PROJECT: JSON.stringify({
       ...instructionsOf(layer),
+      uvOptions: layer.project?.plan.satisfied,
       isOnPack: layer.isOnPack,
       dependencies: dependenciesKey(layer, base),
       sources,

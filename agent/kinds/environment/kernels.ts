@@ -28,7 +28,7 @@ import { type Base, buildKey, buildSpec, type Layer } from './build-spec.ts'
 import { codeSearches } from './code-files.ts'
 import { withEarlierBuild } from './earlier-build.ts'
 import { runLayer } from './project.ts'
-import { checkVersions, withCommitTime } from './versions.ts'
+import { checkVersions, withCommitTime, withGeneration } from './versions.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
 
 interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow' | 'now'> {
@@ -170,7 +170,8 @@ function editorLayerOf(
   }
 }
 
-async function use({ cluster, actor }: Request, layer: Layer, base: Base): Promise<KernelUse> {
+async function use({ cluster, actor }: Request, given: Layer, base: Base): Promise<KernelUse> {
+  const layer = withGeneration(cluster.state(), given, base)
   const { name, owner, environment = null } = layer
   if (!layer.project && !needsBuild(layer.kernel)) return { name }
   const [state, key] = [cluster.state(), buildKey(layer, base)]

@@ -10,6 +10,7 @@ import {
 } from '../../../contract/kernels/project-files.ts'
 import type { Project } from '../../../contract/kernels/project.ts'
 import { nameOf, parentOf } from '../../../contract/trees/path.ts'
+import { skippedRecordPath } from '../../../contract/workload/skipped-paths.ts'
 import { timeSlices } from '../../time/time-slices.ts'
 import type { CodeFiles } from './code-files.ts'
 
@@ -209,6 +210,7 @@ class Scan {
 
   /** Returns how a file affects the build. For `layout`, only its existence does. */
   roleOf(path: string): 'dependencies' | 'sources' | 'both' | 'layout' | undefined {
+    if (path === skippedRecordPath) return undefined
     const name = nameOf(path)
     if (name.endsWith('.py') && this.#imported.has(path.replace(/(\/__init__)?\.py$/, ''))) return 'both'
     // The text of a very large file, or of an archive's file with an unusual name, is incomplete.

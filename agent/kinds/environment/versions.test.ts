@@ -4,6 +4,7 @@ import { merge } from '../../../contract/flows/document.ts'
 import { yamlContent } from '../../../contract/grammar/yaml-spelling.ts'
 import { actorName } from '../../../contract/index.ts'
 import { gitRecordPath } from '../../../contract/workload/git-record.ts'
+import { skippedRecordPath } from '../../../contract/workload/skipped-paths.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { buildsOf } from '../../state/references.ts'
@@ -101,3 +102,44 @@ test.each([{ python: '3.9' }, { file: 'gpu.txt' }])(
       asOf: '2023-11-01',
     }),
 )
+
+test('keeps the key that version 0.3 gave the build of a lock', async () => {
+  const pyproject = '[project]\nname = "p"\n[dependency-groups]\ndev = []'
+  const keys = []
+  for (const lock of ['uv.lock', 'poetry.lock']) {
+    const { build } = await submit({}, { [lock]: '', 'pyproject.toml': pyproject })
+    keys.push(world.log.state.workloads.get(build)?.build?.key.slice(0, 16))
+  }
+  expect(keys).toEqual(['925c10f57898dc87', '8a1addeca443f546'])
+})
+
+test('does not build a copied package again when an ignored file appears', async () => {
+  const files = { 'requirements.txt': '.', 'setup.py': '' }
+  const { build } = await submit({ file: 'requirements.txt' }, files)
+  expect((await submit({ file: 'requirements.txt' }, { ...files, [skippedRecordPath]: '[]' })).build).toBe(
+    build,
+  )
+})
+
+test('builds again after the packages of its date were added to the mirror', async () => {
+  world.log.propose({ type: 'environment.settings', settings: { offline: true } }, admin)
+  world.addUser('ana')
+  const build = async () => (await submit({ asOf: '2023-11-01' })).build
+  function add(id: string, date: string, owner = 'admin') {
+    const row = {
+      ...{ id, owner, upload: world.uploadTree({ id }), requested: [`--as-of ${date}`], approved_by: null },
+      ...{ packages: 1, repositories: 0, bytes: 1, catalog_bytes: 1, has_private: false },
+    }
+    world.log.propose({ type: 'mirror.import', row, filled: [] }, admin)
+  }
+  const first = await build()
+  add('other-day', '2020-01-01')
+  add('other-user', '2023-11-01', 'ana')
+  expect(await build()).toBe(first)
+  add('own', '2023-11-01')
+  const second = await build()
+  expect(second).not.toBe(first)
+  expect(await build()).toBe(second)
+  world.log.propose({ type: 'mirror.delete', id: 'own' }, admin)
+  expect(await build()).toBe(second)
+})

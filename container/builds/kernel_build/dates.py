@@ -1,11 +1,14 @@
 """Finds the packages to which uv's `--exclude-newer` cannot apply the date of `--as-of`."""
 
 import contextlib
+import os
 import re
+import shlex
+import sys
 from typing import Iterable
 
 import indexes
-from build_plan import as_of, is_conda, is_locked, main_file, work, write
+from build_plan import as_of, directory, is_conda, is_locked, main_file, project, work, write
 from python_choice import index_pins
 from resolutions import UNDATED, NoAnswer, Release, look_up, resolve
 from site_packages import Package
@@ -62,6 +65,21 @@ def covers(pins: Iterable[str]) -> bool:
     return False
 
 
+def mirror_warnings() -> "list[str]":
+    """The build cannot know whether the mirror has the newest versions of the date."""
+    if not indexes.is_cluster_mirror or ".lock" in main_file.name or main_file.name.startswith("pylock."):
+        return []
+    words = [line for line in os.environ.get("KERNEL_PIP", "").splitlines() if not line.startswith("-")]
+    if project["files"]:
+        words = ["PACKAGES"] if project.get("script") else ["-f", os.path.relpath(str(main_file), str(directory))]
+    words += project["with"] + ["--python", "3.%d" % sys.version_info[1], "--as-of", as_of.replace("T23:59:59Z", "")]
+    words += ["--arch", "arm64"] * (os.uname().machine == "aarch64")
+    return [
+        "--as-of considered only the versions in the offline mirror, which may be older than those of that day. "
+        "If you have not yet, run `submarine mirror add %s` and submit again." % " ".join(map(shlex.quote, words))
+    ]
+
+
 def exceptions(own: "dict[str, Package]") -> "list[str]":
     """Returns a sentence for each part of the installed packages that may not be that of the date."""
     parts = ["conda packages. Pin their versions"] * is_conda
@@ -75,4 +93,4 @@ def exceptions(own: "dict[str, Package]") -> "list[str]":
         resolved = {name: name for name in own if not own[name].origin and not is_locked}
         names = undated_in(look_up(index_pins(resolved), UNDATED))
         parts += ["files without an upload date, which the index has for " + listed(names)] * bool(names)
-    return ["--as-of does not apply to %s." % part for part in parts]
+    return ["--as-of does not apply to %s." % part for part in parts] + mirror_warnings()

@@ -103,6 +103,16 @@ describe(
       expect(pinsIn(savedLock)).toEqual(await onlinePins(plain, '3.7', '2020-06-01'))
     })
 
+    it("warns that the mirror may lack a day's version, and uses it once it is added", async () => {
+      const cwd = await site.directory('later', { 'requirements.txt': 'tabulate' })
+      const options = ['--python', '3.11', '--as-of', '2024-02-01']
+      const { output } = await run(cwd, ...options)
+      expect(output).toContain('tabulate==0.8.7')
+      expect(output).toContain(`mirror add -f requirements.txt ${options.join(' ')}`)
+      await site.import(await site.fetch(['-f', 'requirements.txt', ...options], {}, cwd))
+      expect(await lockOf(cwd, ...options)).toContain('tabulate==0.9.0')
+    })
+
     it('chooses the same Python for old pins as the build', async () => {
       const cwd = await site.directory('pins', { 'requirements.txt': 'numpy==1.21\njinja2\n' })
       await site.import(await site.fetch(['-f', 'requirements.txt'], {}, cwd))
