@@ -33,12 +33,6 @@ export const jobScripts = templates({
     ({ file, items }) =>
       `${file}：#PBS、#BSUB 和 #$ 不起作用，请改用 \`--gpu\` 等选项。行号：${items.join('、')}。`,
   ],
-  'script.dependency': [
-    ({ file, items }: Items) =>
-      `${file}: The job does not wait for ${items.join(', ')}. Use \`--after NAME\` or \`--resume NAME\`.`,
-    ({ file, items }) =>
-      `${file}：作业不会等待 ${items.join('、')}。请使用 \`--after NAME\` 或 \`--resume NAME\`。`,
-  ],
   'script.tasks': [
     ({ file, items }: Items) =>
       `${file}: ${items.join(', ')} only reserves resources. The script runs once per node, and must start its processes itself, for example with torchrun.`,

@@ -260,6 +260,10 @@ const Role = z.strictObject({
       name: Name.optional().describe('The job name in the script.'),
       tasks: z.int().optional().describe('The number of Slurm tasks that share the CPUs.'),
       variables: z.array(z.string()).optional().describe('The SLURM_ variables that tasks get.'),
+      handles_srun: z
+        .literal(true)
+        .optional()
+        .describe('Set if the script tests the result of every `srun`.'),
       notes: z.array(MessageSchema),
     })
     .optional()

@@ -177,6 +177,11 @@ describe('experiment retry', () => {
     expect(hasRunAgain(task(), reader)).toBe(true)
   })
 
+  it('does not repeat a script automatically that missed a command', async () => {
+    await timedOut({ retries: 3 }, { reason: { code: 'step_not_run', text: message('script.step_failed') } })
+    expect(task().state).toBe('Failed')
+  })
+
   it.each(['input_damaged', 'outputs_lost'])('needs force after %s', async (code) => {
     await timedOut({}, { reason: { code, text: message('exit.none') } })
     await expect(retry()).rejects.toMatchObject({ errors: [{ pointer: '/force' }] })

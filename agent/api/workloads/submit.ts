@@ -24,6 +24,7 @@ import { waitForSpace } from '../../store/space.ts'
 import { resumeNotes, withResume } from './resume/checks.ts'
 import { sessionLimitsOf, userOf } from '../access/actors.ts'
 import { mayUseUpload } from '../access/authorize.ts'
+import { UserSlots } from '../access/user-slots.ts'
 import { stateWith } from './archive.ts'
 import { type ServiceDeps, spacePatienceMs, type SpecStep } from '../context.ts'
 import { explainSpec } from './explanations.ts'
@@ -64,6 +65,9 @@ export async function earlierResult(
   return viewOf(await stateWith(cluster, [earlier.made]), earlier.made)
 }
 
+/** Large submissions take turns (experiments.ts), but one whose array is in its script looks small at first. */
+const scriptArrays = new UserSlots(1, 'submissions of job arrays in progress on one agent', 4095)
+
 /** Submits an experiment that has tasks. */
 export async function create(
   deps: ServiceDeps,
@@ -78,8 +82,9 @@ export async function create(
   if (earlier) return earlier
   checkUnsavedTasks(cluster.state(), owner)
   const fetched = options.dryRun ? requested : await withCode(deps, actor, requested)
-  const spec = await withJobScripts(deps, fetched, options)
-  return submit(deps, actor, spec, { ...options, idempotency }).catch((error: unknown) => {
+  const spec = await withJobScripts(deps, fetched, { ...options, owner })
+  const run = () => submit(deps, actor, spec, { ...options, idempotency })
+  return (spec.array && !requested.array ? scriptArrays.run(owner, run) : run()).catch((error: unknown) => {
     throw withScriptHint(error, spec)
   })
 }

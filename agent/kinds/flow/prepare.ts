@@ -131,7 +131,7 @@ export class Preparation {
     if (formOf(document) === 'pipeline') return this.#checkPipeline(document)
     const [{ cluster }, owner] = [this.#deps, userOf(this.#actor)]
     const parsed = await readSpec(cluster, this.#actor, document)
-    const requested = await withJobScripts(this.#deps, parsed, { input: document, dryRun: true })
+    const requested = await withJobScripts(this.#deps, parsed, { input: document, dryRun: true, owner })
     if (requested.interactive)
       throw invalidSpec([{ pointer: '/interactive', message: 'not allowed in a pipeline or a sweep' }])
     const spec = await resolveSpec(

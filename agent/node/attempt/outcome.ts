@@ -65,7 +65,7 @@ export function withCause(
     /permission denied/i.test(line) &&
     /\b(bind|listen)\b|\[Errno 13\] Permission denied$/i.test(line)
   return failed(
-    reason?.code ?? 'exit_code',
+    reason?.code ?? (found.ended ? 'step_not_run' : 'exit_code'),
     isBindDenied ? message('network.undeclared_port', { cause: text }) : text,
   )
 }

@@ -83,6 +83,8 @@ export function requeueUnstarted(tx: Transaction, task: TaskRow, reason: StoredR
 function isRetried(tx: Transaction, { retries, restart }: Workload, retried: number, { code }: StoredReason) {
   // A job would continue from checkpoints that it has computed from the damaged input.
   if (code === 'input_damaged' && restart === 'never' && supportsLevel(tx.state, 3)) return false
+  // The script ran to its end, so a retry would repeat its other work and miss the same command.
+  if (code === 'step_not_run' && supportsLevel(tx.state, 3)) return false
   return retried <= retries.limit && !notRetried.has(code)
 }
 

@@ -150,6 +150,7 @@ test.each([
   ['--ntasks=4 --ntasks-per-node=2', {}, /Add --nodes 2/],
   ['-G a10:1', {}, /line 2 .*RTX 3090.*Add --gpu 1/],
   ['--mem=3T', {}, /^Unschedulable.*--memory 3072Gi \(line 2\)/],
+  ['-d afterok:12', {}, /line 2 .*--after NAME/],
   ['-a 1-5000', {}, /at most 1024/],
   ['-a 1-2', { nodes: 1 }, /an array cannot/],
   ['-G 8', { command: 'bash job.sh {{a}}', sweep: { parameters: { a: [1, 2] } } }, /--gpu 8 \(line 2\)/],
@@ -169,11 +170,10 @@ test.each([
 })
 
 test('names everything that has no effect', async () => {
-  const lines = `-n 2 -t 60 -p gpu --export=KEY=secret -d singleton\n#PBS -l ngpus=1\nmodule load cuda\n#SBATCH -G 1\nsrun a $SLURM_NTASKS $SLURM_TMPDIR # $SLURM_PROCID`
+  const lines = `-n 2 -t 60 -p gpu --export=KEY=secret\n#PBS -l ngpus=1\nmodule load cuda\n#SBATCH -G 1\nsrun a $SLURM_NTASKS $SLURM_TMPDIR # $SLURM_PROCID`
   expect(notesOf(await submit(lines))).toMatchInlineSnapshot(`
     "Options from job.sh: --timeout 1h (line 2).
     job.sh: --ntasks=2 (line 2) only reserves resources. The script runs once per node, and must start its processes itself, for example with torchrun.
-    job.sh: The job does not wait for --dependency=singleton (line 2). Use \`--after NAME\` or \`--resume NAME\`.
     job.sh: These #SBATCH options have no effect: -p (line 2), --export (line 2).
     job.sh: As in Slurm, #SBATCH has no effect if it is indented or follows a command. Lines: 5.
     job.sh: #PBS, #BSUB and #$ have no effect. Use options such as \`--gpu\` instead. Lines: 3.
@@ -202,4 +202,13 @@ test('gives a rerun, and a dry run before the upload, the same settings', async 
     factsOf(job),
   )
   expect(withChanges(job.spec, { timeout: 60 }).roles['worker']?.job_script?.notes).toEqual([])
+})
+
+test.each([
+  ['srun a || a', true],
+  ['if ! srun --version; then a; fi', true],
+  ['srun a # || a', undefined],
+  ['if test -f a || test -f b; then srun a; fi', undefined],
+])('knows whether %j handles a missing srun', async (body, expected) => {
+  expect((await submit(`-c 1\n${body}`)).spec.roles['worker']?.job_script?.handles_srun).toBe(expected)
 })

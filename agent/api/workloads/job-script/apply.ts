@@ -30,7 +30,7 @@ import { withResources } from './resources.ts'
 export async function withJobScripts(
   deps: ServiceDeps,
   requested: WorkloadSpec,
-  { input, dryRun }: { input?: unknown; dryRun: boolean },
+  { input, dryRun, owner }: { input?: unknown; dryRun: boolean; owner: string },
 ): Promise<WorkloadSpec> {
   if (requested.query ?? requested.notebook) return requested
   const { upload, directory } = requested.code ?? {}
@@ -41,7 +41,7 @@ export async function withJobScripts(
   }))
   const paths = new Set(roles.flatMap(({ files }) => files.flatMap(({ path }) => path || [])))
   const scripts: Map<string, Script> = upload
-    ? await readScripts(deps, upload, [...paths].slice(0, 4 * maxScripts))
+    ? await readScripts(deps, owner, upload, [...paths].slice(0, 4 * maxScripts))
     : new Map(Object.entries(dryRun ? pendingScripts(input) : {}).map(([path, text]) => [path, { text }]))
   const pause = timeSlices()
   let spec = requested
@@ -106,8 +106,8 @@ function applied(
   const line = options.last('job-name')
   const name = toName(line?.value ?? '')
   if (name) options.choose(line, { option: '--name', given: spec.name, expected: 'a name', read: () => name })
-  const { variables, notes } = readBody(file, text, spec, role, supportsLevel(state, 3))
-  const job_script = { ...(name && { name }), tasks, variables, notes: [...options.notes(), ...notes] }
+  const { notes, ...body } = readBody(file, text, spec, role, supportsLevel(state, 3))
+  const job_script = { ...(name && { name }), tasks, ...body, notes: [...options.notes(), ...notes] }
   return withRole(spec, of.name, { ...role, command: runnable(role, script), job_script })
 }
 
@@ -142,7 +142,14 @@ function withJobFields(spec: WorkloadSpec, options: ScriptOptions): WorkloadSpec
     read: parseIndices,
     format: (one) => JSON.stringify(arrayText(one)).replaceAll('"', ''),
   })
-  options.record(options.last('dependency'), (spec.after ?? spec.resume) ? 'overridden' : 'dependency')
+  const dependency = options.last('dependency')
+  if (dependency?.value && !spec.after && !spec.resume)
+    throw options.refusal(
+      dependency,
+      'the job would start without waiting',
+      'Use --after NAME to wait for a job, or --resume NAME to continue one. Otherwise remove the line.',
+    )
+  options.record(dependency, dependency?.value ? 'overridden' : null)
   return { ...spec, ...(timeout && { timeout_seconds: timeout }), ...(array && { array }) }
 }
 

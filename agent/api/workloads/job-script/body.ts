@@ -1,4 +1,4 @@
-// Finds what the commands of a job script expect from Slurm. The script is not parsed, so the results only warn.
+// Finds what the commands of a job script expect from Slurm. The script is not parsed, so nothing is refused.
 import type { RoleSpec, WorkloadSpec } from '../../../../contract/index.ts'
 import { optionalVariables, usualVariables } from '../../../../contract/job-script/variables.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
@@ -20,7 +20,7 @@ export function readBody(
   { array }: WorkloadSpec,
   { env }: RoleSpec,
   isUpgraded: boolean,
-): { variables: string[]; notes: Message[] } {
+): { variables: string[]; notes: Message[]; handles_srun?: true } {
   const lines = text.split('\n').map((line) => line.replace(/(^|\s)#.*/, ''))
   const body = lines.join('\n')
   const named = new Set(body.match(/(?<=[$"'({ ])SLURMD?_[A-Z_]{1,40}\b/g))
@@ -41,5 +41,11 @@ export function readBody(
   })
   if (unset.length) notes.push(message('script.unset', { file, items: limited(unset) }))
   if (text.includes('\r\n') && !file.endsWith('.py')) notes.push(message('hint.crlf', { file }))
-  return { variables, notes }
+  const steps = body
+    .replaceAll('\\\n', ' ')
+    .split(/[\n;]/)
+    .filter((one) => calls[0][1].test(one))
+  const isHandled = (step: string) =>
+    /\bif (! )?srun /.test(step) || step.includes('||', step.indexOf('srun'))
+  return { variables, notes, ...(steps.length > 0 && steps.every(isHandled) && { handles_srun: true }) }
 }

@@ -4,6 +4,7 @@ import { pathInCode } from '../../../../contract/kernels/project-files.ts'
 import { isUnreadable, readTar } from '../../../store/tar.ts'
 import { TreeView } from '../../../store/trees/view.ts'
 import { timeSlices } from '../../../time/time-slices.ts'
+import { UserSlots } from '../../access/user-slots.ts'
 import type { ServiceDeps } from '../../context.ts'
 
 export interface Script {
@@ -14,17 +15,20 @@ export interface Script {
 /** A tar file has no index, so its search ends after this many bytes. An entry counts as at least `entryBytes`. */
 const maxArchiveBytes = 1024 ** 3
 const entryBytes = 8192
+const searches = new UserSlots(2, 'submissions whose archive is being searched', 4094)
 
 /** Returns the start of each of these files that an upload has. Throws ProblemError `node_unreachable`. */
 export async function readScripts(
   { cluster, blobs }: ServiceDeps,
+  owner: string,
   sha256: string,
   paths: readonly string[],
 ): Promise<Map<string, Script>> {
   const { holders = [], tree } = cluster.state().blobs.get(sha256) ?? {}
   const scripts = new Map<string, Script>()
   if (!paths.length) return scripts
-  if (!tree) return searchArchive((await blobs.open(sha256, holders)).body, paths)
+  if (!tree)
+    return searches.run(owner, async () => searchArchive((await blobs.open(sha256, holders)).body, paths))
   const view = await TreeView.open(blobs, { sha256, holders })
   for (const path of paths) {
     const entry = await view.find(path)

@@ -3,7 +3,7 @@ import { type Directive, readDirectives } from '../../../../contract/job-script/
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 
-type Effect = 'taken' | 'overridden' | 'tasks' | 'dependency' | 'ignored'
+type Effect = 'taken' | 'overridden' | 'tasks' | 'ignored'
 
 const maxOptions = 256
 
@@ -96,9 +96,7 @@ export class ScriptOptions {
         .map(([one, recorded]) =>
           message('script.line', { text: recorded?.text ?? textOf(one), line: one.line }),
         )
-    return (
-      ['taken', 'overridden', 'tasks', 'dependency', 'ignored', 'misplaced', 'foreign'] as const
-    ).flatMap((kind) => {
+    return (['taken', 'overridden', 'tasks', 'ignored', 'misplaced', 'foreign'] as const).flatMap((kind) => {
       const items = kind === 'misplaced' || kind === 'foreign' ? this.#lines[kind].map(String) : lines(kind)
       return items.length
         ? message(`script.${kind}`, { file: this.#file, items: limited<string | Message>(items) })

@@ -22,4 +22,4 @@ export function batchHint(error: string): Message | undefined {
 }
 
 /** Matches the error for a command that was to do a script's work. A missing `module` is often harmless. */
-export const missingLauncher = notFound('srun')
+export const missingLauncher = notFound('(?<!(?:type|hash|command): )srun')

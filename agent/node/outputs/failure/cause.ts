@@ -17,6 +17,8 @@ import { message } from '../../../../contract/messages/cluster.ts'
 
 /** This is enough for the tracebacks of eight ranks and their launcher. */
 const tail = 1000
+/** How much of a log's start is searched for `srun`, and about how much a record takes besides its text. */
+const [headBytes, recordBytes] = [16 * 1024 ** 2, 64]
 /** In characters. Every failed attempt adds its line to the replicated state. */
 const longest = { task: 300, build: 600, searched: 2000 }
 
@@ -27,9 +29,7 @@ export async function causeOf(attempt: Attempt, context: RunnerContext, signal: 
   if (!kind || !record.exit) return {}
   const lines = await lastLines(attempt, context)
   const { exitCode, finishedAt } = record.exit
-  // Without `set -e`, a script goes on after `srun`, and its last command decides the exit code.
-  const hasSkippedWork = isJobScript(attempt) && lines.some(({ text }) => missingLauncher.test(text))
-  const srunHint = hasSkippedWork ? message('hint.srun') : undefined
+  const srunHint = (await hasSkippedWork(attempt, context, lines)) ? message('hint.srun') : undefined
   if (kind === 'task' && exitCode === 0) return { hint: srunHint, ended: message('script.step_failed') }
   const final = kind === 'build' ? undefined : finalError(lines, exitCode, Date.parse(finishedAt))
   const found =
@@ -62,11 +62,31 @@ function kindOf(attempt: Attempt, { reports }: RunnerContext): 'build' | 'start'
   if (workload.build) return attempt.savesOutputs ? undefined : 'build'
   if (attempt.server && !reports.current(task.id, task.attempt)?.server) return 'start'
   const isExplained = [exit?.failure, exit?.oomKilled, oomKilled].some(Boolean)
-  const isSuspect = exit?.exitCode === 0 ? isJobScript(attempt) : exit?.exitCode
+  const isSuspect = exit?.exitCode === 0 ? mayNeedSrun(attempt) : exit?.exitCode
   return isSuspect && !isExplained && !workload.session ? 'task' : undefined
 }
 
-const isJobScript = ({ task, workload }: Attempt) => !!workload.spec.roles[task.role]?.job_script
+function mayNeedSrun({ task, workload }: Attempt): boolean {
+  const script = workload.spec.roles[task.role]?.job_script
+  return !!script && !script.handles_srun
+}
+
+/** Without `set -e`, a script goes on after a missing `srun`, and its last command decides the exit code. */
+async function hasSkippedWork(attempt: Attempt, { streams }: RunnerContext, last: readonly Line[]) {
+  const isMissing = ({ text }: Line) => missingLauncher.test(text)
+  if (!mayNeedSrun(attempt) || !last.length) return false
+  if (last.some(isMissing)) return true
+  const key = { task: attempt.task.id, attempt: attempt.task.attempt, kind: 'log' } as const
+  const pause = timeSlices()
+  let budget = headBytes
+  for await (const { value } of streams.read(key, { from: 0, follow: false, nodes: [] })) {
+    const record = value as LogRecord
+    if (record.l.includes('srun') && linesOf([record]).some(isMissing)) return true
+    if ((budget -= record.l.length + recordBytes) < 0) break
+    await pause()
+  }
+  return false
+}
 
 async function lastLines({ task, server }: Attempt, { streams }: RunnerContext): Promise<Line[]> {
   const key = { task: task.id, attempt: task.attempt, kind: 'log' } as const

@@ -14,14 +14,15 @@ const [mostEntries, mostPerDirectory, mostLevels] = [3000, 500, 5]
 
 /**
  * Searches the upper levels of a directory without following symlinks. Reads only files whose name is in `names`.
- * `modified` has the times of the Python files, in milliseconds since 1970.
+ * `modified` has the times of the Python files, in milliseconds since 1970. `named` has the files with one of `names`.
  */
 export async function codeFiles(
   directory: string,
   names: ReadonlySet<string>,
   signal: AbortSignal,
-): Promise<CodeFiles & { readonly modified: number[] }> {
+): Promise<CodeFiles & { readonly modified: number[]; readonly named: string[] }> {
   const modified: number[] = []
+  const named: string[] = []
   const files: CodeFiles = { python: [], crlf: [] }
   const skip = ({ entry, names: inside }: Found) =>
     (inside?.length ?? 0) > mostPerDirectory ||
@@ -36,11 +37,13 @@ export async function codeFiles(
         files.python.push(file)
         modified.push(found.entry.mtime_us / 1000)
       }
-      if (names.has(path.basename(file)) && (await isCrlfScript(found))) files.crlf.push(file)
+      if (!names.has(path.basename(file))) continue
+      named.push(file)
+      if (await isCrlfScript(found)) files.crlf.push(file)
     }
     if ((seen += batch.length) > mostEntries) break
   }
-  return { ...files, modified }
+  return { ...files, modified, named }
 }
 
 async function isCrlfScript({ at, entry }: Found): Promise<boolean> {

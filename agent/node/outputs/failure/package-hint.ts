@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { commitTime } from '../../../../contract/kernels/as-of.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
@@ -28,11 +27,10 @@ export async function withPackageHint(
     return failure.hint
   const directory = folders.of(task.id, task.attempt).code
   const isConda = isBuild && env?.['KERNEL_CONDA'] && /(?<!\.lock)\.ya?ml$/.test(file ?? '')
-  const exists = (name: string) => existsSync(path.join(directory, code.directory ?? '', name))
-  const other = isConda && ['requirements.txt', 'setup.py', 'pyproject.toml'].find(exists)
-  if (other) return failure.hint ?? message('hint.without_conda', { file: other })
   const times = () => codeTimes(directory, signal)
   try {
+    const other = isConda && (await pipFile(directory, code.directory ?? '', signal))
+    if (other) return failure.hint ?? message('hint.without_conda', { file: other })
     return await withAsOfHint({
       ...failure,
       isBuild,
@@ -45,6 +43,13 @@ export async function withPackageHint(
     log.warn({ err, task: task.id }, "failed to find the date of a failed task's code")
     return failure.hint
   }
+}
+
+/** Following a symlink would tell the user whether a path exists on the host. */
+async function pipFile(directory: string, project: string, signal: AbortSignal): Promise<string | undefined> {
+  const names = ['requirements.txt', 'setup.py', 'pyproject.toml']
+  const { named } = await codeFiles(directory, new Set(names), signal)
+  return names.find((name) => named.includes(path.join(project, name)))
 }
 
 /** Code from `--git` or from a client before 0.4 has only the time of its last commit. */
