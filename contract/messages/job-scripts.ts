@@ -3,7 +3,7 @@ import type { Args } from './format.ts'
 
 type Items = Args<'file'> & { items: readonly string[] }
 
-/** What a job takes from its script, and advice for the commands of other clusters. */
+/** The settings that a job takes from its script, and advice for the commands of other clusters. */
 export const jobScripts = templates({
   'script.line': [
     ({ text, line }: Args<'text', 'line'>) => `${text} (line ${line})`,
