@@ -76,6 +76,15 @@ describe('run export', () => {
     expect(chosen.flatMap(Object.keys).filter((key) => key.includes('.'))).toEqual(['params.sum'])
   })
 
+  it('puts system metrics after all other columns', async () => {
+    const system = loss(7).map((point) => ({ ...point, key: 'system/cpu' }))
+    await logged('a', { tags: { team: 'x' }, metrics: [...system, ...loss(1)] })
+    const cells = (await rowsOf(await start())).flatMap((row) => Object.entries(row))
+    expect(cells.slice(-4).join(' ')).toBe(
+      'tags.team,x metrics.system/cpu,7 min.system/cpu,7 max.system/cpu,7',
+    )
+  })
+
   it('exports each run once although the order changes between batches', async () => {
     const tags = Object.fromEntries(Array.from({ length: 80 }, (_, at) => [`t${at}`, 'x'.repeat(8000)]))
     const ids: string[] = []

@@ -1,6 +1,7 @@
 // The table of runs as CSV. The columns have the names that filters use.
 import { csvRow, type CsvValue } from '../../../contract/grammar/csv.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
+import { usePrefix } from '../../../contract/workload/task-use.ts'
 import type { Connection } from './connection.ts'
 import { runOf, type StoredRun } from './runs.ts'
 import { searchIds, type Search } from './search.ts'
@@ -51,10 +52,23 @@ export function tableKeys(
   }
 }
 
+/** System metrics come last, because wandb logs dozens of them. */
+function columnsOf({ params, metrics, tags }: TableKeys) {
+  const own = metrics.filter((key) => !key.startsWith(usePrefix))
+  const system = metrics.filter((key) => key.startsWith(usePrefix))
+  const summaries = (keys: string[]) => (['metrics', 'min', 'max'] as const).map((kind) => ({ kind, keys }))
+  return [
+    { kind: 'params' as const, keys: params },
+    ...summaries(own),
+    { kind: 'tags' as const, keys: tags },
+    ...summaries(system),
+  ]
+}
+
 /** Returns the first row. Without its byte order mark, Excel would not read the file as UTF-8. */
-export function tableHeader({ params, metrics, tags }: TableKeys): string {
-  const columns = Object.entries({ params, metrics, min: metrics, max: metrics, tags })
-  return `\uFEFF${csvRow([...Object.keys(attributes), ...columns.flatMap(([kind, keys]) => keys.map((key) => `${kind}.${key}`))])}`
+export function tableHeader(all: TableKeys): string {
+  const names = columnsOf(all).flatMap(({ kind, keys }) => keys.map((key) => `${kind}.${key}`))
+  return `\uFEFF${csvRow([...Object.keys(attributes), ...names])}`
 }
 
 /** Returns the rows for the first `count` of the IDs. It leaves out runs that are no longer in the search's projects. */
@@ -66,27 +80,30 @@ export function tableRows(
   projects: ReadonlyMap<number, string>,
 ): { text: string; count: number } {
   const visible = new Set(searchIds(db, { ...search, ids, filter: [], order: [] }))
+  const columns = columnsOf(keys)
   let text = ''
   let count = 0
   for (const id of ids) {
     if (text.length > batchSize) break
     db.checkTime()
     const run = visible.has(id) && runOf(db, id, search.keys)
-    if (run) text += rowOf(run, keys, projects.get(run.project))
+    if (run) text += rowOf(run, columns, projects.get(run.project))
     count++
   }
   return { text, count }
 }
 
-function rowOf(run: StoredRun, keys: TableKeys, project: string | undefined): string {
-  const fields = new Map(run.fields.map(({ kind, key, value }) => [`${kind}.${key}`, value]))
+function rowOf(run: StoredRun, columns: ReturnType<typeof columnsOf>, project: string | undefined): string {
+  const fields = new Map(run.fields.map(({ kind, key, value }) => [`${kind}s.${key}`, value]))
   const metrics = new Map(run.metrics)
   return csvRow([
     ...Object.values(attributes).map((valueOf) => valueOf(run, project)),
-    ...keys.params.map((key) => fields.get(`param.${key}`)),
-    ...(['last', 'min', 'max'] as const).flatMap((which) =>
-      keys.metrics.map((key) => metrics.get(key)?.[which]),
+    ...columns.flatMap(({ kind, keys }) =>
+      keys.map((key) =>
+        kind === 'params' || kind === 'tags'
+          ? fields.get(`${kind}.${key}`)
+          : metrics.get(key)?.[kind === 'metrics' ? 'last' : kind],
+      ),
     ),
-    ...keys.tags.map((key) => fields.get(`tag.${key}`)),
   ])
 }
