@@ -35,7 +35,7 @@ export function requireCommitTime(text: string | undefined): string {
     'invalid_spec',
     'Cannot use --as-of commit: the code has no git commit with a date.',
     {
-      hint: 'Give the date on which the code last worked, such as --as-of 2023-11-01.',
+      hint: 'Give the date on which the code last worked, such as --as-of 2023-11-01. A directory that you upload in the console has no commits.',
     },
   )
 }

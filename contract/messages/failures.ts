@@ -28,6 +28,10 @@ export const failures = templates({
     ({ date }) =>
       `代码写于 ${date}，且没有锁文件。如需使用当天的 Python 和软件包，请添加 \`--as-of ${date}\`。`,
   ],
+  'hint.as_of_undated': [
+    'If the code was written for older packages, add `--as-of DATE` with a day on which it worked.',
+    '如果代码是为旧版软件包编写的，请添加 `--as-of DATE`，并填写代码还能正常运行的日期。',
+  ],
   'hint.as_of_with': [
     ({ date }: Args<'date'>) =>
       `The code dates from ${date}, and the installed packages may be too new. Name its packages with \`--with\`, and add \`--as-of ${date}\`.`,

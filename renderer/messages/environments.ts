@@ -25,7 +25,7 @@ export const t = texts({
   extras: ['Extras', '可选依赖'],
   groups: ['Dependency groups', '依赖组'],
   python: ['Python version', 'Python 版本'],
-  asOf: ['Packages as of', '软件包截止日期'],
+  asOf: ['Package date (--as-of)', '软件包日期（--as-of）'],
   asOfExample: ['2023-11-01 or commit', '2023-11-01 或 commit'],
   morePackages: ['More pip packages, one on each line', '其他 pip 软件包（每行一个）'],
   buildLog: ['Build log', '构建日志'],

@@ -51,6 +51,12 @@ test.each([
   expect((await hintOf({}, commits, files))?.match(/--as-of ([\d-]+)/)?.[1]).toBe(date),
 )
 
+test('offers the option for code of unknown age only if a module lacks a name', async () => {
+  expect(await hintOf({}, [])).toContain('--as-of DATE')
+  expect(await hintOf({ error: "KeyError: 'lr'" }, [])).toBeUndefined()
+  expect(await hintOf({}, [today])).toBeUndefined()
+})
+
 test('adds the date to the hint for a missing package, but to no other', async () => {
   expect(await hintOf({ hint: message('hint.package', { name: 'pyyaml' }) })).toMatch(
     /--with pyyaml.*--as-of/,

@@ -26,6 +26,7 @@ const minPauseMs = 183 * 86_400_000
 const minTime = Date.UTC(2010, 0)
 const lock = /(^|\/)(uv\.lock|poetry\.lock|pylock\.[^/]*toml|kernel\.lock\.yml)$|\.py\.lock$/
 const exception = /^(?:[\w.]*(?:Error|Exception)|(?:\w+\.)+[A-Z]\w*)(?::|$)/
+const removedName = /^(?:AttributeError: module |ImportError: cannot import name .*site-packages)/
 /** Other versions of packages do not help with files, memory, the network, the GPU or a typing mistake. */
 const unrelated = [
   /^[\w.]*(?:FileNotFound|OS|IO|EOF|Memory|Connection|Timeout|HTTP|URL|CalledProcess|Name|UnboundLocal|Syntax|Indentation|ZeroDivision)Error/,
@@ -54,9 +55,12 @@ export async function withAsOfHint(failure: PackageFailure): Promise<Message | u
   // A build with a date also fails if that date is too early.
   const isSuspect = (isBuild ? !asOf : exception.test(error)) && !unrelated.some((one) => one.test(error))
   if (isExplained || !isSuspect || lock.test(file ?? '')) return hint
-  const date = dateOf(await failure.times(), asOf ? Date.parse(asOf) : now)
+  const times = await failure.times()
+  const date = dateOf(times, asOf ? Date.parse(asOf) : now)
   if (asOf) return message('hint.earlier_date', { used: asOf.slice(0, 10), date: date ?? null })
-  if (!date) return hint
+  // The console uploads no commits, and the files of a new clone have today's date.
+  const mayBeOld = !times.commits.length && !!file && removedName.test(error)
+  if (!date) return hint ?? (mayBeOld ? message('hint.as_of_undated') : undefined)
   if (hint) return message('hint.also_as_of', { hint, date })
   return message(file === undefined ? 'hint.as_of_with' : 'hint.as_of', { date })
 }
