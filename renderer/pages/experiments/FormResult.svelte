@@ -61,6 +61,7 @@
   }
   .note {
     display: block;
+    margin-top: 0.25rem;
     color: var(--text-2);
   }
   p.waits {

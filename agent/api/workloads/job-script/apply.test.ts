@@ -177,8 +177,8 @@ test('names everything that has no effect', async () => {
     job.sh: These #SBATCH options have no effect: -p (line 2), --export (line 2).
     job.sh: As in Slurm, #SBATCH has no effect if it is indented or follows a command. Lines: 5.
     job.sh: #PBS, #BSUB and #$ have no effect. Use options such as \`--gpu\` instead. Lines: 3.
-    job.sh, line 6: This cluster has no \`srun\`. Remove it and its options from the line. To start one process per GPU, use torchrun.
     job.sh, line 4: Remove the \`module\` commands. Software comes from the image, and from your requirements.txt or environment.yml.
+    job.sh, line 6: This cluster has no \`srun\`. Remove it and its options from the line. To start one process per GPU, use torchrun.
     job.sh reads variables that are not set: SLURM_NTASKS."
   `)
 })

@@ -35,10 +35,11 @@ export function readBody(
   const unset = [...named].filter(
     (name) => !(isUpgraded && variables.includes(name)) && !assigned.has(name) && !(name in env),
   )
-  const notes = calls.flatMap(([key, pattern]) => {
-    const line = lines.findIndex((one) => one && pattern.test(one)) + 1
-    return line ? message('script.calls', { file, line, hint: message(key) }) : []
-  })
+  const notes = calls
+    .map(([key, pattern]) => ({ key, line: lines.findIndex((one) => one && pattern.test(one)) + 1 }))
+    .filter(({ line }) => line)
+    .sort((a, b) => a.line - b.line)
+    .map(({ key, line }) => message('script.calls', { file, line, hint: message(key) }))
   if (unset.length) notes.push(message('script.unset', { file, items: limited(unset) }))
   if (text.includes('\r\n') && !file.endsWith('.py')) notes.push(message('hint.crlf', { file }))
   const steps = body
