@@ -1,6 +1,7 @@
 <script lang="ts">
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import Hourglass from '@lucide/svelte/icons/hourglass'
+  import TriangleAlert from '@lucide/svelte/icons/triangle-alert'
   import { t } from '../../messages/new-experiment.ts'
   import { bytes } from '../../ui/format.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
@@ -23,6 +24,11 @@
       ],
     ),
   )
+  const needsSlurm = $derived(
+    Object.values(form.plannedRoles).some(({ job_script }) =>
+      job_script?.notes.some(({ key }) => key === 'script.calls'),
+    ),
+  )
 </script>
 
 {#if form.problem}<ProblemView problem={form.problem} />{/if}
@@ -35,8 +41,10 @@
   </ul>
 {/if}
 {#if answer}
-  <p role="status" class={{ waits: answer.waits }}>
-    {#if answer.waits}<Hourglass size={16} />{:else}<CircleCheck size={16} />{/if}
+  <p role="status" class={{ warns: answer.waits || needsSlurm }}>
+    {#if answer.waits}<Hourglass size={16} />
+    {:else if needsSlurm}<TriangleAlert size={16} />
+    {:else}<CircleCheck size={16} />{/if}
     <span>
       {answer.text}
       {#each [...answer.notes, ...chosen] as note, at (at)}<span class="note">{note}</span>{/each}
@@ -64,7 +72,7 @@
     margin-top: 0.25rem;
     color: var(--text-2);
   }
-  p.waits {
+  p.warns {
     background: var(--warn-soft);
     color: var(--warn);
   }
