@@ -100,6 +100,11 @@ describe('searching', () => {
     await expect(list(filter)).rejects.toThrow(new RegExp(`^200 .*${message}`))
   })
 
+  it('refuses to order by a dictionary, and orders by one of its keys', async () => {
+    await expect(list('{}', '+config.opt')).rejects.toThrow('Name one of its keys')
+    expect((await list('{}', '+config.opt.beta')).names).toBe('bacd')
+  })
+
   it('refuses the histories of a whole list', async () => {
     await expect(read('runs { edges { node { history } } }')).rejects.toThrow('too large')
   })

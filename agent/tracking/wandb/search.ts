@@ -97,7 +97,12 @@ export function wandbSearch(db: Connection, scope: Scope, filters: string, order
     const results = withTimeLimit(() => values.map(matches))
     for (const run of batch.filter((_, at) => results[at])) {
       const key = sortKeyOf(run)
-      found.push({ id: run.id, key: typeof key === 'object' ? null : key })
+      if (key && typeof key === 'object')
+        throw unsupportedSearch(
+          `the order ${order}, whose value is a list or a dictionary`,
+          `Name one of its keys, as in ${order}.max, or sort the runs in Python.`,
+        )
+      found.push({ id: run.id, key })
     }
   }
   const sign = order.startsWith('-') ? -1 : 1
