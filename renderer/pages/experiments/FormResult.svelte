@@ -5,6 +5,7 @@
   import { t } from '../../messages/new-experiment.ts'
   import { bytes } from '../../ui/format.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
+  import RichText from '../../ui/RichText.svelte'
   import { dryRunSummary } from './dry-run.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
   import { render } from '../../../contract/messages/cluster.ts'
@@ -47,7 +48,8 @@
     {:else}<CircleCheck size={16} />{/if}
     <span>
       {answer.text}
-      {#each [...answer.notes, ...chosen] as note, at (at)}<span class="note">{note}</span>{/each}
+      {#each [...answer.notes, ...chosen] as note, at (at)}<span class="note"><RichText text={note} /></span
+        >{/each}
     </span>
   </p>
 {/if}
