@@ -42,7 +42,7 @@
       label={t.gpus}
       error={fields.gpus}
       hint={t.gpusHint}
-      placeholder="0"
+      example="0"
       bind:value={form.values.gpus}
       inputmode="numeric"
     />
