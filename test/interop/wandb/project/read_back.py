@@ -25,7 +25,7 @@ VALUES = {
     "nan": math.nan,
     "inf": -math.inf,
 }
-ROWS = {step: {"loss": 1 / (step + 3), "epoch": step // 10} for step in range(5, 2500, 2)}
+ROWS: dict = {step: {"loss": 1 / (step + 3), "epoch": step // 10} for step in range(5, 2500, 2)}
 for step in range(5, 2500, 100):
     ROWS[step]["val/acc"] = step / 2500
 ROWS[2500] = VALUES
