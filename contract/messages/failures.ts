@@ -44,10 +44,9 @@ export const failures = templates({
     ({ hint, date }) => `${hint}代码写于 ${date}。如需使用当天的软件包，请同时添加 \`--as-of ${date}\`。`,
   ],
   'hint.earlier_date': [
-    ({ used, date }: Args<'used'> & { date: string | null }) =>
-      `If the packages of ${used} are still too new, try an earlier date, such as ${date ? `\`--as-of ${date}\`` : "that of the code's first release"}.`,
-    ({ used, date }) =>
-      `如果 ${used} 的软件包仍然过新，请尝试更早的日期，例如${date ? ` \`--as-of ${date}\`` : '代码首次发布的日期'}。`,
+    ({ used, date }: Args<'used' | 'date'>) =>
+      `If the packages of ${used} are still too new, try an earlier date, such as \`--as-of ${date}\`.`,
+    ({ used, date }) => `如果 ${used} 的软件包仍然过新，请尝试更早的日期，例如 \`--as-of ${date}\`。`,
   ],
   'hint.without_conda': [
     ({ file }: Args<'file'>) =>

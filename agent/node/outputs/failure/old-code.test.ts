@@ -66,3 +66,6 @@ test('adds the date to the hint for a missing package, but to no other', async (
 
 test('offers an earlier date if the run has one', async () =>
   expect(await hintOf({ asOf: '2023-03-01T23:59:59Z' }, ['2023-03-01', old])).toContain(`--as-of ${old}`))
+
+test('offers half a year earlier if the history has no pause', async () =>
+  expect(await hintOf({ asOf: '2023-03-01T23:59:59Z' }, ['2023-03-01'])).toContain('--as-of 2022-08-30'))

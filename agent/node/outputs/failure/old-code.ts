@@ -40,12 +40,14 @@ function lastBeforePause(times: readonly number[], end: number): number | undefi
   return sorted.find((time, at) => (sorted[at - 1] ?? end) - time > minPauseMs)
 }
 
+const dayOf = (time: number) => new Date(time).toISOString().slice(0, 10)
+
 function dateOf({ commits, files }: CodeTimes, end: number): string | undefined {
   // The files of a ZIP download have the time of their commit. A few copied files do not make a project old.
   const ofFiles = lastBeforePause([...commits, ...files], end) ?? 0
   const isMost = files.filter((time) => time <= ofFiles).length > files.length / 2
   const time = lastBeforePause(commits, end) ?? (isMost && ofFiles)
-  return time ? new Date(time).toISOString().slice(0, 10) : undefined
+  return time ? dayOf(time) : undefined
 }
 
 /** Returns the failure's own hint, with advice on `--as-of` if newer packages may be the cause. */
@@ -57,7 +59,11 @@ export async function withAsOfHint(failure: PackageFailure): Promise<Message | u
   if (isExplained || !isSuspect || lock.test(file ?? '')) return hint
   const times = await failure.times()
   const date = dateOf(times, asOf ? Date.parse(asOf) : now)
-  if (asOf) return message('hint.earlier_date', { used: asOf.slice(0, 10), date: date ?? null })
+  if (asOf)
+    return message('hint.earlier_date', {
+      used: asOf.slice(0, 10),
+      date: date ?? dayOf(Date.parse(asOf) - minPauseMs),
+    })
   // The console uploads no commits, and the files of a new clone have today's date.
   const mayBeOld = !times.commits.length && !!file && removedName.test(error)
   if (!date) return hint ?? (mayBeOld ? message('hint.as_of_undated') : undefined)
