@@ -98,7 +98,7 @@ class Build:
                 if self.work_around(failure):
                     continue
                 if not first:
-                    self.python.check_failure(self.wanted)
+                    self.python.check_failure(self.wanted, failure.summary())
                     if as_of:
                         dates.require_dates(self.python.args or project["with"])
                 raise first or failure

@@ -6,19 +6,13 @@ import os
 import re
 import sys
 
+import corrected_metadata
 from build_plan import as_of, definition, main_file, pack, project, read, work, write
 from site_packages import normalize
 
 # These hold only public packages, so the best version of any of them is safe to take, as pip does.
 PUBLIC_INDEX = r"https://(download\.pytorch\.org|pypi\.nvidia\.com|pypi\.org|pypi\.python\.org)(?![\w.:@-])"
 CLUSTER_INDEX = os.environ.get("SUBMARINE_MIRROR", "") + "/pypi/simple/"
-# These releases require "pytz>=2011k", which is invalid (PEP 440). uv would refuse each, or go on to older ones.
-OLD_PANDAS = {
-    "0.19.2 0.20.0 0.20.1 0.20.2 0.20.3": ["numpy>=1.7", "python-dateutil>=2", "pytz"],
-    "0.21.0 0.21.1 0.22.0": ["numpy>=1.9", "python-dateutil>=2", "pytz"],
-    "0.23.0 0.23.1 0.23.2 0.23.3 0.23.4": ["numpy>=1.9", "python-dateutil>=2.5", "pytz"],
-    "0.24.0 0.24.1 0.24.2": ["numpy>=1.12", "python-dateutil>=2.5", "pytz"],
-}
 
 
 def pip_setting(name: str) -> "list[str]":
@@ -53,17 +47,11 @@ def is_replaced(line: str) -> bool:
     )
 
 
-def corrected_metadata() -> str:
-    """Returns settings for `uv pip` only. `uv sync` would find a lock stale that was made without them."""
-    entry = '[[pip.dependency-metadata]]\nname = "pandas"\nversion = "%s"\nrequires-dist = %s\n'
-    return "".join(entry % (one, json.dumps(needs)) for group, needs in OLD_PANDAS.items() for one in group.split())
-
-
 def configure() -> None:
     """Passes the mirror to pip and uv. For uv it is a user's setting, so the project's own settings come first."""
     os.environ["XDG_CONFIG_HOME"] = str(work / "config")
     settings = work / "config/uv/uv.toml"
-    write(settings, corrected_metadata())
+    write(settings, corrected_metadata.uv_settings())
     if not mirror:
         return
     url, is_flat = json.dumps(mirror), mirror.startswith("file:")

@@ -17,7 +17,8 @@ from typing import Generator, Sequence, Union
 from urllib.parse import unquote
 
 import indexes
-from build_plan import UV, as_of, directory, main_file, prefix, project, read, work, write
+from build_plan import UV, as_of, definition, directory, main_file, prefix, project, read, work, write
+from corrected_metadata import GYM_PINS
 from site_packages import Package, compile_bytecode, normalize, site_of
 from tool_output import Failure, run, say
 
@@ -63,6 +64,21 @@ def install_aside(name: str, packages: "list[str]", **variables: "str | None") -
     command = [UV, "pip", "install", "--directory", "/", "--python", sys.executable, "--target", work / name]
     run(command + packages, True, **variables)
     return work / name
+
+
+def install_old_gym(pin: str) -> None:
+    """These releases have no wheel, and only the tools of their time can build one. Those need Python 3.11 or older."""
+    if list(site_of(prefix).glob("gym-*.dist-info")) or sys.version_info >= (3, 12) or "--hash" in definition():
+        return
+    say("Building %s with the pip and setuptools of its time" % pin)
+    tools = install_aside("old-tools", ["pip<23", "setuptools<66", "wheel<0.39"], **WITHOUT_DATE)
+    lines = [line for line in project["indexes"] if not indexes.is_replaced(line)] + [pin]
+    options = ["--no-deps", "--no-build-isolation", "--ignore-installed", "--disable-pip-version-check"]
+    command = [prefix / "bin/python3", "-m", "pip", "install", "-r", write(work / "gym.txt", "\n".join(lines))]
+    run(command + options, True, PYTHONPATH=tools)
+    # uv also reads the metadata of installed packages.
+    for file in site_of(prefix).glob("gym-*.dist-info/METADATA"):
+        write(file, read(file).replace("(>=3.)", "(>=3)"))
 
 
 def pins_in(output: str) -> "dict[str, str]":
@@ -138,6 +154,8 @@ class UvPip:
         return pins_in(output)
 
     def install(self, without: Sequence[str] = (), pins: Sequence[str] = ()) -> None:
+        for pin in set(pins) & set(GYM_PINS):
+            install_old_gym(pin)
         local = dict(pin.split(" @ ") for pin in pins if has_old_backends and is_directory(pin))
         without, pins = [*without, *local], [pin for pin in pins if pin.split(" @ ")[0] not in local]
         self._run(["--excludes", write(work / "excludes.txt", "\n".join(without)), *pins] if without else [])

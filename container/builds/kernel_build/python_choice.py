@@ -111,11 +111,13 @@ class PythonChoice:
         with asking_uv():
             self._improve(self._gaps(look_up(set(index_pins(wanted)) - known)), self._all_gaps)
 
-    def check_failure(self, wanted: "dict[str, str]") -> None:
+    def check_failure(self, wanted: "dict[str, str]", error: str = "") -> None:
         """Looks for another Python after a failure. `wanted` is empty if the packages could not be resolved."""
         if not self._is_open():
             return
         self.has_failed = True
+        if error:
+            say("With Python 3.%d: %s" % (current, error))
         say("Checking whether the packages need another Python")
         with asking_uv():
             if wanted or is_locked:

@@ -65,6 +65,13 @@ setup(name="paper", version="1", packages=["paper"], package_dir={"": "src"}, in
     expect(await site.debian.run(project, '--as-of', '2019-07-01', ...command)).toBe('0.24.2')
   })
 
+  it('installs a gym that newer build tools refuse, with its extra, and adds a package to it', async () => {
+    const project = await site.debian.create(requirements('gym[classic_control]==0.21.0'))
+    const args = ['--as-of', '2023-06-01', '--', 'python', '-c', 'import gym, pyglet; print(gym.__version__)']
+    expect(await site.debian.run(project, ...args)).toBe('0.21.0')
+    expect(await site.debian.run(project, '--with', 'six', ...args)).toBe('0.21.0')
+  })
+
   it('offers setup.py if the pins beside it conflict', async () => {
     const { files } = requirements('six==1.4.1', 'python-dateutil==2.8.2')
     const project = await site.debian.create({
