@@ -439,7 +439,10 @@ describe('following logs and runs', () => {
       env: { A: '1' },
     })
     expect([...at.cluster.trees.keys()]).toEqual([created.spec.code?.upload])
-    expect([...at.cluster.blobs.values()].map(String)).toEqual(['print(1)'])
+    // The upload names the login file as skipped, and has none of its content.
+    expect([...at.cluster.blobs.values()].map(String)).toEqual([
+      '[{"path":"config.json","why":"key"}]print(1)',
+    ])
     const create = first().requests.find((r) => r.id === 'experiments.create')
     expect(create?.headers['idempotency-key']).toBeTruthy()
   })
