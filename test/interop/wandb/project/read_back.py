@@ -44,14 +44,14 @@ def same(found, wanted):
         assert repr(found) == repr(wanted), (found, wanted)
 
 
-def refused(call, message):
+def refused(call, *messages):
     try:
         call()
     except Exception as error:
-        if message not in str(error):
+        if not any(message in str(error) for message in messages):
             raise
     else:
-        raise AssertionError(f"expected the error: {message}")
+        raise AssertionError(f"expected the error: {messages[0]}")
 
 
 def log():
@@ -92,7 +92,8 @@ def read_runs(api):
     refused(lambda: list(api.runs("missing")), "Could not find project")
     refused(lambda: api.run(f"{project}/missing"), "Could not find run")
     for change in (run.update, run.delete, lambda: run.summary.update({"a": 1})):
-        refused(change, "changing or deleting runs")
+        # A read-only token is refused earlier, for its scopes.
+        refused(change, "changing or deleting runs", "does not allow project:log", "do not have permission")
 
 
 def read_history(api):
