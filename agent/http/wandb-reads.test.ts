@@ -105,6 +105,13 @@ describe('searching', () => {
     expect((await list('{}', '+config.opt.beta')).names).toBe('bacd')
   })
 
+  it('returns NaN and infinity in a config as they were sent', async () => {
+    const config = '{"a":{"value":[NaN,Infinity,-Infinity]}}'
+    await client.init({ modelName: 'other', config })
+    const { text } = await client.query('{ project(name: "other") { run(name: "first") { config } } }')
+    expect(text).toContain(JSON.stringify(config))
+  })
+
   it('refuses the histories of a whole list', async () => {
     await expect(read('runs { edges { node { history } } }')).rejects.toThrow('too large')
   })
@@ -214,6 +221,20 @@ describe('a history', () => {
     await tracking.write({ type: 'expire', id: idOf('first') })
     await expect(history()).rejects.toThrow(/^200 .*expired/)
     expect(await tracking.read('header', idOf('first'))).toMatchObject({ data_bytes: 24 })
+  })
+
+  it.each(['"a":null', '"a":1'])('expires although no metric has a second point: %s', async (values) => {
+    const { tracking } = served.services.wandb.deps
+    await client.log([row(0, values)], 0, {}, { complete: true })
+    expect(await tracking.read('expirableHistories', 0)).toMatchObject([
+      { ended: expect.any(Number) as number },
+    ])
+    await tracking.write({ type: 'expire', id: idOf('first') })
+    await expect(history()).rejects.toThrow(/^200 .*expired/)
+    expect(await tracking.read('expirableHistories', 0)).toEqual([])
+    expect(await tracking.read('header', idOf('first'))).toMatchObject({
+      data_bytes: values === '"a":1' ? 24 : 0,
+    })
   })
 
   it("has every value of another logger's run, also those of a repeated step", async () => {

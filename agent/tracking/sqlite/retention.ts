@@ -23,13 +23,17 @@ const isExpirable = (run: string) =>
   `${run}.status NOT IN ('RUNNING', 'SCHEDULED')
    AND NOT EXISTS (SELECT 1 FROM fields WHERE run = ${run}.n AND kind = 'tag' AND key = '${pinnedTag}')`
 
-/** Returns the runs after a row number that have ended, are not pinned, and have more than their last values. */
+const rowBlocks = `FROM media WHERE run = runs.n AND ${isRowBlock}`
+
+/** Returns the runs after a row number that have ended, are not pinned, and have row blocks or more than their last values. */
 export const expirableHistories = (db: Connection, after: number, until = Infinity): ExpirableData[] =>
   db.all(
-    `SELECT runs.n, id, name, owner, workload, max(coalesce(end_time, start_time), max(max_time)) AS ended,
-       sum(count - 1) * ${pointBytes} + (SELECT total(${mediaBytes}) FROM media WHERE run = runs.n AND ${isRowBlock}) AS bytes
-     FROM runs CROSS JOIN series ON run = runs.n
-     WHERE runs.n > ? AND runs.n <= ? AND kind = 'run' AND count > 1 AND ${intact.runs} AND ${isExpirable('runs')}
+    `SELECT runs.n, id, name, owner, workload,
+       max(coalesce(end_time, start_time), coalesce(max(max_time), (SELECT max(time) ${rowBlocks}))) AS ended,
+       total(count - 1) * ${pointBytes} + (SELECT total(${mediaBytes}) ${rowBlocks}) AS bytes
+     FROM runs LEFT JOIN series ON run = runs.n AND count > 1
+     WHERE runs.n > ? AND runs.n <= ? AND kind = 'run' AND (count NOT NULL OR EXISTS (SELECT 1 ${rowBlocks}))
+       AND ${intact.runs} AND ${isExpirable('runs')}
      GROUP BY runs.n ORDER BY runs.n LIMIT 500`,
     ...[after, until],
   )

@@ -59,6 +59,12 @@ it('has the rows that arrive after an outage, up to the step at which the next a
   )
 })
 
+it('frees the blocks of a purged run', async () => {
+  await logBlock([0, 1])
+  apply({ type: 'purge', id })
+  expect(db.column('SELECT key FROM media')).toEqual([])
+})
+
 it('samples a long run from few blocks, and still finds every row of a rare metric', async () => {
   for (let step = 0; step <= 100; step++) await logBlock([step], 1, step % 40 === 7 ? 'score' : 'loss')
   const queries = vi.spyOn(db, 'column')
