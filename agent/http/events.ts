@@ -1,8 +1,9 @@
 import type { ServerResponse } from 'node:http'
-import { once } from 'node:events'
+import { addAbortListener, once } from 'node:events'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 import type { EventReply, SentEvent } from '../api/handlers.ts'
+import { closeSignal } from './pace.ts'
 import { toProblem } from './problems.ts'
 
 export interface StreamOptions {
@@ -11,6 +12,14 @@ export interface StreamOptions {
   readonly stillAllowed: () => boolean
   /** Aborting this ends the stream. */
   readonly abort: AbortController
+}
+
+const loginEnded = () => new ProblemError('unauthenticated', 'The login has expired or was revoked.')
+
+/** Aborts a download once its login has ended. Without an error, an HTTP/2 client would take the part for the whole. */
+export function endWithLogin(reply: FastifyReply, stillAllowed: () => boolean, everyMs: number): void {
+  const timer = setInterval(() => stillAllowed() || reply.raw.destroy(loginEnded()), everyMs)
+  addAbortListener(closeSignal(reply), () => clearInterval(timer))
 }
 
 /**
@@ -40,7 +49,7 @@ export async function sendEvents(
       if (!asText && !out.writableNeedDrain && !out.destroyed) out.write(': keep-alive\n\n')
       return
     }
-    ended = new ProblemError('unauthenticated', 'The login has expired or was revoked.')
+    ended = loginEnded()
     abort.abort()
   }, heartbeatMs)
   try {

@@ -16,12 +16,12 @@ import type { CoreServices } from '../api/index.ts'
 import { checkScope } from '../api/access/authorize.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { withConsistency } from './consistency.ts'
-import { sendEvents } from './events.ts'
+import { endWithLogin, sendEvents } from './events.ts'
 import { sendFile } from './files.ts'
 import type { Call, Credential, EventReply, FileReply, Handlers } from '../api/handlers.ts'
 import { idempotencyKey } from './headers.ts'
 import { credentialOf } from './login-cookie.ts'
-import { widenWindow } from './pace.ts'
+import { closeSignal, widenWindow } from './pace.ts'
 import { checkSessionRoute } from '../api/access/session-routes.ts'
 
 declare module 'fastify' {
@@ -108,9 +108,10 @@ function mountAll(
         const answer = await withConsistency(services, route, call, () =>
           withOrigin(origin, () => handle(call as unknown as Call<RouteId>)),
         )
+        const stillAllowed = () => !credential || services.account.stillThere(credential.token) !== undefined
+        if (id === 'runs.csv' || id === 'runs.export') endWithLogin(reply, stillAllowed, options.heartbeatMs)
         if (route.stream === 'bytes') return sendFile(request, reply, answer as FileReply)
         if (route.stream !== 'events') return sendObject(request, reply, answer)
-        const stillAllowed = () => !credential || services.account.stillThere(credential.token) !== undefined
         return sendEvents(request, reply, answer as EventReply, { ...options, stillAllowed, abort })
       },
     })
@@ -131,10 +132,7 @@ export function admission(services: CoreServices) {
   return async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
     const { route, accessFor } = request.routeOptions.config
     if (!route || isOpen(route)) return
-    const closed = new AbortController()
-    reply.raw.once('close', () =>
-      closed.abort(new ProblemError('too_slow', 'The client closed the connection.')),
-    )
+    const closed = closeSignal(reply)
     const { actor } = await whoAsks(services, route, request)
     request.actor = actor
     const access = accessFor?.(actor) ?? route.access
@@ -142,9 +140,9 @@ export function admission(services: CoreServices) {
     if (request.headers['content-type'] && request.method !== 'GET') checkScope(actor, access as Action)
     // Uploads have limits of their own.
     if (route.upload) return widenWindow(request.raw)
-    const release = await (route.stream ? streams : requests).wait(actor, closed.signal)
-    if (closed.signal.aborted || reply.raw.destroyed) release()
-    else closed.signal.addEventListener('abort', release, { once: true })
+    const release = await (route.stream ? streams : requests).wait(actor, closed)
+    if (closed.aborted || reply.raw.destroyed) release()
+    else closed.addEventListener('abort', release, { once: true })
   }
 }
 

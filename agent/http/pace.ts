@@ -33,6 +33,15 @@ function refuse(request: FastifyRequest, reply: FastifyReply): void {
   void reply.send(new ProblemError('too_slow'))
 }
 
+/** Returns a signal that aborts once the response has been sent or the client has left, which may be the case already. */
+export function closeSignal({ raw }: { raw: FastifyReply['raw'] & { stream?: Http2Stream } }): AbortSignal {
+  const closed = new AbortController()
+  const abort = () => closed.abort(new ProblemError('too_slow', 'The client closed the connection.'))
+  if ((raw.stream ?? raw).destroyed) abort()
+  else raw.once('close', abort)
+  return closed.signal
+}
+
 const uploadWindowBytes = 512 * 1024
 
 /** HTTP/2 allows 64 KiB per round trip by default, which would limit a browser to 3 MB/s at a distance of 20 ms. */

@@ -1,10 +1,11 @@
+import { addAbortListener } from 'node:events'
 import { addAbortSignal } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { type Action, type Actor, ArtifactPath, limits, permits, ProblemError } from '../../contract/index.ts'
 import { tokenOf } from '../../contract/tracking/wandb.ts'
 import { ownTarget } from '../api/access/authorize.ts'
-import { UserSlots } from '../api/access/user-slots.ts'
+import { ownerOf, UserSlots } from '../api/access/user-slots.ts'
 import { limited } from '../api/blobs.ts'
 import { attachment } from '../api/handlers.ts'
 import type { CoreServices } from '../api/index.ts'
@@ -28,6 +29,7 @@ import { sendFile } from './files.ts'
 import { entryOf } from './guard.ts'
 import { basicPasswordOf, credentialOf } from './login-cookie.ts'
 import { type MountOptions, streamBodies } from './mount.ts'
+import { closeSignal } from './pace.ts'
 
 type Services = CoreServices & { wandb: WandbServices }
 type Params = Record<'entity' | 'project' | 'run' | 'ticket' | 'end' | '*', string>
@@ -37,12 +39,19 @@ interface WandbRoute {
   readonly url: string
   readonly accessFor?: (actor: Actor) => Action
   /** Returns a `Download` for GET, and else JSON, its text or nothing. */
-  readonly handle: (context: Context, params: Params, request: FastifyRequest) => Promise<unknown>
+  readonly handle: (
+    context: Context,
+    params: Params,
+    request: FastifyRequest,
+    reply: FastifyReply,
+  ) => Promise<unknown>
 }
 
 /** The client sends up to 10 MiB of lines at once, and escapes their quotes. */
 const linesBytes = 20 * 1024 ** 2
 const linesMs = 150_000
+/** A client that has stopped reading, such as a sleeping laptop, loses its slot after this time. */
+const largeResponseMs = 600_000
 /** Python's `requests` replaces `Authorization` with the key that `wandb.login` has saved in ~/.netrc, which is incomplete. */
 const uploadHeader = 'x-submarine-upload-token'
 
@@ -76,13 +85,20 @@ export async function mountWandb(
         async handler(request, reply) {
           const context = await contextOf(services, tickets, request, accessFor ?? (() => access))
           const origin = { address: request.ip, request: request.id }
-          const answer = await withOrigin(origin, () => handle(context, request.params as Params, request))
+          const answer = await withOrigin(origin, () =>
+            handle(context, request.params as Params, request, reply),
+          )
           if (typeof answer === 'string') reply.type('application/json')
           return method === 'GET' ? sendFile(request, reply, attachment(answer as Download)) : (answer ?? {})
         },
       })
   }
-  for (const route of queryRoutes(tickets)) mountRoute(app, route)
+  const readers = new UserSlots(
+    2,
+    'wandb.Api() queries in progress on one agent',
+    limits.waitingRequestsPerUser,
+  )
+  for (const route of queryRoutes(tickets, readers)) mountRoute(app, route)
   await app.register(async (unparsed) => {
     streamBodies(unparsed)
     for (const route of uploadRoutes()) mountRoute(unparsed, route)
@@ -91,15 +107,17 @@ export async function mountWandb(
   redirectLinks(app)
 }
 
-const queryRoutes = (tickets: Tickets): WandbRoute[] => [
+const queryRoutes = (tickets: Tickets, readers: UserSlots): WandbRoute[] => [
   {
     method: 'POST',
     url: '/graphql',
     // Either permission admits a request. `answerQuery` and the resolvers check the one that they need.
     accessFor: (actor) => (permits(actor, 'project:read', ownTarget(actor)) ? 'project:read' : 'project:log'),
     // Many clusters never get such a request, so they do not load the GraphQL library.
-    handle: async (context, _, { body }) =>
-      (await import('../compat/wandb/graphql.ts')).answerQuery(body, context),
+    handle: async (context, _, { body }, reply) =>
+      (await import('../compat/wandb/graphql.ts')).answerQuery(body, context, () =>
+        holdSlot(readers, context, reply),
+      ),
   },
   {
     method: 'GET',
@@ -111,6 +129,17 @@ const queryRoutes = (tickets: Tickets): WandbRoute[] => [
   },
   { method: 'GET', url: '/artifactsV2/*', handle: (context, params) => artifactFile(context, params['*']) },
 ]
+
+/** A response stays in memory until the client has read it, so it keeps its slot until then. */
+async function holdSlot(slots: UserSlots, { deps, actor }: Context, reply: FastifyReply): Promise<void> {
+  const closed = closeSignal(reply)
+  const release = await slots.wait(ownerOf(deps.cluster.state(), actor), closed)
+  const timer = setTimeout(() => reply.raw.destroy(new ProblemError('too_slow')), largeResponseMs).unref()
+  addAbortListener(closed, () => {
+    clearTimeout(timer)
+    release()
+  })
+}
 
 /** These read their own bodies, once it is their turn. */
 function uploadRoutes(): WandbRoute[] {

@@ -54,8 +54,15 @@ const alternatives: readonly (readonly [RegExp, what: string, hint: string])[] =
   [/rewind/i, 'rewinding runs', 'Use `resume="allow"`, or start a new run.'],
 ]
 
-/** Returns the response as an object or as JSON. Throws the ProblemError of a resolver, `forbidden`, `too_large` or `invalid_request`. */
-export async function answerQuery(body: unknown, context: Context): Promise<object | string> {
+/**
+ * Returns the response as an object or as JSON. A query for a history or a list of runs first waits for `reserveMemory`.
+ * Throws the ProblemError of a resolver, `forbidden`, `too_large` or `invalid_request`.
+ */
+export async function answerQuery(
+  body: unknown,
+  context: Context,
+  reserveMemory: () => Promise<void>,
+): Promise<object | string> {
   const { query, variables, operationName } = parse(Request, body)
   const document = documentOf(query)
   const operation = getOperationAST(document, operationName || undefined)
@@ -64,7 +71,8 @@ export async function answerQuery(body: unknown, context: Context): Promise<obje
   const isUpdate = operation.name?.value === 'UpsertBucket' && variables?.id && !query.includes('$name')
   if (isUpdate || validate(schema, document, rules, { maxErrors: 1, hideSuggestions: true }).length)
     return refusal(unsupportedCall(operation))
-  checkSize(document, operation.selectionSet)
+  const lists = checkSize(document, operation.selectionSet)
+  if (lists.has('runs') || !lists.isDisjointFrom(histories)) await reserveMemory()
   const marker = randomUUID()
   const embedded: string[] = []
   const contextValue: QueryContext = {
@@ -122,8 +130,11 @@ function documentOf(query: string): DocumentNode {
   }
 }
 
-/** Limits a query with its fragments expanded. Without aliases, a field is resolved once however often it is named. */
-function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): void {
+/**
+ * Limits a query with its fragments expanded, and returns its costly fields. Without aliases, a field is resolved once
+ * however often it is named.
+ */
+function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): Set<string> {
   const fragments = new Map(
     definitions.flatMap((one) =>
       one.kind === Kind.FRAGMENT_DEFINITION ? [[one.name.value, one] as const] : [],
@@ -152,4 +163,5 @@ function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): void {
     }
   }
   count(top, 1)
+  return lists
 }
