@@ -33,6 +33,14 @@ describe('older code', suite, () => {
     await site.debian.expectEqual(project, current)
   })
 
+  it('keeps pkg_resources for old pins that depend on setuptools, unless they require a newer one', async () => {
+    const project = await site.debian.create(requirements('PyYAML==5.4', 'zope.event==4.5.0'))
+    const script = 'import importlib.util as u; print(bool(u.find_spec("pkg_resources")))'
+    const command = ['--', 'python', '-c', script]
+    expect(await site.debian.run(project, ...command)).toBe('True')
+    expect(await site.debian.run(project, '--with', 'setuptools>=82', ...command)).toBe('False')
+  })
+
   it('installs the Python and the packages of a date, and repeats them from the saved lock', async () => {
     const layout = {
       files: {
