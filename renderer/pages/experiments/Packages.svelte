@@ -3,6 +3,7 @@
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/environments.ts'
   import Card from '../../ui/Card.svelte'
+  import { kernelNote } from './kernel-note.ts'
 
   /** Shows the kernels of an experiment, each with its files, its notes and the log of its build. */
   const { experiment }: { experiment: Experiment } = $props()
@@ -17,7 +18,7 @@
         <code>{files?.join(', ') || name}</code>
         {#if build}· <a href={href('experiment', { id: build }, { tab: 'log' })}>{t.buildLog}</a>{/if}
       </p>
-      {#each notes as note, at (at)}<p class="note">{note}</p>{/each}
+      {#each notes as note, at (at)}<p class="note">{kernelNote(note)}</p>{/each}
     {/each}
   </Card>
 {/if}
