@@ -1,5 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { folderOf } from './folder.ts'
+import { droppedFolder, folderOf } from './folder.ts'
+import { uploadCode } from './upload-code.ts'
+import { uploadTree } from '../../../contract/trees/upload.ts'
+
+vi.mock(import('../../../contract/trees/upload.ts'))
 
 beforeEach(() => void vi.stubGlobal('window', {}))
 afterEach(() => void vi.unstubAllGlobals())
@@ -37,4 +41,21 @@ describe('a selected directory', () => {
   test('the console has no directory to upload when the user selects no files', async () => {
     expect(await folderOf([])).toBeUndefined()
   })
+})
+
+test('uploads the empty directories of a drop, except excluded ones', async () => {
+  const directory = (name: string, ...children: FileSystemEntry[]) =>
+    ({
+      name,
+      createReader() {
+        const unread = [...children]
+        return { readEntries: (done) => done(unread.splice(0)) }
+      },
+    }) as FileSystemDirectoryEntry
+  const folder = await droppedFolder(directory('proj', directory('logs'), directory('node_modules')), vi.fn())
+  vi.mocked(uploadTree, { partial: true }).mockResolvedValue({ sha256: '' })
+  await uploadCode([], { clientFor: vi.fn(), report: vi.fn(), reportWait: vi.fn() }, folder?.directories)
+  expect(vi.mocked(uploadTree).mock.lastCall?.[0].entries).toMatchObject([
+    { path: 'logs', type: 'directory' },
+  ])
 })

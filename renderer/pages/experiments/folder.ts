@@ -20,6 +20,8 @@ export interface PickedEntry {
 export interface PickedFolder {
   readonly name: string
   readonly entries: readonly PickedEntry[]
+  /** Includes empty ones, which browsers report only for a drop. */
+  readonly directories?: readonly string[]
   readonly bytes: number
   readonly skipped: number
   /** The files and directories that are left out. */
@@ -55,6 +57,7 @@ async function select(
   onFile?: () => void,
 ): Promise<PickedFolder | undefined> {
   const entries: PickedEntry[] = []
+  const directories: string[] = []
   const skipped: SkippedPath[] = []
   async function walk(children: ReadonlyMap<string, PickedNode>, directory: string, outer: CodeFilter) {
     const filter = outer.withGitignore(directory, await textOf(children.get('.gitignore')))
@@ -78,6 +81,7 @@ async function select(
     const excluded = filter.skipped(path, (child) => !!children?.has(child))
     if (excluded) skipped.push(excluded)
     if (excluded || !children) return
+    directories.push(path)
     const git = children.has('.git') ? await gitRulesOf(root, `${path}/`, node) : undefined
     await walk(children, `${path}/`, git?.isRepository ? filter.withRepository(`${path}/`, git) : filter)
   }
@@ -95,6 +99,7 @@ async function select(
   return {
     name: name || (entries.length === 1 ? (entries[0]?.path ?? '') : t.files(entries.length)),
     entries,
+    directories,
     bytes: entries.reduce((sum, { file }) => sum + file.size, 0),
     skipped: skipped.length,
     skippedNames: skipped

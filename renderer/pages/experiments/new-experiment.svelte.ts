@@ -343,10 +343,10 @@ export class NewExperiment {
     return this.written.input as ExperimentInput
   }
 
-  async #upload({ name, entries, bytes, record }: PickedFolder): Promise<string | undefined> {
+  async #upload({ name, entries, directories, bytes, record }: PickedFolder): Promise<string | undefined> {
     this.#busy = 'upload'
     const sha256 = await this.#uploads.run(name, bytes + (record?.file.size ?? 0), (_, tools) =>
-      uploadCode(entries.concat(record ?? []), tools),
+      uploadCode(entries.concat(record ?? []), tools, directories),
     )
     this.#busy = 'submit'
     return sha256

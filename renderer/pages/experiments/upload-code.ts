@@ -8,10 +8,11 @@ import type { PickedEntry } from './folder.ts'
 
 type BrowserEntry = TreeEntry & { readonly file: Blob }
 
-/** Uploads picked files as a tree and returns its digest. Browsers do not report modes, symlinks or empty directories. */
+/** Uploads picked files as a tree and returns its digest. Browsers do not report modes or symlinks. */
 export async function uploadCode(
   picked: readonly PickedEntry[],
   { clientFor, report, reportWait }: UploadTools,
+  directories: readonly string[] = [],
 ): Promise<string> {
   // WebCrypto cannot hash a file in pieces, and exists only on HTTPS and loopback pages.
   const [{ sha256 }, { bytesToHex }, { uploadTree }] = await Promise.all([
@@ -21,15 +22,17 @@ export async function uploadCode(
   ])
   const tree = await uploadTree<BrowserEntry>({
     client: clientFor(() => undefined),
-    entries: picked.map(({ path, file, modified }) => ({
-      path: encodeName(path),
-      type: 'file',
-      // As in `docker build` on Windows, every file is executable, so that scripts can run.
-      mode: 0o755,
-      mtime_us: Math.floor(modified * 1000),
-      bytes: file.size,
-      file,
-    })),
+    entries: picked
+      .map(({ path, file, modified }): BrowserEntry => ({
+        path: encodeName(path),
+        type: 'file',
+        // As in `docker build` on Windows, every file is executable, so that scripts can run.
+        mode: 0o755,
+        mtime_us: Math.floor(modified * 1000),
+        bytes: file.size,
+        file,
+      }))
+      .concat(directoryEntries(directories, picked)),
     createHash: () => {
       const hash = sha256.create()
       return { update: (bytes) => hash.update(bytes), digest: () => bytesToHex(hash.digest()) }
@@ -44,6 +47,13 @@ export async function uploadCode(
       stage === 'sending' ? report(bytes) : reportWait({ stage, bytes, total }),
   })
   return tree.sha256
+}
+
+/** Browsers report no time for a directory. That of the newest file gives unchanged code the same digest. */
+function directoryEntries(paths: readonly string[], files: readonly PickedEntry[]): BrowserEntry[] {
+  const mtime_us = Math.floor(files.reduce((newest, { modified }) => Math.max(newest, modified), 0) * 1000)
+  const fields = { type: 'directory', mode: 0o755, mtime_us, bytes: 0, file: new Blob([]) } as const
+  return paths.map((path) => ({ path: encodeName(path), ...fields }))
 }
 
 async function* readPieces(entry: BrowserEntry, pieceBytes: number) {
