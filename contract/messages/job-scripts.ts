@@ -53,6 +53,12 @@ export const jobScripts = templates({
     ({ file }) =>
       `${file} 只是命令的一部分，其中的调度指令不起作用。如需应用其 #SBATCH 行，请使用命令 \`bash ${file}\`。`,
   ],
+  'script.disabled': [
+    ({ file }: Args<'file'>) =>
+      `The #SBATCH lines in ${file} have no effect. To apply them, set \`job_script: true\` in the experiment of the schedule or template, or in the spec.`,
+    ({ file }) =>
+      `${file} 中的 #SBATCH 行不会生效。如需应用，请在定时计划或模板的实验中，或在实验配置中设置 \`job_script: true\`。`,
+  ],
   'script.unread': [
     ({ file }: Args<'file'>) =>
       `${file} was not found in the job's code, so any #SBATCH lines in it have no effect.`,

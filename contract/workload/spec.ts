@@ -202,6 +202,12 @@ const SpecInput = z.strictObject({
     .optional()
     .describe('Start TensorBoard when the experiment starts to run.'),
   after: After,
+  job_script: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether #SBATCH lines apply. Default: true, except in schedules and templates from before version 0.4.',
+    ),
   pending_scripts: z
     .record(z.string().max(2048), z.string().max(64 * 1024))
     .optional()
@@ -339,6 +345,10 @@ export function parseSpec(input: unknown): ParsedSpec {
 /** Returns the field `pending_scripts` of a valid input. The canonical spec does not have it. */
 export const pendingScripts = (input: unknown): Record<string, string> =>
   (readDesignSpelling(input).value as ExperimentInput | undefined)?.pending_scripts ?? {}
+
+/** Whether a valid input has `job_script: false`. The canonical spec does not have that field. */
+export const ignoresJobScript = (input: unknown): boolean =>
+  (readDesignSpelling(input).value as ExperimentInput | undefined)?.job_script === false
 
 /** Whether a valid input has a number of GPUs for a role. The canonical spec does not tell `gpu: 0` from no number. */
 export function hasGpuCount(input: unknown, role: string): boolean {

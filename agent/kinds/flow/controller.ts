@@ -21,6 +21,7 @@ import { newId } from '../../api/workloads/submit.ts'
 import type { Decision, Driver, Flow } from './driver.ts'
 import { submitPrepared } from './submit.ts'
 import { withinSession } from '../../state/session-login.ts'
+import { withJobScriptDefault } from '../../../contract/job-script/stored.ts'
 
 /** Runs pipelines and sweeps. It submits their children as their owner, with the same checks as any submission. */
 export function flowController(deps: ServiceDeps, drivers: Record<'pipeline' | 'sweep', Driver>): Controller {
@@ -131,12 +132,10 @@ async function start(
   try {
     const next = await driver.start(flow, child, actor)
     if ('document' in next)
-      await submitPrepared(
-        deps,
-        actor,
-        { ...next.document, name },
-        { dryRun: false, lineage: { parent, child } },
-      )
+      await submitPrepared(deps, actor, withJobScriptDefault({ ...next.document, name }, flow.row.flow), {
+        dryRun: false,
+        lineage: { parent, child },
+      })
     else
       await record(
         next.type,

@@ -43,6 +43,7 @@ import { checkRunnable } from '../../api/workloads/compute.ts'
 import { resolveId } from '../../state/ownership.ts'
 import { pinAfter } from './after.ts'
 import { withJobScripts, withScriptHint } from '../../api/workloads/job-script/apply.ts'
+import { withJobScriptDefault } from '../../../contract/job-script/stored.ts'
 
 /** Runs `work`, and passes the pointer of each of its errors through `move`. */
 export async function located<T>(move: (pointer: string) => string, work: () => T | Promise<T>): Promise<T> {
@@ -104,7 +105,7 @@ export class Preparation {
     const result = await this.expand(expanded, [...trail, name], template)
     if (this.#trusts(caller?.editor) && !this.#trusts(template.editor))
       checkConsent(template, document, result)
-    return result
+    return isAction(result.type) ? result : withJobScriptDefault(result, template)
   }
 
   #trusts(author: string | undefined): boolean {

@@ -30,7 +30,7 @@ import { stepsOf } from './documents.ts'
 import { Preparation } from './prepare.ts'
 import { checkResumable } from './resume-sweep.ts'
 import { isInSpace } from './search.ts'
-import { flowOf, prepare } from './submit.ts'
+import { flowOf, flowToStore, prepare } from './submit.ts'
 import { freeSlots, trialsOf, trialsToRepeat } from './sweep.ts'
 
 /** The requests about pipelines and sweeps, other than those for every experiment. */
@@ -155,9 +155,10 @@ export class FlowService {
     if (formOf(document) !== spec.type)
       throw invalidSpec([{ pointer: spec.sweep ? '/sweep' : '/steps', message: `expected a ${spec.type}` }])
     const {
-      flow,
+      flow: fresh,
       spec: { code, sweep },
     } = flowOf(actor, document, corrected ? undefined : !!before.by_session)
+    const flow = (corrected ?? before.reads_job_scripts) ? flowToStore(cluster.state(), fresh) : fresh
     await recallChildren(cluster, id)
     if (sweep) checkResumable(cluster.state(), id, sweep, now())
     // An admin must not widen the scopes that the owner gave it.

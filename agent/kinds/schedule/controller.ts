@@ -11,6 +11,7 @@ import type { ResourceRow } from '../../state/state.ts'
 import { delegateOf } from '../../state/user-ids.ts'
 import { nextRun } from '../../controllers/cron.ts'
 import { statusOf } from './state.ts'
+import { withJobScriptDefault } from '../../../contract/job-script/stored.ts'
 
 type Result = Omit<ScheduledRun, 'due_at'>
 
@@ -31,7 +32,8 @@ export function scheduleController(cluster: Cluster, experiments: ExperimentServ
       if (spec.overlap === 'skip') return { outcome: 'skipped' }
       if (spec.overlap === 'replace') await experiments.stop(actor, last.id)
     }
-    const { id } = await experiments.create(actor, spec.experiment, { dryRun: false, idempotencyKey })
+    const document = withJobScriptDefault(spec.experiment, statusOf(row))
+    const { id } = await experiments.create(actor, document, { dryRun: false, idempotencyKey })
     // A submission can take long, and revoking a token may have paused the schedule in the meantime.
     if (resourceOf(cluster.state(), 'schedule', row.id)?.spec.paused)
       await cluster.propose({ type: 'workload.stop', id }, { kind: 'system' })

@@ -6,6 +6,7 @@ import { createExperiments, type ExperimentService } from '../../api/workloads/e
 import { ScheduleService } from './service.ts'
 import { scheduleController } from './controller.ts'
 import { nextRun } from '../../controllers/cron.ts'
+import { TemplateService } from '../template/service.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const admin = { kind: 'user', name: 'admin', role: 'admin' } as const
@@ -89,3 +90,59 @@ it.each([
 ])('runs a schedule once on days when daylight saving time starts or ends (%s)', (now, next) => {
   expect(nextRun({ cron: '30 2 * * *', time_zone: 'Europe/Berlin' }, Date.parse(now))).toContain(next)
 })
+
+const job = { name: 'x', command: '#SBATCH --time=1\ntrue' }
+const storeAsBefore = (kind: 'schedule' | 'template', spec: object) =>
+  world.cluster.propose(
+    { type: 'resource.put', kind, id: 'ana/x', version: 1, team: null, description: '', spec },
+    ana,
+  )
+const submitted = () => world.cluster.state().workloads.first()
+
+it.each([
+  ['0.3', job, undefined],
+  ['0.3', { experiment: job }, undefined],
+  ['0.3', { ...job, command: '#SBATCH --nodes=2\ntrue' }, undefined],
+  ['0.3', { ...job, job_script: true }, 60],
+  ['0.4', job, 60],
+])('gives a resumed schedule of %s with %j the time limit %s', async (version, experiment, seconds) => {
+  if (version === '0.3') await storeAsBefore('schedule', { experiment, paused: true })
+  await put({ experiment })
+  await tick(2)
+  expect(submitted()?.spec.timeout_seconds).toBe(seconds)
+  expect(!!submitted()?.spec.roles.worker?.job_script?.handles_srun).toBe(!seconds)
+  expect(submitted()?.spec.roles.worker?.job_script?.notes[0]?.key).toBe(
+    seconds ? 'script.taken' : 'script.disabled',
+  )
+})
+
+it.each([
+  ['0.3', undefined],
+  ['0.4', 60],
+])('gives a scheduled template of %s the time limit %s', async (version, seconds) => {
+  world.report('node-1', { state_level: 3 })
+  const template = { parameters: [], experiment: job }
+  if (version === '0.3') await storeAsBefore('template', template)
+  await new TemplateService(world.deps()).put(ana, 'x', template)
+  await put({ experiment: { template: 'x' } })
+  await tick(2)
+  expect(states()).toHaveLength(1)
+  expect(submitted()?.spec.timeout_seconds).toBe(seconds)
+})
+
+it.each([
+  [2, [undefined, undefined]],
+  [3, [false, true]],
+])(
+  'ignores #SBATCH lines in a scheduled pipeline of 0.3 at state level %i',
+  async (state_level, expected) => {
+    world.report('node-1', { state_level })
+    const experiment = { name: 'x', steps: [{ ...job, command: '#SBATCH --nodes=2\ntrue' }] }
+    await storeAsBefore('schedule', { experiment })
+    await put({ experiment })
+    await tick(2)
+    const flow = submitted()?.flow
+    expect(flow).toBeDefined()
+    expect([flow?.document.job_script, flow?.reads_job_scripts]).toEqual(expected)
+  },
+)

@@ -6,7 +6,8 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { ExperimentService } from '../../api/workloads/experiments.ts'
 import { nextRun } from '../../controllers/cron.ts'
-import type { ScheduleStatus } from './state.ts'
+import { type ScheduleStatus, statusOf } from './state.ts'
+import { withJobScriptDefault } from '../../../contract/job-script/stored.ts'
 
 export class ScheduleService extends ResourceService<'schedule'> {
   readonly #experiments: ExperimentService
@@ -27,12 +28,12 @@ export class ScheduleService extends ResourceService<'schedule'> {
       throw new ProblemError('forbidden', `Only the owner can change what the schedule ${id} runs.`, {
         hint: 'Create a schedule of your own.',
       })
-    const data: Partial<ScheduleStatus> = {}
+    const data: Partial<ScheduleStatus> = before ? {} : { reads_job_scripts: true }
     if (differs('cron') || differs('time_zone') || differs('paused'))
       data.next_run = spec.paused ? null : next
     // A schedule whose experiment has become invalid can still be paused.
     if (isOwner && (differs('experiment') || !spec.paused)) {
-      await this.#dryRun(actor, spec.experiment)
+      await this.#dryRun(actor, withJobScriptDefault(spec.experiment, before ? statusOf(before) : data))
       data.scopes = actor.scopes ?? null
     }
     return { spec, data }

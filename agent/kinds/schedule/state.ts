@@ -5,8 +5,9 @@ import { resourceKey } from '../../state/references.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import type { Transaction } from '../../state/transaction.ts'
 import type { KindTable } from '../../state/kind-table.ts'
+import type { JobScriptDefault } from '../../../contract/job-script/stored.ts'
 
-export interface ScheduleStatus {
+export interface ScheduleStatus extends JobScriptDefault {
   next_run: string | null
   last_runs: ScheduledRun[]
   /** The last submitted experiment. Skipped ticks can displace it from `last_runs`. */

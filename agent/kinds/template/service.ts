@@ -15,16 +15,19 @@ import { shippedFiles } from '../../daemon/shipped-files.ts'
 import { resourceOf } from '../../state/references.ts'
 import type { State } from '../../state/state.ts'
 import { checkNotByAlias } from '../../state/ownership.ts'
+import type { JobScriptDefault } from '../../../contract/job-script/stored.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 /** A template that can be run. A built-in one has no owner, and may have a directory with its code. */
-export type FoundTemplate = SpecOf<'template'> & {
-  id: string
-  owner?: string
-  /** The user who saved this version. */
-  editor?: string
-  version?: number
-  directory?: string
-}
+export type FoundTemplate = SpecOf<'template'> &
+  JobScriptDefault & {
+    id: string
+    owner?: string
+    /** The user who saved this version. */
+    editor?: string
+    version?: number
+    directory?: string
+  }
 
 let builtins: (BuiltinTemplate & FoundTemplate)[] | undefined
 const builtinTemplates = () =>
@@ -43,14 +46,14 @@ const builtinTemplates = () =>
 export function findTemplate(actor: Actor, state: State, ref: string, user = userOf(actor)): FoundTemplate {
   const own = resourceOf(state, 'template', `${user}/${ref}`)
   const builtin = builtinTemplates().find(({ id, name }) => id === ref || (name === ref && !own))
-  if (builtin) return builtin
+  if (builtin) return { ...builtin, reads_job_scripts: true }
   authorizeOwn(actor, 'template:read')
   const row = findVersion(actor, state, 'template', user === userOf(actor) ? ref : resourceId(user, ref))
   checkNotByAlias(row, resourceId(user, ref))
   const { id, version, spec, updated_by } = row
   // Bare names in a template keep their meaning until its new owner saves it.
   const { owner } = row.handed_over_from?.[0] ?? row
-  return { id, owner, version, editor: updated_by.replace(/^user:/, ''), ...spec }
+  return { id, owner, version, editor: updated_by.replace(/^user:/, ''), ...spec, ...row.status }
 }
 
 export class TemplateService extends ResourceService<'template'> {
@@ -79,7 +82,8 @@ export class TemplateService extends ResourceService<'template'> {
     for (const call of callsIn(id, fields.experiment))
       if (this.#leadsTo(actor, call.id, id, seen))
         throw refuse(call.path, `the templates form a cycle: ${call.id} leads back to ${id}`)
-    return prepared
+    const isNew = !request.before && supportsLevel(this.#deps.cluster.state(), 3)
+    return isNew ? { ...prepared, data: { reads_job_scripts: true } } : prepared
   }
 
   /** A cycle through parameters, versions or private templates is refused only when it is run. */

@@ -5,12 +5,14 @@ import { fill } from '../../../contract/flows/placeholders.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { builtinOwner } from '../../../contract/kinds/template.ts'
 import type { KindTable } from '../../state/kind-table.ts'
+import { resourceKey } from '../../state/references.ts'
 
 export const templateTable: KindTable<'template'> = {
   deletion: 'permanent',
   refs: ({ experiment }) => uploadsIn(experiment).map((sha256) => `blob:${sha256}` as const),
   // Every version is in the memory of every agent.
   retain: (past) => past.slice(0, 4),
+  afterPut: (tx, row, status) => tx.put('resources', resourceKey(row), { ...row, status }),
   fromInput({ name, experiment, ...fields }) {
     const parameters = Object.fromEntries(fields.parameters.map((one) => [one.name, `{{${one.name}}}`]))
     const spec = { ...fields, experiment: experiment ?? { template: `${builtinOwner}/${name}`, parameters } }

@@ -2,9 +2,10 @@ import type { StoredReason } from '../../../contract/index.ts'
 import type { Progress } from '../../../contract/flows/children.ts'
 import type { Document } from '../../../contract/flows/document.ts'
 import type { TrialValues } from '../../../contract/flows/sweep.ts'
+import type { JobScriptDefault } from '../../../contract/job-script/stored.ts'
 
 /** Marks a pipeline or a sweep. See docs/decisions/0028-flows.md. */
-export interface FlowOf {
+export interface FlowOf extends JobScriptDefault {
   /** Its templates are expanded, and its code is fetched. */
   readonly document: Document
   /** The digests of the uploads that the document names. */

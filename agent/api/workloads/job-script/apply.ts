@@ -13,7 +13,7 @@ import { parseIndices, parseTime } from '../../../../contract/job-script/directi
 import { message, render } from '../../../../contract/messages/cluster.ts'
 import { commandText, scriptOf } from '../../../../contract/workload/command-text.ts'
 import { arrayText } from '../../../../contract/workload/spec-to-input.ts'
-import { hasGpuCount, pendingScripts } from '../../../../contract/workload/spec.ts'
+import { hasGpuCount, ignoresJobScript, pendingScripts } from '../../../../contract/workload/spec.ts'
 import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { State } from '../../../state/state.ts'
 import { timeSlices } from '../../../time/time-slices.ts'
@@ -41,7 +41,11 @@ export async function withJobScripts(
   }))
   const paths = new Set(roles.flatMap(({ files }) => files.flatMap(({ path }) => path || [])))
   const scripts: Map<string, Script> = upload
-    ? await readScripts(deps, owner, upload, [...paths].slice(0, 4 * maxScripts))
+    ? await readScripts(deps, owner, upload, [...paths].slice(0, 4 * maxScripts)).catch((error: unknown) => {
+        // An ignored script is read only for a warning, which must not cost the run.
+        if (error instanceof ProblemError && ignoresJobScript(input)) return new Map<string, Script>()
+        throw error
+      })
     : new Map(Object.entries(dryRun ? pendingScripts(input) : {}).map(([path, text]) => [path, { text }]))
   const pause = timeSlices()
   let spec = requested
@@ -53,7 +57,8 @@ export async function withJobScripts(
       text: scriptOf(role.command)?.slice(0, maxScriptBytes),
     }
     const main = [inline, ...found].find(({ isCommand, text = '' }) => isCommand && isJobScript(text))
-    if (main)
+    if (ignoresJobScript(input)) spec = main ? withRole(spec, name, ignored(role, main.file)) : spec
+    else if (main)
       spec = applied(deps.cluster.state(), spec, { name, role, input }, { ...main, text: main.text ?? '' })
     else {
       const notes = found.flatMap((one) => unreadNote(requested, one, dryRun))
@@ -67,6 +72,12 @@ export async function withJobScripts(
 const withRole = (spec: WorkloadSpec, name: string, role: RoleSpec) => ({
   ...spec,
   roles: { ...spec.roles, [name]: role },
+})
+
+/** With `handles_srun`, only the exit code decides whether the job has failed. */
+const ignored = (role: RoleSpec, file: string): RoleSpec => ({
+  ...role,
+  job_script: { notes: [message('script.disabled', { file })], handles_srun: true },
 })
 
 /** Most scripts of images are not job scripts, so they get a note only if their name suggests it. */

@@ -1,0 +1,15 @@
+// Version 0.3 ignored #SBATCH lines, and the work that it stored still does. See docs/decisions/0112-job-scripts.md.
+import { type Document, unwrap } from '../flows/document.ts'
+
+export interface JobScriptDefault {
+  /** Set on schedules, templates, pipelines and sweeps that were created by version 0.4 or newer. */
+  readonly reads_job_scripts?: true
+}
+
+/** Adds `job_script: false` to a document that version 0.3 stored, unless it has that field. */
+export function withJobScriptDefault(input: Document, stored: JobScriptDefault): Document {
+  if (stored.reads_job_scripts) return input
+  const { document, prefix } = unwrap(input)
+  const result = { job_script: false, ...document }
+  return prefix ? { experiment: result } : result
+}
