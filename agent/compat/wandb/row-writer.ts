@@ -259,13 +259,17 @@ export class RowWriter {
     add: (row: Json, line: number, text: string) => Promise<void>,
   ): Promise<void> {
     for (const [at, text] of content.entries()) {
-      if (performance.now() > this.#turnEnds) {
-        await awaitTurn()
-        this.#turnEnds = performance.now() + 10
-      }
+      if (performance.now() > this.#turnEnds) await this.#nextTurn()
       const row = this.#parse(text, 'a row')
+      // Listing the keys of a very wide row takes about as long as parsing it.
+      if (performance.now() > this.#turnEnds) await this.#nextTurn()
       if (row) await add(row, offset + at, text)
     }
+  }
+
+  async #nextTurn(): Promise<void> {
+    await awaitTurn()
+    this.#turnEnds = performance.now() + 10
   }
 
   #parse(text: string, what: string): Json | undefined {
