@@ -76,7 +76,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
     bootId: bootId(),
     owner: attempt.workload.owner,
     cache,
-    cacheEntries: await context.trees.entries.idsOf([...(attempt.record.inputs ?? []), attempt.record.base]),
+    cacheEntries: await context.trees.entries.idsOf(attempt.record.inputs ?? []),
     diskBaseline,
     restored,
     ...(attempt.task.runtime === 'remote' && { preparedAt: new Date().toISOString() }),

@@ -3,12 +3,10 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import type { Found } from '../attempt/runtime.ts'
+import { trustMs } from '../host/cache/cache-entries.ts'
 import { bootId } from '../host/proc.ts'
 
 type Context = Pick<RunnerContext, 'trees' | 'runtime' | 'log'>
-
-/** A starting task relies on an earlier verification for this long. */
-const trustMs = 24 * 3600_000
 
 async function findDamage({ record }: Attempt, { trees }: Context, maxAgeMs: number, signal: AbortSignal) {
   for (const [source, id] of Object.entries(record.cacheEntries ?? {})) {

@@ -19,6 +19,8 @@ import { ask } from '../tool.ts'
 
 /** The name of the cached file or directory inside its cache entry. */
 export const contentName = 'content'
+/** A starting task relies on an earlier verification for this long. */
+export const trustMs = 24 * 3600_000
 /** By this age in ms, the kernel has written most of an entry by itself. */
 const flushAfterMs = 30_000
 /** File times lag the clock by up to a scheduler tick. */
@@ -136,9 +138,9 @@ export class CacheEntries {
   }
 
   /** Returns the IDs of the entries that have links, by the paths of their content. */
-  async idsOf(uses: readonly ({ readonly source: string } | undefined)[]): Promise<Record<string, string>> {
+  async idsOf(uses: readonly { readonly source: string }[]): Promise<Record<string, string>> {
     const ids: Record<string, string> = {}
-    for (const { source } of uses.flatMap((use) => use ?? [])) {
+    for (const { source } of uses) {
       const entry = path.dirname(source)
       if (existsSync(linksOf(entry))) ids[source] = (await readDescription(entry))?.id ?? ''
     }

@@ -10,7 +10,7 @@ import { removeTree } from '../../host/files.ts'
 import type { Attempt } from '../../attempt/attempt.ts'
 import type { RunnerContext } from '../../attempt/context.ts'
 import { mayReachRoot } from '../../attempt/exposure.ts'
-import { listingLinks } from '../../host/cache/cache-entries.ts'
+import { listingLinks, trustMs } from '../../host/cache/cache-entries.ts'
 import { linkTree } from './links.ts'
 import { type TreeSource, fetchTree } from '../../host/cache/fetch-tree.ts'
 
@@ -105,6 +105,10 @@ export async function linkBase(
     await attempt.save({ base: { source: directory, bytes: tree.bytes } })
     const fill = () => cacheKernel({ build, tree }, context, { ...source, patienceMs: 0 }, signal)
     await (context.prefetcher?.use(directory, fill) ?? fill())
+    // A new link changes a file's ctime, so a later verification would read the whole kernel again.
+    for (const id of Object.values(await context.trees.entries.idsOf([{ source: directory }])))
+      if ((await context.trees.entries.verify(directory, id, trustMs, signal)) !== 'intact')
+        throw new Error('A cached file is damaged.')
     await linkTree(directory, output, signal)
   } catch (err) {
     signal.throwIfAborted()

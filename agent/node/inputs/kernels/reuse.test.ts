@@ -44,7 +44,7 @@ afterEach(async () => {
 
 function contextOf(node: string): RunnerContext {
   const [{ blobs, space }, data] = [rig.agent(node), path.join(root, node)]
-  const trees = new TreeCache(data, { all: async () => [] }, space)
+  const trees = new TreeCache(data, { all: async () => [] }, space, blobs.files)
   const [cluster, folders] = [{ state: () => state }, new AttemptFolders(data)]
   return { node, blobs, space, trees, cluster, folders, scratch: root, log: { warn } } as never
 }
@@ -164,6 +164,12 @@ it.for(['deleted', 'lost'])('saves a whole kernel if its base is %s during the b
 it('starts a build with no files if its base cannot be read', async () => {
   await removeTree(path.dirname(await cached('a', await build('first', packages))))
   await loseBlobs()
+  expect((await build('second', 'echo >new.py', 'first')).tree.files).toBe(1)
+})
+
+it('starts a build with no files if a large file of its base is damaged', needs.root, async () => {
+  const base = await cached('a', await build('first', packages))
+  sh(base, 'dd if=/dev/zero of=torch/lib/cuda.so count=1 conv=notrunc status=none')
   expect((await build('second', 'echo >new.py', 'first')).tree.files).toBe(1)
 })
 
