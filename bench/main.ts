@@ -1,5 +1,6 @@
 import { restartWithLowMemory } from '../cli/low-memory.ts'
 import { misused, readArguments } from '../test/setup/arguments.ts'
+import { ageGoals, compareAges } from './age/compare.ts'
 import { cliGoals, compareCli } from './cli.ts'
 import { compareNotebooks, notebookGoals } from './notebooks.ts'
 import { compare } from './raft/compare.ts'
@@ -50,6 +51,10 @@ const usage = `Usage: npm run bench -- NAME [options]
       15 GB of disk). --quick installs numpy instead of torch
   tracking --vs mlflow [--quick] [--json FILE]
       Compare logging and searching runs with an MLflow server, then measure 100,000 runs and 10 million points
+  age [--scale 1] [--quick] [--only TEXT,TEXT] [--fresh] [--json FILE]
+      Compare three agents after 200,000 jobs and 100 million points with the same cluster after 2,000 jobs (needs
+      30 GB of disk). --quick means --scale 0.1. The clusters stay in BENCH_DIR or the temporary directory, and --fresh
+      generates them again. --only none only generates them
   wandb [--quick] [--json FILE]
       Compare a job that logs 10,000 steps with wandb to the same job with WANDB_MODE=offline
   distributed [--quick] [--json FILE]
@@ -79,6 +84,8 @@ async function main(): Promise<number> {
     only: { type: 'string' },
     quick: { type: 'boolean', default: false },
     large: { type: 'boolean', default: false },
+    fresh: { type: 'boolean', default: false },
+    scale: { type: 'string', default: '1' },
     pending: { type: 'string', default: String(usualSchedule.pending) },
     minutes: { type: 'string', default: '60' },
     rounds: { type: 'string', default: '3' },
@@ -151,6 +158,11 @@ async function main(): Promise<number> {
       misused(`--vs must be mlflow, not ${values.vs}.`, usage)
     await report(await compareTracking({ quick: values.quick }), values.json, 'mlflow', trackingGoals)
     return 0
+  }
+  if (positionals[0] === 'age') {
+    const rows = await compareAges({ ...values, scale: values.quick ? 0.1 : number(values.scale, '--scale') })
+    await report(rows, values.json, 'young', ageGoals)
+    return rows.some(({ ours, peer }) => Number.isNaN(ours) || Number.isNaN(peer)) ? 1 : 0
   }
   if (positionals[0] === 'wandb') {
     await report(await compareWandb({ quick: values.quick }), values.json, 'offline', wandbGoals)

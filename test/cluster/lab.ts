@@ -193,7 +193,7 @@ export class Lab {
   readonly agents: readonly Agent[]
   #token = ''
 
-  private constructor(directory: string, agents: readonly Agent[]) {
+  constructor(directory: string, agents: readonly Agent[]) {
     this.folder = directory
     this.agents = agents
   }
