@@ -41,7 +41,7 @@ export class ClusterStateMachine implements StateMachine {
     this.#state = state
     this.#applied = applied
     this.#digests = new DigestHistory(applied, db.digest)
-    this.#archive = new NewestArchive(db.archive)
+    this.#archive = new NewestArchive(db.archive, db.indexes)
     this.#sweep = new EventSweep(db.events)
   }
 
@@ -50,6 +50,7 @@ export class ClusterStateMachine implements StateMachine {
       await db.close()
       throw error
     })
+    void db.indexes.build()
     return new ClusterStateMachine(db, state, applied)
   }
 

@@ -21,3 +21,7 @@ export const replicaCount = (state: Nodes, data: Replicated): number =>
 /** Whether a node can delete its copy, because the data is fully replicated on others. */
 export const isSurplusOn = (state: Nodes, node: string, data: Replicated): boolean =>
   !data.holders.includes(node) && replicaCount(state, data) >= 2
+
+/** Whether the nodes must have the full number of replicas of an item. */
+export const needsReplicas = (item: Replicated & { readonly isFallback?: boolean }): boolean =>
+  !item.isFallback && !isOnStorage(item)

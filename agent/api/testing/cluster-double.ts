@@ -16,7 +16,7 @@ import type {
   Peers,
 } from '../../cluster/cluster.ts'
 import type { Applied, Command, ResultOf } from '../../state/commands.ts'
-import type { Archive } from '../../store/metadata/archive.ts'
+import { type Archive, scanningQueries } from '../../store/metadata/archive.ts'
 import { borrowedHolders } from '../../state/output-storage.ts'
 import type { Archived, EventRow, State } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
@@ -88,6 +88,7 @@ export function archiveDouble(records: readonly Archived[], applied = 0): Archiv
   const all = records.toSorted((a, b) => (archiveOrder(a.workload) > archiveOrder(b.workload) ? -1 : 1))
   return {
     applied,
+    ...scanningQueries(() => all),
     find: async (by, value) =>
       all.filter(({ workload: { id, name, spec, parent }, tasks }) =>
         ({

@@ -47,8 +47,23 @@ export class ArchiveTable {
   async find(by: Finder, value: string, limit: number): Promise<Archived[]> {
     const prefix = found(by, value)
     const keys = await this.#db.keys({ gt: prefix, lt: `${prefix}\uffff`, reverse: true, limit }).all()
-    const names = keys.map((key) => records + key.slice(prefix.length))
-    const values = await this.#db.getMany(names)
+    return this.getMany(keys.map((key) => key.slice(prefix.length)))
+  }
+
+  /** Returns the next few records after a sort key, oldest first. They are few enough not to delay Raft. */
+  async someAfter(order: string): Promise<Archived[]> {
+    const range = { gt: records + order, lt: `${records}\uffff`, highWaterMarkBytes: 128 << 10 }
+    await using rows = this.#db.iterator(range)
+    return (await rows.nextv(50)).map(([key, value]) => decode(key, value) as Archived)
+  }
+
+  /** Returns the records with these sort keys, and skips those that do not exist. */
+  async getMany(
+    orders: readonly string[],
+    options: { snapshot?: ReturnType<Level['snapshot']> } = {},
+  ): Promise<Archived[]> {
+    const names = orders.map((order) => records + order)
+    const values = await this.#db.getMany(names, options)
     return values.flatMap((value, at) => (value ? [decode(names[at] ?? '', value) as Archived] : []))
   }
 

@@ -4,9 +4,22 @@ import type { Archived, State, TaskRow } from '../../state/state.ts'
 import type { ArchiveChange } from '../../state/transaction.ts'
 import { borrowedHolders } from '../../state/output-storage.ts'
 import { datasetsOf } from '../../state/datasets.ts'
+import type { Groups, IndexName, Total } from './archive-indexes.ts'
+import { type IndexEntry, type IndexRange, type IndexRow, indexRowsOf, Sums } from './index-rows.ts'
+import type { IndexTable } from './index-table.ts'
+
+/** The queries that `archive-indexes.ts` makes cheap. */
+export interface IndexQueries {
+  /** Yields each record that has a key in the range, once. */
+  select(index: IndexName, range: IndexRange): AsyncIterable<Archived>
+  /** Yields the entries of an index without reading their records. */
+  entries(index: IndexName, range: IndexRange): AsyncIterable<IndexEntry>
+  /** Returns the number and size of the stored items in each group. */
+  totals<Name extends keyof Groups>(name: Name): Promise<Total<Name>[]>
+}
 
 /** The archived experiments as of one log entry. */
-export interface Archive {
+export interface Archive extends IndexQueries {
   /** The index of that entry. */
   readonly applied: number
   /** Returns the matches, newest first. An ID has at most one. */
@@ -45,9 +58,11 @@ const matches: Record<Finder, (record: Archived, value: string) => boolean> = {
 /** The archive in LevelDB, combined with changes that have not been written yet. */
 export class NewestArchive {
   readonly #table: ArchiveTable
+  readonly #indexes: IndexTable
   #unwritten: Changes = ImmutableMap()
 
-  constructor(table: ArchiveTable) {
+  constructor(table: ArchiveTable, indexes: IndexTable) {
+    this.#indexes = indexes
     this.#table = table
   }
 
@@ -71,8 +86,11 @@ export class NewestArchive {
   at(applied: number): Archive {
     const table = this.#table
     const unwritten = this.#unwritten
-    return {
+    const archive: Archive = {
       applied,
+      ...(this.#indexes.isComplete
+        ? indexedQueries(table, this.#indexes, unwritten)
+        : scanningQueries((before) => archive.newestFirst(before))),
       async find(by, value, limit = 20) {
         const newer = storedIn(unwritten).filter((record) => matches[by](record, value))
         const older = await table.find(by, value, limit + unwritten.size)
@@ -91,6 +109,61 @@ export class NewestArchive {
         }
       },
     }
+    return archive
+  }
+}
+
+/** Answers the queries without indexes, by reading all records. */
+export function scanningQueries(
+  newestFirst: (before?: string) => AsyncIterable<Archived> | Iterable<Archived>,
+): IndexQueries {
+  const scan = (range: IndexRange) => newestFirst('key' in range ? range.before : undefined)
+  return {
+    async *select(index, range) {
+      for await (const record of scan(range)) if (indexRowsOf(index, record, range).length) yield record
+    },
+    async *entries(index, range) {
+      for await (const record of scan(range)) yield* indexRowsOf(index, record, range)
+    },
+    async totals(name) {
+      const sums = new Sums()
+      for await (const record of newestFirst()) sums.count(record, 1)
+      return sums.list(name)
+    },
+  }
+}
+
+const recordsPerRead = 16
+
+function indexedQueries(table: ArchiveTable, indexes: IndexTable, unwritten: Changes): IndexQueries {
+  async function* entries(index: IndexName, range: IndexRange): AsyncGenerator<IndexRow> {
+    const changed = new Set(Array.from(unwritten.values(), ({ record }) => archiveOrder(record.workload)))
+    const newer = storedIn(unwritten)
+      .flatMap((record) => indexRowsOf(index, record, range))
+      .sort((a, b) => (a.row < b.row ? -1 : 1))
+    for await (const stored of indexes.rows(index, range)) {
+      while ((newer.at(-1)?.row ?? '') > stored.row) yield* newer.splice(-1)
+      if (!changed.has(stored.order)) yield stored
+    }
+    yield* newer.reverse()
+  }
+  return {
+    entries,
+    async *select(index, range) {
+      const seen = new Set<string>()
+      const orders: string[] = []
+      // A record can change after its entry was read.
+      const read = async () =>
+        (await table.getMany(orders.splice(0))).filter((record) => indexRowsOf(index, record, range).length)
+      for await (const { order, record } of entries(index, range)) {
+        if (seen.has(order)) continue
+        if ('from' in range) seen.add(order)
+        if (record) yield* [...(await read()), record]
+        else if (orders.push(order) >= recordsPerRead) yield* await read()
+      }
+      yield* await read()
+    },
+    totals: async (name) => (await indexes.totals(name, [...unwritten.values()])).list(name),
   }
 }
 

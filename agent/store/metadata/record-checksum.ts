@@ -37,3 +37,9 @@ export function encode(value: unknown): Buffer {
 }
 
 export const decode = (key: string, value: Buffer): unknown => JSON.parse(decodeBytes(key, value).toString())
+
+/** Without a value the key is deleted. */
+export type Change = readonly [key: string, value: Buffer | undefined]
+
+export const operationOf = ([key, value]: Change) =>
+  value ? ({ type: 'put', key, value } as const) : ({ type: 'del', key } as const)

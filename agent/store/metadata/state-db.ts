@@ -9,7 +9,18 @@ import type { AuditRead } from './audit-read.ts'
 import type { State } from '../../state/state.ts'
 import { type ArchiveChange, ArchiveTable } from './archive-table.ts'
 import { auditIndexKeys, auditIndexOf, auditKey, numbered, seqOf } from './audit-table.ts'
-import { decode, decodeBytes, encode, encodeBytes, keyOnly, StateDamaged } from './record-checksum.ts'
+import { indexesVersion } from './archive-indexes.ts'
+import { IndexTable } from './index-table.ts'
+import {
+  type Change,
+  decode,
+  decodeBytes,
+  encode,
+  encodeBytes,
+  keyOnly,
+  operationOf,
+  StateDamaged,
+} from './record-checksum.ts'
 import { EventTable, type StoredEvent } from './event-table.ts'
 
 export { StateDamaged, type StoredEvent }
@@ -36,13 +47,9 @@ export interface Staged {
 interface Mark {
   readonly applied: number
   readonly digest: number
+  /** The version of the archive's indexes, if they are complete. A release that does not update them drops this. */
+  readonly indexes?: number | undefined
 }
-
-/** Without a value the key is deleted. */
-type Change = readonly [key: string, value: Buffer | undefined]
-
-const operationOf = ([key, value]: Change) =>
-  value ? ({ type: 'put', key, value } as const) : ({ type: 'del', key } as const)
 
 const appliedKey = 'm!applied'
 /** Sums stay exact, however many rows there are. */
@@ -69,11 +76,13 @@ export class StateDb {
   #sessionSum = 0
   #staged = new Map<string, Buffer | undefined>()
   readonly archive: ArchiveTable
+  readonly indexes: IndexTable
   readonly events: EventTable
 
   private constructor(db: Level<string, Buffer>) {
     this.#db = db
     this.archive = new ArchiveTable(db)
+    this.indexes = new IndexTable(db, this.archive)
     this.events = new EventTable(db)
   }
 
@@ -100,9 +109,12 @@ export class StateDb {
     }
     for await (const [key, value] of this.#db.iterator(after('s!'))) this.#countSession(key, value)
     const mark = await this.#db.get(appliedKey)
-    const { applied, digest } = mark ? (decode(appliedKey, mark) as Mark) : { applied: 0, digest: 0 }
+    const { applied, digest, indexes }: Mark = mark
+      ? (decode(appliedKey, mark) as Mark)
+      : { applied: 0, digest: 0 }
     if (digest % modulus !== (this.#digest + this.#sessionSum) % modulus)
       throw new StateDamaged('rows are missing from the state database')
+    if (indexes === indexesVersion || !(await this.#db.keys({ limit: 1 }).all()).length) this.indexes.trust()
     return { applied, state: tables.state() }
   }
 
@@ -139,7 +151,8 @@ export class StateDb {
       changes.push([auditKey(record.seq), encode(record)])
       for (const key of auditIndexKeys(record)) changes.push([key, keyOnly])
     }
-    for (const change of archived) changes.push(...this.archive.rowsOf(change))
+    const moved = [...archived]
+    for (const change of moved) changes.push(...this.archive.rowsOf(change))
     for (const session of sessions) {
       const key = `s!${session.key}`
       const value = session.value && encodeBytes(session.value)
@@ -147,9 +160,12 @@ export class StateDb {
       this.#countSession(key, value)
     }
     const digest = (staged.digest + this.#sessionSum) % modulus
-    changes.push([appliedKey, encode({ applied, digest } satisfies Mark)])
-    // A chained batch would hold a native copy of all rows, which only a full garbage collection frees.
-    await this.#db.batch(changes.map(operationOf), { sync })
+    await this.indexes.update(moved, (rows) => {
+      const indexes = this.indexes.isComplete ? indexesVersion : undefined
+      changes.push([appliedKey, encode({ applied, digest, indexes } satisfies Mark)])
+      // A chained batch would hold a native copy of all rows, which only a full garbage collection frees.
+      return this.#db.batch([...changes, ...rows].map(operationOf), { sync })
+    })
   }
 
   /** Yields the audit records before a sequence number, newest first, narrowed by an index where possible. */
@@ -174,12 +190,16 @@ export class StateDb {
     for await (const [key, value] of this.#db.iterator(range)) yield decode(key, value) as StoredAuditRecord
   }
 
-  clear(): Promise<void> {
+  async clear(): Promise<void> {
     this.#sums.clear()
     this.#staged = new Map()
     this.#digest = 0
     this.#sessionSum = 0
-    return this.#db.clear()
+    await this.indexes.stop()
+    // Clearing is not atomic. After a crash, a database that has lost only its history must not pass as intact.
+    await this.#db.del(appliedKey)
+    await this.#db.clear()
+    this.indexes.trust()
   }
 
   #countRow(key: string, value: Buffer | undefined): void {
@@ -199,8 +219,9 @@ export class StateDb {
     return sum - before + modulus
   }
 
-  close(): Promise<void> {
-    return this.#db.close()
+  async close(): Promise<void> {
+    await this.indexes.stop()
+    await this.#db.close()
   }
 }
 

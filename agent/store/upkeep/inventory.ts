@@ -1,7 +1,6 @@
 // Enumerates all stored data: that of the live state, of the archive and of the run database.
 import { setImmediate } from 'node:timers/promises'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { isOnStorage } from '../../state/output-storage.ts'
 import { retainedProject } from '../../state/projects.ts'
 import { itemsOfTask, liveItems, type StoredItem } from '../../state/replicated-content.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
@@ -42,6 +41,3 @@ export async function* blobsOfItem(blobs: Pick<Blobs, 'open'>, item: StoredItem)
   else if (item.form !== 'stream') yield item.sha256
   if (item.form === 'tree') for await (const [sha256] of blobsOfTree(blobs, item)) yield sha256
 }
-
-/** Whether the nodes must have the full number of replicas of an item. */
-export const needsReplicas = (item: StoredItem): boolean => !item.isFallback && !isOnStorage(item)

@@ -1,9 +1,9 @@
 import pLimit from 'p-limit'
 import type { DataAmount, Replication } from '../../../contract/cluster/data.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { intactHolders, targetReplicas } from '../../state/replication.ts'
+import { intactHolders, needsReplicas, targetReplicas } from '../../state/replication.ts'
 import type { NodeRow } from '../../state/state.ts'
-import { inventory, type InventorySources, needsReplicas } from './inventory.ts'
+import { inventory, type InventorySources } from './inventory.ts'
 import { discard } from '../peer-io.ts'
 
 /** The items that have the same intact holders. */
