@@ -6,7 +6,7 @@ import type {
   ExperimentSpec,
   JoinReply,
   JoinRequest,
-  LoadSpan,
+  LoadQuery,
   NodeLoad,
 } from '../../contract/index.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
@@ -106,7 +106,7 @@ export interface ServiceDeps {
   /** The ends and pauses of this node's tasks that the state lacks, by task ID. */
   readonly unsentReports?: ReadonlyMap<string, TaskReport>
   /** Returns the load history of this node. */
-  readonly load: (span: LoadSpan) => NodeLoad
+  readonly load: (query: LoadQuery) => Promise<NodeLoad>
   /** Returns the recent log lines of this agent. */
   readonly agentLog: (query: AgentLogQuery) => AgentLog
   /** The parts of this host that the doctor examines. */

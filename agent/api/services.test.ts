@@ -124,10 +124,11 @@ describe('nodes', () => {
     await start(2)
     const points: LoadPoint[] = [[1_772_352_000, 40, 25, null]]
     const second = createServices(
-      world.deps(world.agents[1], { load: () => ({ every_seconds: 60, points }) }),
+      world.deps(world.agents[1], { load: async ({ every = 60 }) => ({ every_seconds: every, points }) }),
     )
     expect((await services.nodes.load(admin, 'host-1', { span: '1h' })).points).toEqual([])
     expect((await services.nodes.load(admin, 'host-2', { span: '1h' })).points).toEqual(points)
+    expect((await services.nodes.load(admin, 'host-2', { span: '1y', every: 300 })).every_seconds).toBe(300)
     await second.close()
   })
 

@@ -138,7 +138,7 @@ export async function openApi(
     families: () => monitor.families(),
     traffic: meter,
     releaseKey: () => releaseKey,
-    load: (span) => load.read(span),
+    load: (query) => load.read(query),
     agentLog: (query) => recent.read(query),
     host: {
       bind: address.host,

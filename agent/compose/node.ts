@@ -12,6 +12,8 @@ import { attachedGpus } from '../node/host/detect/pci.ts'
 import { detectInventory } from '../node/host/detect/inventory.ts'
 import { KernelLog } from '../node/host/detect/kernel-log.ts'
 import { LoadHistory } from '../node/host/detect/load-history.ts'
+import { latestDisks, sampleDisks } from '../node/host/disk/samples.ts'
+import { layersFolder } from '../node/watch/disk-recovery.ts'
 import { defaultThreshold, ProcessOwners } from '../node/host/detect/processes.ts'
 import { NodeReporter } from '../node/host/detect/reporter.ts'
 import { UsageReader } from '../node/host/detect/usage.ts'
@@ -131,11 +133,18 @@ export async function openHost(
     },
   })
   let measured: Usage | null = null
-  const load = new LoadHistory()
+  const load = started.add(new LoadHistory({ directory: join(dataDir, 'node', 'load'), log }), (it) =>
+    it.close(),
+  )
+  let layers: string | undefined
+  const disks = latestDisks(async () => {
+    layers ??= await layersFolder(runtimes)
+    return sampleDisks([storeDir, dataDir, join(storeDir, 'tasks'), layers])
+  })
   const measure = () => {
     measured = { ...usage.read(), ...(firewallFault && { firewall_fault: firewallFault() }) }
     if (prefetches.size) measured.prefetches = structuredClone([...prefetches.values()])
-    load.note(measured)
+    load.note(measured, disks())
     return measured
   }
   const gpuUse = (uuid: string) => measured?.gpus.find((gpu) => gpu.uuid === uuid)

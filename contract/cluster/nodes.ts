@@ -286,9 +286,19 @@ export const Node = z
   .meta({ id: 'Node' })
 export type Node = z.infer<typeof Node>
 
-export const LoadSpan = z.enum(['1h', '24h', '7d'])
+export const LoadSpan = z.enum(['1h', '24h', '7d', '30d', '1y', '10y'])
 export type LoadSpan = z.infer<typeof LoadSpan>
 
+const Seconds = z.coerce.number().int().min(0).max(1e11)
+export const LoadQuery = z.object({
+  span: LoadSpan.default('1h').describe('Length of the period, unless `from` is set.'),
+  from: Seconds.optional().describe('Start of the period, as Unix time in seconds.'),
+  to: Seconds.optional().describe('End of the period, as Unix time in seconds. Default: now.'),
+  every: Seconds.max(86_400).optional().describe('Minimum number of seconds per point.'),
+})
+export type LoadQuery = z.output<typeof LoadQuery>
+
+const LoadSeries = z.array(z.number().nullable())
 const LoadPoint = z.tuple([z.int(), z.number(), z.number(), z.number().nullable()])
 export type LoadPoint = z.infer<typeof LoadPoint>
 
@@ -299,8 +309,31 @@ export const NodeLoad = z
     points: z
       .array(LoadPoint)
       .describe(
-        '[Unix time in seconds, CPU percent, memory percent, GPU percent]. The GPU value is null if no GPU reported one.',
+        '[Unix time in seconds, CPU percent, memory percent, GPU percent]. The GPU value is null if no GPU reported one. There are no points for times when the agent was down.',
       ),
+    from: z
+      .int()
+      .optional()
+      .describe('Start of the period. Absent if the node runs 0.3, which returns at most the last week.'),
+    to: z.int().optional(),
+    gpus: z
+      .record(z.string(), LoadSeries)
+      .optional()
+      .describe('Utilization in percent at each point, by GPU UUID.'),
+    disks: z
+      .array(
+        z.object({
+          path: z.string(),
+          total: z.number(),
+          free: LoadSeries,
+          evictable: LoadSeries.optional().describe(
+            'Size of the caches that are deleted when space runs out.',
+          ),
+        }),
+      )
+      .optional()
+      .describe('The file systems that the agent and Docker use, with their free bytes at each point.'),
+    save_error: z.string().optional().describe('Why the newest points are not saved on disk yet.'),
   })
   .meta({ id: 'NodeLoad' })
 export type NodeLoad = z.infer<typeof NodeLoad>

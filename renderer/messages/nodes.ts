@@ -272,6 +272,9 @@ export const spans = texts({
   '1h': ['1 hour', '1 小时'],
   '24h': ['24 hours', '24 小时'],
   '7d': ['7 days', '7 天'],
+  '30d': ['30 days', '30 天'],
+  '1y': ['1 year', '1 年'],
+  '10y': ['All', '全部'],
 })
 
 export const gpuStates = texts({

@@ -6,7 +6,8 @@ import {
   AgentLogQuery,
   type CordonRequest,
   type DrainRequest,
-  LoadSpan,
+  invalidField,
+  LoadQuery,
   type Node,
   NodeLoad,
   type NodePatch,
@@ -28,6 +29,8 @@ import { tried } from '../../state/apply.ts'
 import { message, reasonView, render } from '../../../contract/messages/cluster.ts'
 
 const loadPath = '/load/'
+/** The path has a span that 0.3 knows. Later releases read the whole query from this header. */
+const loadHeader = 'x-load-query'
 const logPath = '/agent-log/'
 const mostBytes = 8 * 1024 * 1024
 
@@ -37,9 +40,11 @@ export function createNodes(
 ) {
   const dataAtRisk = createDataAtRisk({ cluster, tracking, replication })
   cluster.peers.serve(loadPath, async (_from, request, response) => {
-    const span = LoadSpan.parse(request.url?.slice(loadPath.length))
+    const header = request.headers[loadHeader]
+    const query: unknown =
+      typeof header === 'string' ? JSON.parse(header) : { span: request.url?.slice(loadPath.length) }
     response.setHeader('content-type', 'application/json')
-    response.end(JSON.stringify(load(span)))
+    response.end(JSON.stringify(await load(LoadQuery.parse(query))))
   })
   cluster.peers.serve(logPath, async (_from, request, response) => {
     const query = new URLSearchParams(request.url?.slice(logPath.length))
@@ -47,10 +52,16 @@ export function createNodes(
     response.end(JSON.stringify(agentLog(AgentLogQuery.parse(Object.fromEntries(query)))))
   })
   /** Fetches data that is stored only on the node itself. */
-  const ofNode = async <T>(ref: string, path: string, shape: z.ZodType<T>, own: () => T): Promise<T> => {
+  const ofNode = async <T>(
+    ref: string,
+    path: string,
+    shape: z.ZodType<T>,
+    own: () => T | Promise<T>,
+    headers: Record<string, string> = {},
+  ): Promise<T> => {
     const { id } = nodeFor(cluster.state(), ref)
     if (id === cluster.self.node) return own()
-    const { body } = await cluster.peers.request(id, { method: 'GET', path })
+    const { body } = await cluster.peers.request(id, { method: 'GET', path, headers })
     return shape.parse(parseJson(await readWhole(body, mostBytes)))
   }
   /** Proposes the commands from `make`, and returns the updated node. */
@@ -84,9 +95,15 @@ export function createNodes(
       return nodeSeenBy(actor, state, nodeView(cluster, state, nodeFor(state, ref)))
     },
     /** Fetches the load history from the node, which is the only place that stores it. */
-    async load(actor: Actor, ref: string, { span }: { span: LoadSpan }): Promise<NodeLoad> {
+    async load(actor: Actor, ref: string, query: LoadQuery): Promise<NodeLoad> {
       authorize(actor, 'node:read')
-      return ofNode(ref, loadPath + span, NodeLoad, () => load(span))
+      const { span, from, to } = query
+      if ((from ?? 0) > (to ?? Infinity))
+        throw invalidField('/query/from', `expected a time no later than ${to}`)
+      const oldSpan = (from ?? to) === undefined && ['1h', '24h'].includes(span) ? span : '7d'
+      return ofNode(ref, loadPath + oldSpan, NodeLoad, () => load(query), {
+        [loadHeader]: JSON.stringify(query),
+      })
     },
     /** Fetches the recent log lines of the node's agent. */
     async log(actor: Actor, ref: string, query: AgentLogQuery): Promise<AgentLog> {

@@ -158,7 +158,7 @@ export class World {
         stats: async () => ({ in_flight: 0, step_seconds: 10, points: [], missing_nodes: [] }),
       },
       releaseKey: async () => releaseKey,
-      load: () => ({ every_seconds: 60, points: [] }),
+      load: async () => ({ every_seconds: 60, points: [] }),
       agentLog: () => ({ lines: [], next: '' }),
       host: {
         bind: '127.0.0.1',

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { AgentLog, AgentLogQuery } from '../../cluster/agent-log.ts'
-import { LoadSpan, Node, NodeLoad } from '../../cluster/nodes.ts'
+import { LoadQuery, Node, NodeLoad } from '../../cluster/nodes.ts'
 import type { Route } from '../route.ts'
 import { line, Name } from '../../grammar/text.ts'
 import { Reason } from '../reason.ts'
@@ -58,7 +58,7 @@ export const RebootNotice = DrainRequest.omit({ power_off: true }).meta({ id: 'R
 export type RebootNotice = z.infer<typeof RebootNotice>
 
 export const nodeRoutes = {
-  'nodes.load': { method: 'GET', path: '/nodes/{node}/load', summary: 'Get the load history of a node since its agent started (1-minute averages for a day, 5-minute averages for a week)', access: 'node:read', query: z.object({ span: LoadSpan.default('1h') }), status: 200, reply: NodeLoad, problems: ['not_found', 'node_unreachable'] },
+  'nodes.load': { method: 'GET', path: '/nodes/{node}/load', summary: 'Get the load history and free disk space of a node (averages per minute for 2 days, per 5 minutes for 35 days, per hour for 400 days, per day for 10 years)', access: 'node:read', query: LoadQuery, status: 200, reply: NodeLoad, problems: ['not_found', 'node_unreachable'] },
   'nodes.log': { method: 'GET', path: '/nodes/{node}/log', summary: 'Get the recent log lines that a node’s agent has in memory', access: 'node:admin', query: AgentLogQuery, status: 200, reply: AgentLog, problems: ['not_found', 'node_unreachable'] },
   'nodes.edit': { method: 'PATCH', path: '/nodes/{node}', summary: 'Update the name and labels of a node (RFC 7396 merge patch)', access: 'node:admin', body: NodePatch, status: 200, reply: Node, problems: ['not_found', 'already_exists', 'outcome_unknown'] },
   'nodes.cordon': { method: 'POST', path: '/nodes/{node}/cordon', summary: 'Cordon a node; it accepts no new tasks, and running tasks continue', access: 'node:admin', body: CordonRequest, status: 200, reply: Node, problems: ['not_found', 'outcome_unknown'] },
