@@ -59,9 +59,9 @@ async function logOf({ data }: Agent) {
 
 /** Adds the history to the leader's databases, and starts the Raft log of every node with a snapshot of it. */
 async function addHistory({ agents, folder }: Lab, leader: Agent, jobs: number): Promise<void> {
-  const machine = await ClusterStateMachine.open(
-    withoutExpiredEvents(await StateDb.open(join(leader.data, 'state'))),
-  )
+  const db = withoutExpiredEvents(await StateDb.open(join(leader.data, 'state')))
+  const machine = await ClusterStateMachine.open(db)
+  await db.indexes.build()
   const old = await logOf(leader)
   const store = await DiskStore.open(old.disk, old.identity)
   const { index, term, conf } = await replayAll({ store, stateMachine: machine }).finally(() => store.close())

@@ -1,13 +1,16 @@
 // Measures what users wait for. Each function returns samples in ms.
 import assert from 'node:assert/strict'
 import type { Client } from '../../contract/index.ts'
-import { alternate } from '../report.ts'
 import { oldestName, range } from './jobs.ts'
 import { type Site, timed, until } from './site.ts'
 
+/** Takes 15 samples after a first request, or fewer if they need more than half a minute. */
 async function repeated(work: () => Promise<unknown>): Promise<number[]> {
   console.error(`  first request: ${Math.round(await timed(work))} ms`)
-  return (await alternate(15, [() => timed(work)])).flat()
+  const deadline = performance.now() + 30_000
+  const samples: number[] = []
+  while (samples.length < 15 && performance.now() < deadline) samples.push(await timed(work))
+  return samples
 }
 
 /** Follows page tokens like the CLI and the console, until there are `count` experiments or no more. */

@@ -1,11 +1,14 @@
 import type { Event } from '../api/objects.ts'
 
+/** Returns the words of a search, in lower case. */
+export const wordsOf = (text: string): string[] => text.toLowerCase().split(/\s+/).filter(Boolean)
+
 /**
  * Returns a case-insensitive test for whether every word of `text` occurs in the given parts. Empty text matches
  * everything.
  */
 export function wordSearch(text: string): (...parts: readonly string[]) => boolean {
-  const words = text.toLowerCase().split(/\s+/).filter(Boolean)
+  const words = wordsOf(text)
   return (...parts) => {
     if (!words.length) return true
     const hay = parts.join('\n').toLowerCase()

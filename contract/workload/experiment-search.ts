@@ -16,8 +16,12 @@ export const tagsOf = ({ spec, tags = {} }: Pick<Searched, 'spec' | 'tags'>): re
   ...Object.entries(tags).map(([key, value]) => `${key}=${value}`),
 ]
 
+/** Returns the text in which a search looks for its words, in lower case. */
+export const searchTextOf = (experiment: Searched): string =>
+  [experiment.name, experiment.id, experiment.owner, ...tagsOf(experiment)].join('\n').toLowerCase()
+
 /** Returns a case-insensitive search over an experiment's name, ID, owner and tags. Every word must match. */
 export function experimentSearch(text: string): (experiment: Searched) => boolean {
   const found = wordSearch(text)
-  return (experiment) => found(experiment.name, experiment.id, experiment.owner, ...tagsOf(experiment))
+  return (experiment) => found(searchTextOf(experiment))
 }

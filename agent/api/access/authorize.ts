@@ -18,7 +18,7 @@ import { resourceId } from '../../../contract/kinds/define.ts'
 import { isKindName } from '../../../contract/kinds/index.ts'
 import { resourceOf, resourceRefs, resourceTarget, trashRefs } from '../../state/references.ts'
 import { sharingOf } from '../../state/visibility.ts'
-import { withArchived } from '../workloads/archive.ts'
+import { archivedWithName, withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
 import { sessionLimitsOf, userOf } from './actors.ts'
 import { serversOf } from '../../state/servers.ts'
@@ -299,7 +299,10 @@ async function lookUp(
   const byId = live.workloads.get(ref)
   if (byId) return { rows: mayKnow(actor, byId) ? [byId] : [], state: live }
   const archive = cluster.archive()
-  const [withId, named] = await Promise.all([archive.find('id', ref), archive.find('name', ref)])
+  const [withId, named] = await Promise.all([
+    archive.find('id', ref),
+    archivedWithName(archive, actor, ref, (row) => mayKnow(actor, row)),
+  ])
   const state = withArchived(live, withId.length ? withId : named)
   const rows = withId.length
     ? withId.map(({ workload }) => workload)

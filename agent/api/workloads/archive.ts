@@ -1,5 +1,8 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { Archived, State, TaskRow } from '../../state/state.ts'
+import type { Archived, State, TaskRow, WorkloadRow } from '../../state/state.ts'
+import type { Actor } from '../../../contract/index.ts'
+import type { Archive } from '../../store/metadata/archive.ts'
+import { labelsSeenBy } from '../../store/metadata/archive-search.ts'
 
 /** Returns the state with these archived experiments added, for reading. */
 export function withArchived(state: State, records: readonly Archived[]): State {
@@ -20,4 +23,28 @@ export async function stateWith(cluster: Cluster, ids: Iterable<string>): Promis
   const away = [...new Set(ids)].filter((id) => !state.workloads.has(id))
   const found = await Promise.all(away.map((id) => archive.find('id', id)))
   return withArchived(state, found.flat())
+}
+
+const maxNamed = 20
+
+/**
+ * Returns the newest archived workloads with a name. If many have it, these are a user's own, or else the visible ones,
+ * so that newer jobs of other users cannot hide them.
+ */
+export async function archivedWithName(
+  archive: Archive,
+  actor: Actor,
+  name: string,
+  isVisible: (row: WorkloadRow) => boolean,
+): Promise<readonly Archived[]> {
+  const newest = await archive.find('name', name, maxNamed)
+  if (newest.length < maxNamed || actor.kind !== 'user') return newest
+  const find = async (labels: string[][], isWanted: typeof isVisible) => {
+    const found: Archived[] = []
+    for await (const record of archive.newestFirst(undefined, { labels: [[`name:${name}`], ...labels] }))
+      if (record.workload.name === name && isWanted(record.workload) && found.push(record) >= maxNamed) break
+    return found
+  }
+  const own = await find([[`user:${actor.name}`]], (row) => row.owner === actor.name && isVisible(row))
+  return own.length ? own : find(labelsSeenBy(actor), isVisible)
 }

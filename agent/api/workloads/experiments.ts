@@ -1,19 +1,12 @@
-import { experimentSearch, isFinal, limits } from '../../../contract/index.ts'
-import type {
-  Actor,
-  Experiment,
-  ExperimentPatch,
-  ExperimentSummary,
-  RunState,
-} from '../../../contract/index.ts'
-import type { WorkloadRow } from '../../state/state.ts'
+import { isFinal, limits } from '../../../contract/index.ts'
+import type { Actor, Experiment, ExperimentPatch, ExperimentSummary } from '../../../contract/index.ts'
 import { sizeOfSpec } from '../../state/rules/limits.ts'
-import { authorize, authorizeOwn, experimentFor, findExperiment, mayRead } from '../access/authorize.ts'
+import { authorize, authorizeOwn, experimentFor, findExperiment } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { hasChanges } from '../../../contract/workload/changes.ts'
 import { edit, preferActive } from './edit.ts'
 import { extend } from './extension.ts'
-import { listExperiments } from './list.ts'
+import { type ExperimentFilter, listExperiments } from './list.ts'
 import type { Page, PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { experimentView } from '../views.ts'
@@ -21,19 +14,8 @@ import { continuation } from './resume/continuation.ts'
 import { lineage } from './resume/lineage.ts'
 import { formOf } from '../../../contract/flows/document.ts'
 import { create, readSpec, viewOf } from './submit.ts'
-import { hasUnsaved } from '../../state/unsaved.ts'
 import { applyPlan } from '../deletion/plan.ts'
 import { planExperimentDeletion } from './deletion.ts'
-
-export interface ExperimentFilter {
-  readonly state?: RunState | undefined
-  readonly active?: boolean | undefined
-  readonly top_level?: boolean | undefined
-  readonly unsaved?: boolean | undefined
-  readonly owner?: string | undefined
-  readonly name?: string | undefined
-  readonly search?: string | undefined
-}
 
 export type ExperimentService = ReturnType<typeof createExperiments>
 
@@ -68,16 +50,7 @@ export function createExperiments(deps: ServiceDeps) {
     ): Promise<Page<ExperimentSummary>> {
       authorizeOwn(actor, 'experiment:read')
       await awaitConsistency(cluster, query.consistency)
-      const found = experimentSearch(query.search ?? '')
-      return listExperiments(
-        cluster,
-        query,
-        (row) =>
-          mayRead(actor, row) &&
-          matches(row, query) &&
-          found(row) &&
-          (!query.unsaved || hasUnsaved(cluster.state(), row)),
-      )
+      return listExperiments(cluster, actor, query)
     },
     async get(actor: Actor, ref: string, { consistency }: ReadQuery): Promise<Experiment> {
       await awaitConsistency(cluster, consistency)
@@ -116,14 +89,4 @@ export function createExperiments(deps: ServiceDeps) {
       await applyPlan(await planExperimentDeletion(deps, actor, ref, { ifVersion }))
     },
   }
-}
-
-function matches(row: WorkloadRow, { state, active, top_level, owner, name }: ExperimentFilter): boolean {
-  return (
-    (state === undefined || row.state === state) &&
-    !(top_level && row.parent) &&
-    !(active && isFinal(row.state)) &&
-    (owner === undefined || row.owner === owner) &&
-    (name === undefined || row.name === name)
-  )
 }

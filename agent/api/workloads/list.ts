@@ -1,23 +1,46 @@
 import { setImmediate as othersFirst } from 'node:timers/promises'
-import { type ExperimentSummary, jsonBytes, limits, summaryOf } from '../../../contract/index.ts'
+import {
+  type Actor,
+  type ExperimentSummary,
+  isFinal,
+  jsonBytes,
+  limits,
+  type RunState,
+  searchTextOf,
+  summaryOf,
+} from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { memoize } from '../../state/memoize.ts'
 import type { WorkloadRow, State } from '../../state/state.ts'
 import { archiveOrder } from '../../store/metadata/archive-table.ts'
+import { type ArchiveFilter, labelsSeenBy } from '../../store/metadata/archive-search.ts'
+import { wordsOf } from '../../../contract/grammar/word-search.ts'
+import { hasUnsaved } from '../../state/unsaved.ts'
+import { mayRead } from '../access/authorize.ts'
 import { withArchived } from './archive.ts'
 import { type Page, type PageQuery, Position, readToken, writeToken } from '../paging.ts'
 import { experimentView } from '../views.ts'
+
+export interface ExperimentFilter {
+  readonly state?: RunState | undefined
+  readonly active?: boolean | undefined
+  readonly top_level?: boolean | undefined
+  readonly unsaved?: boolean | undefined
+  readonly owner?: string | undefined
+  readonly name?: string | undefined
+  readonly search?: string | undefined
+}
 
 /** Archived tasks that are read for one page. If few of them match, the page is short and has a next token. */
 const maxScanned = 20_000
 /** The number of tasks between yields to the event loop. */
 const atOnce = 100
 
-/** Returns a page of the experiments that match `meant`, newest first, from both the live tables and the archive. */
+/** Returns a page of the matching experiments that the actor may see, newest first, including archived ones. */
 export async function listExperiments(
   cluster: Cluster,
-  query: PageQuery & { readonly active?: boolean | undefined },
-  meant: (row: WorkloadRow) => boolean,
+  actor: Actor,
+  query: PageQuery & ExperimentFilter,
 ): Promise<Page<ExperimentSummary>> {
   const position = readToken(Position, query.page_token)
   const resource_version = position?.version ?? cluster.status().applied
@@ -29,11 +52,15 @@ export async function listExperiments(
     resource_version,
   })
   let [bytes, scanned, sincePause, lastSeen] = [0, 0, 0, '']
-  for await (const { row, state, isArchived } of allRows(cluster, position?.after, query.active)) {
+  for await (const { row, state, isArchived, isMeant } of candidates(
+    cluster,
+    actor,
+    query,
+    position?.after,
+  )) {
     // The token holds a time alone, because the row that the search stopped at may be private.
     if (scanned >= maxScanned && row.created_at !== lastSeen) return pageUntil(lastSeen)
     lastSeen = row.created_at
-    const isMeant = row.kind === 'experiment' && meant(row)
     if (isMeant) {
       const last = items.at(-1)
       if (last && (items.length >= query.page_size || bytes >= limits.pageBytes))
@@ -43,7 +70,7 @@ export async function listExperiments(
       bytes += jsonBytes(summary)
     }
     if (isArchived) scanned += row.tasks.length || 1
-    if ((isMeant || isArchived) && (sincePause += row.tasks.length) >= atOnce) {
+    if ((sincePause += row.tasks.length) >= atOnce) {
       sincePause = 0
       await othersFirst()
     }
@@ -51,19 +78,57 @@ export async function listExperiments(
   return pageUntil()
 }
 
-/** Live and archived rows, the newest first. Archived ones are read one at a time, because each can be megabytes. */
-async function* allRows(cluster: Cluster, after: string | undefined, skipArchive = false) {
+function matches(row: WorkloadRow, { state, active, top_level, owner, name }: ExperimentFilter): boolean {
+  return (
+    (state === undefined || row.state === state) &&
+    !(top_level && row.parent) &&
+    !(active && isFinal(row.state)) &&
+    (owner === undefined || row.owner === owner) &&
+    (name === undefined || row.name === name)
+  )
+}
+
+/** Returns undefined if no archived experiment can match. They have all ended, and have no unsaved files. */
+function archiveFilterOf(actor: Actor, query: ExperimentFilter): ArchiveFilter | undefined {
+  const { state, owner, name, top_level, search } = query
+  if (actor.kind === 'task' || query.active || query.unsaved || (state && !isFinal(state))) return undefined
+  const needed = [
+    name && `name:${name}`,
+    owner && `user:${owner}`,
+    state && `state:${state}`,
+    top_level && 'top',
+  ]
+  return { labels: [...needed.flatMap((label) => (label ? [[label]] : [])), ...labelsSeenBy(actor)], search }
+}
+
+const cachedTextOf = memoize(searchTextOf)
+
+/** Yields the live rows that match, and the archived rows that the indexes cannot rule out, newest first. */
+async function* candidates(
+  cluster: Cluster,
+  actor: Actor,
+  query: ExperimentFilter,
+  after: string | undefined,
+) {
   const state = cluster.state()
-  const old = skipArchive ? [] : cluster.archive().newestFirst(after)
+  const words = wordsOf(query.search ?? '')
+  const isMeant = (row: WorkloadRow) =>
+    matches(row, query) &&
+    words.every((word) => cachedTextOf(row).includes(word)) &&
+    row.kind === 'experiment' &&
+    (!query.unsaved || hasUnsaved(state, row)) &&
+    mayRead(actor, row)
   const live = newestFirst(state.workloads)
-    .filter((row) => after === undefined || archiveOrder(row) < after)
     .values()
-  const ofLive = (row: WorkloadRow) => ({ row, state: () => state, isArchived: false })
+    .filter((row) => (after === undefined || archiveOrder(row) < after) && isMeant(row))
+  const filter = archiveFilterOf(actor, query)
+  const old = filter ? cluster.archive().newestFirst(after, filter) : []
+  const ofLive = (row: WorkloadRow) => ({ row, state: () => state, isArchived: false, isMeant: true })
   let next = live.next().value
   for await (const record of old) {
     const row = record.workload
     for (; next && archiveOrder(next) > archiveOrder(row); next = live.next().value) yield ofLive(next)
-    yield { row, state: () => withArchived(state, [record]), isArchived: true }
+    yield { row, state: () => withArchived(state, [record]), isArchived: true, isMeant: isMeant(row) }
   }
   for (; next; next = live.next().value) yield ofLive(next)
 }

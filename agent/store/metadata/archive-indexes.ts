@@ -6,6 +6,8 @@ import { isStorageHolder } from '../../state/output-storage.ts'
 import { itemsOfTask, type StoredItem } from '../../state/replicated-content.ts'
 import { needsReplicas } from '../../state/replication.ts'
 import type { Archived } from '../../state/state.ts'
+import { searchTextOf } from '../../../contract/workload/experiment-search.ts'
+import { labelsOf } from './archive-search.ts'
 
 export interface IndexDefinition {
   keys(record: Archived): readonly string[]
@@ -29,6 +31,8 @@ const isLargeOutput = ({ category, bytes }: StoredItem) =>
 
 export const archiveIndexes = {
   owner: { keys: ({ workload }) => [workload.owner] },
+  label: { keys: ({ workload }) => labelsOf(workload) },
+  text: { keys: () => [''], value: ({ workload }) => searchTextOf(workload) },
   holders: { keys: (record) => itemsOfRecord(record).filter(needsReplicas).map(holdersKey) },
   digest: { keys: (record) => itemsOfRecord(record).map(({ sha256 }) => digestKey(sha256)) },
   /** The workloads that can make a user's storage differ from the running totals. */

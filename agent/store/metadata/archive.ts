@@ -6,6 +6,7 @@ import { borrowedHolders } from '../../state/output-storage.ts'
 import { datasetsOf } from '../../state/datasets.ts'
 import type { Groups, IndexName, Total } from './archive-indexes.ts'
 import { type IndexEntry, type IndexRange, type IndexRow, indexRowsOf, Sums } from './index-rows.ts'
+import type { ArchiveFilter } from './archive-search.ts'
 import type { IndexTable } from './index-table.ts'
 
 /** The queries that `archive-indexes.ts` makes cheap. */
@@ -25,7 +26,7 @@ export interface Archive extends IndexQueries {
   /** Returns the matches, newest first. An ID has at most one. */
   find(by: Finder, value: string, limit?: number): Promise<readonly Archived[]>
   /** Iterates over a snapshot taken at the call, newest first, starting before the given `archiveOrder` key. */
-  newestFirst(before?: string): Reading
+  newestFirst(before?: string, filter?: ArchiveFilter): Reading
 }
 
 /** Returns the possible experiment IDs of a task, which are the prefixes of the task ID. */
@@ -98,11 +99,11 @@ export class NewestArchive {
           .toSorted(newestOf)
           .slice(0, limit)
       },
-      newestFirst(before) {
+      newestFirst: (before, filter) => {
         const newer = storedIn(unwritten).filter(
           ({ workload }) => before === undefined || archiveOrder(workload) < before,
         )
-        const older = table.newestFirst(before)
+        const older = filter ? this.#indexes.matching(before, filter) : table.newestFirst(before)
         return {
           [Symbol.asyncIterator]: () => merged(newer.toSorted(newestOf), older, unwritten),
           close: () => older.close(),

@@ -4,7 +4,8 @@ import type { DataAmount } from '../../../contract/cluster/data.ts'
 import type { Archived } from '../../state/state.ts'
 import { Lane } from '../disk.ts'
 import { archiveIndexes, type Groups, type IndexName } from './archive-indexes.ts'
-import { type ArchiveChange, archiveOrder, type ArchiveTable } from './archive-table.ts'
+import { type ArchiveChange, archiveOrder, type ArchiveTable, type Reading } from './archive-table.ts'
+import { allOf, anyOf, type ArchiveFilter, indexCursor, SearchDays } from './archive-search.ts'
 import {
   boundsOf,
   indexPrefix,
@@ -31,6 +32,7 @@ export class IndexTable {
   readonly #lane = new Lane()
   /** The rows cover exactly the records up to this `archiveOrder`. It is empty if they must be deleted first. */
   #upTo = ''
+  readonly #searchDays = new SearchDays()
   #stopped = new AbortController()
   #building: Promise<void> | undefined
 
@@ -82,6 +84,34 @@ export class IndexTable {
   async *rows(name: IndexName, range: IndexRange): AsyncGenerator<IndexRow> {
     for await (const [row, value] of this.#db.iterator({ ...boundsOf(name, range), reverse: true }))
       yield parseRow(name, row, value.length > keyOnly.length ? this.#decode(row, value) : undefined)
+  }
+
+  /** Like `ArchiveTable.newestFirst`, but skips the records that the indexes rule out. */
+  matching(before: string | undefined, { labels, search }: ArchiveFilter): Reading {
+    const archive = this.#archive
+    if (!this.isComplete || (!labels.length && !search)) return archive.newestFirst(before)
+    const snapshot = this.#db.snapshot()
+    const source = { db: this.#db, snapshot, decode: this.#decode.bind(this) }
+    const withLabel = (key: string) => indexCursor(source, boundsOf('label', { key }).gte)
+    const cursors = labels.map((group) => anyOf(group.map(withLabel)))
+    const texts = boundsOf('text', { key: '' }).gte
+    if (search)
+      cursors.unshift(this.#searchDays.cursor(source, texts, search), indexCursor(source, texts, search))
+    return {
+      async *[Symbol.asyncIterator]() {
+        await using _ = snapshot
+        const orders: string[] = []
+        // Many readers need only the first record, and a record can be megabytes.
+        let perRead = 1
+        for await (const order of allOf(cursors, before)) {
+          if (orders.push(order) < perRead) continue
+          yield* await archive.getMany(orders.splice(0), { snapshot })
+          perRead = Math.min(2 * perRead, 16)
+        }
+        yield* await archive.getMany(orders, { snapshot })
+      },
+      close: () => snapshot.close(),
+    }
   }
 
   /** Returns totals as of the call, with changes that may or may not have been written. */
@@ -145,6 +175,8 @@ export class IndexTable {
     for (const { row } of removed.flatMap(rowsOf)) rows.set(row, undefined)
     for (const { row, value } of added.flatMap(rowsOf))
       rows.set(row, value === undefined ? keyOnly : encode(value))
+    for (const { order, value } of added.flatMap((record) => indexRowsOf('text', record)))
+      this.#searchDays.add(order, value as string)
     for (const record of removed) sums.count(record, -1)
     for (const record of added) sums.count(record, 1)
     const totals = [...sums.keys()]

@@ -9,7 +9,7 @@
   import Card from '../../ui/Card.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import ExperimentTable from './ExperimentTable.svelte'
-  import { type Filter, shows } from './experiments.ts'
+  import { type Filter, queryOf, shows } from './experiments.ts'
 
   /** Loads, on request, the experiments that are too old for the live list. */
   const { text, filter, owner = '' }: { text: string; filter: Filter; owner?: string | undefined } = $props()
@@ -46,6 +46,7 @@
           page_size: 200,
           page_token: next,
           top_level: '1' as const,
+          ...queryOf(filter),
           ...(text.trim() ? { search: text } : {}),
           ...(owner ? { owner } : {}),
         }

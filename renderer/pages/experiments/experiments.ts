@@ -38,6 +38,13 @@ export function shows(filter: Filter, { state, finished_at }: ExperimentSummary,
   return state === 'Failed' && Date.parse(finished_at ?? '') >= today
 }
 
+/** Returns the narrowest query of the API that includes all matches of a filter. */
+export function queryOf(filter: Filter): { state?: RunState; active?: '1' } {
+  if (filter === 'all') return {}
+  if (filter === 'open' || filter === 'Running' || filter === 'Queued') return { active: '1' }
+  return { state: filter === 'FailedToday' ? 'Failed' : filter }
+}
+
 /** Returns whether the experiment or task is pending. */
 export const isWaiting = ({ state }: Pick<ExperimentSummary | Task, 'state'>): boolean =>
   matches('Queued', state)
