@@ -16,6 +16,7 @@ import { Roster } from '../cluster/roster.ts'
 import { Sealer } from '../pki/sealer.ts'
 import { ClusterSigner } from '../pki/signer.ts'
 import { type State, theCluster } from '../state/state.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
 import { dropDistrusted } from '../peers/tls.ts'
 import { Submitters } from '../submitters/processes.ts'
 import { DiskDatabase } from '../tracking/database.ts'
@@ -31,7 +32,7 @@ import { Promotion } from '../cluster/promotion.ts'
 const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
 
 /**
- * Raft keeps its log in memory, up to four times this size for a large state. A task adds five entries of 350 bytes, and
+ * Raft keeps the end of its log in memory, up to three times this size. A task adds five entries of 350 bytes, and
  * object overhead doubles that.
  */
 const snapshotBytes = 2 << 20
@@ -49,7 +50,8 @@ export async function openCluster(
     store: raftLog,
     transport: wire.transport,
     stateMachine: machine,
-    options: { ...pace, snapshotBytes },
+    // Segments wait until the upgrade from 0.3 can no longer be rolled back.
+    options: { ...pace, snapshotBytes, useSegments: () => supportsLevel(machine.state, 3) },
     onFatal,
     log: {
       info: (message, fields) => log.info(fields ?? {}, message),

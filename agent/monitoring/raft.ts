@@ -73,6 +73,7 @@ function driverFamilies(m: Record<string, number>): Family[] {
     count('snapshots_sent', 'Number of snapshots sent to other members.', 'snapshotsSent'),
     count('snapshots_failed', 'Number of snapshots that could not be sent.', 'snapshotsFailed'),
     count('snapshots_installed', 'Number of snapshots installed on this member.', 'snapshotsInstalled'),
+    count('segments_damaged', 'Number of unreadable log files replaced by a snapshot.', 'segmentsDamaged'),
     {
       name: 'submarine_raft_log_sync_duration_seconds',
       help: 'Duration of durable writes to the Raft log.',

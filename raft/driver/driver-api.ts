@@ -70,11 +70,18 @@ export interface DriverOptions {
   readonly electionMs: number
   /**
    * A snapshot is taken after this many entries or `snapshotBytes` of log, plus up to 50% so that members take turns.
-   * For a state over 1 MiB, the log must also reach about twice the size of the last snapshot, or four times
-   * `snapshotBytes`.
+   * For a state over 1 MiB, the log must also reach about twice the size of the last snapshot. Without segments,
+   * four times `snapshotBytes` is always enough.
    */
   readonly snapshotEntries: number
   readonly snapshotBytes: number
+  /**
+   * Returns whether older entries may move from memory to segment files, so that the log can grow with the state.
+   * Version 0.3 cannot open a store that has had segments.
+   */
+  readonly useSegments: () => boolean
+  /** The approximate limit of a log with segments. Up to half of it is from before the last snapshot. */
+  readonly maxLogBytes: number
   /** The rate limit for each snapshot transfer, or Infinity for no limit. */
   readonly snapshotBytesPerSecond: number
   /** The number of entries retained before a snapshot, so that a member needs no snapshot after a short absence. */
@@ -94,6 +101,8 @@ export const defaultDriverOptions: DriverOptions = {
   electionMs: 600,
   snapshotEntries: 10_000,
   snapshotBytes: 16 << 20,
+  useSegments: () => true,
+  maxLogBytes: 4 * 2 ** 30,
   snapshotBytesPerSecond: Infinity,
   trailingEntries: 5_000,
   maxMessageBytes: 1 << 20,

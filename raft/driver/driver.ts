@@ -11,6 +11,7 @@ import { coreConfig, openState } from './opening.ts'
 import { Persister } from './persister.ts'
 import { Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
+import { withPlaceholders } from './segment-reader.ts'
 import { Sender } from './sender.ts'
 import type { Sessions } from './sessions.ts'
 import { Snapshots } from './snapshots.ts'
@@ -201,7 +202,12 @@ export class RaftDriver {
       o,
       options,
       env,
-      node: new RaftNode(coreConfig(o.id, options, applied), o.store, () => env.random(), o.trace),
+      node: new RaftNode(
+        coreConfig(o.id, options, applied),
+        withPlaceholders(o.store),
+        () => env.random(),
+        o.trace,
+      ),
       metrics: new Metrics(),
       get stopped() {
         return stopped()
@@ -252,6 +258,7 @@ export class RaftDriver {
       for (let i = 0; i < MAX_TURNS && node.hasReady(!this.#persister.busy); i++) this.#turn()
       this.#input.sendForwards()
       this.#snapshots.maybeTake()
+      this.#snapshots.maybeMove()
       if (node.hasReady(!this.#persister.busy)) this.#schedule()
     })
   }

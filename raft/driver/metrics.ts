@@ -16,6 +16,7 @@ export class Metrics {
   snapshotsSent = 0
   snapshotsFailed = 0
   snapshotsInstalled = 0
+  segmentsDamaged = 0
 
   synced(ms: number, entries: number): void {
     this.syncs++

@@ -1,9 +1,9 @@
-import type { DriverOptions, OpenOptions } from './driver-api.ts'
+import type { DriverOptions, OpenOptions, StateMachine } from './driver-api.ts'
 import type { RaftNode } from '../core/node.ts'
 import { Sessions } from './sessions.ts'
 import { restoreFrom } from './snapshots.ts'
 import { StoreError, type SnapshotSource } from '../storage/store.ts'
-import { defaultRaftConfig, type Index, type NodeId } from '../core/types.ts'
+import { defaultRaftConfig, type Entry, type Index, type NodeId } from '../core/types.ts'
 
 export function coreConfig(
   id: NodeId,
@@ -23,15 +23,42 @@ export function coreConfig(
   }
 }
 
+type Stores = Pick<OpenOptions, 'store' | 'stateMachine'>
+
 /**
- * Brings the state machine up to date with the log. If the state is missing or too old, it is restored from the
- * snapshot.
+ * Brings the state machine up to the index at which the core starts. If the state is missing or too old, it is restored
+ * from the snapshot and the segments.
  */
 export async function openState({
   store,
   stateMachine,
-}: Pick<OpenOptions, 'store' | 'stateMachine'>): Promise<{ sessions: Sessions; applied: Index }> {
-  const { index } = store.initial()
+}: Stores): Promise<{ sessions: Sessions; applied: Index }> {
+  const { sessions, applied } = await restoreState({ store, stateMachine })
+  const end = store.initial().index + 1
+  let next = applied + 1
+  while (next < end) {
+    const segment = store.segments?.at(next)
+    const stored = segment && (await store.segments?.read(segment))?.slice(next - segment.first)
+    const entries = stored ?? store.entries(next, end, defaultRaftConfig.maxApplyingBytes)
+    replay(entries, sessions, stateMachine)
+    next += entries.length
+    await stateMachine.flush(next - 1, sessions.takeDirty(), next === end)
+  }
+  return { sessions, applied: next - 1 }
+}
+
+/** Applies the commands among the entries, while no driver runs. */
+export function replay(entries: Iterable<Entry>, sessions: Sessions, stateMachine: StateMachine): void {
+  for (const e of entries)
+    if (e.kind !== 'config' && e.data.length > 0)
+      sessions.apply(e, (data) => stateMachine.apply({ index: e.index, term: e.term, data }))
+}
+
+async function restoreState({
+  store,
+  stateMachine,
+}: Stores): Promise<{ sessions: Sessions; applied: Index }> {
+  const index = store.snapshot()?.index ?? 0
   const { applied } = stateMachine
   if (applied > store.lastIndex())
     throw new StoreError(

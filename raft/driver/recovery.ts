@@ -2,7 +2,7 @@ import { decodeConfChange } from '../core/codec.ts'
 import { applyConfChange } from '../core/confchange.ts'
 import { crc32c } from '../core/crc32c.ts'
 import type { StateMachine } from './driver-api.ts'
-import { openState } from './opening.ts'
+import { openState, replay } from './opening.ts'
 import { withRows, type SessionRow } from './sessions.ts'
 import type { LogStore, SnapshotPoint } from '../storage/store.ts'
 import { RaftError, type ConfState, type Entry, type Index, type LogView, type Term } from '../core/types.ts'
@@ -22,7 +22,7 @@ export interface Replayed {
 /**
  * Applies every entry in the log, committed or not, so that the survivor of a lost majority can start a new group.
  * Entries that only other members had are lost. It writes to neither the log nor the state machine's storage, except
- * to restore a missing state from the snapshot.
+ * to restore a missing state from the snapshot and the segments.
  */
 export async function replayAll(o: { store: LogStore; stateMachine: StateMachine }): Promise<Replayed> {
   const { store, stateMachine } = o
@@ -31,9 +31,7 @@ export async function replayAll(o: { store: LogStore; stateMachine: StateMachine
   let conf = first
   for (const e of entriesAfter(store, begin))
     if (e.kind === 'config') conf = applyConfChange(conf, decodeConfChange(e.data))
-  for (const e of entriesAfter(store, applied))
-    if (e.kind !== 'config' && e.data.length > 0)
-      sessions.apply(e, (data) => stateMachine.apply({ index: e.index, term: e.term, data }))
+  replay(entriesAfter(store, applied), sessions, stateMachine)
   const index = store.lastIndex()
   return { index, term: Math.max(hard.term, store.term(index) ?? 0), commit: hard.commit, conf }
 }

@@ -1,4 +1,5 @@
 import type { Member } from './member.ts'
+import { SegmentReader } from './segment-reader.ts'
 import type { Snapshots } from './snapshots.ts'
 import type { AppendMessage, Index, Message, NodeId } from '../core/types.ts'
 
@@ -22,12 +23,20 @@ interface Follower {
 export class Sender {
   readonly #m: Member
   readonly #snapshots: Snapshots
+  readonly #reader: SegmentReader
   readonly #followers = new Map<NodeId, Follower>()
   #stopTimer: (() => void) | undefined
 
   constructor(m: Member, snapshots: Snapshots) {
     this.#m = m
     this.#snapshots = snapshots
+    this.#reader = new SegmentReader(m.o.store, {
+      send: (append) => {
+        if (!m.stopped) this.#transmit([append])
+      },
+      unreadable: (segment, error) => snapshots.replace(segment, error),
+      fatal: (e) => m.fatal(e),
+    })
   }
 
   send(messages: readonly Message[]): void {
@@ -81,6 +90,10 @@ export class Sender {
   }
 
   #leave(now: readonly Message[]): void {
+    this.#transmit(now.filter((m) => m.type !== 'append' || !this.#reader.delays(m)))
+  }
+
+  #transmit(now: readonly Message[]): void {
     if (now.length === 0 || this.#m.failed) return
     this.#m.metrics.messagesOut += now.length
     this.#m.o.transport.send(now)

@@ -3,19 +3,17 @@ import { members } from '../core/confchange.ts'
 import { systemEnv } from './env.ts'
 import type { Metrics } from './metrics.ts'
 import type { RaftNode } from '../core/node.ts'
+import { Retention } from './retention.ts'
 import { Sessions, splitRows, withRows, type SessionRow } from './sessions.ts'
-import { StoreError, type SnapshotBytes, type SnapshotPoint, type SnapshotSource } from '../storage/store.ts'
+import {
+  StoreError,
+  type Segment,
+  type SnapshotBytes,
+  type SnapshotPoint,
+  type SnapshotSource,
+} from '../storage/store.ts'
 import { Transfers } from './transfers.ts'
 import { RaftError, assertInvariant, type Index, type SnapshotMessage } from '../core/types.ts'
-
-/** Snapshots up to this size in bytes are never postponed because of their size. */
-const SMALL_STATE = 1 << 20
-/** For a large state, the log must grow to this multiple of the snapshot size before the next snapshot. */
-const LOG_PER_STATE = 2
-/** The inverse golden ratio. Its multiples modulo 1 are evenly spread. */
-const GOLDEN = 0.618034
-/** The log is in memory, so a snapshot is due at this multiple of `snapshotBytes`, regardless of the state's size. */
-const MAX_LOG = 4
 
 export interface SnapshotHost {
   readonly node: RaftNode
@@ -26,16 +24,17 @@ export interface SnapshotHost {
   schedule(): void
 }
 
-/** How many times `snapshotBytes` of log may be kept for members that are being sent a snapshot. */
-const RETAINED = 8
-
-/** Takes, sends and receives snapshots. The log can be compacted only after a snapshot is taken. */
+/** Takes, sends and receives snapshots, and shortens the log: on disk after a snapshot, and in memory in between. */
 export class Snapshots {
   readonly #o: OpenOptions
   readonly #options: DriverOptions
   readonly #metrics: Metrics
   readonly #host: SnapshotHost
   #taking: Promise<void> | undefined
+  #moving: Promise<void> | undefined
+  /** The last entry of the newest segment that could not be read. */
+  #damaged: Index = 0
+  readonly #retention: Retention
   #receiving: { readonly done: Promise<unknown>; readonly cut: (why: RaftError) => void } | undefined
   readonly #transfers: Transfers
 
@@ -44,6 +43,7 @@ export class Snapshots {
     this.#options = options
     this.#metrics = metrics
     this.#host = host
+    this.#retention = new Retention(o, options)
     this.#transfers = new Transfers(o, {
       node: host.node,
       env: o.env ?? systemEnv,
@@ -60,6 +60,7 @@ export class Snapshots {
   /** Resolves when no snapshot work is writing to the disk. */
   async idle(): Promise<void> {
     await this.#taking
+    await this.#moving
   }
 
   maybeTake(): void {
@@ -70,36 +71,51 @@ export class Snapshots {
     const have = store.snapshot()?.index ?? 0
     const index = node.appliedIndex
     const wanted = node.takeSnapshotWanted() && this.#isWanted(have)
-    if (index <= have || !(this.#isDue(index, have) || wanted)) return
-    this.#taking = this.#take(index).then(
+    const due = index > have && (this.#retention.isSnapshotDue(index) || wanted || this.#damaged > have)
+    if (!due && this.#damaged < store.firstIndex()) return
+    this.#taking = this.#watch(due ? this.#take(index) : this.#compact(), () => (this.#taking = undefined))
+  }
+
+  /** Moves older entries from memory to segments, also while a snapshot is being taken. */
+  maybeMove(): void {
+    const { node } = this.#host
+    if (this.#moving || node.hasPendingSnapshot) return
+    const to = this.#retention.moveTo(node.appliedIndex)
+    if (to !== undefined) this.#moving = this.#watch(this.#move(to), () => (this.#moving = undefined))
+  }
+
+  async #move(to: Index): Promise<void> {
+    const { appliedIndex: index, conf } = this.#host.node
+    await this.#host.flush()
+    // Each segment is sent as one message.
+    await this.#o.store.segments?.move(to, { index, conf }, this.#options.maxMessageBytes)
+  }
+
+  /** Replaces an unreadable segment with a snapshot. Nothing is lost, because its entries are applied. */
+  replace({ first, last }: Segment, error: unknown): void {
+    if (last <= this.#damaged) return
+    this.#damaged = last
+    this.#metrics.segmentsDamaged++
+    const reason = error instanceof StoreError && error.code === 'corrupt' ? 'it is corrupt' : String(error)
+    this.#o.log?.warn('replacing an unreadable log segment with a snapshot; check the disk', {
+      first,
+      last,
+      reason,
+    })
+    this.#host.schedule()
+  }
+
+  #watch(work: Promise<void>, ended: () => void): Promise<void> {
+    return work.then(
       () => {
-        this.#taking = undefined
+        ended()
         this.#host.schedule()
       },
       (e: unknown) => {
-        this.#taking = undefined
+        ended()
         this.#host.fatal(e)
       },
     )
-  }
-
-  /**
-   * Returns whether the log has grown enough for a snapshot. For a large state, it must reach twice the snapshot size,
-   * so that each byte of log costs about half a byte of snapshot (thesis 5.1.3).
-   */
-  #isDue(index: Index, have: Index): boolean {
-    const { snapshotEntries, snapshotBytes } = this.#options
-    const { store } = this.#o
-    const grown = store.bytesAfter(have)
-    const turn = this.#turn
-    if (index - have < snapshotEntries * turn && grown < snapshotBytes * turn) return false
-    const last = store.snapshot()?.bytes ?? 0
-    return grown >= Math.min(LOG_PER_STATE * (last - SMALL_STATE), MAX_LOG * snapshotBytes)
-  }
-
-  /** A per-member factor from 1 to 1.5 that staggers snapshots. Simultaneous snapshots would stall writes. */
-  get #turn(): number {
-    return 1 + ((this.#o.id * GOLDEN) % 1) / 2
   }
 
   /** Returns whether a requested snapshot is still needed. The request may predate the last snapshot. */
@@ -115,8 +131,7 @@ export class Snapshots {
     await this.#host.flush()
     await store.createSnapshot(at, data)
     this.#metrics.snapshotsTaken++
-    const to = this.#compactTo()
-    if (to >= store.firstIndex()) await store.compact(to)
+    await this.#compact()
     this.#o.log?.info('snapshot taken', { index, firstIndex: store.firstIndex() })
   }
 
@@ -133,15 +148,13 @@ export class Snapshots {
     return { index, term, conf, data: withRows(rows, image.data) }
   }
 
-  #compactTo(): Index {
+  async #compact(): Promise<void> {
     const { store } = this.#o
-    const { trailingEntries, snapshotBytes } = this.#options
-    const index = store.snapshot()?.index ?? 0
-    let keep = trailingEntries
-    while (keep > 0 && store.bytesAfter(index - keep) > snapshotBytes) keep = keep >> 1
-    // Limit the retained log, so that a slow receiver cannot block compaction forever.
-    const inUse = this.#transfers.needed().filter((at) => store.bytesAfter(at) <= RETAINED * snapshotBytes)
-    return Math.min(index - keep, ...inUse)
+    const active = [...this.#host.node.status().progress.values()].filter((p) => p.recentActive)
+    const followers = active.map((p) => p.match)
+    const unneeded = this.#retention.compactTo(this.#transfers.needed(), followers)
+    const to = Math.max(unneeded, Math.min(this.#damaged, store.snapshot()?.index ?? 0))
+    if (to >= store.firstIndex()) await store.compact(to)
   }
 
   send(m: SnapshotMessage): void {
@@ -159,9 +172,9 @@ export class Snapshots {
     }
     if (!this.#isNews(m)) return // the core answers without the data
     if (this.#host.node.hasPendingSnapshot) throw new RaftError('busy', 'a snapshot is being installed')
-    const { promise: broken, reject: cut } = Promise.withResolvers<never>()
-    broken.catch(() => {})
-    const work = this.#store(m, (from) => ofSender(data(from), broken))
+    const broken = new AbortController()
+    const cut = (why: RaftError) => broken.abort(why)
+    const work = this.#store(m, (from) => ofSender(data(from), broken.signal))
     const done = work.catch(() => {}).then(() => (this.#receiving = undefined))
     this.#receiving = { done, cut }
     await work
@@ -182,12 +195,18 @@ export class Snapshots {
   }
 }
 
-/** Wraps the sender's errors, so that they are not mistaken for local storage errors. Aborts when `broken` rejects. */
-async function* ofSender(data: SnapshotSource, broken: Promise<never>): SnapshotSource {
+/** Wraps the sender's errors, so that they are not mistaken for local storage errors. Ends when `broken` aborts. */
+async function* ofSender(data: SnapshotSource, broken: AbortSignal): SnapshotSource {
   const pieces = data[Symbol.asyncIterator]()
+  // A race with one long-lived promise would hold every chunk in memory until the transfer ends.
+  let interrupt: ((reason: unknown) => void) | undefined
+  broken.addEventListener('abort', () => interrupt?.(broken.reason))
   try {
     for (;;) {
-      const next = await Promise.race([pieces.next(), broken])
+      broken.throwIfAborted()
+      const { promise: interrupted, reject } = Promise.withResolvers<never>()
+      interrupt = reject
+      const next = await Promise.race([pieces.next(), interrupted])
       if (next.done) return
       yield next.value
     }

@@ -62,7 +62,10 @@ export class Transfers {
     for (const [to, t] of this.#byMember) {
       if (t.state === 'running' || t.state === 'waiting') continue
       const caughtUp = t.state === 'delivered' && this.#match(to) >= newest
-      if (caughtUp || node.role !== 'leader' || env.now() - t.endedAt > KEEP_MS) this.#drop(to)
+      // Installing a large snapshot takes minutes, during which the member still responds to heartbeats.
+      const installing = t.state === 'delivered' && node.status().progress.get(to)?.recentActive
+      const abandoned = !installing && env.now() - t.endedAt > KEEP_MS
+      if (caughtUp || node.role !== 'leader' || abandoned) this.#drop(to)
     }
   }
 

@@ -2,8 +2,19 @@ import type { Batch } from './batches.ts'
 import type { Reader } from '../core/bytes.ts'
 import type { Disk, KeyValue } from './disk.ts'
 import { readWhole, writeDurably } from './disk-files.ts'
-import { batchKey, decodeBase, decodeBatch, decodeHard, decodeSnapshot, seal } from './records.ts'
-import { REJOIN, StoreError } from './store.ts'
+import {
+  batchKey,
+  decodeBase,
+  decodeBatch,
+  decodeCheckpoint,
+  decodeHard,
+  decodeSegment,
+  decodeSnapshot,
+  seal,
+  segmentKey,
+  type BaseRecord,
+} from './records.ts'
+import { REJOIN, StoreError, type Checkpoint, type Segment } from './store.ts'
 import { LogTail } from '../core/tail.ts'
 import type { Entry, HardState, SnapshotMeta } from '../core/types.ts'
 
@@ -14,12 +25,13 @@ export interface StoreIdentity {
 }
 
 /** Keys of the records that are not entries. */
-export const records = { hard: 'hard', base: 'base', snapshot: 'snapshot' } as const
+export const records = { hard: 'hard', base: 'base', snapshot: 'snapshot', checkpoint: 'checkpoint' } as const
 export const names = { identity: 'identity.json', log: 'log' } as const
-const FORMAT = 1
+/** A store gets the second format with its first segment. Version 0.3 would take such a store for a corrupt one. */
+export const formats = { plain: 1, segmented: 2 } as const
 
-export async function writeIdentity(disk: Disk, o: StoreIdentity): Promise<void> {
-  const text = JSON.stringify({ format: FORMAT, id: o.id, clusterId: o.clusterId }) + '\n'
+export async function writeIdentity(disk: Disk, o: StoreIdentity, format: number): Promise<void> {
+  const text = JSON.stringify({ format, id: o.id, clusterId: o.clusterId }) + '\n'
   await writeDurably(disk, names.identity, [Buffer.from(text)])
 }
 
@@ -27,7 +39,7 @@ export async function writeIdentity(disk: Disk, o: StoreIdentity): Promise<void>
 export async function checkIdentity(disk: Disk, o: StoreIdentity): Promise<void> {
   const file = `${disk.where}/${names.identity}`
   const found = await readIdentity(disk, file)
-  if (found.format !== FORMAT)
+  if (found.format !== formats.plain && found.format !== formats.segmented)
     throw new StoreError(
       'foreign',
       `${file}: format ${String(found.format)} is not known to this version. Upgrade it.`,
@@ -68,9 +80,11 @@ export interface Loaded {
   readonly hard: HardState
   readonly meta: SnapshotMeta | undefined
   readonly batches: Batch[]
+  readonly segments: readonly Segment[]
+  readonly checkpoint: Checkpoint | undefined
 }
 
-/** Loads everything that was acknowledged. Throws a StoreError if any record is damaged or missing. */
+/** Loads everything but the segments' entries. Throws a StoreError if any record is damaged or missing. */
 export async function load(where: string, kv: KeyValue): Promise<Loaded> {
   const record = async <T>(key: string, decode: (r: Reader) => T): Promise<T | undefined> => {
     const value = await kv.get(key)
@@ -79,6 +93,7 @@ export async function load(where: string, kv: KeyValue): Promise<Loaded> {
   const hard = await record(records.hard, decodeHard)
   const base = await record(records.base, decodeBase)
   const meta = await record(records.snapshot, decodeSnapshot)
+  const checkpoint = await record(records.checkpoint, decodeCheckpoint)
   if (!hard || !base) throw corrupt(where, 'the hard state is lost')
   const tail = new LogTail(base.index, base.term)
   const batches: Batch[] = []
@@ -88,10 +103,26 @@ export async function load(where: string, kv: KeyValue): Promise<Loaded> {
     )
   if (tail.lastIndex !== hard.lastIndex || tail.lastTerm !== hard.lastTerm)
     throw corrupt(where, `the log ends at ${tail.lastIndex}, but ${hard.lastIndex} was acknowledged`)
-  if (hard.commit > tail.lastIndex || (meta?.index ?? 0) < base.index)
+  const segments = await loadSegments(where, kv, base)
+  const compacted = segments[0] ? segments[0].first - 1 : base.index
+  const start = Math.max(meta?.index ?? 0, checkpoint?.index ?? 0)
+  if (hard.commit > tail.lastIndex || (meta?.index ?? 0) < compacted || start < base.index)
     throw corrupt(where, 'hard state, snapshot and log contradict each other')
   const { term, vote, commit } = hard
-  return { tail, hard: { term, vote, commit }, meta, batches }
+  return { tail, hard: { term, vote, commit }, meta, batches, segments, checkpoint }
+}
+
+/** Loads the records of the segments, which must lead up to the base without a gap. */
+async function loadSegments(where: string, kv: KeyValue, base: BaseRecord): Promise<Segment[]> {
+  const segments: Segment[] = []
+  for await (const [key, value] of kv.range(segmentKey(0), 'h'))
+    segments.push(seal.open(value, `${where}: record ${key}`, decodeSegment))
+  for (const [i, { last, term }] of segments.entries()) {
+    const next = segments[i + 1] ?? { first: base.index + 1, prevTerm: base.term }
+    if (next.first !== last + 1 || next.prevTerm !== term)
+      throw corrupt(where, `there is a gap before entry ${next.first}`)
+  }
+  return segments
 }
 
 /** Adds a batch, and rejects gaps, overlaps and decreasing terms. Only the first batch may begin before the base. */

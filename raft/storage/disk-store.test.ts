@@ -6,7 +6,7 @@ import { Level } from 'level'
 import type { Disk } from './disk.ts'
 import { DiskStore } from './disk-store.ts'
 import { levelDisk } from './level-disk.ts'
-import { batchKey } from './records.ts'
+import { batchKey, segmentKey } from './records.ts'
 import { EMPTY_CONF, type ConfState, type Entry, type SnapshotMeta } from '../core/types.ts'
 import { crc32c } from '../core/crc32c.ts'
 
@@ -338,6 +338,59 @@ describe('validation of the Raft store', () => {
     await writeFile(file, 'stale')
     await expect(collect(s.openSnapshot())).rejects.toMatchObject({ code: 'corrupt' })
     await rm(file)
+    await expect(reopen()).rejects.toMatchObject(refused)
+  })
+})
+
+describe('segments of the Raft store', () => {
+  const checkpoint = { index: 18, conf: { ...conf, learners: [8] } }
+  const files = async () => (await readdir(path.join(dir, 'segments'))).toSorted()
+
+  /** Stores the entries 2 to 20, of 36 bytes each, and moves those up to 15 to segments. */
+  async function segmented(): Promise<DiskStore> {
+    const s = await create()
+    await s.append([...range(2, 8), ...range(9, 20, 2)], { term: 2, vote: 7, commit: 18 }, true)
+    await s.segments.move(15, checkpoint, 5 * 36)
+    return s
+  }
+
+  test('opens a Raft log without loading its segments, and removes unrecorded ones', async () => {
+    await segmented()
+    await writeFile(path.join(dir, 'segments', '16-17.seg'), 'left by a crash')
+    const s = await reopen()
+    expect(await files()).toEqual(['14-15.seg', '2-6.seg', '7-8.seg', '9-13.seg'])
+    expect(s.initial()).toMatchObject(checkpoint)
+    expect([0, 1, 8, 9, 15, 20, 21].map((at) => s.term(at))).toEqual([undefined, 1, 1, 2, 2, 2, undefined])
+    expect([s.firstIndex(), s.bytesAfter(8), s.segments.memoryBytes()]).toEqual([2, 12 * 36, 5 * 36])
+    expect(await s.segments.read(s.segments.at(10)!)).toEqual(range(9, 13, 2))
+  })
+
+  test('removes whole Raft segments at compaction, and all of them for a received snapshot', async () => {
+    const s = await segmented()
+    await s.createSnapshot({ index: 12, term: 2, conf }, chunks('state'))
+    await s.compact(12)
+    expect(await files()).toEqual(['14-15.seg', '9-13.seg'])
+    const again = await reopen()
+    expect([again.firstIndex(), again.term(8)]).toEqual([9, 1])
+    const meta = metaOf(50, 4, 'imported')
+    await again.receiveSnapshot(meta, sender('imported').data)
+    await again.installSnapshot(meta, undefined)
+    expect(await files()).toEqual([])
+    expect((await reopen()).initial()).toMatchObject({ index: 50, conf: meta.conf })
+  })
+
+  test.each([segmentKey(2), segmentKey(7), segmentKey(14), 'checkpoint'])(
+    'refuses to open a Raft store that lost the record %s',
+    async (key) => {
+      await segmented()
+      await tamper((db) => db.del(key))
+      await expect(reopen()).rejects.toMatchObject(refused)
+    },
+  )
+
+  test('refuses to open a Raft store that lost the file of a segment', async () => {
+    await segmented()
+    await rm(path.join(dir, 'segments', '7-8.seg'))
     await expect(reopen()).rejects.toMatchObject(refused)
   })
 })

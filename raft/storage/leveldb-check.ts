@@ -27,8 +27,9 @@ export async function findLevelDamage(dir: string, o: { tables: boolean }): Prom
     const { damage } = readLogFile(await readFile(file))
     if (damage !== undefined) return `${file} is damaged at byte ${damage}`
   }
+  const tables = new Map(names.filter((n) => /\.(ldb|sst)$/.test(n)).map((n) => [numberOf(n), n]))
   for (const [number, size] of live.tables) {
-    const name = names.find((n) => /\.(ldb|sst)$/.test(n) && numberOf(n) === number)
+    const name = tables.get(number)
     if (name === undefined) return `${dir}: the table ${number} is lost`
     const file = path.join(dir, name)
     const damage = await tableFileDamage(file, size, o.tables)

@@ -1,7 +1,7 @@
 import { Reader, Writer } from '../core/bytes.ts'
-import { readEntry, readMeta, writeEntry, writeMeta } from '../core/codec.ts'
+import { readConf, readEntry, readMeta, writeConf, writeEntry, writeMeta } from '../core/codec.ts'
 import { crc32c } from '../core/crc32c.ts'
-import { REJOIN, StoreError } from './store.ts'
+import { REJOIN, StoreError, type Checkpoint, type Segment } from './store.ts'
 import type { Entry, HardState, Index, SnapshotMeta, Term } from '../core/types.ts'
 
 /** The stored hard state. It also names the last entry, so that a truncated log is detected. */
@@ -73,6 +73,29 @@ export function encodeBase(b: BaseRecord): Buffer {
 
 export function decodeBase(r: Reader): BaseRecord {
   return { index: r.int(), term: r.int() }
+}
+
+/** Returns the key of a segment's record. These keys sort in log order, after all batches. */
+export function segmentKey(first: Index): string {
+  return `g${batchKey(first).slice(1)}`
+}
+
+export function encodeSegment(s: Segment): Buffer {
+  return seal.make(52, (w) =>
+    w.int(s.first).int(s.last).int(s.term).int(s.prevTerm).int(s.offset).int(s.bytes),
+  )
+}
+
+export function decodeSegment(r: Reader): Segment {
+  return { first: r.int(), last: r.int(), term: r.int(), prevTerm: r.int(), offset: r.int(), bytes: r.int() }
+}
+
+export function encodeCheckpoint({ index, conf }: Checkpoint): Buffer {
+  return seal.make(64, (w) => writeConf(w.int(index), conf))
+}
+
+export function decodeCheckpoint(r: Reader): Checkpoint {
+  return { index: r.int(), conf: readConf(r) }
 }
 
 export function encodeSnapshot(m: SnapshotMeta): Buffer {

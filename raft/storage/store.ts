@@ -43,11 +43,43 @@ export interface HeldSnapshot {
   release(): Promise<void>
 }
 
+/** A file with the entries first … last, which are applied and have the same term. */
+export interface Segment {
+  readonly first: Index
+  readonly last: Index
+  readonly term: Term
+  /** The term of the entry before `first`. */
+  readonly prevTerm: Term
+  /** The size in bytes of the earlier segments, including compacted ones. */
+  readonly offset: number
+  readonly bytes: number
+}
+
+/** An applied index and its configuration. A start reads no earlier entry, unless the state machine has lost it. */
+export type Checkpoint = Pick<SnapshotMeta, 'index' | 'conf'>
+
+/** The older part of a log, which is not in memory. The store's `entries` cannot return it. */
+export interface LogSegments {
+  /** Returns the segment that holds an entry, or undefined if the entry is in memory or not in the log. */
+  at(index: Index): Segment | undefined
+  /** Reads and verifies a segment. Rejects with a StoreError, after which the store is still usable. */
+  read(segment: Segment): Promise<readonly Entry[]>
+  /**
+   * Moves the entries up to `to` into segments of up to `maxBytes`, and stores the checkpoint for `initial`. It may
+   * overlap appends and compaction, but not `installSnapshot`.
+   */
+  move(to: Index, checkpoint: Checkpoint, maxBytes: number): Promise<void>
+  /** Returns the size in bytes of the entries in memory. */
+  memoryBytes(): number
+}
+
 /**
  * The durable log, hard state and newest snapshot of one member. Writes do not overlap, except writes of snapshot
  * data.
  */
 export interface LogStore extends LogView {
+  /** Absent if the store always holds its whole log in memory. */
+  readonly segments?: LogSegments
   /**
    * Writes the entries and `hard` atomically, replacing all entries from the first new index. With `sync`, the write
    * is durable when the promise resolves. The view shows the entries only after that promise resolves.
@@ -66,9 +98,9 @@ export interface LogStore extends LogView {
   openSnapshot(): SnapshotSource
   /** Keeps the current snapshot readable until it is released, even if newer snapshots are taken. */
   holdSnapshot(): HeldSnapshot
-  /** Forgets entries up to `to`, which must be covered by the snapshot. */
+  /** Forgets entries up to `to`, which must be covered by the snapshot. Only whole segments are removed. */
   compact(to: Index): Promise<void>
-  /** Bytes of entries after `index`. */
+  /** Bytes of entries after `index`, rounded up to whole segments. */
   bytesAfter(index: Index): number
   close(): Promise<void>
 }

@@ -112,8 +112,8 @@ export class SimDisk {
     return true
   }
 
-  flipFile(dir: string): boolean {
-    const names = [...this.files.keys()].filter((name) => name.startsWith(dir))
+  flipFile(pattern: RegExp): boolean {
+    const names = [...this.files.keys()].filter((name) => pattern.test(name))
     const f = names.length > 0 ? this.files.get(this.rng.pick(names)) : undefined
     if (!f || f.durable.length === 0) return false
     flip(f.durable, this.rng)
@@ -260,6 +260,7 @@ export class Mount {
     await this.wait('read', name, this.#disk.readMs())
     const f = this.#disk.files.get(name)
     if (!f) throw Object.assign(new Error(`there is no file ${name}`), { code: 'ENOENT' })
+    if (name.startsWith('segments/')) this.#disk.world.count('some segment read')
     const bytes = whole(f)
     for (let at = offset; at < bytes.length; at += PIECE) {
       yield Buffer.from(bytes.subarray(at, at + PIECE))

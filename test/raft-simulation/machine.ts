@@ -80,7 +80,9 @@ export class Machine implements Watched {
     const registers = await Registers.open(kv, (e, digest) => invariants.onApplied(this.id, e, digest))
     world.check(this.disk.damage === undefined, () => `${this.id} starts with ${this.disk.damage}`)
     this.store = store
-    invariants.opened(this.id, store, Math.max(registers.applied, store.initial().index))
+    invariants.opened(this.id, store, Math.max(registers.applied, store.snapshot()?.index ?? 0))
+    if (store.segments?.at(Math.max(registers.applied, store.snapshot()?.index ?? 0) + 1))
+      world.count('some segment replayed')
     const driver = await RaftDriver.open({
       id: this.id,
       store,

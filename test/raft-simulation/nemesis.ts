@@ -238,11 +238,11 @@ const faults: Record<string, Fault> = {
     return m !== undefined
   },
   'record bit flip': (n) => damage(n, 'a flipped bit in a record', (m) => m.disk.flipRecord('log')),
-  'snapshot bit flip': (n) => damage(n, '', (m) => m.disk.flipFile('snapshots/'), false),
+  'file bit flip': (n) => damage(n, '', (m) => m.disk.flipFile(/^(snapshots|segments)\//), false),
   'CURRENT lost': (n) => damage(n, 'no CURRENT', (m) => m.disk.loseCurrent('log')),
   'identity lost': (n) => damage(n, 'no identity', (m) => m.disk.files.delete('identity.json')),
   'identity bit flip': (n) =>
-    damage(n, 'a flipped bit in the identity', (m) => m.disk.flipFile('identity.json')),
+    damage(n, 'a flipped bit in the identity', (m) => m.disk.flipFile(/^identity\.json$/)),
   'clients flood': (n) => {
     const leader = n.t.operator.leader()
     if (!leader || !n.rng.chance(0.15)) return false

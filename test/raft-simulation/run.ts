@@ -83,7 +83,7 @@ class Cluster {
       world,
       network,
       invariants,
-      options: someOptions(setup),
+      options: someOptions(setup, world.seed % 3 === 0),
       onExit: (m) => this.#nemesis.restartLater(m),
     }
     const founders = Array.from({ length: setup.pick([3, 3, 4, 5, 5, 7]) }, (_, i) => i + 1)
@@ -204,14 +204,16 @@ class Cluster {
   }
 }
 
-function someOptions(setup: World['rng']['setup']): Partial<DriverOptions> {
+function someOptions(setup: World['rng']['setup'], segments: boolean): Partial<DriverOptions> {
   const heartbeatMs = setup.pick([100, 150, 200])
   return {
     tickMs: heartbeatMs / 2,
     heartbeatMs,
     electionMs: heartbeatMs * setup.pick([5, 8]),
     snapshotEntries: setup.pick([10, 30, 100]),
-    snapshotBytes: 1 << 20,
+    // Entries move to segments only if the state is larger than this.
+    snapshotBytes: segments ? setup.pick([30, 100]) : 1 << 20,
+    useSegments: () => segments,
     trailingEntries: setup.pick([0, 5, 20]),
     maxMessageBytes: setup.pick([200, 1000, 1 << 20]),
     maxUncommittedBytes: setup.pick([150, 1 << 20, 1 << 20]),
