@@ -77,7 +77,7 @@ export interface DriverOptions {
   readonly snapshotBytes: number
   /**
    * Returns whether older entries may move from memory to segment files, so that the log can grow with the state.
-   * Version 0.3 cannot open a store that has had segments.
+   * Version 0.3 cannot open a store that has had segments. Such a store continues to use them, whatever this returns.
    */
   readonly useSegments: () => boolean
   /** The approximate limit of a log with segments. Up to half of it is from before the last snapshot. */

@@ -82,6 +82,7 @@ export class Retention {
   }
 
   get #usesSegments(): boolean {
-    return this.#o.store.segments !== undefined && this.#options.useSegments()
+    const { segments } = this.#o.store
+    return segments !== undefined && (segments.used() || this.#options.useSegments())
   }
 }

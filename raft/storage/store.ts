@@ -71,6 +71,8 @@ export interface LogSegments {
   move(to: Index, checkpoint: Checkpoint, maxBytes: number): Promise<void>
   /** Returns the size in bytes of the entries in memory. */
   memoryBytes(): number
+  /** Returns whether the store has ever had a segment. */
+  used(): boolean
 }
 
 /**
