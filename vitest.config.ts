@@ -11,7 +11,7 @@ export const extended = [
   'test/docker/{logs,models,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
   'test/e2e/{accessibility,computes,data,demo,files,flows,https,images,members,mirror,model-calls,overview}.test.ts',
-  'test/e2e/{pending-jobs,retention,run-media,serving,tenants,terminal,users}.test.ts',
+  'test/e2e/{pending-jobs,retention,run-media,serving,tenants,terminal,timeline,users}.test.ts',
   'test/e2e/desktop/*.test.ts',
   'test/isolation/{abuse,stalls}.test.ts',
   'test/packaging/{agent-bundle,cli-installer,mini,upgrade}.test.ts',

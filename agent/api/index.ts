@@ -42,6 +42,7 @@ import { createTeams } from './users/teams.ts'
 import { TokenUse } from './access/token-use.ts'
 import { createTokens } from './users/tokens.ts'
 import { createUpgrade } from './cluster/upgrade.ts'
+import { createTimeline } from './cluster/timeline/service.ts'
 import { createUsage } from './cluster/usage.ts'
 import { createUsers } from './users/users.ts'
 import { Watch } from './watch.ts'
@@ -58,6 +59,7 @@ export function createCoreServices(deps: ServiceDeps) {
   const watch = new Watch(deps)
   const audit = createAudit(deps)
   const cluster = createClusterService(deps)
+  const nodes = createNodes(deps, audit)
   const shells = createShells(deps, audit)
   const use = new TokenUse(deps.cluster, deps.now ?? Date.now)
   const secrets = new ProviderSecrets(deps)
@@ -82,7 +84,8 @@ export function createCoreServices(deps: ServiceDeps) {
     cluster,
     cliInstaller: createCliInstaller(deps, cluster),
     audit,
-    nodes: createNodes(deps, audit),
+    nodes,
+    timeline: createTimeline(deps, nodes),
     doctor: createDoctor(deps, audit),
     publicAccess: createPublicAccess(deps),
     gateways: createGateways(deps),

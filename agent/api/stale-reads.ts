@@ -70,6 +70,7 @@ export function withStaleReads(
     status: () => cluster.status(),
     onStatus: (listener) => cluster.onStatus(listener),
     events: (query) => cluster.events(query),
+    allocations: (period) => cluster.allocations(period),
     audit: (read) => cluster.audit(read),
     auditAfter: (seq) => cluster.auditAfter(seq),
   }

@@ -228,7 +228,7 @@ export function livenessOf(
   return { liveness: lost ? 'unreachable' : liveness, silent_ms, usage }
 }
 
-export const eventView = (row: EventRow): Event => ({
+export const eventView = ({ allocation: _, ...row }: EventRow): Event => ({
   ...row,
   message: render(row.text),
   reason: reasonView(row.reason),

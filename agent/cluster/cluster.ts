@@ -4,7 +4,8 @@ import type { Actor, StoredAuditRecord, Liveness, Usage } from '../../contract/i
 import type { Archive } from '../store/metadata/archive.ts'
 import type { AuditPage, AuditRead } from '../store/metadata/audit-read.ts'
 import type { Applied, Command, ResultOf } from '../state/commands.ts'
-import type { EventRow, State } from '../state/state.ts'
+import type { Period } from '../state/gpu-allocations.ts'
+import type { EventRow, GpuAllocation, State } from '../state/state.ts'
 
 /** The interface to the cluster for services, the planner and the node: the log, the state and the other agents. */
 export interface Cluster {
@@ -30,6 +31,8 @@ export interface Cluster {
   status(): ClusterStatus
   onStatus(listener: (status: ClusterStatus) => void): () => void
   events(query: EventQuery): Promise<{ items: EventRow[]; next: string | null }>
+  /** Returns the ended GPU attempts on the UTC days of a period, and possibly others, consistent with `state()`. */
+  allocations(period: Period): AsyncIterable<GpuAllocation>
   /** Returns a page of the audit log, newest first. */
   audit(read: AuditRead): Promise<AuditPage>
   /** Returns the audit records after `seq`, oldest first, up to the current one. */

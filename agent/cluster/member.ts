@@ -11,7 +11,8 @@ import { Freshness } from './freshness.ts'
 import { noLeader } from './no-leader.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { type ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
-import type { EventRow, State } from '../state/state.ts'
+import type { Period } from '../state/gpu-allocations.ts'
+import type { EventRow, GpuAllocation, State } from '../state/state.ts'
 
 const proposeTimeoutMs = 10_000
 const barrierTimeoutMs = 5_000
@@ -157,6 +158,10 @@ export class Member implements Cluster {
 
   onStatus(listener: (status: ClusterStatus) => void): () => void {
     return this.#raft.onChange((status) => listener(toStatus(status, this.self.member)))
+  }
+
+  allocations(period: Period): AsyncIterable<GpuAllocation> {
+    return this.#machine.allocations(period)
   }
 
   audit(read: AuditRead): Promise<AuditPage> {

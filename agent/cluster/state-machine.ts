@@ -12,7 +12,8 @@ import type { Applied, Entry } from '../state/commands.ts'
 import { DigestHistory } from './digests.ts'
 import { type History, imageLines, readImage, Tables } from '../store/metadata/snapshot.ts'
 import { oldestKept } from '../state/rules/event-days.ts'
-import type { Archived, EventRow, State } from '../state/state.ts'
+import type { Period } from '../state/gpu-allocations.ts'
+import type { Archived, EventRow, GpuAllocation, State } from '../state/state.ts'
 import { type ArchiveChange, tableNames } from '../state/transaction.ts'
 
 /** The result of `apply`, as it is returned to the proposer. */
@@ -127,6 +128,19 @@ export class ClusterStateMachine implements StateMachine {
     const unwritten = this.#unwritten
     const written = await this.#db.events.find(query, this.#oldestEvent)
     return withUnwritten(written, unwritten, query)
+  }
+
+  /** See `Cluster.allocations`. */
+  allocations(period: Period): AsyncIterable<GpuAllocation> {
+    const unwritten = this.#unwritten
+    const written = this.#db.events.allocations(
+      period,
+      unwritten[0]?.event.id ?? eventsFrom(this.#applied + 1),
+    )
+    return (async function* () {
+      yield* written
+      yield* unwritten.flatMap(({ event }) => event.allocation ?? [])
+    })()
   }
 
   /** Returns a page of the audit log, newest first. */

@@ -237,6 +237,7 @@ export function coreHandlers(services: CoreServices) {
     'storage.disks': ({ actor }) => storage.disks(actor),
     'storage.prune': ({ actor, params }) => storage.prune(actor, params.user),
     'usage.get': ({ actor, query }) => usage.report(actor, query),
+    'usage.timeline': ({ actor, query }) => services.timeline(actor, query),
     'usage.csv': async ({ actor, query }) => {
       const { name, text } = await usage.csv(actor, query)
       return textFile(name, 'text/csv; charset=utf-8', text)

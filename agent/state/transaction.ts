@@ -12,7 +12,7 @@ import { resourceRefs, trashRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
 import { updateTotals } from './rules/limits.ts'
 import { updateOutputTotals, updateUploadTotals } from './storage-totals.ts'
-import type { Archived, EventRow, Rows, State, TableName } from './state.ts'
+import type { Archived, EventRow, GpuAllocation, Rows, State, TableName } from './state.ts'
 
 export const tableNames = [
   'cluster',
@@ -169,6 +169,13 @@ export class Transaction {
   /** Records an event whose message has the event's code as its key. */
   record<K extends EventCode & MessageKey>(code: K, subject: Event['subject'], args: MessageArgs<K>): void {
     this.event(code, subject, { key: code, args })
+  }
+
+  /** Stores an allocation with the task's last event, which has reported the end of the attempt. */
+  recordAllocation(task: string, allocation: GpuAllocation): void {
+    const at = this.#events.findLastIndex(({ subject }) => subject.id === task)
+    const event = this.#events[at]
+    if (event) this.#events[at] = { ...event, allocation }
   }
 
   end(): Changes {

@@ -3,6 +3,7 @@
   import Activity from '@lucide/svelte/icons/activity'
   import Archive from '@lucide/svelte/icons/archive'
   import BookOpen from '@lucide/svelte/icons/book-open'
+  import ChartGantt from '@lucide/svelte/icons/chart-gantt'
   import ChartPie from '@lucide/svelte/icons/chart-pie'
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
   import FlaskConical from '@lucide/svelte/icons/flask-conical'
@@ -51,6 +52,7 @@
       icons: {
         nodes: Server,
         queue: Hourglass,
+        timeline: ChartGantt,
         usage: ChartPie,
         images: Package,
         mirror: Archive,

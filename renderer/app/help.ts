@@ -27,6 +27,7 @@ export const help: Partial<Record<PageName, string>> = {
   addHosts: '/docs/admin/install',
   doctor: '/docs/admin/doctor',
   queue: '/docs/guide/scheduling',
+  timeline: '/docs/admin/usage#see-who-had-the-gpus',
   usage: '/docs/admin/usage',
   trash: '/docs/guide/deleting',
   images: '/docs/guide/images',

@@ -25,6 +25,7 @@ const loaders: Record<PageName, Loader> = {
   addHosts: () => import('../pages/hosts/AddHosts.svelte'),
   doctor: () => import('../pages/doctor/DoctorPage.svelte'),
   queue: () => import('../pages/queue/QueuePage.svelte'),
+  timeline: () => import('../pages/timeline/TimelinePage.svelte'),
   usage: () => import('../pages/usage/UsagePage.svelte'),
   trash: () => import('../pages/trash/TrashPage.svelte'),
   images: () => import('../pages/images/ImagesPage.svelte'),

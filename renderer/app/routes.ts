@@ -14,6 +14,7 @@ export const paths = {
   addHosts: '/add-hosts',
   doctor: '/doctor',
   queue: '/queue',
+  timeline: '/timeline',
   usage: '/usage',
   trash: '/trash',
   images: '/images',

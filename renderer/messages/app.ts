@@ -94,6 +94,7 @@ const fixedPages = texts({
   addHosts: ['Add hosts', '添加主机'],
   doctor: ['Doctor', '集群诊断'],
   queue: ['Queue', '队列'],
+  timeline: ['GPU timeline', 'GPU 时间线'],
   usage: ['Usage', '用量'],
   trash: ['Trash', '回收站'],
   images: ['Images', '镜像'],

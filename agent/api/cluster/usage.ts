@@ -48,7 +48,11 @@ export function createUsage({ cluster, traffic, now = Date.now }: ServiceDeps) {
 type Entry = Omit<LedgerRow, 'resource_version'> & Partial<Calls>
 
 /** Users see their own usage, that of the teams that they administer, and the requests to their endpoints. */
-const maySee = (actor: Actor, state: State, { owner, team, endpoint = '' }: Entry): boolean =>
+export const maySee = (
+  actor: Actor,
+  state: State,
+  { owner, team, endpoint = '' }: Pick<Entry, 'owner' | 'team' | 'endpoint'>,
+): boolean =>
   permits(actor, 'quota:admin') ||
   (actor.kind === 'user' &&
     (actor.name === owner ||

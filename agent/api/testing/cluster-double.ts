@@ -18,7 +18,7 @@ import type {
 import type { Applied, Command, ResultOf } from '../../state/commands.ts'
 import { type Archive, scanningQueries } from '../../store/metadata/archive.ts'
 import { borrowedHolders } from '../../state/output-storage.ts'
-import type { Archived, EventRow, State } from '../../state/state.ts'
+import type { Archived, EventRow, GpuAllocation, State } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
 import { archiveOrder } from '../../store/metadata/archive-table.ts'
 import { datasetsOf } from '../../state/datasets.ts'
@@ -177,6 +177,10 @@ export class ClusterDouble implements Cluster {
     const begin = after === undefined ? 0 : sorted.findIndex((event) => event.id === after) + 1
     const items = sorted.slice(begin, begin + limit)
     return { items, next: begin + limit < sorted.length ? (items.at(-1)?.id ?? null) : null }
+  }
+
+  async *allocations(): AsyncGenerator<GpuAllocation> {
+    yield* this.#log.events.flatMap(({ allocation }) => allocation ?? [])
   }
 
   audit(read: AuditRead): Promise<AuditPage> {

@@ -1,5 +1,5 @@
 import type { Retention } from '../../../contract/cluster/retention.ts'
-import type { Event, Inventory, StoredReason, Resources } from '../../../contract/index.ts'
+import type { Event, Inventory, StoredReason, Resources, WorkloadKind } from '../../../contract/index.ts'
 import type { EnvironmentSettings } from '../../../contract/kinds/environment.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Versioned } from './versioned.ts'
@@ -182,6 +182,27 @@ export interface UpgradeRow extends Versioned {
 export interface EventRow extends Omit<Event, 'message' | 'text' | 'reason'> {
   readonly text: Message
   readonly reason: StoredReason | null
+  /** Set if the event ends an attempt that held GPUs. */
+  readonly allocation?: GpuAllocation
+}
+
+/** The GPU time of one attempt, as accounting charges it. It outlives the job and the node. */
+export interface GpuAllocation {
+  /** Both times are in ms since 1970. */
+  readonly start: number
+  readonly end: number
+  readonly job: { readonly id: string; readonly name: string; readonly kind: WorkloadKind }
+  /** `TASK/NUMBER`. */
+  readonly attempt: string
+  readonly owner: string
+  readonly team: string | null
+  /** Null on a compute cluster, whose GPUs are not known. */
+  readonly node: string | null
+  /** The name of the node or compute cluster. */
+  readonly place: string
+  readonly gpus: readonly (readonly [uuid: string, label: string])[]
+  /** The number of GPUs. Shares and slices count as fractions. */
+  readonly count: number
 }
 
 /** A user's stored bytes by kind. */

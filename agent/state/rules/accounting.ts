@@ -75,15 +75,20 @@ function isWasted({ state, reason, finished_at }: TaskRow): boolean {
   return state !== 'Succeeded' && (state !== 'Stopped' || reason?.code === 'peer_failed')
 }
 
-/** Splits an attempt's run time by UTC day. The result has at least one day. */
-function daysOf(workload: Workload, task: TaskRow, now: number): { day: string; seconds: number }[] {
+/** Returns when the charged run time of an attempt starts and ends, in ms. A running attempt ends at `now`. */
+export function chargedSpan(workload: Pick<Workload, 'created_at'>, task: TaskRow, now: number) {
   const end = task.finished_at === null ? now : Date.parse(task.finished_at)
   // A host's clock can jump, so the workload's age bounds the run time.
   const most = Math.max(0, now - Date.parse(workload.created_at)) + dayMs
   const began = task.started_at === null ? end : Date.parse(task.started_at)
-  const ran = Math.min(Math.max(0, end - began), most)
+  return { start: end - Math.min(Math.max(0, end - began), most), end }
+}
+
+/** Splits an attempt's run time by UTC day. The result has at least one day. */
+function daysOf(workload: Workload, task: TaskRow, now: number): { day: string; seconds: number }[] {
+  const { start, end } = chargedSpan(workload, task, now)
   const days: { day: string; seconds: number }[] = []
-  let from = end - ran
+  let from = start
   do {
     const until = Math.min(end, (Math.floor(from / dayMs) + 1) * dayMs)
     days.push({ day: new Date(from).toISOString().slice(0, 10), seconds: (until - from) / 1000 })

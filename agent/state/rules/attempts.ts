@@ -1,5 +1,6 @@
 import { isFinal, type StoredReason, type RunState } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { allocationOf } from '../gpu-allocations.ts'
 import type { PastAttempt, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { accountFor } from './accounting.ts'
@@ -137,6 +138,8 @@ function pastOf(task: TaskRow & { finished_at: string }): PastAttempt {
 /** Called whenever an attempt ends, with the task's row at that time. */
 function attemptEnded(tx: Transaction, task: TaskRow): void {
   accountFor(tx, task)
+  const allocation = allocationOf(tx.state, tx.get('workloads', task.workload), task, Date.parse(tx.at))
+  if (allocation && allocation.end > allocation.start) tx.recordAllocation(task.id, allocation)
   if (task.node === null) return
   detachVolumes(tx, task)
   noticeDrained(tx, task.node)

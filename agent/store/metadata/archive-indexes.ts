@@ -2,12 +2,14 @@
 import { crc32 } from 'node:zlib'
 import type { DataAmount } from '../../../contract/cluster/data.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
+import { gpuDaysOf } from '../../state/gpu-allocations.ts'
 import { isStorageHolder } from '../../state/output-storage.ts'
 import { itemsOfTask, type StoredItem } from '../../state/replicated-content.ts'
 import { needsReplicas } from '../../state/replication.ts'
 import type { Archived } from '../../state/state.ts'
 import { searchTextOf } from '../../../contract/workload/experiment-search.ts'
 import { labelsOf } from './archive-search.ts'
+import { sharingOf } from '../../state/visibility.ts'
 
 export interface IndexDefinition {
   keys(record: Archived): readonly string[]
@@ -35,6 +37,17 @@ export const archiveIndexes = {
   text: { keys: () => [''], value: ({ workload }) => searchTextOf(workload) },
   holders: { keys: (record) => itemsOfRecord(record).filter(needsReplicas).map(holdersKey) },
   digest: { keys: (record) => itemsOfRecord(record).map(({ sha256 }) => digestKey(sha256)) },
+  /** The days on which a workload may have held GPUs. The value decides who may read it. */
+  gpuDay: {
+    keys: gpuDaysOf,
+    value: ({ workload }) => ({
+      workload: workload.id,
+      owner: workload.owner,
+      team: workload.spec.team ?? null,
+      sharing: sharingOf(workload),
+      isTrashed: !!workload.trashed,
+    }),
+  },
   /** The workloads that can make a user's storage differ from the running totals. */
   quota: {
     keys: (record) => (record.workload.trashed || itemsOfRecord(record).some(isLargeOutput) ? [''] : []),

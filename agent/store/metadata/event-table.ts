@@ -1,6 +1,7 @@
 import type { Level } from 'level'
 import { decode, encode, keyOnly } from './record-checksum.ts'
-import type { EventRow } from '../../state/state.ts'
+import { daysIn, type Period } from '../../state/gpu-allocations.ts'
+import type { EventRow, GpuAllocation } from '../../state/state.ts'
 
 /** An event and the workload that it belongs to, if any. */
 export interface StoredEvent {
@@ -17,11 +18,12 @@ export interface EventRead {
 
 const records = 'e!'
 const found = (subject: string) => `x!${subject}!`
+const allocatedOn = (day: string) => `g!${day}!`
 
 /** Returns the ID prefix of the events of a log entry. */
 export const eventsFrom = (index: number): string => String(index).padStart(14, '0')
 
-/** Stores events in the state database, indexed by subject. */
+/** Stores events in the state database, indexed by subject. Their GPU allocations are also stored by day. */
 export class EventTable {
   readonly #db: Level<string, Buffer>
 
@@ -33,6 +35,19 @@ export class EventTable {
     const { id } = stored.event
     yield [records + id, encode(stored)]
     for (const prefix of indexesOf(stored)) yield [prefix + id, keyOnly]
+    for (const key of allocationKeys(stored)) yield [key, encode(stored.event.allocation)]
+  }
+
+  /** Yields each allocation on the UTC days of a period once, from the events before the ID `before`. */
+  async *allocations(period: Period, before: string): AsyncGenerator<GpuAllocation> {
+    for (const [at, day] of daysIn(period).entries()) {
+      const earliest = at ? Date.parse(day) : -Infinity
+      const range = { gt: allocatedOn(day), lt: allocatedOn(day) + before, highWaterMarkBytes: 64 << 10 }
+      for await (const [key, value] of this.#db.iterator(range)) {
+        const allocation = decode(key, value) as GpuAllocation
+        if (allocation.start >= earliest) yield allocation
+      }
+    }
   }
 
   /**
@@ -66,12 +81,15 @@ export class EventTable {
     if (!rows.length) return undefined
     const keys = rows.flatMap(([key, value]) => {
       const stored = decode(key, value) as StoredEvent
-      return [key, ...indexesOf(stored).map((prefix) => prefix + stored.event.id)]
+      return [key, ...allocationKeys(stored), ...indexesOf(stored).map((prefix) => prefix + stored.event.id)]
     })
     await this.#db.batch(keys.map((key) => ({ type: 'del', key })))
     return rows.at(-1)?.[0].slice(records.length)
   }
 }
+
+const allocationKeys = ({ event: { id, allocation } }: StoredEvent): string[] =>
+  allocation ? daysIn(allocation).map((day) => allocatedOn(day) + id) : []
 
 const indexesOf = ({ event, workload }: StoredEvent): string[] =>
   [...new Set([event.subject.id, workload])].flatMap((subject) => (subject ? [found(subject)] : []))

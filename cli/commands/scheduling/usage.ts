@@ -5,6 +5,7 @@ import { print } from '../../output/print.ts'
 import { plain, properties, table } from '../../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { definedFields } from '../partial-update.ts'
+import { timelineText } from './timeline.ts'
 
 type Group = (typeof usageGroups)[number]
 interface UsageOptions extends CommonOptions {
@@ -12,10 +13,11 @@ interface UsageOptions extends CommonOptions {
   from?: string
   to?: string
   csv?: boolean
+  timeline?: boolean
 }
 
 const dayOption = (text: string): string => {
-  if (/^\d{4}-\d\d-\d\d$/.test(text)) return text
+  if (/^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(Date.parse(text))) return text
   throw new InvalidArgumentError('expected a date such as 2026-01-31.')
 }
 
@@ -38,9 +40,19 @@ export function usageVerbs(parent: Command, tool: Tool): void {
     )
     .option('--to <date>', 'Last day as YYYY-MM-DD, in UTC (default: today)', dayOption)
     .option('--csv', 'Print the report as CSV')
+    .addOption(
+      new Option('--timeline', 'Show who held each GPU (default: in the last 24 hours)').conflicts([
+        'by',
+        'csv',
+      ]),
+    )
     .action((options: UsageOptions) =>
       connected(tool, options, async ({ client }) => {
         const { by, from, to } = options
+        if (options.timeline) {
+          const timeline = await client.call('usage.timeline', { query: timelineQuery(options) })
+          return print(terminal, options.output, timeline, () => timelineText(timeline))
+        }
         if (options.csv && options.output !== 'table')
           throw new UsageError('--csv and --output cannot be used together.', 'Use only one of them.')
         const query = { by, ...(from === undefined ? {} : { from }), ...(to === undefined ? {} : { to }) }
@@ -51,6 +63,13 @@ export function usageVerbs(parent: Command, tool: Tool): void {
     )
   priceVerbs(usage, tool)
 }
+
+/** `--to` alone means that day. */
+const timelineQuery = ({ to, from = to }: UsageOptions) =>
+  definedFields({
+    from: from && `${from}T00:00:00Z`,
+    to: to && new Date(Date.parse(to) + 86_400_000).toISOString(),
+  })
 
 const columnsBy: Record<Group, readonly ('day' | 'user' | 'team' | 'workload' | 'endpoint')[]> = {
   user: ['user'],

@@ -10,6 +10,7 @@ import {
   UsageReport,
 } from '../../cluster/queues.ts'
 import { DiskUsage, PruneResult, StorageQuery, StorageReport, StorageUsage } from '../../cluster/storage.ts'
+import { Timeline, TimelineQuery } from '../../cluster/timeline.ts'
 import { consistency, page, pageOf, type Route } from '../route.ts'
 import { Queue, Reservation } from '../../workload/scheduling.ts'
 
@@ -31,6 +32,7 @@ export const queueRoutes = {
   'prices.get': { method: 'GET', path: '/prices', summary: 'Get the hourly resource prices', access: 'usage:read', query: z.object(consistency), status: 200, reply: Prices, problems: [] },
   'prices.put': { method: 'PUT', path: '/prices', summary: 'Update the hourly resource prices; omitted fields are unchanged', access: 'quota:admin', body: PricesInput, status: 200, reply: Prices, problems: ['outcome_unknown'] },
   'usage.get': { method: 'GET', path: '/usage', summary: 'Get a report of resource usage and cost', access: 'usage:read', query: UsageQuery, status: 200, reply: UsageReport, problems: [] },
+  'usage.timeline': { method: 'GET', path: '/usage/timeline', summary: 'Get who held each GPU and its load, with time limits, announced starts and reservations; a token also needs node:read and queue:read', access: 'usage:read', query: TimelineQuery, status: 200, reply: Timeline, problems: ['limit_exceeded'] },
   'usage.csv': { method: 'GET', path: '/usage.csv', summary: 'Download the usage report as CSV', access: 'usage:read', query: UsageQuery, status: 200, stream: 'bytes', problems: [] },
 
   'storage.list': { method: 'GET', path: '/storage', summary: 'List storage usage by user; only admins see other users', access: 'usage:read', query: list, status: 200, reply: pageOf(StorageUsage), problems: [] },

@@ -279,6 +279,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'storage.prune': '401 401 403 403 403 +   403 +   403 403',
   'usage.get': '401 401 +   +   +   +   +   +   403 403',
   'endpoints.stats': '401 401 404 404 404 +   404 +   403 403',
+  'usage.timeline': '401 401 +   +   +   +   +   +   403 403',
   'usage.csv': '401 401 +   +   +   +   +   +   403 403',
   'audit.list': '401 401 403 403 403 403 403 +   403 403',
   'audit.export': '401 401 403 403 403 403 403 +   403 403',
@@ -517,6 +518,7 @@ export const expectedLists: Readonly<Record<string, Partial<Record<Caller, strin
 
 /** The scopes that the requests in `calls.ts` need in addition to the route's own action. */
 export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
+  'usage.timeline': ['node:read', 'queue:read'],
   // The request removes another user.
   'teams.remove_member': ['team:edit'],
   'images.build': ['experiment:create'],

@@ -12,7 +12,7 @@ export const sessionRoutes = `
   projects.list projects.get projects.keys runs.counts runs.search runs.series runs.mediaKeys runs.media
   runs.get runs.csv runs.export runs.files runs.download
   images.list images.get imagePolicy.get registries.list mirror.get mirror.content
-  queues.list reservations.list quotas.list prices.get usage.get usage.csv storage.list storage.disks storage.get
+  queues.list reservations.list quotas.list prices.get usage.get usage.csv usage.timeline storage.list storage.disks storage.get
   policy.get retention.get bandwidth.get mounts.list
   templates.list templates.get templates.versions templates.builtin
   notebooks.list notebooks.get notebooks.versions notebooks.content
