@@ -25,6 +25,7 @@ export async function openBlobStores(
   const backgroundRate = () => bandwidthOf(cluster.state()).background ?? undefined
   const blobs = new ReplicatedBlobs({ ...group, local, outputStorage, log, expected, backgroundRate })
   started.add(blobs, (it) => it.close())
+  tracking.replica.catchUp.transfers = blobs.transfers
   const streams = new ReplicatedStreams({
     ...group,
     local: await LocalStreams.open(folder.store, space),

@@ -44,7 +44,10 @@ export async function openCluster(
   wire: Wire,
 ) {
   const { folder, log, onFatal, started } = context
-  const { member } = folder.identity
+  const { member, node } = folder.identity
+  const runs = started.add(await DiskDatabase.open(folder.path, stateSpace), (it) => it.close())
+  // Raft can apply and trim batches as soon as it opens.
+  runs.segments.follow({ state: () => machine.state, onApplied: machine.onApplied.bind(machine) }, node, log)
   const raft = await RaftDriver.open({
     id: member,
     store: raftLog,
@@ -82,7 +85,6 @@ export async function openCluster(
   const signer = new ClusterSigner(() => machine.state, keys.current)
   const certificates = await keepCertified(context, wire, raft, cluster, signer)
   const authority = new CaRotation({ cluster, keys })
-  const runs = started.add(await DiskDatabase.open(folder.path, stateSpace), (it) => it.close())
   const backlog = await Backlog.load(started.add(new LevelSpoolFile(folder.path), (it) => it.close()))
   const tracking = started.add(new TrackingStore(cluster, runs, backlog, log), (it) => it.stop())
   const sealer = new Sealer(cluster, keys)

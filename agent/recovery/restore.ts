@@ -4,7 +4,7 @@ import { itemsOfTask, liveItems } from '../state/replicated-content.ts'
 import { initFolder, initStore } from '../store/data-directory/data-folder.ts'
 import { isOnStorage } from '../state/output-storage.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
-import { theCluster } from '../state/state.ts'
+import { type State, theCluster } from '../state/state.ts'
 import { DiskDatabase } from '../tracking/database.ts'
 import type { OpenedBackup } from './content.ts'
 import {
@@ -74,7 +74,7 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
         if (isOnStorage(item) || item.isFallback) continue
         else if (!digests.has(item.sha256)) missing[item.category] = (missing[item.category] ?? 0) + 1
         else if (item.source === 'task' && !state.tasks.has(item.id)) archived += 1
-      group = regroup(state, index, now.toISOString(), {
+      group = regroup(withoutBatches(state), index, now.toISOString(), {
         cluster: { ...cluster, ca: authority.ca.cert, ...sealedBy(authority, cluster.id) },
         node: { name, address },
         restored: { digests, archived },
@@ -101,6 +101,13 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
     missing,
   }
 }
+
+/** A restored run database is not the result of the batches alone, so new nodes must copy it instead of applying them. */
+const withoutBatches = (state: State): State => ({
+  ...state,
+  tracking: state.tracking.map((head) => ({ ...head, trimmed: head.last, bytes: 0 })),
+  trackingBatches: state.trackingBatches.clear(),
+})
 
 /** Yields the data that a backup's state and archive refer to. */
 async function* itemsIn({ state, history }: OpenedBackup) {

@@ -36,6 +36,7 @@ async function start(running: number) {
       await rm(data, { recursive: true })
     })
     const damage = async (change: (file: Buffer) => Buffer) => {
+      await store.replica.caughtUp()
       // This empties the write-ahead log and the caches.
       await db.replace(await db.export())
       const file = join(data, 'tracking/runs.db')

@@ -13,6 +13,7 @@ import { shippedFiles } from '../daemon/shipped-files.ts'
 import type { TrackingBatchRow } from '../state/rows/tracking.ts'
 import { syncFolder, whenAbsent, writeWhole } from '../store/disk.ts'
 import type { Space } from '../store/store.ts'
+import { Segments } from './catch-up/segments.ts'
 import { DatabaseDamaged } from './sqlite/checksums.ts'
 import type { ArgsOf, failureOf, Operation, ResultOf } from './sqlite/operations.ts'
 
@@ -21,6 +22,7 @@ export const errorOf = ({ code, detail, hint }: ProblemBody) => new ProblemError
 /** These use the writer's thread. The others can be slow, and must not delay writes. */
 const quick = new Set<Operation>([
   'apply',
+  'applySegment',
   'applied',
   'preview',
   'skipTo',
@@ -44,10 +46,21 @@ const mostReaders = 16
 export interface RunDatabase {
   /** Whether damage was found since the last `replace` or `salvage`. Calls that meet it throw DatabaseDamaged. */
   readonly isCorrupt: boolean
+  /** Is called when a call meets damage. */
+  onDamage: () => void
+  readonly directory: string
+  readonly bytesAtStart: number
+  readonly segments: Pick<Segments, 'isEmpty' | 'follow' | 'after' | 'sweep'>
   call<K extends Operation>(name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>>
   /** Returns a consistent and verified copy as an SQLite file. */
   export(): Promise<Readable>
+  /** Like `export`, but passes the path of a temporary file, which `use` may move. */
+  withCopy<T>(use: (file: string) => Promise<T>): Promise<T>
   replace(content: AsyncIterable<Uint8Array>): Promise<void>
+  /** Like `replace`, but moves a flushed file that is on the same file system. */
+  adopt(file: string): Promise<void>
+  /** Throws ProblemError `disk_low` unless this many more bytes can be stored. */
+  checkSpace(bytes?: number): void
   /** Reads the whole database on a thread of its own. */
   verify(): Promise<void>
   /** Continues with the intact rows. `batches` are those that the state has retained, after the index `trimmed`. */
@@ -58,11 +71,14 @@ export interface RunDatabase {
 
 /** Stores runs in `tracking/runs.db` of a data directory. Threads start on first use. */
 export class DiskDatabase implements RunDatabase {
+  onDamage: () => void = () => undefined
+  bytesAtStart = 0
+  readonly directory: string
+  readonly segments: Segments
   /** The first sign of damage. */
   #damage: string | undefined
   /** The number of runs that lost data in the last salvage. */
   #incomplete = 0
-  readonly #directory: string
   readonly #file: string
   readonly #space: Space | undefined
   #writer: Thread | undefined
@@ -72,9 +88,10 @@ export class DiskDatabase implements RunDatabase {
   readonly #scans = new Set<Promise<unknown>>()
 
   private constructor(directory: string, space: Space | undefined) {
-    this.#directory = directory
+    this.directory = directory
     this.#file = join(directory, 'runs.db')
     this.#space = space
+    this.segments = new Segments(join(directory, 'segments'), space)
   }
 
   static async open(data: string, space?: Space): Promise<DiskDatabase> {
@@ -84,6 +101,8 @@ export class DiskDatabase implements RunDatabase {
     const db = new DiskDatabase(directory, space)
     const ids = await readFile(join(db.#aside, 'runs.txt'), 'utf8').catch(whenAbsent)
     db.#incomplete = ids?.match(/\n/g)?.length ?? 0
+    db.bytesAtStart = (await stat(db.#file).catch(whenAbsent))?.size ?? 0
+    await db.segments.load()
     return db
   }
 
@@ -105,7 +124,7 @@ export class DiskDatabase implements RunDatabase {
 
   async salvage(trimmed: number, batches: readonly TrackingBatchRow[]): Promise<void> {
     const copy = this.#temporary()
-    this.#space?.check(0.5, 2 * (await stat(this.#file)).size)
+    this.checkSpace(2 * (await stat(this.#file)).size)
     try {
       await this.#closeAll()
       const ids = await this.#callOnce(copy, 'salvage', this.#file, trimmed, batches)
@@ -127,13 +146,21 @@ export class DiskDatabase implements RunDatabase {
     return (await result) as ResultOf<K>
   }
 
-  async export(): Promise<Readable> {
+  checkSpace(bytes?: number): void {
+    this.#space?.check(0.5, bytes)
+  }
+
+  export(): Promise<Readable> {
+    return this.withCopy(async (file) => (await open(file)).createReadStream())
+  }
+
+  async withCopy<T>(use: (file: string) => Promise<T>): Promise<T> {
     await this.call('applied')
-    this.#space?.check(0.5, (await stat(this.#file)).size)
+    this.checkSpace((await stat(this.#file)).size)
     const copy = this.#temporary()
     try {
       await this.#callOnce(this.#file, 'exportTo', copy)
-      return (await open(copy)).createReadStream()
+      return await use(copy)
     } finally {
       await rm(copy, { force: true })
     }
@@ -149,15 +176,26 @@ export class DiskDatabase implements RunDatabase {
     }
     try {
       await pipeline(checked, createWriteStream(copy, { mode: 0o600, flush: true }))
-      await this.#closeAll()
-      await this.#install(copy)
+      await this.adopt(copy)
     } finally {
-      this.#isOpen = true
       await rm(copy, { force: true })
     }
   }
 
+  async adopt(file: string): Promise<void> {
+    try {
+      await this.#closeAll()
+      await this.#install(file)
+    } finally {
+      this.#isOpen = true
+    }
+  }
+
   async close(): Promise<void> {
+    await Promise.all([this.#closeThreads(), this.segments.close()])
+  }
+
+  async #closeThreads(): Promise<void> {
     this.#isOpen = false
     await Promise.all(this.#readers.map((thread) => thread.close()))
     await this.#writer?.close()
@@ -181,22 +219,22 @@ export class DiskDatabase implements RunDatabase {
 
   /** The directory for damaged files. */
   get #aside(): string {
-    return join(this.#directory, 'damaged')
+    return join(this.directory, 'damaged')
   }
 
   /** The writer closes last, which moves the write-ahead log into the file. */
   async #closeAll(): Promise<void> {
     this.#isOpen = false
     while (this.#scans.size) await Promise.allSettled(this.#scans)
-    await this.close()
+    await this.#closeThreads()
   }
 
   async #install(copy: string): Promise<void> {
     // The old write-ahead log must never meet the new file, not even after a power failure.
     for (const suffix of ['-wal', '-shm']) await rm(this.#file + suffix, { force: true })
-    await syncFolder(this.#directory)
+    await syncFolder(this.directory)
     await rename(copy, this.#file)
-    await syncFolder(this.#directory)
+    await syncFolder(this.directory)
     this.#damage = undefined
   }
 
@@ -208,7 +246,7 @@ export class DiskDatabase implements RunDatabase {
   }
 
   #temporary(): string {
-    return join(this.#directory, `${randomUUID()}.tmp`)
+    return join(this.directory, `${randomUUID()}.tmp`)
   }
 
   #resultOf(reply: Reply): unknown {
@@ -216,6 +254,7 @@ export class DiskDatabase implements RunDatabase {
     if (reply.problem) throw errorOf(reply.problem)
     if (!reply.isCorrupt) throw new Error(`the run database failed: ${reply.error}`)
     this.#damage ??= reply.error
+    this.onDamage()
     throw new DatabaseDamaged(`the run database is damaged: ${reply.error}`)
   }
 }

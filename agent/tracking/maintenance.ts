@@ -42,14 +42,15 @@ export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Lo
 }
 
 /**
- * Removes the batches that the databases have saved. A node that misses a batch must copy a whole database, so a small
+ * Removes the batches that the databases have saved. A node that misses a batch must get it from another node, so a small
  * backlog waits for all nodes, and a larger one for all that respond. A majority of the voters is always required.
  * A tie-breaker has no database and always agrees, so that logging goes on while one of two servers is off.
  */
 export async function trimBatches(cluster: Cluster, store: TrackingStore): Promise<void> {
   const { bytes, trimmed, last } = trackingOf(cluster.state())
   if (bytes < trimBytes) return
-  const needsAll = bytes < maxBacklog / 6
+  // Version 0.3 stores no segments, so there a missed batch costs a whole copy.
+  const needsAll = bytes < (supportsLevel(cluster.state(), 3) ? 4 * trimBytes : maxBacklog / 6)
   const servers = serversOf(cluster.state())
   const isUnreachable = servers.some(({ unreachable_since }) => !!unreachable_since)
   if (needsAll && isUnreachable) return

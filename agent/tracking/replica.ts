@@ -1,36 +1,47 @@
-import { text } from 'node:stream/consumers'
-import { pipeline } from 'node:stream/promises'
-import pLimit from 'p-limit'
 import type { Logger } from 'pino'
 import { type ProblemBody, ProblemError } from '../../contract/api/problem.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { batchesAfter, trackingOf } from '../state/rules/tracking.ts'
-import { chunksOf, pause } from '../store/peer-io.ts'
+import { pause } from '../store/peer-io.ts'
+import { CatchUp } from './catch-up/catch-up.ts'
+import { readRemotely, type RemoteRead, serveReads } from './catch-up/remote-reads.ts'
+import { groupsOf } from './catch-up/segments.ts'
 import type { RunDatabase } from './database.ts'
-import { serversOf } from '../state/servers.ts'
+import { type ArgsOf, isQuery, type Read } from './sqlite/operations.ts'
+
+type Outcomes = (ProblemBody | null)[]
 
 const waitMs = 15_000
-const exportMs = 30 * 60_000
 const retryMs = 3000
-/** Damaged databases report these instead of their applied index. */
-const [damaged, unreadable] = [-1, -2]
+const sweepMs = 60_000
+/** A larger database is first verified some time after the start. Queries check the rows that they return anyway. */
+const verifiedAtStartBytes = 16 << 20
+const verifyDelayMs = 10 * 60_000
+
+const notUpToDate = () => new ProblemError('busy', "This agent's copy of the runs is not up to date yet.")
 
 /**
- * Applies the batches of the replicated state to this agent's run database. If the batches that it needs are gone, or its
- * database is damaged, it copies another agent's database. If no agent has an intact one, it salvages its own.
- * See docs/decisions/0024-tracking.md.
+ * Applies the batches of the replicated state to this agent's run database. While that is far behind or damaged, other
+ * agents answer for it. See docs/decisions/0024-tracking.md.
  */
 export class Replica {
+  readonly catchUp: CatchUp
   readonly #cluster: Cluster
   readonly #db: RunDatabase
   readonly #log: Logger
   readonly #stopped = new AbortController()
   readonly #waiting = new Set<() => void>()
-  readonly #outcomes = new Map<number, (ProblemBody | null)[]>()
+  readonly #outcomes = new Map<number, Outcomes>()
   /** The index of the last applied batch, or -1 until it has been read from the database. */
   #applied = -1
+  /** While the database catches up, the index at which it began and the one that it has reached. */
+  #behind: { readonly from: number; at: number } | undefined
+  /** The error of the last try to catch up, until there is progress. */
+  #failure: string | undefined
   #following: Promise<void> | undefined
-  /** Resolves when the first verification has ended, or has taken too long to wait for. */
+  /** Resolves when the first verification has ended, or is not worth waiting for. */
   #verified: Promise<unknown> | undefined
   /** Whether a repair has just failed. The intact runs are served until the next try. */
   #isResting = false
@@ -39,57 +50,58 @@ export class Replica {
     this.#cluster = cluster
     this.#db = db
     this.#log = log
-    const oneExport = pLimit(1)
-    cluster.peers.serve('/tracking-sync', async (_from, _request, response) => {
-      response.end(String(await this.#sync()))
-    })
-    cluster.peers.serve('/tracking-export', async (_from, _request, response) =>
-      pipeline(await oneExport(() => db.export().finally(() => this.#follow())), response),
-    )
+    this.catchUp = new CatchUp(cluster, db, log, this.#stopped.signal)
+    serveReads(cluster, (request) => this.#answer(request))
+    db.onDamage = () => this.#follow()
     const follow = () => trackingOf(cluster.state()).last > 0 && this.#follow()
     this.#stopped.signal.addEventListener('abort', cluster.onApplied(follow))
     follow()
+    this.#after(sweepMs, () => void this.#sweep())
   }
 
   /** Resolves when the database has every batch of the current state, and no repair is under way. Throws ProblemError `busy`. */
   async caughtUp(withinMs = waitMs): Promise<void> {
-    this.#follow()
-    await this.#verified
-    const { last } = trackingOf(this.#cluster.state())
-    this.#follow()
-    const isReady = () => this.#applied >= last && !this.#needsRepair
-    if (isReady()) return
-    const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const check = () => isReady() && resolve()
-    const refuse = () =>
-      reject(new ProblemError('busy', "This agent's copy of the runs is not up to date yet."))
-    const timer = setTimeout(refuse, withinMs).unref()
-    this.#waiting.add(check)
-    await promise.finally(() => {
-      clearTimeout(timer)
-      this.#waiting.delete(check)
-    })
+    const index = await this.#lastIndex()
+    if (!(await this.#until(() => this.#has(index), withinMs))) throw notUpToDate()
   }
 
-  /** Returns the problem of each write in a recent batch, unless the batch arrived in a copied database. */
-  outcomesOf(index: number): (ProblemBody | null)[] | undefined {
-    return this.#outcomes.get(index)
+  /**
+   * Runs a query on another node if this database is far behind or damaged. Otherwise it waits like `caughtUp`, and
+   * returns undefined. Throws the query's ProblemError, or `busy`.
+   */
+  async readIfBehind(read: Read): Promise<{ result: unknown } | undefined> {
+    return this.#askIfBehind({ index: await this.#lastIndex(), read })
+  }
+
+  /** Resolves when every batch of the current state can be read, here or through another node. Throws ProblemError `busy`. */
+  async readable(): Promise<void> {
+    await this.readIfBehind(['applied', []])
+  }
+
+  /** Waits for a recent batch, and returns the problem of each write if a node still knows it. Throws ProblemError `busy`. */
+  async outcomesOf(index: number): Promise<Outcomes | undefined> {
+    const remote = await this.#askIfBehind({ index })
+    // The batch may have arrived in a copied database.
+    return (
+      this.#outcomes.get(index) ??
+      ((remote ?? (await readRemotely(this.#cluster, { index }, this.#log)))?.result as Outcomes | undefined)
+    )
   }
 
   /** Asks every server to make its database durable. Returns the applied index of each node that responds. */
-  async syncAll(): Promise<Map<string, number>> {
-    const { self, peers } = this.#cluster
-    const request = { method: 'POST', path: '/tracking-sync', signal: this.#stopped.signal } as const
-    const indexes = new Map<string, number>()
-    const ask = async (node: string) =>
-      indexes.set(
-        node,
-        node === self.node
-          ? await this.#sync()
-          : Number(await text((await peers.request(node, request)).body)),
-      )
-    await Promise.allSettled([...serversOf(this.#cluster.state()).keys()].map(ask))
-    return indexes
+  syncAll(): Promise<Map<string, number>> {
+    return this.catchUp.syncAll()
+  }
+
+  /** Describes how far the database has caught up, for the cluster's status. */
+  warnings(): Message[] {
+    const copy = this.catchUp.progress()
+    if (copy) return [copy]
+    if (!this.#behind) return []
+    if (this.#failure) return [message('warning.runs_stuck', { cause: this.#failure.replace(/\.$/, '') })]
+    const { from, at } = this.#behind
+    const percent = Math.floor((100 * (at - from)) / (trackingOf(this.#cluster.state()).last - from))
+    return [message('warning.runs_catching_up', { percent: Math.min(99, percent) })]
   }
 
   async stop(): Promise<void> {
@@ -97,28 +109,80 @@ export class Replica {
     await this.#following
   }
 
-  async #sync(): Promise<number> {
-    try {
-      const applied = await this.#db.call('sync')
-      return this.#db.isCorrupt ? damaged : applied
-    } catch (error) {
-      if (this.#db.isCorrupt) return unreadable
-      throw error
-    }
-  }
-
   get #needsRepair(): boolean {
     return this.#db.isCorrupt && !this.#isResting
   }
 
+  /** Whether the database is catching up or damaged. */
+  get isBehind(): boolean {
+    return !!this.#behind || this.#db.isCorrupt
+  }
+
+  #has(index: number): boolean {
+    return this.#applied >= index && !this.#needsRepair
+  }
+
+  async #lastIndex(): Promise<number> {
+    this.#follow()
+    await this.#verified
+    return trackingOf(this.#cluster.state()).last
+  }
+
+  /** Resolves to false if the condition does not hold within `ms`. */
+  async #until(holds: () => boolean, ms: number): Promise<boolean> {
+    this.#follow()
+    if (holds()) return true
+    const { promise, resolve } = Promise.withResolvers<boolean>()
+    const check = () => holds() && resolve(true)
+    const timer = setTimeout(resolve, ms, false).unref()
+    this.#waiting.add(check)
+    return promise.finally(() => {
+      clearTimeout(timer)
+      this.#waiting.delete(check)
+    })
+  }
+
+  async #askIfBehind(request: RemoteRead): Promise<{ result: unknown } | undefined> {
+    const isReady = () => this.#has(request.index)
+    const deadline = performance.now() + waitMs
+    await this.#until(() => isReady() || this.isBehind, 2000)
+    if (isReady() && !this.#db.isCorrupt) return undefined
+    do {
+      const reply = await readRemotely(this.#cluster, request, this.#log)
+      if (reply || (await this.#until(isReady, 1000))) return reply
+    } while (performance.now() < deadline && !this.#stopped.signal.aborted)
+    throw notUpToDate()
+  }
+
+  async #answer({ index, read }: RemoteRead): Promise<unknown> {
+    await this.#until(() => this.#has(index) || this.isBehind, 2000)
+    if (!this.#has(index) || this.#db.isCorrupt || !(read ?? this.#outcomes.has(index))) throw notUpToDate()
+    if (!read) return this.#outcomes.get(index)
+    const [name, args] = read
+    if (!isQuery(name))
+      throw new ProblemError('invalid_request', `${name} is not a query of the run database.`)
+    return this.#db.call(name, ...(args as ArgsOf<typeof name>))
+  }
+
+  async #verifyFirst(): Promise<void> {
+    if (this.#db.bytesAtStart > verifiedAtStartBytes) this.#after(verifyDelayMs, () => void this.#verify())
+    else await Promise.race([this.#verify(), new Promise<void>((resolve) => this.#after(2000, resolve))])
+  }
+
   /** Finds damage in indexes and in runs that are not read. It repeats, and takes at most a 200th of the time. */
   async #verify(): Promise<void> {
-    const [began, { signal }] = [performance.now(), this.#stopped]
-    await this.#db.verify().catch((err: unknown) => {
-      if (!signal.aborted) this.#log.warn({ err }, 'failed to verify the run database')
-    })
-    this.#follow()
+    const began = performance.now()
+    await this.#db.verify().catch((err: unknown) => this.#warn(err, 'failed to verify the run database'))
     this.#after(Math.max(60_000, 200 * (performance.now() - began)), () => void this.#verify())
+  }
+
+  async #sweep(): Promise<void> {
+    await this.catchUp.sweep().catch((err: unknown) => this.#warn(err, 'failed to delete old run data'))
+    this.#after(sweepMs, () => void this.#sweep())
+  }
+
+  #warn(err: unknown, text: string): void {
+    if (!this.#stopped.signal.aborted) this.#log.warn({ err }, text)
   }
 
   #after(ms: number, work: () => void): void {
@@ -127,17 +191,14 @@ export class Replica {
 
   #follow(): void {
     if (this.#cluster.state().nodes.get(this.#cluster.self.node)?.tie_breaker) return
-    const isBehind = this.#applied < trackingOf(this.#cluster.state()).last || this.#needsRepair
-    if (this.#following || !isBehind || this.#stopped.signal.aborted) return
-    this.#verified ??= Promise.race([
-      this.#verify(),
-      new Promise<void>((resolve) => this.#after(2000, resolve)),
-    ])
+    const hasWork = !this.#has(trackingOf(this.#cluster.state()).last) || !!this.#behind
+    if (this.#following || !hasWork || this.#stopped.signal.aborted) return
+    this.#verified ??= this.#verifyFirst()
     this.#following = this.#advance()
       .catch(async (err: unknown) => {
         this.#applied = -1
-        if (!this.#stopped.signal.aborted)
-          this.#log.warn({ err }, 'failed to update the run database; retrying')
+        this.#failure = err instanceof Error ? err.message : String(err)
+        this.#warn(err, 'failed to update the run database; retrying')
         if (!this.#needsRepair) await pause(retryMs, this.#stopped.signal)
       })
       .then(() => {
@@ -151,60 +212,47 @@ export class Replica {
     if (this.#needsRepair) return this.#repair()
     if (this.#applied < 0) this.#applied = await this.#db.call('applied')
     const state = this.#cluster.state()
-    if (this.#applied < trackingOf(state).trimmed) return this.#copy()
-    let bytes = 0
-    const batches = batchesAfter(state, this.#applied).filter(
-      (batch, at) => !at || (bytes += batch.bytes) < 1 << 20,
-    )
+    if (this.#applied < trackingOf(state).trimmed) return this.#applyMissed()
+    const [batches = [], more] = groupsOf(batchesAfter(state, this.#applied))
     const outcomes = await this.#db.call('apply', batches)
-    for (const [at, { resource_version: index }] of batches.entries()) {
-      this.#outcomes.set(index, outcomes[at] ?? [])
+    this.#record(batches.map((batch, at) => [batch.resource_version, outcomes[at] ?? []]))
+    if (more || !this.#behind || this.#applied < trackingOf(this.#cluster.state()).trimmed) return
+    this.#behind = undefined
+    this.#log.info('the run database has caught up')
+    await this.catchUp.finish()
+  }
+
+  async #applyMissed(): Promise<void> {
+    this.#behind ??= { from: this.#applied, at: this.#applied }
+    for (const check of this.#waiting) check()
+    if (this.#db.isCorrupt) throw new Error('the run database is damaged')
+    const segment = await this.catchUp.next(this.#applied)
+    if (segment) this.#record(await this.#db.call('applySegment', segment))
+    else this.#applied = -1
+  }
+
+  #record(applied: readonly (readonly [index: number, outcomes: Outcomes])[]): void {
+    for (const [index, outcomes] of applied) {
+      this.#outcomes.set(index, outcomes)
       this.#applied = index
     }
+    this.#failure = undefined
+    if (this.#behind) this.#behind.at = Math.max(this.#behind.from, this.#applied)
     for (const index of this.#outcomes.keys().take(Math.max(0, this.#outcomes.size - 1000)))
       this.#outcomes.delete(index)
   }
 
   async #repair(): Promise<void> {
+    this.#applied = -1
     try {
-      await this.#copy()
+      await this.catchUp.repair()
     } catch (err) {
-      if (!this.#stopped.signal.aborted)
-        this.#log.warn({ err }, 'failed to repair the run database; retrying')
+      this.#warn(err, 'failed to repair the run database; retrying')
       this.#isResting = true
       this.#after(retryMs, () => {
         this.#isResting = false
         this.#follow()
       })
     }
-  }
-
-  async #copy(): Promise<void> {
-    const { signal } = this.#stopped
-    const own = this.#db.isCorrupt ? damaged : this.#applied
-    this.#applied = -1
-    await this.#cluster.barrier()
-    const state = this.#cluster.state()
-    const indexes = await this.syncAll()
-    const { trimmed } = trackingOf(state)
-    const ranked = [...indexes].sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
-    const [node, best] = ranked[0] ?? ['', damaged]
-    if (own === damaged ? best >= trimmed : best > own) {
-      this.#log.info({ node }, 'copying the run database from another node')
-      const request = { method: 'POST', path: '/tracking-export', timeoutMs: exportMs, signal } as const
-      const { body } = await this.#cluster.peers.request(node, request)
-      return this.#db.replace(chunksOf(body, 60_000, signal)).finally(() => body.destroy())
-    }
-    // Only one node salvages its database. The others then copy it, so that all have the same runs.
-    const salvager = ranked.find(([, index]) => index < 0)?.[0]
-    if (indexes.size < serversOf(state).size || (salvager && salvager !== this.#cluster.self.node))
-      throw new Error('no reachable node has a complete run database')
-    if (salvager) {
-      this.#log.error('no node has an intact run database; continuing with the intact rows')
-      return this.#db.salvage(trimmed, batchesAfter(state, trimmed))
-    }
-    // This happens after a recovery from a node that was behind. Nothing better will ever be available.
-    this.#log.error({ applied: own }, 'no node has the latest runs; continuing without them')
-    await this.#db.call('skipTo', trimmed)
   }
 }

@@ -66,11 +66,15 @@ export class TrackingStore {
   /** Reads data that is at least as new as this agent's state and spool. Throws ProblemError `busy` or `data_damaged`. */
   async read<K extends Operation>(name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>> {
     const spooled = !this.spool.isEmpty && seesSpool.has(name) && (await this.spool.read([name, args]))
-    return spooled ? (spooled.result as ResultOf<K>) : this.#intact(() => this.#db.call(name, ...args))
+    if (spooled) return spooled.result as ResultOf<K>
+    return this.#intact(async () => {
+      const remote = await this.replica.readIfBehind([name, args])
+      return remote ? (remote.result as ResultOf<K>) : this.#db.call(name, ...args)
+    })
   }
 
   /**
-   * Resolves when a write is committed and applied here. Concurrent writes share one log entry. Throws the write's
+   * Resolves when a write is committed and applied. Concurrent writes share one log entry. Throws the write's
    * ProblemError, or `no_leader`, `busy` or `outcome_unknown`.
    */
   write(write: TrackingWrite): Promise<void> {
@@ -111,12 +115,15 @@ export class TrackingStore {
   /** Returns the database as a file, for a backup. */
   async export(): Promise<Readable | undefined> {
     if (!this.isUsed) return undefined
-    return this.#intact(() => this.#db.export(), 10 * 60_000)
+    return this.#intact(async (isRepeat) => {
+      await this.replica.caughtUp(isRepeat ? 10 * 60_000 : undefined)
+      return this.#db.export()
+    })
   }
 
-  /** Describes damage to this agent's database, and the spool's backlog. */
+  /** Describes damage to this agent's database, its progress in catching up, and the spool's backlog. */
   warnings() {
-    return [...this.#db.warnings(), ...this.spool.warnings()]
+    return [...this.#db.warnings(), ...this.replica.warnings(), ...this.spool.warnings()]
   }
 
   stop(): Promise<void> {
@@ -124,12 +131,11 @@ export class TrackingStore {
     return this.replica.stop()
   }
 
-  /** Repeats a read that has met damage, after waiting up to `repairMs` for the repair. */
-  async #intact<T>(read: () => Promise<T>, repairMs?: number): Promise<T> {
+  /** Repeats a read that has met damage. The read must wait for the repair, or use another node. */
+  async #intact<T>(read: (isRepeat: boolean) => Promise<T>): Promise<T> {
     for (let isRepeat = false; ; isRepeat = true) {
-      await this.replica.caughtUp(isRepeat ? repairMs : undefined)
       try {
-        return await read()
+        return await read(isRepeat)
       } catch (cause) {
         if (!(cause instanceof DatabaseDamaged)) throw cause
         if (isRepeat)
@@ -163,8 +169,9 @@ export class TrackingStore {
       { type: 'tracking.append', writes, bytes },
       { kind: 'system' },
     )
-    await this.replica.caughtUp().catch(() => undefined)
-    const outcomes = this.replica.outcomesOf(index)
+    const outcomes = await this.replica.outcomesOf(index).catch((cause: unknown) => {
+      throw new ProblemError('outcome_unknown', undefined, { cause })
+    })
     if (!outcomes) throw new ProblemError('outcome_unknown')
     for (const [at, { resolve, reject }] of batch.entries())
       if (outcomes[at]) reject(errorOf(outcomes[at]))

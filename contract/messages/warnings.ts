@@ -89,6 +89,25 @@ export const warnings = templates({
     ({ name, cause }: Args<'name' | 'cause'>) => `The state on ${name} cannot be trusted. ${cause}.`,
     ({ name, cause }) => `${name} 上的状态不可信。${cause}。`,
   ],
+  'warning.runs_catching_up': [
+    ({ percent }: Args<never, 'percent'>) =>
+      `The run database is catching up with the other nodes (${percent}%).`,
+    ({ percent }) => `运行数据库正在追赶其他节点（${percent}%）。`,
+  ],
+  'warning.runs_awaiting_copy': [
+    ({ name }: Args<'name'>) => `Waiting for a copy of the run database from ${name}.`,
+    ({ name }) => `正在等待 ${name} 的运行数据库副本。`,
+  ],
+  'warning.runs_copying': [
+    ({ name, size, total }: Args<'name' | 'size' | 'total'>) =>
+      `Copying the run database from ${name} (${size} of ${total}).`,
+    ({ name, size, total }) => `正在从 ${name} 复制运行数据库（${size} / ${total}）。`,
+  ],
+  'warning.runs_stuck': [
+    ({ cause }: Args<'cause'>) =>
+      `The run database cannot catch up (${cause}). See /docs/admin/recovery in the console.`,
+    ({ cause }) => `运行数据库无法追赶其他节点（${cause}）。请参阅控制台中的 /docs/admin/recovery。`,
+  ],
   'warning.runs_damaged': [
     ({ path, cause }: Args<'path' | 'cause'>) =>
       `The run database ${path} is damaged (${cause}), and is not repaired yet. See /docs/admin/recovery in the console.`,

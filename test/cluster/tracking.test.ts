@@ -3,7 +3,7 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { packPoints } from '../../agent/tracking/points.ts'
+import { packPoints, pointBytes } from '../../agent/tracking/points.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
@@ -59,6 +59,10 @@ it('replaces a corrupt tracking database with a copy from another node', async (
   await agent.start()
   await logBatches(2)
   await expectAllPoints(agent)
+  await eventually(
+    'its own file has the points',
+    async () => (await readFile(join(agent.data, 'tracking/runs.db'))).length > 60_000 * pointBytes,
+  )
 })
 
 it('experiment tracking shows a failed run for a job that exited before it logged any metric', async () => {
@@ -103,7 +107,11 @@ it('restores experiment tracking runs from a backup, and replicates them to a ne
   await first.start()
   await logBatches(1)
   first.node = (await lab.client().call('nodes.get', { params: { node: first.name } })).id
+  const { length: logged } = await second.log()
   await lab.join(second)
+  await eventually('the new node has its own copy', async () =>
+    (await second.log()).slice(logged).includes('the run database has caught up'),
+  )
   for (const agent of [first, second]) await expectAllPoints(agent)
 })
 

@@ -34,7 +34,7 @@ export interface Wanted {
 export interface DownloadOptions extends Wanted {
   /** The path of the partial file. Existing content is reused. */
   readonly file: string
-  readonly local: LocalBlobs
+  readonly local: Pick<LocalBlobs, 'adopt' | 'openFile'>
   readonly transfers: Transfers
   readonly space: Pick<Space, 'check'>
   /** Frees space for this many bytes if that is needed and possible. */

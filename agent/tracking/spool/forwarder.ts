@@ -10,7 +10,7 @@ import { type Entry, merge, type Merged } from './batches.ts'
 
 export interface ForwarderOptions {
   readonly cluster: Cluster
-  readonly replica: Pick<Replica, 'caughtUp' | 'outcomesOf'>
+  readonly replica: Pick<Replica, 'isBehind' | 'readable' | 'outcomesOf'>
   readonly backlog: Backlog
   readonly isAwaited: (sequence: number) => boolean
   /** Gets the problem of each forwarded write, or null if it succeeded. */
@@ -62,7 +62,9 @@ export class Forwarder {
   async reach(sequence: number, ms = Infinity): Promise<'reached' | 'stalled' | 'behind'> {
     for (const deadline = performance.now() + ms; !this.has(sequence);) {
       this.#start()
-      if (this.isStalled() || this.#stopped.signal.aborted) return 'stalled'
+      // A database that is behind cannot preview the entry, so waiting is the only way to read it.
+      const timeoutMs = this.#options.replica.isBehind ? 15 * stallMs : stallMs
+      if (this.isStalled(timeoutMs) || this.#stopped.signal.aborted) return 'stalled'
       if (performance.now() > deadline) return 'behind'
       await Promise.race([this.#progress.promise, pause(retryMs)])
     }
@@ -113,7 +115,7 @@ export class Forwarder {
     const unsent = entries.filter(({ sequence }) => sequence > after)
     if (unsent.length) await this.#propose(unsent, after)
     const through = forwarded()
-    await replica.caughtUp()
+    await replica.readable()
     this.#stopped.signal.throwIfAborted()
     const sent = entries.filter(({ sequence }) => sequence <= through)
     // The repair of a damaged file can lose entries.
@@ -130,8 +132,8 @@ export class Forwarder {
     const bytes = Buffer.byteLength(JSON.stringify(writes))
     try {
       const { index } = await cluster.propose({ type: 'tracking.append', writes, bytes, spool }, system)
-      await replica.caughtUp()
-      replica.outcomesOf(index)?.forEach((problem, at) => onOutcome(merged[at] as Merged, problem))
+      const outcomes = await replica.outcomesOf(index)
+      outcomes?.forEach((problem, at) => onOutcome(merged[at] as Merged, problem))
     } catch (error) {
       if (!(error instanceof ProblemError) || isTemporary(error)) throw error
       // An entry that the cluster can never take must not hold up the others. Halving the batch finds it.

@@ -20,6 +20,7 @@ const schema = `
   CREATE INDEX IF NOT EXISTS runs_by_task ON runs (workload, task) WHERE workload NOT NULL;
   CREATE INDEX IF NOT EXISTS runs_by_source ON runs (source_run) WHERE source_run NOT NULL;
   CREATE INDEX IF NOT EXISTS runs_awaiting ON runs (task) WHERE awaits_task;
+  CREATE INDEX IF NOT EXISTS runs_running ON runs (n) WHERE status = 'RUNNING';
   CREATE INDEX IF NOT EXISTS runs_deleted ON runs (deleted_at) WHERE deleted_at NOT NULL;
   CREATE TABLE IF NOT EXISTS fields (
     run INT REFERENCES runs ON DELETE CASCADE, kind TEXT, key TEXT, number REAL, value TEXT,

@@ -1,6 +1,8 @@
+import { zstdDecompressSync } from 'node:zlib'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { heartbeatAttribute } from '../../../contract/tracking/run.ts'
 import type { MediaRequest } from '../../../contract/tracking/media.ts'
+import type { TrackingBatchRow } from '../../state/rows/tracking.ts'
 import type { Point } from '../points.ts'
 import { wandbHistory } from '../wandb/history.ts'
 import { wandbFiles, wandbRun, wandbRuns } from '../wandb/runs.ts'
@@ -53,10 +55,20 @@ const applied = (db: Connection) => verifiedRows<{ applied: number }>(db, 'progr
 /** The name and the arguments of a query. */
 export type Read = readonly [name: string, args: unknown[]]
 
-/** Everything that can be done with a run database. Arguments and results are copied between threads. */
-const operations = {
+/** The operations that only a database's own agent may call. */
+const upkeep = {
   apply: applyBatches,
-  applied,
+  /** Applies the new batches of a segment. Returns the index and the outcomes of each. */
+  applySegment(db: Connection, segment: Uint8Array) {
+    const index = applied(db)
+    const all = JSON.parse(zstdDecompressSync(segment).toString()) as TrackingBatchRow[]
+    const batches = all.filter((batch) => batch.resource_version > index)
+    // A restored database can be between two batches, because a backup exports it after the state.
+    if (!batches[0] || batches[0].previous > index)
+      throw new Error(`the segment does not follow batch ${index}`)
+    const outcomes = applyBatches(db, batches)
+    return batches.map((batch, at) => [batch.resource_version, outcomes[at] ?? []] as const)
+  },
   /** Extends the preview, and then runs a query in it. */
   preview(db: Connection, step: PreviewStep, read?: Read) {
     const reply = extendPreview(db, step)
@@ -81,7 +93,10 @@ const operations = {
     db.exec(`PRAGMA synchronous = FULL; PRAGMA user_version = ${1 - version}; PRAGMA synchronous = NORMAL`)
     return applied(db)
   },
+}
 
+const queries = {
+  applied,
   header: headerOf,
   run: runOf,
   /** Like `run`, but on the thread for queries. */
@@ -184,7 +199,13 @@ const operations = {
        WHERE status = 'RUNNING' AND deleted_at ISNULL AND number < ? LIMIT 100`,
       ...[heartbeatAttribute, time],
     ),
-  projects: (db: Connection) => db.column<number>('SELECT DISTINCT project FROM runs'),
+  /** Seeks once per project, whereas DISTINCT would visit every run. */
+  projects: (db: Connection) =>
+    db.column<number>(
+      `WITH RECURSIVE found(number) AS (SELECT min(project) FROM runs UNION ALL
+         SELECT (SELECT min(project) FROM runs WHERE project > number) FROM found WHERE number NOT NULL)
+       SELECT number FROM found WHERE number NOT NULL`,
+    ),
   /** Returns some of the runs that were deleted before a time, or whose project is one of these. */
   expired: (db: Connection, time: number, projects: readonly number[]) =>
     db.all<{ id: string; project: number }>(
@@ -196,6 +217,11 @@ const operations = {
   content,
 }
 
+/** Everything that can be done with a run database. Arguments and results are copied between threads. */
+const operations = { ...upkeep, ...queries }
+
+export const isQuery = (name: string): name is keyof typeof queries => Object.hasOwn(queries, name)
+
 export type Operation = keyof typeof operations
 export type ArgsOf<K extends Operation> =
   Parameters<(typeof operations)[K]> extends [Connection, ...infer Args] ? Args : never
@@ -203,7 +229,7 @@ export type ResultOf<K extends Operation> = ReturnType<(typeof operations)[K]>
 
 export function perform(db: Connection, name: Operation, args: unknown[]): unknown {
   const work = () => (operations[name] as (db: Connection, ...args: unknown[]) => unknown)(db, ...args)
-  if (['apply', 'skipTo', 'resetHolders', 'sync'].includes(name)) discardPreview(db)
+  if (['apply', 'applySegment', 'skipTo', 'resetHolders', 'sync'].includes(name)) discardPreview(db)
   return ['sync', 'exportTo', 'salvage', 'preview'].includes(name) ? work() : db.transaction(work)
 }
 

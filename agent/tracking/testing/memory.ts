@@ -21,9 +21,21 @@ export function trackingInMemory(cluster: Cluster): TrackingStore {
   let db: Connection | undefined
   const call = async (name: Operation, ...args: unknown[]) =>
     structuredClone(perform((db ??= new Connection(':memory:')), name, args))
+  const segments = {
+    isEmpty: true,
+    follow: () => undefined,
+    after: async () => undefined,
+    sweep: async () => undefined,
+  }
   return new TrackingStore(
     cluster,
-    { isCorrupt: false, call, verify: () => call('applied') } as unknown as RunDatabase,
+    {
+      isCorrupt: false,
+      directory: '/nonexistent',
+      segments,
+      call,
+      verify: () => call('applied'),
+    } as unknown as RunDatabase,
     backlogInMemory(),
     pino({ level: 'warn' }),
   )
