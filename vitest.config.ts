@@ -7,6 +7,7 @@ export const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
   'test/cluster/{addresses,attempts,certificates,cli,disk,gateway,members,outputs,watchdog}.test.ts',
   'test/cluster/{password-reset,recovery,refusal,remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
+  'test/cluster/run-database-copy.test.ts',
   'test/docker/{abandoned,attach,base-image,engine,exec,failures,image-archives,image-setup,images}.test.ts',
   'test/docker/{logs,models,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
