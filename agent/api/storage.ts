@@ -27,7 +27,7 @@ const uploadsPerCommand = 2000
 /** Reports and frees the storage of users. Only admins have access to that of other users. */
 export function createStorage(deps: ServiceDeps) {
   const { cluster, now = Date.now } = deps
-  // A report or a prune reads the whole archive.
+  // A report reads all of a user's archived workloads, and a prune reads the whole archive.
   const scans = new UserSlots(1, 'storage requests in progress on one agent', limits.requestsPerUser)
   async function scan<T>(actor: Actor, user: string, work: () => Promise<T>): Promise<T> {
     if (!isSelf(actor, user)) authorize(actor, 'quota:admin')
@@ -135,7 +135,7 @@ const usageOf = (state: State, user: string): StorageUsage => ({
 
 async function largestOf(cluster: Cluster, user: string): Promise<StorageReport['largest']> {
   const largest: StorageReport['largest'] = []
-  for await (const { workload, tasks } of allWorkloads(cluster)) {
+  for await (const { workload, tasks } of allWorkloads(cluster, user)) {
     if (workload.owner !== user || workload.kind === 'replica' || workload.trashed) continue
     const { id, name, state, created_at, spec } = workload
     const upload = cluster.state().blobs.get(spec.code?.upload ?? '')

@@ -99,6 +99,12 @@ describe('upload cleanup', () => {
     expect(await blobsAfterHours(25)).toEqual(['archived'])
   })
 
+  it('checks a thousand old uploads an hour, until it has found all unused ones', async () => {
+    for (const sha256 of names(1200)) upload(sha256)
+    expect(await blobsAfterHours(1000)).toHaveLength(600)
+    expect(await blobsAfterHours(1001)).toEqual([])
+  })
+
   it('retains an uploaded file that comes into use just after cleanup selected it for deletion', () => {
     upload('code')
     const forget = (unused_since: string) =>

@@ -73,10 +73,23 @@ async function forgetUploads(cluster: Cluster, now: number): Promise<void> {
     )
 }
 
+/**
+ * Returns the recent uploads, and this hour's share of the others. Nearly all of those are the code of archived workloads,
+ * which their deletion releases.
+ */
+function dueUploads({ blobs }: State, now: number): string[] {
+  const since = new Date(now - longestUploadMs - uploadRetentionMs).toISOString()
+  const shares = Math.ceil(blobs.size / mostUploads)
+  const due: string[] = []
+  let turn = Math.floor(now / uploadsEveryMs)
+  for (const [sha256, { used_at }] of blobs) if (turn++ % shares === 0 || used_at >= since) due.push(sha256)
+  return due
+}
+
 /** A user whose recent large blob is not in a tree yet is still uploading, which can take days. */
 function expiredUploads(state: State, now: number): string[] {
   const ago = (ms: number) => new Date(now - ms).toISOString()
-  const unused = unusedUploads(state, '9999').flatMap((sha256) => {
+  const unused = unusedUploads(state, '9999', dueUploads(state, now)).flatMap((sha256) => {
     const row = state.blobs.get(sha256)
     return row ? { ...row, sha256 } : []
   })

@@ -68,24 +68,21 @@ export function use(tx: Transaction, sha256: string): void {
 
 /**
  * Returns the uploads that no in-memory row refers to and that were not used since `since`. The archive is not
- * checked.
+ * checked. `among` has the digests to consider.
  */
-export function unusedUploads(state: State, since: string): string[] {
-  const old = [...state.blobs].filter(([, row]) => row.used_at < since)
-  if (!old.length) return []
-  const named = new Set<string>()
-  for (const { tree } of state.blobs.values()) for (const part of tree?.blobs ?? []) named.add(part)
-  for (const { upload } of state.mirrorImports.values()) named.add(upload)
+export function unusedUploads(state: State, since: string, among: readonly string[]): string[] {
+  const unused = new Set(among.filter((sha256) => (state.blobs.get(sha256)?.used_at ?? since) < since))
+  if (!unused.size) return []
+  for (const { tree } of state.blobs.values()) for (const part of tree?.blobs ?? []) unused.delete(part)
+  for (const { upload } of state.mirrorImports.values()) unused.delete(upload)
   for (const release of state.releases.values())
-    for (const { sha256 } of manifestOf(release).files) named.add(sha256)
-  return old
-    .map(([sha256]) => sha256)
-    .filter((sha256) => !named.has(sha256) && !isReferenced(state, `blob:${sha256}`))
+    for (const { sha256 } of manifestOf(release).files) unused.delete(sha256)
+  return [...unused].filter((sha256) => !isReferenced(state, `blob:${sha256}`))
 }
 
 /** Deletes the rows of unused uploads. Each agent then frees the bytes by itself. */
 export function forget(tx: Transaction, { sha256s, unused_since }: CommandOf<'blobs.forget'>): void {
-  const unused = new Set(unusedUploads(tx.state, unused_since))
+  const unused = new Set(unusedUploads(tx.state, unused_since, sha256s))
   for (const sha256 of sha256s) if (unused.has(sha256)) tx.delete('blobs', sha256)
 }
 

@@ -364,10 +364,11 @@ export class LocalBlobs {
     return true
   }
 
-  async *list(): AsyncGenerator<HeldBlob> {
+  async *list(skips?: (sha256: string) => boolean): AsyncGenerator<HeldBlob> {
     for (const shard of await readdir(this.#directory)) {
       if (!/^[0-9a-f]{2}$/.test(shard)) continue
       for (const sha256 of await readdir(path.join(this.#directory, shard))) {
+        if (skips?.(sha256)) continue
         const found = this.lastUse.of(path.join(this.#directory, shard, sha256))
         if (found) yield { sha256, ...found }
       }

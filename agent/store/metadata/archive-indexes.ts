@@ -25,6 +25,8 @@ export const itemsOfRecord = ({ workload, tasks }: Archived): StoredItem[] =>
 export const holdersKey = ({ holders }: Pick<StoredItem, 'holders'>): string =>
   String(holders.filter((holder) => !isStorageHolder(holder)).sort())
 
+export const holdersOfKey = (key: string): string[] => (key ? key.split(',') : [])
+
 /** Shortens a digest for the index. Readers must compare the whole digest. */
 export const digestKey = (sha256: string): string => sha256.slice(0, 12)
 

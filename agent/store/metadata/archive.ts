@@ -187,13 +187,17 @@ async function* merged(
   yield* newer.slice(next)
 }
 
-/** Yields the workloads in memory and in the archive, as of one moment. */
-export async function* allWorkloads(cluster: {
-  state(): State
-  archive(): Archive
-}): AsyncGenerator<Archived> {
+/** Yields the workloads in memory and in the archive, as of one moment. `owner` narrows those in the archive. */
+export async function* allWorkloads(
+  cluster: {
+    state(): State
+    archive(): Archive
+  },
+  owner?: string,
+): AsyncGenerator<Archived> {
   const state = cluster.state()
-  yield* cluster.archive().newestFirst()
+  const archive = cluster.archive()
+  yield* owner === undefined ? archive.newestFirst() : archive.select('owner', { key: owner })
   for (const workload of state.workloads.values())
     yield { workload, tasks: workload.tasks.flatMap((id) => state.tasks.get(id) ?? []) }
 }

@@ -33,7 +33,7 @@ export interface Snapshot {
 const tables = ['tasks', 'workloads', 'archive', 'resources', 'trash', 'blobs', 'images'] as const
 const indexes = new WeakMap<Cluster, ContentIndex>()
 
-/** Lists an agent's view of all stored data. It reads the archive once, at its first use, and then follows the changes. */
+/** Lists an agent's view of all stored data. It reads the archive's `quota` index at its first use, and then follows the changes. */
 export class ContentIndex {
   readonly lists: BlobLists
   readonly #sources: ContentSources
@@ -114,7 +114,7 @@ export class ContentIndex {
     for (const known of [this.#archived, this.#archivedTrashedCode])
       for (const id of stale ?? known.keys()) known.delete(id)
     if (stale) for (const id of stale) for (const record of await archive.find('id', id)) this.#add(record)
-    else for await (const record of archive.newestFirst()) this.#add(record)
+    else for await (const record of archive.select('quota', { key: '' })) this.#add(record)
   }
 
   /** Most old jobs have small outputs, which are not worth their memory. */

@@ -9,6 +9,7 @@ import { chargedBytes, volumeOf } from '../../state/volumes.ts'
 /** One user's claim on a stored item. An upload or an image has one for each user who pays for it. */
 export interface Holding extends Pick<StoredItem, 'source' | 'id' | 'sha256' | 'form' | 'bytes' | 'holders'> {
   readonly user: string
+  readonly team?: string | null
   /** The bytes that it takes of the quota if it shares nothing. */
   readonly charged: number
   readonly isTrash: boolean
@@ -40,6 +41,7 @@ export function holdingsOf(state: State, item: StoredItem): Holding[] {
     bytes,
     holders,
     user: item.owner ?? '',
+    team: item.team,
     charged: isOfTeamVolume(state, item) ? 0 : chargeOf(state, item),
     isTrash,
   }

@@ -1,4 +1,4 @@
-import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
+import { mkdir, open, opendir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { ProblemError } from '../../../contract/index.ts'
 import { type BlockSums, Digester } from '../blobs/block-sums.ts'
@@ -136,13 +136,17 @@ export class LocalStreams {
     await rmdir(path.dirname(base)).catch(() => undefined)
   }
 
-  async *list(): AsyncGenerator<HeldStream> {
-    for (const task of await readdir(this.#directory)) {
-      for (const file of await readdir(path.join(this.#directory, task)).catch(() => [])) {
-        const key = file.endsWith('.jsonl') ? parseStreamName(`${task}/${file.slice(0, -6)}`) : undefined
-        const found = key && (await stat(path.join(this.#directory, task, file)).catch(whenAbsent))
-        if (found) yield { ...key, touched: found.mtimeMs }
-      }
+  async *list(skips?: (task: string) => boolean): AsyncGenerator<HeldStream> {
+    // There can be so many tasks that reading them at once would block the event loop.
+    for await (const { name } of await opendir(this.#directory, { bufferSize: 256 }))
+      if (!skips?.(name)) yield* this.listOf(name)
+  }
+
+  async *listOf(task: string): AsyncGenerator<HeldStream> {
+    for (const file of await readdir(path.join(this.#directory, task)).catch(() => [])) {
+      const key = file.endsWith('.jsonl') ? parseStreamName(`${task}/${file.slice(0, -6)}`) : undefined
+      const found = key && (await stat(path.join(this.#directory, task, file)).catch(whenAbsent))
+      if (found) yield { ...key, touched: found.mtimeMs }
     }
   }
 

@@ -20,6 +20,8 @@ type Keys = (table: TableName) => string[]
  */
 export class ContentChanges {
   readonly published: PublishedBlobs
+  /** How often a collection was asked for. The first request is the one at the start. */
+  requests = 0
   readonly #cluster: Pick<Cluster, 'state'>
   readonly #blobs: ReplicatedBlobs
   readonly #now: () => number
@@ -72,6 +74,7 @@ export class ContentChanges {
   /** Asks for a collection in `delayMs`, and for one after the grace period. The default lets a download begin. */
   schedule(delayMs = grace.deleted): void {
     const now = this.#now()
+    this.requests++
     this.#dueAt = [Math.min(...this.#dueAt, now + delayMs), now + grace.deleted]
   }
 

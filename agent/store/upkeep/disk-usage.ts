@@ -4,9 +4,9 @@ import { retainedProject, trashedProject } from '../../state/projects.ts'
 import { isOfTeamVolume, type StoredItem } from '../../state/replicated-content.ts'
 import { teamStorageOf } from '../../state/rules/storage.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
-import { inventory } from './inventory.ts'
+import { holdersOfKey } from '../metadata/archive-indexes.ts'
+import { unarchivedItems } from './inventory.ts'
 import { DistinctBytes, forEachInSlices } from '../quota/blob-lists.ts'
-import { type Holding, unshared } from '../quota/holdings.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
 import { ContentIndex, type ContentSources } from '../quota/content-index.ts'
 import { serversOf } from '../../state/servers.ts'
@@ -20,7 +20,6 @@ export interface DataSources {
 type Item = Pick<StoredItem, 'owner' | 'team' | 'bytes' | 'holders'> & {
   readonly category: string
   readonly isTeamVolume?: boolean
-  readonly sha256?: string
 }
 
 /** Adds up the stored data that `includes` accepts. Files that different trees share count for each tree. */
@@ -34,7 +33,7 @@ export async function diskUsage(sources: DataSources, includes: (item: Item) => 
     share.disk_bytes += bytes * replicas
     groups[group].set(name, share)
   }
-  for await (const item of itemsOf(sources)) {
+  for await (const item of itemsOf(sources, 'usage')) {
     if (!item.bytes || !includes(item)) continue
     const nodes = item.holders.flatMap((id) => state.nodes.get(id)?.name ?? [])
     add('team', item.team, item.bytes, nodes.length)
@@ -47,8 +46,12 @@ export async function diskUsage(sources: DataSources, includes: (item: Item) => 
   return { team: sorted('team'), user: sorted('user'), category: sorted('category'), node: sorted('node') }
 }
 
-async function* itemsOf({ cluster, tracking }: DataSources): AsyncGenerator<Item> {
-  for await (const item of inventory({ cluster, tracking }))
+/** Yields each of the archive's totals as one item. */
+async function* itemsOf({ cluster, tracking }: DataSources, totals: 'usage' | 'teams'): AsyncGenerator<Item> {
+  const state = cluster.state()
+  for (const total of await cluster.archive().totals(totals))
+    yield { owner: null, ...total, holders: 'holders' in total ? holdersOfKey(total.holders) : [] }
+  for await (const item of unarchivedItems({ cluster, tracking }, state))
     if (!item.isFallback)
       yield isOfTeamVolume(cluster.state(), item) ? { ...item, owner: null, isTeamVolume: true } : item
   const holders = [...serversOf(cluster.state()).keys()]
@@ -61,33 +64,28 @@ async function* itemsOf({ cluster, tracking }: DataSources): AsyncGenerator<Item
     }
 }
 
-/** Like `itemsOf`, but a file counts once for all large outputs of a team, such as those of a job and of one that resumes it. */
-async function* sharingOnce(sources: DataSources & ContentSources): AsyncGenerator<Item> {
-  const trees: (Item & Holding)[] = []
-  for await (const item of itemsOf(sources)) {
-    const { team, owner, bytes, sha256, category } = item
-    if (!team || !sha256 || category !== 'outputs' || bytes < largestPackedFile) yield item
-    else
-      trees.push({
-        ...unshared(owner ?? '', bytes, false),
-        team,
-        owner,
-        category,
-        holders: item.holders,
-        sha256,
-        form: 'tree',
-      })
-  }
-  const { lists } = ContentIndex.of(sources)
-  await lists.load(trees)
-  for (const ofTeam of Map.groupBy(trees, ({ team }) => team).values()) {
+/**
+ * Returns the bytes by team that count more than once, because large outputs share them, such as those of a job and of one
+ * that resumes it.
+ */
+async function sharedBytes(sources: ContentSources): Promise<Map<string, number>> {
+  const index = ContentIndex.of(sources)
+  const trees = (await index.snapshot()).holdings.filter(
+    ({ team, source, isTrash, charged }) =>
+      team && source === 'task' && !isTrash && charged >= largestPackedFile,
+  )
+  await index.lists.load(trees)
+  const shared = new Map<string, number>()
+  for (const [team, ofTeam] of Map.groupBy(trees, (tree) => tree.team ?? '')) {
     const distinct = new DistinctBytes()
-    const counted: Item[] = []
-    await forEachInSlices(ofTeam, (tree) =>
-      counted.push({ ...tree, bytes: distinct.add(lists.of(tree), tree.bytes) }),
+    let sum = 0
+    await forEachInSlices(
+      ofTeam,
+      (tree) => (sum += tree.bytes - distinct.add(index.lists.of(tree), tree.bytes)),
     )
-    yield* counted
+    shared.set(team, sum)
   }
+  return shared
 }
 
 /** Copies each team's usage to the state, where it counts against the team's storage quota. */
@@ -95,11 +93,15 @@ export async function publishTeamUsage(sources: DataSources & ContentSources): P
   const state = sources.cluster.state()
   const isNeeded = state.teams.some(({ name }) => teamStorageOf(state, name).limit !== null)
   const totals = new Map<string, [bytes: number, trash: number]>()
-  for await (const { team, bytes, category, isTeamVolume } of isNeeded ? sharingOnce(sources) : []) {
+  for await (const { team, bytes, category, isTeamVolume } of isNeeded ? itemsOf(sources, 'teams') : []) {
     // The state has the current size of team volumes.
     if (!team || !bytes || isTeamVolume) continue
     const [used, trash] = totals.get(team) ?? [0, 0]
     totals.set(team, [used + bytes, trash + (category === 'trash' ? bytes : 0)])
+  }
+  for (const [team, bytes] of isNeeded ? await sharedBytes(sources) : []) {
+    const total = totals.get(team)
+    if (total) total[0] = Math.max(total[1], total[0] - bytes)
   }
   for (const { project, deleted, bytes } of isNeeded && sources.tracking.isUsed
     ? await sources.tracking.read('content')

@@ -2,8 +2,10 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { retainedProject } from '../../state/projects.ts'
-import { itemsOfTask, liveItems, type StoredItem } from '../../state/replicated-content.ts'
+import { liveItems, type StoredItem } from '../../state/replicated-content.ts'
+import { needsReplicas } from '../../state/replication.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
+import { digestKey, holdersKey, itemsOfRecord } from '../metadata/archive-indexes.ts'
 import type { Blobs } from '../store.ts'
 import { blobsOfTree } from '../trees/manifest.ts'
 
@@ -14,20 +16,50 @@ export interface InventorySources {
 
 /**
  * Yields every item, from one snapshot of the state and the archive. Streams of running attempts are not included, nor
- * are runs and their metrics, which every node has in its run database.
+ * are runs and their metrics, which every node has in its run database. This reads the whole archive, so it is not for routine work.
  */
-export async function* inventory({ cluster, tracking }: InventorySources): AsyncGenerator<StoredItem> {
-  const [state, archived] = [cluster.state(), cluster.archive().newestFirst()]
+export async function* inventory(sources: InventorySources): AsyncGenerator<StoredItem> {
+  const archived = sources.cluster.archive().newestFirst()
   try {
-    let count = 0
-    for (const item of liveItems(state)) {
-      yield item
-      if (++count % 1000 === 0) await setImmediate()
-    }
-    for await (const { workload, tasks } of archived)
-      for (const task of tasks) yield* itemsOfTask(task, workload)
+    yield* unarchivedItems(sources)
+    for await (const record of archived) yield* itemsOfRecord(record)
   } finally {
     await archived.close()
+  }
+}
+
+/** Yields the archived items whose digests start with `prefix`, which can be a whole digest. */
+export async function* archivedByDigest(
+  { cluster }: InventorySources,
+  prefix: string,
+): AsyncGenerator<StoredItem> {
+  const from = digestKey(prefix)
+  for await (const record of cluster.archive().select('digest', { from, to: `${from}\uffff` }))
+    yield* itemsOfRecord(record).filter(({ sha256 }) => sha256.startsWith(prefix))
+}
+
+/** Yields the archived items that need replicas and have this `holdersKey`. */
+export async function* archivedByHolders(
+  { cluster }: InventorySources,
+  key: string,
+): AsyncGenerator<StoredItem> {
+  for await (const record of cluster.archive().select('holders', { key }))
+    yield* itemsOfRecord(record).filter((item) => needsReplicas(item) && holdersKey(item) === key)
+}
+
+/** Returns the digests of which some node has a damaged replica. */
+export const damagedDigests = ({ cluster }: InventorySources): Set<string> =>
+  new Set([...cluster.state().nodes.values()].flatMap(({ damaged = [] }) => damaged))
+
+/** Yields the items of the in-memory tables and of the run database. */
+export async function* unarchivedItems(
+  { cluster, tracking }: InventorySources,
+  state = cluster.state(),
+): AsyncGenerator<StoredItem> {
+  let count = 0
+  for (const item of liveItems(state)) {
+    yield item
+    if (++count % 1000 === 0) await setImmediate()
   }
   for await (const { project, ...file } of tracking?.blobs() ?? []) {
     const team = retainedProject(state, project)?.team ?? null

@@ -33,6 +33,7 @@ const log: StreamKey = { task: 't', attempt: 1, kind: 'log' }
 class StateDouble {
   state: State = emptyState
   behind = false
+  onBarrier: (() => void) | undefined
   afterRunFiles: (() => void) | undefined
   readonly archived: Archived[] = []
   readonly runFiles: StoredFile[] = []
@@ -88,6 +89,18 @@ class StateDouble {
     const workload = { id, name: id, created_at: '2026', spec: {} } as unknown as WorkloadRow
     if (row) this.archived.push({ workload, tasks: [row] })
     this.drop(task)
+    this.tell({ archived: new Set([id]) })
+  }
+
+  /** Moves a workload back to the live tables. */
+  recall(id: string) {
+    const at = this.archived.findIndex(({ workload }) => workload.id === id)
+    for (const task of this.archived.splice(at, 1)[0]?.tasks ?? []) this.task(task)
+    this.tell({ archived: new Set([id]) })
+  }
+
+  tell(applied: Partial<Applied>) {
+    for (const listener of this.listeners) listener({ index: 1, changed: new Map(), events: [], ...applied })
   }
 
   as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'> {
@@ -100,6 +113,7 @@ class StateDouble {
       state: () => this.state,
       archive: () => archiveDouble(this.archived),
       barrier: async () => {
+        this.onBarrier?.()
         if (this.behind) throw new Error('no leader')
       },
     }
@@ -597,5 +611,97 @@ describe('emptying the trash', () => {
     const { signal } = new AbortController()
     await replicateTree(output, { blobs, key: 't', patienceMs: 60_000, signal })
     expect(await replica.size(output.sha256)).toBeDefined()
+  })
+})
+
+describe('collections that read only the changes of the archive', () => {
+  const quick = { isFull: false }
+  const stored = async () => ({
+    blobs: new Set(await Array.fromAsync(rig.agent('a').blobs.local.list(), ({ sha256 }) => sha256)),
+    tasks: new Set(await Array.fromAsync(rig.agent('a').streams.local.list(), ({ task }) => task)),
+  })
+  async function finish(id: string, ...contents: string[]) {
+    const { output, files } = await collected('a', ...contents)
+    cluster.task({ id: `${id}-0`, artifacts: output, log: await sealedOn('a', { ...log, task: `${id}-0` }) })
+    return [output.sha256, ...files]
+  }
+  beforeEach(async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a', 'b', 'c')
+    now += 2 * grace.unknown
+  })
+
+  test(
+    'retain exactly the files in use while jobs are archived, recalled and deleted',
+    { timeout: 60_000 },
+    async () => {
+      let seed = 7
+      const random = (below: number) => (seed = (seed * 48_271) % 2_147_483_647) % below
+      const jobs = new Map<string, string[]>()
+      const move = (id: string) =>
+        cluster.state.tasks.has(`${id}-0`) ? cluster.archive(`${id}-0`) : cluster.recall(id)
+      const gc = repairAndGcOf('a')
+      cluster.afterRunFiles = () => [...jobs.keys()].filter(() => random(3) === 0).forEach(move)
+      for (let round = 0; round < 40; round++) {
+        const id = `e${random(8)}`
+        if (jobs.delete(id)) {
+          if (!cluster.state.tasks.has(`${id}-0`)) cluster.recall(id)
+          cluster.drop(`${id}-0`)
+        } else jobs.set(id, await finish(id, id, `shared ${random(3)}`))
+        await gc.collect(quick)
+        expect(await stored()).toEqual({
+          blobs: new Set([...jobs.values()].flat()),
+          tasks: new Set(jobs.keys().map((one) => `${one}-0`)),
+        })
+      }
+    },
+  )
+
+  test('do not look at the files of unchanged records', async () => {
+    await finish('e', 'x')
+    cluster.archive('e-0')
+    const gc = repairAndGcOf('a')
+    await gc.collect(quick)
+    const { blobs, streams } = rig.agent('a')
+    const reads = [vi.spyOn(blobs.local.lastUse, 'of'), vi.spyOn(streams.local, 'listOf')]
+    await gc.collect(quick)
+    for (const read of reads) expect(read).not.toHaveBeenCalled()
+  })
+
+  // An incomplete listing made files look unused in https://github.com/restic/restic/issues/3273.
+  test.each([1, 2, 3])(
+    'delete nothing if a snapshot restore empties the archive after barrier %i',
+    async (first) => {
+      await finish('e', 'x')
+      // An expired stream makes the collection look the task up again.
+      await sealedOn('a', { task: 'e-0', attempt: 1, kind: 'metrics' })
+      cluster.task({ ...cluster.state.tasks.get('e-0'), expired: { metrics: '2026' } })
+      cluster.archive('e-0')
+      const before = await stored()
+      const records = [...cluster.archived]
+      let barriers = 0
+      cluster.onBarrier = () => {
+        if (++barriers === first) cluster.archived.length = 0
+        if (barriers !== first + 1) return
+        cluster.archived.push(...records)
+        cluster.tell({ restored: true })
+      }
+      await repairAndGcOf('a').collect(quick)
+      expect(await stored()).toEqual(before)
+    },
+  )
+
+  test('retain an unrecorded copy once the recorded holders are gone', async () => {
+    const { output } = await collected('a', 'x')
+    cluster.task({ id: 'e-0', artifacts: { ...output, holders: ['b', 'c'] } })
+    cluster.archive('e-0')
+    const gc = repairAndGcOf('a')
+    await gc.collect(quick)
+    await gc.collect(quick)
+    expect((await stored()).blobs.size).toBe(0)
+    await collected('a', 'x')
+    cluster.nodes('a')
+    await gc.collect(quick)
+    expect((await stored()).blobs.size).toBe(2)
   })
 })

@@ -1,28 +1,30 @@
 import type { Logger } from 'pino'
-import { failedWith } from '../../../contract/index.ts'
-import { itemsOfTask, liveItems } from '../../state/replicated-content.ts'
+import { liveItems } from '../../state/replicated-content.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { archivedTask } from '../metadata/archive.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { isSurplusOn } from '../../state/replication.ts'
+import { archiveOf } from '../../state/rules/archive.ts'
 import type { HeldBlob } from '../blobs/local-blobs.ts'
 import { ClockJumps } from './clock-jumps.ts'
 import type { Incoming } from '../blobs/incoming-blobs.ts'
 import { grace, isUselessStream, manifestsOf, mayBeSwept, namedBlobs } from './repair-plan.ts'
-import { getStreamsBack, MissingBlobs } from './missing-replicas.ts'
+import { ArchivedFiles } from './archived-files.ts'
+import { NeededFiles } from './needed-files.ts'
+import { pacer } from './pacer.ts'
 import { resourceOf } from '../../state/references.ts'
-import { inventory } from './inventory.ts'
+import { archivedByDigest, unarchivedItems } from './inventory.ts'
 import { pause, unlessAborted } from '../peer-io.ts'
 import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
 import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
-import { streamName } from '../streams/local-streams.ts'
+import { type HeldStream, streamName } from '../streams/local-streams.ts'
 import { ContentChanges } from './content-changes.ts'
-import { blobsOfTree } from '../trees/manifest.ts'
 import { setImmediate } from 'node:timers/promises'
 import { period } from '../../time/time-scale.ts'
 
 /** A sweep lets Raft run after this many ms. Deleting a large dataset takes seconds. */
 const sliceMs = 50
+/** Full collections are this many ms apart for each archived workload. They find lost files and late surplus copies. */
+const fullMsPerRecord = 2000
 
 export interface RepairAndGcOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'>
@@ -51,6 +53,12 @@ export class RepairAndGc {
   /** The touch time of each file when it was last seen referenced. */
   #released = new Map<string, number>()
   readonly #changes: ContentChanges
+  readonly #archived: ArchivedFiles
+  /** The number of requests that earlier collections have served. The one at the start is not urgent. */
+  #served = 1
+  #restores = 0
+  /** When the last collection had caught up with the archive, in monotonic ms. */
+  #caughtUpAt = 0
   #running: Promise<unknown> | undefined
 
   constructor(options: RepairAndGcOptions) {
@@ -58,9 +66,12 @@ export class RepairAndGc {
     this.#self = options.cluster.self.node
     this.#now = options.now ?? Date.now
     this.#changes = new ContentChanges(options.cluster, options.blobs, this.#now)
-    const unsubscribe = options.cluster.onApplied(
-      (applied) => void this.#quietly('failed to record new files', () => this.#changes.notice(applied)),
-    )
+    this.#archived = new ArchivedFiles(options.cluster)
+    const unsubscribe = options.cluster.onApplied((applied) => {
+      if (applied.restored) this.#restores++
+      this.#archived.notice(applied)
+      void this.#quietly('failed to record new files', () => this.#changes.notice(applied))
+    })
     this.#stopped.signal.addEventListener('abort', unsubscribe)
     this.#jumps = new ClockJumps(this.#now, options.steady ?? (() => performance.now()))
   }
@@ -78,6 +89,7 @@ export class RepairAndGc {
   async #collecting(): Promise<void> {
     const { blobs, cluster, collectEveryMs = 15 * 60_000 } = this.#options
     let [took, ended] = [0, performance.now()]
+    let fullAt = ended
     while (await pause(Math.min(collectEveryMs, period(5000)), this.#stopped.signal)) {
       if (blobs.local.space.low())
         await this.#quietly('failed to delete partial files', () => blobs.downloads.sweep())
@@ -93,9 +105,11 @@ export class RepairAndGc {
         this.#changes.schedule()
         continue
       }
-      await this.#quietly('garbage collection failed', () => this.collect())
+      const isFull = began - fullAt >= fullMsPerRecord * archiveOf(cluster.state()).workloads
+      await this.#quietly('garbage collection failed', () => this.collect({ isFull }))
       ended = performance.now()
-      took = ended - began
+      took = ended - Math.max(began, this.#caughtUpAt)
+      if (isFull) fullAt = ended
     }
   }
 
@@ -105,28 +119,70 @@ export class RepairAndGc {
     })
   }
 
-  async *#filesIn(sha256: string, holders: readonly string[]): AsyncGenerator<string> {
-    for await (const [blob] of blobsOfTree(this.#options.blobs, { sha256, holders })) yield blob
-  }
-
-  /** Deletes unreferenced data, based on an up-to-date state. */
-  async collect(): Promise<void> {
-    const { cluster, streams, blobs } = this.#options
+  /** Deletes unreferenced data, based on an up-to-date state. Only a full collection reads unchanged archived records. */
+  async collect({ isFull = true } = {}): Promise<void> {
+    const { cluster, blobs } = this.#options
+    const { signal } = this.#stopped
     await blobs.downloads.sweep()
-    // The task of a stream that is written after this time may be missing from the state.
-    const began = this.#now()
     // A replica that lags or is being rebuilt lacks rows, and would delete data that is in use.
     await cluster.barrier()
     await this.#quietly('failed to remove deleted data from the cache', () => this.#dropDeleted())
-    const streamsHere = new Set<string>()
-    for await (const held of streams.local.list()) {
-      streamsHere.add(streamName(held))
+    const needed = new NeededFiles(this.#options, signal)
+    const isUrgent = () =>
+      this.#changes.requests > this.#served || blobs.local.space.low() || needed.hasLostFiles
+    this.#archived.beginCollection(isFull)
+    await this.#readArchive(needed, pacer(isUrgent, signal)).finally(
+      () => (this.#caughtUpAt = performance.now()),
+    )
+    // A copy that was surplus when its record was read may now be the last one.
+    if (this.#archived.haveNodesChanged) return this.#changes.schedule(0)
+    this.#served = this.#changes.requests
+    await this.#collectStreams(needed)
+    const getBack = () => needed.fetchLostStreams()
+    await this.#collectBlobs(needed).finally(() =>
+      this.#quietly('logs or metrics were lost on this node', getBack),
+    )
+  }
+
+  #readArchive(needed: NeededFiles, pace?: () => Promise<void>): Promise<void> {
+    return this.#archived.update(async (record, retain) => {
+      await pace?.()
+      const blob = (sha256: string) => {
+        retain(sha256)
+        const touched = this.#options.blobs.touchedAt(sha256)
+        // An older file is beyond every grace period.
+        if (touched !== undefined && this.#now() - touched < grace.unknown)
+          this.#released.set(sha256, touched)
+        return touched !== undefined
+      }
+      return needed.readRecord(record, { blob, task: retain })
+    })
+  }
+
+  async #collectStreams(needed: NeededFiles): Promise<void> {
+    const { cluster, streams } = this.#options
+    // The task of a stream that is written after this time may be missing from the state.
+    const began = this.#now()
+    await cluster.barrier()
+    const restores = this.#restores
+    const { tasks } = cluster.state()
+    const here = new Set<string>()
+    const orphans: HeldStream[] = []
+    for await (const held of streams.local.list((task) => !tasks.has(task) && this.#archived.has(task))) {
+      here.add(streamName(held))
       const live = cluster.state().tasks.has(held.task)
       const archived = live ? undefined : await archivedTask(cluster.archive(), held.task)
-      if (isUselessStream(cluster.state(), this.#self, held, began, archived)) await streams.remove(held)
+      if (!isUselessStream(cluster.state(), this.#self, held, began, archived)) continue
+      if (live || archived) await streams.remove(held)
+      else orphans.push(held)
     }
-    const getBack = () => getStreamsBack(cluster, streams, streamsHere, this.#stopped.signal)
-    await this.#collectBlobs().finally(() => this.#quietly('logs or metrics were lost on this node', getBack))
+    needed.checkStreams(
+      [...tasks.values()].filter(({ id }) => cluster.state().tasks.get(id) === tasks.get(id)),
+      here,
+    )
+    // Archived tasks look deleted while a snapshot is being restored. This waits for its end.
+    if (orphans.length) await cluster.barrier()
+    if (restores === this.#restores) for (const held of orphans) await streams.remove(held)
   }
 
   async #dropDeleted(): Promise<void> {
@@ -135,23 +191,28 @@ export class RepairAndGc {
     if (!origins?.size) return
     for (const origin of origins)
       if (resourceOf(cluster.state(), 'dataset', origin.replace(/^dataset:/, ''))) origins.delete(origin)
-    for await (const { sha256 } of inventory({ cluster })) if (origins.delete(sha256) && !origins.size) return
+    for await (const { sha256 } of unarchivedItems({ cluster }))
+      if (origins.delete(sha256) && !origins.size) return
+    for (const origin of origins)
+      for await (const { sha256 } of archivedByDigest({ cluster }, origin)) if (origins.delete(sha256)) break
     await blobs.files.cache?.drop(origins)
   }
 
-  async #collectBlobs(): Promise<void> {
+  async #collectBlobs(needed: NeededFiles): Promise<void> {
     const { cluster, blobs, log } = this.#options
     const unnamed = new Map<string, HeldBlob>()
-    for await (const blob of blobs.local.list()) unnamed.set(blob.sha256, blob)
-    const missing = new MissingBlobs(unnamed.keys())
+    for await (const blob of blobs.local.list((sha256) => this.#archived.has(sha256)))
+      unnamed.set(blob.sha256, blob)
     const released = new Map<string, number>()
     const { published } = this.#changes
     await published.beginCollection(this.#now())
-    const readNewManifests = await this.#readManifests(unnamed, released, missing)
+    const readNewManifests = await this.#readManifests(unnamed, released, needed)
     for (const [sha256, touched] of this.#released) {
-      if (unnamed.has(sha256) && !released.has(sha256)) released.set(sha256, touched)
+      const isRelevant = unnamed.has(sha256) || this.#now() - touched < grace.unknown
+      if (isRelevant && !released.has(sha256)) released.set(sha256, touched)
     }
     const { kept, held, passing } = namedBlobs(cluster.state(), this.#self)
+    const unlisted = held.filter(([sha256]) => !unnamed.has(sha256))
     for (const sha256 of kept) unnamed.delete(sha256)
     // Layers that were only forwarded to the engine get the shorter grace period.
     for (const [sha256, { touched }] of unnamed)
@@ -162,7 +223,7 @@ export class RepairAndGc {
     const isTrue = this.#jumps.sinceLast() >= grace.unknown
     let sliceBegan = performance.now()
     for (const blob of unnamed.values()) {
-      if (performance.now() - sliceBegan > sliceMs) {
+      if (performance.now() - sliceBegan > sliceMs || !this.#archived.isCurrent) {
         await setImmediate()
         // New rows may refer to the remaining blobs.
         await readNewManifests()
@@ -175,79 +236,51 @@ export class RepairAndGc {
       // An import or a repair in progress may need a layer of an image that still exists.
       const isDeleted = !passing.has(blob.sha256) && published.maySweep(blob, now)
       if (blob.isLinked || !(isExpired || blob.isOnlyCached || isDeleted)) continue
+      if (this.#archived.has(blob.sha256)) continue
       published.forget(blob.sha256)
       if (blobs.local.sweep(blob.sha256, blob.touched))
         log.debug({ sha256: blob.sha256 }, 'deleted an unused file')
     }
-    for (const [sha256, holders] of held) missing.check(sha256, holders)
-    await missing.getBack((...file) => blobs.fetch(...file, { priority: 'repair' }), this.#stopped.signal)
+    for (const blob of unlisted) needed.checkBlob(blob)
+    await needed.fetchLostBlobs()
   }
 
   /**
-   * Removes the blobs that manifests reference from `unnamed`. An unreadable manifest fails the round only if this agent
-   * is one of its replicas, because other nodes may be offline for months. Rows that are added meanwhile are read too.
-   * For archived experiments, only the manifests that this agent has or should have are read.
+   * Removes the blobs that runs and live trees reference from `unnamed`, and brings the files of the archive up to date.
+   * Throws if a tree that this node stores cannot be read.
    * @returns A function that reads the rows added since. A sweep must call it whenever it has awaited anything.
    */
   async #readManifests(
     unnamed: Map<string, HeldBlob>,
     released: Map<string, number>,
-    missing: MissingBlobs,
+    needed: NeededFiles,
   ): Promise<() => Promise<void>> {
     const { cluster } = this.#options
     const read = new Set<string>()
     const name = (sha256: string) => {
       const held = unnamed.get(sha256)
       if (held) released.set(sha256, held.touched)
-      unnamed.delete(sha256)
-    }
-    const isNeeded = ([sha256, holders]: [string, readonly string[]]) =>
-      !isSurplusOn(cluster.state(), this.#self, { sha256, holders })
-    const readAll = async (manifests: Iterable<[string, readonly string[]]>) => {
-      for (const [manifest, holders] of manifests) {
-        if (read.has(manifest)) continue
-        this.#stopped.signal.throwIfAborted()
-        read.add(manifest)
-        name(manifest)
-        const isOurs = holders.includes(this.#self)
-        if (isOurs) missing.check(manifest, holders)
-        try {
-          for await (const sha256 of this.#filesIn(manifest, holders)) {
-            name(sha256)
-            if (isOurs) missing.check(sha256, holders)
-          }
-        } catch (error) {
-          this.#stopped.signal.throwIfAborted()
-          // A manifest that every node has lost no longer protects any blobs.
-          const isLost = failedWith(error, 'not_found')
-          if (isOurs && !isLost) throw error
-        }
-      }
+      return unnamed.delete(sha256) || released.has(sha256)
     }
     // The spool comes first, so that no file is missed if it is forwarded meanwhile.
     for (const sha256 of this.#options.tracking?.spool?.blobs() ?? []) name(sha256)
     for await (const { sha256, holders } of this.#options.tracking?.blobs() ?? []) {
-      if (isNeeded([sha256, holders])) name(sha256)
-      if (holders.includes(this.#self)) missing.check(sha256, holders)
+      if (needed.isNeeded([sha256, holders]) && !name(sha256)) needed.checkBlob([sha256, holders])
     }
-    // List the live manifests first, so that none is missed if it is restored or archived meanwhile.
-    const before = manifestsOf(liveItems(cluster.state(), 'tree'))
-    for await (const { tasks } of cluster.archive().newestFirst()) {
-      const archived = manifestsOf(tasks.flatMap((task) => [...itemsOfTask(task)]))
-      // After a recovery, this node can have files that are recorded under its former ID.
-      await readAll(
-        [...archived].filter(
-          (tree) => tree[1].includes(this.#self) || (unnamed.has(tree[0]) && isNeeded(tree)),
-        ),
-      )
-    }
-    await readAll([...before].filter(isNeeded))
     const next = () =>
       [...manifestsOf(liveItems(cluster.state(), 'tree'))].filter(
-        (tree) => !read.has(tree[0]) && isNeeded(tree),
+        (tree) => !read.has(tree[0]) && needed.isNeeded(tree),
       )
+    // The loop ends at a moment when both are up to date, so no workload is missed as it moves between them.
     const readNew = async () => {
-      for (let todo = next(); todo.length > 0; todo = next()) await readAll(todo)
+      for (let todo = next(); todo.length > 0 || !this.#archived.isCurrent; todo = next()) {
+        for (const tree of todo) {
+          read.add(tree[0])
+          await needed.readTree(tree, name)
+        }
+        await this.#readArchive(needed)
+      }
+      if (needed.failure) throw needed.failure
     }
     await readNew()
     return readNew

@@ -1,14 +1,24 @@
 import pLimit from 'p-limit'
 import type { DataAmount, Replication } from '../../../contract/cluster/data.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { StoredItem } from '../../state/replicated-content.ts'
 import { intactHolders, needsReplicas, targetReplicas } from '../../state/replication.ts'
 import type { NodeRow } from '../../state/state.ts'
-import { inventory, type InventorySources } from './inventory.ts'
+import { holdersOfKey } from '../metadata/archive-indexes.ts'
+import {
+  archivedByDigest,
+  archivedByHolders,
+  damagedDigests,
+  type InventorySources,
+  unarchivedItems,
+} from './inventory.ts'
 import { discard } from '../peer-io.ts'
 
 /** The items that have the same intact holders. */
 type Group = DataAmount & {
   readonly holders: readonly string[]
+  /** The keys under which the archive has further examples. */
+  readonly archived: string[]
   readonly examples: Replication['unavailable_examples']
 }
 
@@ -42,7 +52,15 @@ export class ReplicationStatus {
       responding.add(id)
     }
     await Promise.allSettled([...this.#cluster.state().nodes.values()].map(ping))
-    return this.#summarize(groups, ({ id }) => responding.has(id))
+    const status = this.#summarize(groups, ({ id }) => responding.has(id))
+    const examples = status.unavailable_examples
+    for (const { holders, archived } of groups)
+      for (const key of holders.some((node) => responding.has(node)) ? [] : archived)
+        for await (const { category, id } of archivedByHolders({ cluster: this.#cluster }, key)) {
+          if (examples.length >= mostExamples) return status
+          examples.push({ category, id })
+        }
+    return status
   }
 
   /** Returns the status by the last inventory that was read, if any, and starts reading the next. */
@@ -55,18 +73,9 @@ export class ReplicationStatus {
     const [cluster, last, began] = [this.#cluster, this.#counted, performance.now()]
     const { applied } = cluster.status()
     if (last && (last.applied === applied || (!exact && began < last.reuseUntil))) return last.groups
-    const groups = new Map<string, Group>()
-    let count = 0
-    for await (const item of inventory({ cluster, tracking: this.#tracking })) {
-      if (!needsReplicas(item)) continue
-      const holders = intactHolders(cluster.state(), item).sort()
-      const { items = 0, bytes = 0, examples = [] } = groups.get(String(holders)) ?? {}
-      if (examples.length < mostExamples) examples.push({ category: item.category, id: item.id })
-      groups.set(String(holders), { holders, examples, items: items + 1, bytes: bytes + item.bytes })
-      count++
-    }
+    const { groups, count } = await groupsOf({ cluster, tracking: this.#tracking })
     const reuseUntil = count < 10_000 ? 0 : began + 20 * (performance.now() - began)
-    this.#counted = { groups: [...groups.values()], applied, reuseUntil }
+    this.#counted = { groups, applied, reuseUntil }
     return this.#counted.groups
   }
 
@@ -102,4 +111,41 @@ export class ReplicationStatus {
       })),
     }
   }
+}
+
+/** `count` is the number of items that were read one by one. */
+async function groupsOf(sources: InventorySources): Promise<{ groups: Group[]; count: number }> {
+  const state = sources.cluster.state()
+  const damaged = damagedDigests(sources)
+  const groups = new Map<string, Group>()
+  let count = 0
+  const add = (recorded: readonly string[], sha256: string, items: number, bytes: number) => {
+    const key = String(recorded) + (damaged.has(sha256) ? ` ${sha256}` : '')
+    const group = groups.get(key) ?? {
+      holders: intactHolders(state, { sha256, holders: recorded }),
+      examples: [],
+      archived: [],
+      items: 0,
+      bytes: 0,
+    }
+    groups.set(key, group)
+    group.items += items
+    group.bytes += bytes
+    return group
+  }
+  const addItem = ({ holders, sha256, bytes, category, id }: StoredItem) => {
+    const { examples } = add(holders, sha256, 1, bytes)
+    if (examples.length < mostExamples) examples.push({ category, id })
+    count++
+  }
+  for (const { holders, items, bytes } of await sources.cluster.archive().totals('replicas'))
+    add(holdersOfKey(holders), '', items, bytes).archived.push(holders)
+  for await (const item of unarchivedItems(sources, state)) if (needsReplicas(item)) addItem(item)
+  for (const sha256 of damaged)
+    for await (const item of archivedByDigest(sources, sha256)) {
+      if (!needsReplicas(item)) continue
+      add(item.holders.toSorted(), '', -1, -item.bytes)
+      addItem(item)
+    }
+  return { groups: [...groups.values()].filter(({ items }) => items > 0), count }
 }

@@ -210,22 +210,28 @@ test('refuses to remove a node while the only other copy of its data is unreacha
   ).rejects.toThrow('No other reachable node has 1 item (1 B) stored on host-2.')
 })
 
-test('a corrupt copy of a file does not count as a replica until it is repaired', async () => {
-  const { key, manifest } = await finished(a, b)
-  const logFile = path.join(rig.agent(a).data, 'streams', key.task, '1.log.jsonl')
-  for (const file of [logFile, fileOf(a, manifest)]) await writeFile(file, '{"l":"c"}\n')
-  await lose(b)
-  await scrubber.scrub()
-  expect(await status.read()).toMatchObject({
-    unavailable: { items: 2 },
-    unavailable_examples: [{ category: 'logs', id: key.task }, { category: 'outputs' }],
-  })
-  await restart(b)
-  expect((await items()).map((item) => replicaCount(world.log.state, item))).toEqual([1, 1])
-  await scrubber.retryDamaged()
-  expect((await status.read()).state).toBe('replicated')
-  expect(await readFile(logFile, 'utf8')).toBe('{"l":"a"}\n')
-})
+test.each(['live', 'archived'])(
+  'a corrupt copy of %s data does not count as a replica until it is repaired',
+  async (where) => {
+    const { key, manifest } = await finished(a, b)
+    if (where === 'archived') propose({ type: 'workloads.archive', ids: ['exp'] })
+    const logFile = path.join(rig.agent(a).data, 'streams', key.task, '1.log.jsonl')
+    for (const file of [logFile, fileOf(a, manifest)]) await writeFile(file, '{"l":"c"}\n')
+    await lose(b)
+    await scrubber.scrub()
+    expect(await status.read()).toMatchObject({
+      unavailable: { items: 2 },
+      unavailable_examples: expect.arrayContaining(
+        ['logs', 'outputs'].map((category) => ({ category, id: key.task })),
+      ),
+    })
+    await restart(b)
+    expect((await items()).map((item) => replicaCount(world.log.state, item))).toEqual([1, 1])
+    await scrubber.retryDamaged()
+    expect((await status.read()).state).toBe('replicated')
+    expect(await readFile(logFile, 'utf8')).toBe('{"l":"a"}\n')
+  },
+)
 
 test('keeps a corrupt replica marked as damaged when an attempt to replace it fails', async () => {
   const sha256 = await upload('x', a)

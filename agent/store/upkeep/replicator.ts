@@ -1,18 +1,17 @@
 import pLimit from 'p-limit'
 import pMap from 'p-map'
 import type { Logger } from 'pino'
-import { DataCategory } from '../../../contract/cluster/data.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { type Chore, startChore } from '../../cluster/leader-chore.ts'
 import type { StoredItem } from '../../state/replicated-content.ts'
 import { every } from '../../time/every.ts'
 import { system } from '../../state/commands.ts'
 import type { HolderChange } from '../../state/commands/holders.ts'
-import { intactHolders, needsReplicas, targetReplicas } from '../../state/replication.ts'
+import { targetReplicas } from '../../state/replication.ts'
 import type { Archived, NodeRow } from '../../state/state.ts'
 import { period } from '../../time/time-scale.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
-import { inventory } from './inventory.ts'
+import { type Condition, type Conditions, type Repair, RepairQueue, repairsPerPass } from './repair-queue.ts'
 import { freeSpaceOf, ranked, type Weights } from '../peer-io.ts'
 import type { Scrubber } from './scrubber.ts'
 import { serversOf } from '../../state/servers.ts'
@@ -24,24 +23,8 @@ export interface ReplicatorOptions {
   readonly log: Logger
 }
 
-/**
- * `full` takes no new replicas. `leaving` is about to be powered off. `away` does not respond, but may be back soon.
- * The replicas of `leaving` and `lost` nodes are replaced.
- */
-type Condition = 'ready' | 'full' | 'leaving' | 'away' | 'lost'
-type Conditions = ReadonlyMap<string, Condition>
-
-interface Repair {
-  readonly item: StoredItem
-  /** The nodes to ask for a verified replica, in order, until enough have one. */
-  readonly candidates: readonly string[]
-  /** Lower is more urgent. */
-  readonly priority: number
-}
-
 const lostAfterMs = period(60_000)
 const rebootMs = 15 * 60_000
-const repairsPerPass = 20_000
 const repairFailed = 'failed to replicate data; retrying'
 
 /** On the leader, gives every stored item two verified replicas. See docs/decisions/0030-re-replication.md. */
@@ -91,27 +74,27 @@ export class Replicator {
     const { cluster } = this.#options
     await cluster.barrier()
     const nodes = this.#conditions()
-    const repairs = await this.#plan(nodes)
+    const weights = freeSpaceOf(cluster.peers)
+    const progress = { planned: 0, repaired: 0 }
     const record = () => this.#serially(() => this.#record().catch(this.#warn))
-    let repaired = 0
     let failure: unknown
     const run = async (repair: Repair) => {
-      const isCurrent = cluster.status().isLeader && String([...nodes]) === String([...this.#conditions()])
-      if (!isCurrent || this.#stopped.signal.aborted) return
       try {
-        await this.#replicate(repair)
-        repaired++
+        await this.#replicate(repair, weights)
+        progress.repaired++
       } catch (error) {
         this.#failed.add(repair.item.sha256)
         failure ??= error
       }
       if (this.#unrecorded.length >= 200) await record()
     }
-    await pMap(repairs, run, { concurrency: 8 }).finally(every(1000, () => void record()))
+    await pMap(this.#repairs(nodes, progress), run, { concurrency: 8 }).finally(
+      every(1000, () => void record()),
+    )
     await record()
     if (failure) this.#warn(failure)
-    if (!repairs.length) this.#failed.clear()
-    return { planned: repairs.length, repaired }
+    if (!progress.planned) this.#failed.clear()
+    return progress
   }
 
   readonly #warn = (err: unknown): undefined => {
@@ -130,43 +113,26 @@ export class Replicator {
     return new Map(serversOf(cluster.state()).map(conditionOf))
   }
 
-  async #plan(nodes: Conditions): Promise<Repair[]> {
-    const weights = freeSpaceOf(this.#options.cluster.peers)
-    let repairs: Repair[] = []
-    const mostUrgent = () =>
-      repairs.sort((a, b) => a.priority - b.priority || a.item.bytes - b.item.bytes).slice(0, repairsPerPass)
-    for await (const item of inventory(this.#options)) {
-      this.#stopped.signal.throwIfAborted()
-      const repair = needsReplicas(item) && this.#repairOf(item, nodes, weights)
-      if (repair && repairs.push(repair) >= 2 * repairsPerPass) repairs = mostUrgent()
+  async *#repairs(nodes: Conditions, progress: { planned: number }): AsyncGenerator<Repair> {
+    const { cluster } = this.#options
+    for await (const repair of new RepairQueue(this.#options, nodes, this.#failed)) {
+      const isCurrent = cluster.status().isLeader && String([...nodes]) === String([...this.#conditions()])
+      if (++progress.planned > repairsPerPass || !isCurrent || this.#stopped.signal.aborted) return
+      yield repair
     }
-    return mostUrgent()
-  }
-
-  #repairOf(item: StoredItem, nodes: Conditions, weights: Weights): Repair | undefined {
-    const state = this.#options.cluster.state()
-    const intact = intactHolders(state, item)
-    const that = (...are: Condition[]) => intact.filter((node) => are.includes(nodes.get(node) ?? 'lost'))
-    const [staying, target] = [that('ready', 'full'), targetReplicas(state)]
-    if (staying.length <= target && staying.length + that('away').length >= target) return undefined
-    const sources = staying.length + that('leaving').length
-    // After a recovery, a node can have files that are recorded under its former ID.
-    const isOrphan = item.holders.length > 0 && !item.holders.some((node) => nodes.has(node))
-    const free = [...nodes.keys()].filter((node) => nodes.get(node) === 'ready' && !intact.includes(node))
-    if ((!sources && !isOrphan) || (!free.length && staying.length < target)) return undefined
-    // The parts of an upload stay together, because a model that is made of them needs a node with all of them.
-    // A user's kernels stay together, because they share most of their blobs.
-    const isByOwner = item.source === 'upload' || item.category === 'kernels'
-    const others = ranked(isByOwner ? String(item.owner) : item.id, free, weights).slice(0, 3)
-    const safety = isOrphan || this.#failed.has(item.sha256) ? 100 : sources + staying.length
-    const priority = 100 * safety + DataCategory.options.indexOf(item.category)
-    return { item, candidates: [...staying, ...others], priority }
   }
 
   /** A holder is dropped only after enough others have verified their replicas. A lost one stays: it may return. */
-  async #replicate({ item, candidates }: Repair): Promise<void> {
+  async #replicate({ item, staying, free }: Repair, weights: Weights): Promise<void> {
     const { cluster, scrubber } = this.#options
     const state = cluster.state()
+    // The parts of an upload stay together, because a model that is made of them needs a node with all of them.
+    // A user's kernels stay together, because they share most of their blobs.
+    const isByOwner = item.source === 'upload' || item.category === 'kernels'
+    const candidates = [
+      ...staying,
+      ...ranked(isByOwner ? String(item.owner) : item.id, free, weights).slice(0, 3),
+    ]
     const verified: string[] = []
     const isComplete = () => verified.length >= targetReplicas(state)
     let failure: unknown

@@ -5,7 +5,8 @@ import {
   type Expiry,
   type Retention,
   retentionKinds,
-  workloadDataKinds,
+  type RetentionKind,
+  type WorkloadDataKind,
 } from '../../../contract/cluster/retention.ts'
 import { type Chore, startChore } from '../../cluster/leader-chore.ts'
 import { recall } from '../../cluster/recall.ts'
@@ -13,11 +14,11 @@ import { system } from '../../state/commands.ts'
 import { allModels } from '../../state/models.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
 import { workloadRefs } from '../../state/references.ts'
-import { itemsOfTask } from '../../state/replicated-content.ts'
 import { isProtected, isRetained, retentionOf } from '../../state/rules/retention.ts'
-import type { State } from '../../state/state.ts'
+import type { Archived, State, WorkloadRow } from '../../state/state.ts'
 import { period } from '../../time/time-scale.ts'
-import { allWorkloads } from '../metadata/archive.ts'
+import { itemsOfRecord } from '../metadata/archive-indexes.ts'
+import { forEachInSlices } from '../quota/blob-lists.ts'
 import { ClockJumps } from './clock-jumps.ts'
 import { type DataSources, publishTeamUsage } from './disk-usage.ts'
 import type { ContentSources } from '../quota/content-index.ts'
@@ -30,10 +31,8 @@ type Summary = { id: string; name: string; parent: string | undefined; ended: nu
 
 const dayMs = 24 * 3600_000
 const categories = { logs: 'logs', outputs: 'outputs', metrics: 'usage' } as const
-const runQueries = [
-  ['metrics', 'expirableHistories'],
-  ['run_artifacts', 'expirableFiles'],
-] as const
+const runQueries = { metrics: 'expirableHistories', run_artifacts: 'expirableFiles' } as const
+const endOfTime = Date.UTC(9999, 0)
 /** Keeps a pass short, so that its plan stays current. */
 const itemsPerPass = 1000
 
@@ -99,7 +98,7 @@ export async function planRetention(sources: DataSources, rules: Retention, now:
     return []
   await sources.cluster.barrier()
   const totals = { logs: 0, outputs: 0, metrics: 0, run_artifacts: 0 }
-  return (await unprotected(sources))
+  return (await unprotected(sources, rules, now))
     .sort((a, b) => b.ended - a.ended)
     .filter(({ kind, bytes, ended }) => {
       const { max_age, max_size } = rules[kind]
@@ -113,9 +112,14 @@ export async function planRetention(sources: DataSources, rules: Retention, now:
     .reverse()
 }
 
-async function unprotected(sources: DataSources): Promise<Planned[]> {
-  const summaries = new Map<string, Summary>()
-  const candidates = await Array.fromAsync(candidatesOf(sources, summaries))
+async function unprotected(sources: DataSources, rules: Retention, now: number): Promise<Planned[]> {
+  const summaries = new Map<string, Summary | undefined>()
+  let candidates: Candidate[] = []
+  for (const kind of retentionKinds)
+    candidates = candidates.concat(await candidatesOf(sources, kind, rules[kind], now, summaries))
+  for (const { workload } of candidates)
+    for (let id = workload ?? undefined; id; id = summaries.get(id)?.parent)
+      if (!summaries.has(id)) summaries.set(id, await findSummary(sources, id))
   const familyOf = (id: string | null | undefined): Summary[] => {
     const one = summaries.get(id ?? '')
     return one ? [one, ...familyOf(one.parent)] : []
@@ -139,29 +143,77 @@ async function unprotected(sources: DataSources): Promise<Planned[]> {
   })
 }
 
-/** Also fills `summaries` with every workload. */
-async function* candidatesOf(
-  { cluster, tracking }: DataSources,
-  summaries: Map<string, Summary>,
-): AsyncGenerator<Candidate> {
-  for await (const { workload, tasks } of allWorkloads(cluster)) {
-    const { id, name, owner, parent, finished_at, created_at } = workload
-    const ended = Date.parse(finished_at ?? created_at)
-    summaries.set(id, { id, name, parent, ended, isRetained: isRetained(workload) })
-    const stored = tasks.flatMap((task) => [...itemsOfTask(task, workload)])
-    for (const kind of workloadDataKinds) {
-      const items = stored.filter(({ category, isFallback }) => category === categories[kind] && !isFallback)
-      const bytes = items.reduce((sum, item) => sum + item.bytes, 0)
-      if (bytes && !items.some(isOnStorage))
-        yield { source: 'experiment', kind, id, name, owner, bytes, workload: id, ended }
-    }
+/**
+ * Returns the data that a rule may delete, and adds the archived workloads among it to `summaries`. Unless the size limit is
+ * exceeded, only data beyond the age limit is read from the archive.
+ */
+async function candidatesOf(
+  sources: DataSources,
+  kind: RetentionKind,
+  { max_age, max_size }: Retention[RetentionKind],
+  now: number,
+  summaries: Map<string, Summary | undefined>,
+): Promise<Candidate[]> {
+  if (max_age === null && max_size === null) return []
+  const { cluster } = sources
+  const found = await Array.fromAsync(runCandidates(sources, kind))
+  const cutoffWith = (archivedBytes: number) =>
+    found.reduce((sum, { bytes }) => sum + bytes, archivedBytes) > (max_size ?? Infinity)
+      ? endOfTime
+      : Math.max(0, now - (max_age ?? Infinity) * 1000)
+  const endedBefore = (cutoff: number) => found.filter(({ ended }) => ended < cutoff)
+  if (kind === 'run_artifacts') return endedBefore(cutoffWith(0))
+  const { workloads, tasks } = cluster.state()
+  await forEachInSlices(workloads.values(), (workload) =>
+    found.push(
+      ...workloadCandidates({ workload, tasks: workload.tasks.flatMap((id) => tasks.get(id) ?? []) }, kind),
+    ),
+  )
+  const totals = (await cluster.archive().totals('teams')).filter(
+    ({ category }) => category === categories[kind],
+  )
+  const cutoff = cutoffWith(totals.reduce((sum, { bytes }) => sum + bytes, 0))
+  const from = `${categories[kind]} `
+  for await (const record of cluster
+    .archive()
+    .select('expiry', { from, to: from + new Date(cutoff).toISOString() })) {
+    // A workload that was archived meanwhile must not count twice against the size limit.
+    if (workloads.has(record.workload.id)) continue
+    summaries.set(record.workload.id, summaryOf(record.workload))
+    found.push(...workloadCandidates(record, kind))
   }
-  for (const [kind, query] of tracking.isUsed ? runQueries : [])
-    for (let after = 0, runs; (runs = await tracking.read(query, after)).length;)
-      for (const { n, ...run } of runs) {
-        after = n
-        yield { source: 'run', kind, ...run }
-      }
+  return endedBefore(cutoff)
+}
+
+function workloadCandidates(record: Archived, kind: WorkloadDataKind): Candidate[] {
+  const { id, name, ended } = summaryOf(record.workload)
+  const items = itemsOfRecord(record).filter(
+    ({ category, isFallback }) => category === categories[kind] && !isFallback,
+  )
+  const bytes = items.reduce((sum, item) => sum + item.bytes, 0)
+  if (!bytes || items.some(isOnStorage)) return []
+  return [{ source: 'experiment', kind, id, name, owner: record.workload.owner, bytes, workload: id, ended }]
+}
+
+async function* runCandidates({ tracking }: DataSources, kind: RetentionKind): AsyncGenerator<Candidate> {
+  if (!tracking.isUsed || (kind !== 'metrics' && kind !== 'run_artifacts')) return
+  for (let after = 0, runs; (runs = await tracking.read(runQueries[kind], after)).length;)
+    for (const { n, ...run } of runs) {
+      after = n
+      yield { source: 'run', kind, ...run }
+    }
+}
+
+function summaryOf(row: WorkloadRow): Summary {
+  const { id, name, parent, finished_at, created_at } = row
+  return { id, name, parent, ended: Date.parse(finished_at ?? created_at), isRetained: isRetained(row) }
+}
+
+async function findSummary({ cluster }: DataSources, id: string): Promise<Summary | undefined> {
+  const live = () => cluster.state().workloads.get(id)
+  // The workload can leave the archive during the lookup.
+  const row = live() ?? (await cluster.archive().find('id', id))[0]?.workload ?? live()
+  return row && summaryOf(row)
 }
 
 /** Returns the names and IDs in the inputs of active pipelines and sweeps, whose later steps are not workloads yet. */

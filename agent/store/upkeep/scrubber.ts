@@ -5,9 +5,10 @@ import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { StoredItem } from '../../state/replicated-content.ts'
 import { needsReplicas } from '../../state/replication.ts'
+import { archiveOf } from '../../state/rules/archive.ts'
 import { period } from '../../time/time-scale.ts'
 import { proven } from '../blobs/local-blobs.ts'
-import { blobsOfItem, inventory, type InventorySources } from './inventory.ts'
+import { archivedByDigest, blobsOfItem, type InventorySources, unarchivedItems } from './inventory.ts'
 import { discard, pause } from '../peer-io.ts'
 import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
 import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
@@ -29,6 +30,10 @@ const scrubBytesPerMs = (16 * 1024 ** 2) / 1000
 /** Opening a file counts as reading this much. */
 const seekBytes = 64 * 1024
 const dayMs = 24 * 3600_000
+/** A scrub rests this many times as long as it reads. */
+const scrubRest = 50
+/** A store with more archived workloads than this is scrubbed in small parts, with a rest before each. */
+const largeArchive = 1000
 /** Limits the size of the node's row. */
 const mostDamaged = 1000
 
@@ -48,7 +53,7 @@ export class Scrubber {
 
   start(): void {
     this.#running ??= Promise.all([
-      this.#repeat(() => this.scrub(), 50),
+      this.#repeat(() => this.scrub(), scrubRest),
       this.#repeat(() => this.retryDamaged(), 1),
     ])
   }
@@ -72,18 +77,32 @@ export class Scrubber {
     discard(await peers.request(node, request).finally(unsubscribe))
   }
 
-  /** Verifies everything, in 16 parts. The first is random, so that restarts starve none. Returns the bytes read. */
+  /**
+   * Verifies everything, in parts. The first is random, so that restarts starve none. Returns the bytes read since its
+   * last rest.
+   */
   async scrub(): Promise<number> {
+    const isLarge = archiveOf(this.#options.cluster.state()).workloads > largeArchive
+    const digits = isLarge ? 2 : 1
+    const parts = 16 ** digits
     let bytes = 0
-    for (let first = randomInt(16), part = first; part < first + 16; part++)
-      bytes += await this.#scrubItems(await this.#held((sha256) => sha256[0] === (part % 16).toString(16)))
+    for (let first = randomInt(parts), part = first; part < first + parts; part++) {
+      if (isLarge) {
+        await pause(
+          Math.min((scrubRest * bytes) / scrubBytesPerMs, (7 * dayMs) / parts),
+          this.#stopped.signal,
+        )
+        bytes = 0
+      }
+      bytes += await this.#scrubItems(await this.#held([(part % parts).toString(16).padStart(digits, '0')]))
+    }
     return bytes
   }
 
   /** Tries again to repair the replicas that are marked as damaged. Returns the bytes read. */
   async retryDamaged(): Promise<number> {
     const damaged = new Set(this.#damaged())
-    const items = damaged.size ? await this.#held((sha256) => damaged.has(sha256)) : []
+    const items = damaged.size ? await this.#held([...damaged]) : []
     for (const sha256 of damaged)
       if (!items.some((item) => item.sha256 === sha256)) await this.#mark(sha256, false)
     return this.#scrubItems(items)
@@ -101,13 +120,20 @@ export class Scrubber {
       }
   }
 
-  async #held(matches: (sha256: string) => boolean): Promise<StoredItem[]> {
+  /** Returns this node's items whose digests have one of these prefixes, which are all of the same length. */
+  async #held(prefixes: readonly string[]): Promise<StoredItem[]> {
     const { node } = this.#options.cluster.self
+    const wanted = new Set(prefixes)
     const items: StoredItem[] = []
-    for await (const item of inventory(this.#options)) {
-      this.#stopped.signal.throwIfAborted()
-      if (matches(item.sha256) && item.holders.includes(node) && needsReplicas(item)) items.push(item)
+    const add = ({ workload: _, ...item }: StoredItem) => {
+      if (item.holders.includes(node) && needsReplicas(item)) items.push(item)
     }
+    const archived = prefixes.map((prefix) => archivedByDigest(this.#options, prefix))
+    for (const source of [unarchivedItems(this.#options), ...archived])
+      for await (const item of source) {
+        this.#stopped.signal.throwIfAborted()
+        if (wanted.has(item.sha256.slice(0, prefixes[0]?.length))) add(item)
+      }
     return items
   }
 

@@ -1,0 +1,64 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { World } from '../../api/testing/world.ts'
+import { retentionOf } from '../../state/rules/retention.ts'
+import { ContentIndex } from '../quota/content-index.ts'
+import { oldJob, openArchive } from '../testing/archive.ts'
+import { diskUsage } from './disk-usage.ts'
+import { type Condition, RepairQueue } from './repair-queue.ts'
+import { planRetention } from './retention.ts'
+
+test.each([50, 500])(
+  'routine work decodes the same few records of an archive of %i',
+  { timeout: 60_000 },
+  async (count) => {
+    const world = await World.create(3)
+    onTestFinished(() => world.close())
+    const store = await openArchive()
+    for (let n = 1; n < count; n++) store.change(oldJob(n))
+    store.change(oldJob(0, { holders: [] }))
+    await store.flush()
+    vi.spyOn(world.cluster, 'archive').mockImplementation(store.read)
+    const scans = vi.spyOn(store.db.archive, 'newestFirst')
+    const reads = vi.spyOn(store.db.archive, 'getMany')
+    const decoded = () => reads.mock.calls.splice(0).flatMap(([orders]) => orders).length
+    const deps = world.deps()
+    const queue = (second: Condition) =>
+      new RepairQueue(
+        deps,
+        new Map([
+          ['node-1', 'ready'],
+          ['node-2', second],
+          ['node-3', 'ready'],
+        ]),
+        new Set(),
+      )
+
+    expect(await Array.fromAsync(queue('ready'))).toEqual([])
+    expect((await diskUsage(deps, () => true)).user).toMatchObject([
+      { name: 'ana', bytes: 20 * count, disk_bytes: 40 * (count - 1) },
+    ])
+    await ContentIndex.of(deps).snapshot()
+    expect(decoded()).toBe(0)
+
+    expect(await deps.replication.read()).toMatchObject({
+      total: { items: 2 * count, bytes: 20 * count },
+      unavailable_examples: [{ id: 'job0-worker-0' }, { id: 'job0-worker-0' }],
+    })
+    expect(decoded()).toBe(1)
+
+    const repairs = queue('lost')[Symbol.asyncIterator]()
+    expect((await repairs.next()).value).toMatchObject({ staying: ['node-1'], free: ['node-3'] })
+    expect(decoded()).toBe(16)
+    expect(await Array.fromAsync(repairs)).toHaveLength(2 * (count - 1) - 1)
+    expect(decoded()).toBe(count - 17)
+
+    const expired = async (max_size: number) => {
+      const rules = retentionOf(world.log.state, { logs: { max_age: 10 * 86_400, max_size } })
+      return (await planRetention(deps, rules, Date.UTC(2020, 0, 11, 0, 2))).map(({ id }) => id)
+    }
+    expect(await expired(10 * count)).toEqual(['job0', 'job1'])
+    expect(decoded()).toBe(2)
+    expect(await expired(10 * (count - 3))).toEqual(['job0', 'job1', 'job2'])
+    expect(scans).not.toHaveBeenCalled()
+  },
+)
