@@ -62,7 +62,7 @@ interface Content {
   /** Every form that `items` yields. Garbage collection looks for no others. */
   readonly forms: readonly StoredItem['form'][]
   /** Yields the data to replicate, scrub, back up and protect from garbage collection. */
-  items(state: State): Iterable<StoredItem>
+  items(state: State, uploads?: Iterable<string>): Iterable<StoredItem>
   /** Records a repair. Skips an item that was deleted or changed since the repair was planned. */
   changeHolders(tx: Transaction, change: HolderChange): void
   /** Rewrites all holders for a recovered or restored cluster. `lostNodes` has names, for events. */
@@ -168,7 +168,7 @@ export const replicatedContent: { readonly [S in Source]: S extends KindName ? R
   },
   upload: {
     forms: ['blob', 'tree'],
-    items: uploads,
+    items: uploadItems,
     changeHolders(tx, change) {
       const row = tx.get('blobs', change.id)
       if (row) tx.put('blobs', change.id, changed(row, change))
@@ -233,11 +233,18 @@ export const replicatedContent: { readonly [S in Source]: S extends KindName ? R
   },
 }
 
-/** Yields the items of the in-memory tables: all of them, or those of one form. */
-export function* liveItems(state: State, form?: StoredItem['form']): Generator<StoredItem> {
+/**
+ * Yields the items of the in-memory tables: all of them, or those of one form.
+ * @param uploads Limits the uploads to these digests. An old cluster has many, because archived workloads retain their code.
+ */
+export function* liveItems(
+  state: State,
+  form?: StoredItem['form'],
+  uploads?: Iterable<string>,
+): Generator<StoredItem> {
   for (const content of Object.values(replicatedContent))
     if (!form || content.forms.includes(form))
-      for (const item of content.items(state)) if (!form || item.form === form) yield item
+      for (const item of content.items(state, uploads)) if (!form || item.form === form) yield item
 }
 
 /** Returns the trees that a resource retains. */
@@ -275,7 +282,7 @@ export function* itemsOfTask(task: TaskRow, workload?: WorkloadRow): Generator<S
 }
 
 /** Each part of an uploaded tree is an upload of its own. An upload that no other category claims counts as code. */
-function* uploads(state: State): Generator<StoredItem> {
+function* uploadItems(state: State, digests?: Iterable<string>): Generator<StoredItem> {
   const claims = new Map<string, Pick<StoredItem, 'category' | 'owner' | 'team'>>()
   const claim = (sha256: string, category: DataCategory, row?: Pick<ResourceRow, 'owner' | 'team'>) => {
     for (const part of [sha256, ...(state.blobs.get(sha256)?.tree?.blobs ?? [])])
@@ -290,7 +297,9 @@ function* uploads(state: State): Generator<StoredItem> {
     if (row.kind === 'dataset' || row.kind === 'notebook')
       for (const ref of [row, ...row.past].flatMap(({ refs }) => refs))
         if (ref.startsWith('blob:')) claim(ref.slice('blob:'.length), `${row.kind}s`, row)
-  for (const [sha256, row] of state.blobs) {
+  const rows = digests && Iterator.from(digests).map((sha256) => [sha256, state.blobs.get(sha256)] as const)
+  for (const [sha256, row] of rows ?? state.blobs) {
+    if (!row) continue
     const use = claims.get(sha256) ?? { category: 'code', owner: payersOf(row)[0] ?? null, team: null }
     yield {
       source: 'upload',

@@ -1,5 +1,6 @@
 // The bytes of each user's uploads and outputs. Transactions update them, so that a quota check reads no rows.
 import { Map as ImmutableMap } from 'immutable'
+import type { DataAmount } from '../../contract/cluster/data.ts'
 import { derived } from './derived.ts'
 import type { BlobRow, State, TaskRow } from './state.ts'
 import { quotaBytesOf, unsavedOf } from './unsaved.ts'
@@ -7,6 +8,8 @@ import { quotaBytesOf, unsavedOf } from './unsaved.ts'
 /** Bytes by user name. */
 type Totals = ImmutableMap<string, number>
 const uploadTotals = derived<State['blobs'], Totals>()
+type Amounts = ImmutableMap<string, DataAmount>
+const uploadReplicas = derived<State['blobs'], Amounts>()
 const outputTotals = derived<State['tasks'], Totals>()
 
 /** Returns the bytes that the outputs, logs and metrics of a task and its earlier attempts take, saved or not. */
@@ -24,6 +27,26 @@ export function uploadsByUser({ blobs }: State): Totals {
   return totals
 }
 
+/** Returns the number and size of the uploads for each list of holders, whose IDs are separated by commas. */
+export function uploadsByHolders({ blobs }: State): Amounts {
+  const amounts =
+    uploadReplicas.get(blobs) ??
+    ImmutableMap<string, DataAmount>().withMutations((sum) =>
+      blobs.forEach((row) => withReplicas(sum, row, 1)),
+    )
+  uploadReplicas.set(blobs, amounts)
+  return amounts
+}
+
+function withReplicas(amounts: Amounts, row: BlobRow | undefined, sign: 1 | -1): Amounts {
+  if (!row) return amounts
+  const key = String(row.holders)
+  const { items = 0, bytes = 0 } = amounts.get(key) ?? {}
+  return items + sign
+    ? amounts.set(key, { items: items + sign, bytes: bytes + sign * row.bytes })
+    : amounts.delete(key)
+}
+
 export function outputsByUser({ tasks, workloads }: State): Totals {
   const add = (sum: Totals, task: TaskRow) =>
     plus(sum, workloads.get(task.workload)?.owner ?? '', storedBytesOf(task))
@@ -36,6 +59,9 @@ export function outputsByUser({ tasks, workloads }: State): Totals {
 export function updateUploadTotals(before: State['blobs'], after: State['blobs'], id: string): void {
   const known = uploadTotals.get(before)
   if (known) uploadTotals.set(after, withUpload(withUpload(known, before.get(id), -1), after.get(id), 1))
+  const amounts = uploadReplicas.get(before)
+  if (amounts)
+    uploadReplicas.set(after, withReplicas(withReplicas(amounts, before.get(id), -1), after.get(id), 1))
 }
 
 /** Carries the totals over to a state in which one task changed. */

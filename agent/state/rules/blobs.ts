@@ -70,7 +70,11 @@ export function use(tx: Transaction, sha256: string): void {
  * Returns the uploads that no in-memory row refers to and that were not used since `since`. The archive is not
  * checked. `among` has the digests to consider.
  */
-export function unusedUploads(state: State, since: string, among: readonly string[]): string[] {
+export function unusedUploads(
+  state: State,
+  since: string,
+  among: readonly string[] = [...state.blobs.keys()],
+): string[] {
   const unused = new Set(among.filter((sha256) => (state.blobs.get(sha256)?.used_at ?? since) < since))
   if (!unused.size) return []
   for (const { tree } of state.blobs.values()) for (const part of tree?.blobs ?? []) unused.delete(part)

@@ -51,13 +51,14 @@ export async function* archivedByHolders(
 export const damagedDigests = ({ cluster }: InventorySources): Set<string> =>
   new Set([...cluster.state().nodes.values()].flatMap(({ damaged = [] }) => damaged))
 
-/** Yields the items of the in-memory tables and of the run database. */
+/** Yields the items of the in-memory tables and of the run database. `uploads` limits the uploads to these digests. */
 export async function* unarchivedItems(
   { cluster, tracking }: InventorySources,
   state = cluster.state(),
+  uploads?: Iterable<string>,
 ): AsyncGenerator<StoredItem> {
   let count = 0
-  for (const item of liveItems(state)) {
+  for (const item of liveItems(state, undefined, uploads)) {
     yield item
     if (++count % 1000 === 0) await setImmediate()
   }

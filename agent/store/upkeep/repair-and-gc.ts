@@ -10,6 +10,9 @@ import type { Incoming } from '../blobs/incoming-blobs.ts'
 import { grace, isUselessStream, manifestsOf, mayBeSwept, namedBlobs } from './repair-plan.ts'
 import { ArchivedFiles } from './archived-files.ts'
 import { NeededFiles } from './needed-files.ts'
+import { forEachInSlices } from '../quota/blob-lists.ts'
+import { memoize } from '../../state/memoize.ts'
+import type { State } from '../../state/state.ts'
 import { pacer } from './pacer.ts'
 import { resourceOf } from '../../state/references.ts'
 import { archivedByDigest, unarchivedItems } from './inventory.ts'
@@ -25,6 +28,14 @@ import { period } from '../../time/time-scale.ts'
 const sliceMs = 50
 /** Full collections are this many ms apart for each archived workload. They find lost files and late surplus copies. */
 const fullMsPerRecord = 2000
+
+/** Returns the only uploads that are stored as trees. */
+const uploadedOutputs = memoize((blobs: State['blobs']) => [
+  ...blobs
+    .toSeq()
+    .filter(({ tree }) => !!tree?.from_outputs)
+    .keys(),
+])
 
 export interface RepairAndGcOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'>
@@ -191,7 +202,7 @@ export class RepairAndGc {
     if (!origins?.size) return
     for (const origin of origins)
       if (resourceOf(cluster.state(), 'dataset', origin.replace(/^dataset:/, ''))) origins.delete(origin)
-    for await (const { sha256 } of unarchivedItems({ cluster }))
+    for await (const { sha256 } of unarchivedItems({ cluster }, cluster.state(), [...origins]))
       if (origins.delete(sha256) && !origins.size) return
     for (const origin of origins)
       for await (const { sha256 } of archivedByDigest({ cluster }, origin)) if (origins.delete(sha256)) break
@@ -206,12 +217,13 @@ export class RepairAndGc {
     const released = new Map<string, number>()
     const { published } = this.#changes
     await published.beginCollection(this.#now())
+    await this.#nameUploads(unnamed, needed)
     const readNewManifests = await this.#readManifests(unnamed, released, needed)
     for (const [sha256, touched] of this.#released) {
       const isRelevant = unnamed.has(sha256) || this.#now() - touched < grace.unknown
       if (isRelevant && !released.has(sha256)) released.set(sha256, touched)
     }
-    const { kept, held, passing } = namedBlobs(cluster.state(), this.#self)
+    const { kept, held, passing } = namedBlobs(cluster.state(), this.#self, unnamed.keys())
     const unlisted = held.filter(([sha256]) => !unnamed.has(sha256))
     for (const sha256 of kept) unnamed.delete(sha256)
     // Layers that were only forwarded to the engine get the shorter grace period.
@@ -227,7 +239,8 @@ export class RepairAndGc {
         await setImmediate()
         // New rows may refer to the remaining blobs.
         await readNewManifests()
-        for (const sha256 of namedBlobs(cluster.state(), this.#self).kept) unnamed.delete(sha256)
+        for (const sha256 of namedBlobs(cluster.state(), this.#self, unnamed.keys()).kept)
+          unnamed.delete(sha256)
         sliceBegan = performance.now()
         if (!unnamed.has(blob.sha256)) continue
       }
@@ -243,6 +256,14 @@ export class RepairAndGc {
     }
     for (const blob of unlisted) needed.checkBlob(blob)
     await needed.fetchLostBlobs()
+  }
+
+  /** Removes this node's uploads from `unnamed`, in slices, because an old cluster has many. */
+  #nameUploads(unnamed: Map<string, HeldBlob>, needed: NeededFiles): Promise<void> {
+    return forEachInSlices(this.#options.cluster.state().blobs, ([sha256, { holders, tree }]) => {
+      if (!tree?.from_outputs && holders.includes(this.#self) && !unnamed.delete(sha256))
+        needed.checkBlob([sha256, holders])
+    })
   }
 
   /**
@@ -268,7 +289,7 @@ export class RepairAndGc {
       if (needed.isNeeded([sha256, holders]) && !name(sha256)) needed.checkBlob([sha256, holders])
     }
     const next = () =>
-      [...manifestsOf(liveItems(cluster.state(), 'tree'))].filter(
+      [...manifestsOf(liveItems(cluster.state(), 'tree', uploadedOutputs(cluster.state().blobs)))].filter(
         (tree) => !read.has(tree[0]) && needed.isNeeded(tree),
       )
     // The loop ends at a moment when both are up to date, so no workload is missed as it moves between them.

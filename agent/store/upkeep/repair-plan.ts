@@ -46,12 +46,12 @@ export function* streamsHeldBy(tasks: Iterable<TaskRow>, self: string): Generato
 
 /**
  * Sorts the blobs that rows name directly, not through a manifest. This node must retain those in `kept`, is a recorded
- * replica of those in `held`, and only forwards those in `passing` to its engine.
+ * replica of those in `held`, and only forwards those in `passing` to its engine. `uploads` limits the uploads to these digests.
  */
-export function namedBlobs(state: State, self: string) {
+export function namedBlobs(state: State, self: string, uploads?: Iterable<string>) {
   const [kept, passing] = [new Set<string>(), new Set<string>()]
   const held: [sha256: string, holders: readonly string[]][] = []
-  for (const item of [...liveItems(state, 'blob'), ...liveItems(state, 'image')])
+  for (const item of [...liveItems(state, 'blob', uploads), ...liveItems(state, 'image')])
     for (const sha256 of item.form === 'image' ? item.blobs : [item.sha256]) {
       if (item.holders.includes(self)) held.push([sha256, item.holders])
       // Without a reachable replica, as after a recovery, this node may have the last copy.

@@ -2,6 +2,7 @@ import { DataCategory } from '../../../contract/cluster/data.ts'
 import type { StoredItem } from '../../state/replicated-content.ts'
 import { intactHolders, needsReplicas, targetReplicas } from '../../state/replication.ts'
 import type { State } from '../../state/state.ts'
+import { uploadsByHolders } from '../../state/storage-totals.ts'
 import { holdersOfKey } from '../metadata/archive-indexes.ts'
 import {
   archivedByDigest,
@@ -80,7 +81,10 @@ export class RepairQueue {
   }
 
   async *#singleItems(): AsyncGenerator<StoredItem> {
-    yield* unarchivedItems(this.#sources)
+    const mayLackReplicas = uploadsByHolders(this.#state).some(
+      (_, key) => !!this.#assess({ sha256: '', holders: holdersOfKey(key), category: 'code' }),
+    )
+    yield* unarchivedItems(this.#sources, this.#state, mayLackReplicas ? undefined : this.#damaged)
     for (const sha256 of this.#damaged) yield* archivedByDigest(this.#sources, sha256)
   }
 

@@ -1,9 +1,10 @@
 import pLimit from 'p-limit'
 import type { DataAmount, Replication } from '../../../contract/cluster/data.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { StoredItem } from '../../state/replicated-content.ts'
+import { replicatedContent, type StoredItem } from '../../state/replicated-content.ts'
 import { intactHolders, needsReplicas, targetReplicas } from '../../state/replication.ts'
-import type { NodeRow } from '../../state/state.ts'
+import type { NodeRow, State } from '../../state/state.ts'
+import { uploadsByHolders } from '../../state/storage-totals.ts'
 import { holdersOfKey } from '../metadata/archive-indexes.ts'
 import {
   archivedByDigest,
@@ -17,8 +18,8 @@ import { discard } from '../peer-io.ts'
 /** The items that have the same intact holders. */
 type Group = DataAmount & {
   readonly holders: readonly string[]
-  /** The keys under which the archive has further examples. */
-  readonly archived: string[]
+  /** Functions that yield further examples, from the items that were counted as totals. */
+  readonly more: (() => AsyncIterable<StoredItem> | Iterable<StoredItem>)[]
   readonly examples: Replication['unavailable_examples']
 }
 
@@ -54,9 +55,9 @@ export class ReplicationStatus {
     await Promise.allSettled([...this.#cluster.state().nodes.values()].map(ping))
     const status = this.#summarize(groups, ({ id }) => responding.has(id))
     const examples = status.unavailable_examples
-    for (const { holders, archived } of groups)
-      for (const key of holders.some((node) => responding.has(node)) ? [] : archived)
-        for await (const { category, id } of archivedByHolders({ cluster: this.#cluster }, key)) {
+    for (const { holders, more } of groups)
+      for (const read of holders.some((node) => responding.has(node)) ? [] : more)
+        for await (const { category, id } of read()) {
           if (examples.length >= mostExamples) return status
           examples.push({ category, id })
         }
@@ -124,7 +125,7 @@ async function groupsOf(sources: InventorySources): Promise<{ groups: Group[]; c
     const group = groups.get(key) ?? {
       holders: intactHolders(state, { sha256, holders: recorded }),
       examples: [],
-      archived: [],
+      more: [],
       items: 0,
       bytes: 0,
     }
@@ -139,8 +140,14 @@ async function groupsOf(sources: InventorySources): Promise<{ groups: Group[]; c
     count++
   }
   for (const { holders, items, bytes } of await sources.cluster.archive().totals('replicas'))
-    add(holdersOfKey(holders), '', items, bytes).archived.push(holders)
-  for await (const item of unarchivedItems(sources, state)) if (needsReplicas(item)) addItem(item)
+    add(holdersOfKey(holders), '', items, bytes).more.push(() => archivedByHolders(sources, holders))
+  for (const [holders, { items, bytes }] of uploadsByHolders(state))
+    add(holdersOfKey(holders), '', items, bytes).more.push(() => uploadsOn(state, holders))
+  for await (const item of unarchivedItems(sources, state, damaged)) {
+    // A damaged item moves from its total to a group of its own.
+    if (item.source === 'upload') add(item.holders, '', -1, -item.bytes)
+    if (needsReplicas(item)) addItem(item)
+  }
   for (const sha256 of damaged)
     for await (const item of archivedByDigest(sources, sha256)) {
       if (!needsReplicas(item)) continue
@@ -148,4 +155,9 @@ async function groupsOf(sources: InventorySources): Promise<{ groups: Group[]; c
       addItem(item)
     }
   return { groups: [...groups.values()].filter(({ items }) => items > 0), count }
+}
+
+function uploadsOn(state: State, holders: string): Iterable<StoredItem> {
+  const rows = state.blobs.toSeq().filter((row) => String(row.holders) === holders)
+  return replicatedContent.upload.items(state, rows.keys())
 }

@@ -190,8 +190,9 @@ test('replicates a file only to a node that has free disk space', async () => {
 
 test("replica repair finds files that are recorded under a node's former ID", async () => {
   propose({ type: 'blob.create', ...(await put('x', [a])), holders: ['former'] })
+  expect((await status.read()).unavailable_examples).toMatchObject([{ category: 'code' }])
   await replicator.repair()
-  expect((await status.read()).state).toBe('replicated')
+  expect(await status.read()).toMatchObject({ state: 'replicated', total: { items: 1, bytes: 1 } })
 })
 
 test("ignores a change to a file's replica nodes that is based on an outdated list", async () => {
@@ -240,4 +241,5 @@ test('keeps a corrupt replica marked as damaged when an attempt to replace it fa
   const other = { ...(await items())[0]!, holders: [b] }
   await expect(scrubber.ensureOn(a, other, new AbortController().signal)).rejects.toThrow()
   expect(world.log.state.nodes.get(a)?.damaged).toEqual([sha256])
+  expect(await status.read()).toMatchObject({ total: { items: 1 }, unavailable: { items: 1 } })
 })
