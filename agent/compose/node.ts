@@ -34,7 +34,7 @@ import { AttemptFolders } from '../node/attempt/folders.ts'
 import type { Runtime } from '../node/attempt/runtime.ts'
 import { LiveEventFiles } from '../node/outputs/tfevents/live.ts'
 import { serveSyncRequests } from '../node/outputs/sync-requests.ts'
-import type { SyncRequests, TaskUses, UnsentReports } from '../node/attempt/context.ts'
+import type { SyncRequests, TaskActivity, TaskUses, UnsentReports } from '../node/attempt/context.ts'
 import type { AgentOptions } from '../daemon/options.ts'
 import { agentVersion, stateLevel } from '../daemon/version.ts'
 import { every } from '../time/every.ts'
@@ -74,6 +74,7 @@ export async function openHost(
     )
   const runtimes: Runtime[] = []
   const uses: TaskUses = new Map()
+  const activities = new Map<string, TaskActivity>()
   const transfers = new Map<string, TransferMeter>()
   const prefetches = new Map<string, Prefetch>()
   const unsentReports: UnsentReports = new Map()
@@ -128,7 +129,7 @@ export async function openHost(
       let left = mostResultBytes / Math.max(cluster.state().nodes.size, 64)
       return [...uses].map(([task, { results, ...use }]) => {
         const fits = results && (left -= Buffer.byteLength(JSON.stringify(results))) >= 0
-        return { task, ...use, ...(fits && { results }) }
+        return { task, ...use, quiet: activities.get(task)?.quiet, ...(fits && { results }) }
       })
     },
   })
@@ -249,6 +250,7 @@ export async function openHost(
     renewals,
     confirm,
     uses,
+    activities,
     transfers,
     prefetches,
     unsentReports,

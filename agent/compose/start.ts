@@ -50,6 +50,7 @@ import { notificationController } from '../kinds/notification/controller.ts'
 import { scheduleController } from '../kinds/schedule/controller.ts'
 import { resetRequestedPassword } from './password-reset.ts'
 import { ImageBuilder } from '../node/image-build/builder.ts'
+import { startWarningWatch } from '../api/warnings/watch.ts'
 import { subjectOfName } from '../api/images/prefixes.ts'
 
 /** Starts the background work, after all parts have been created. */
@@ -96,6 +97,7 @@ export async function start(
     void appendNotes({ ...blobStores, log }, task, attempt, [
       ['Some logged data was not stored.', detail, hint].filter(Boolean).join(' '),
     ])
+  services.runs.onProgress = (task) => host.activities.get(task)?.wrote(Date.now())
   const reconciler = new NodeReconciler({
     cluster,
     ...blobStores,
@@ -173,6 +175,9 @@ function startServerWork(
   for (const chore of startMaintenance(cluster, tracking, log)) started.add(chore, (it) => it.stop())
   const surroundings = () => ({ ...surroundingsOf(cluster, Date.now), replaceable: nodeWatch.replaceable() })
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
+  const historyOf = (node: string) =>
+    services.nodes.load({ kind: 'system' }, node, { span: '30d', every: 3600 })
+  started.add(startWarningWatch({ cluster, log, historyOf }), (it) => it.stop())
   started.add(startForecaster(cluster, log), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...blobStores, tracking, log }), (it) => it.stop()).start()
   const scrubber = new Scrubber({ cluster, ...blobStores, tracking, log })

@@ -183,6 +183,11 @@ export class NodeReconciler {
     await this.#wake()
   }
 
+  /** Returns about how many bytes of the store directory are caches, which are evicted when its disk is low. */
+  async evictableBytes(signal: AbortSignal): Promise<number> {
+    return (await this.#trees.evictableBytes(signal)) + this.#caches.bytes
+  }
+
   /** Detaches from all tasks and leaves them running. */
   async stop(): Promise<void> {
     this.#stopped = true

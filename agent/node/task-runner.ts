@@ -31,6 +31,7 @@ import { keepSynced } from './outputs/sync.ts'
 import { droppedNotes } from './outputs/dropped-files.ts'
 import { locateLayer } from './outputs/outputs.ts'
 import { cleanUp } from './outputs/unsaved/clean-up.ts'
+import { ActivityWatch } from './watch/activity.ts'
 import { keepUse } from './watch/use.ts'
 import { EventCollector } from './outputs/tfevents/collector.ts'
 import { watchSave } from './outputs/slow-save.ts'
@@ -54,6 +55,7 @@ export class TaskRunner {
   readonly #skipDrain = new AbortController()
   readonly #killed = new AbortController()
   readonly #eventFiles: EventCollector | undefined
+  readonly #activity: ActivityWatch
   readonly #saved = new AbortController()
   #watchingSave: Promise<void> | undefined
   #following: Promise<void> | undefined
@@ -64,6 +66,7 @@ export class TaskRunner {
     this.#attempt = new Attempt(context.records, taken)
     this.#log = context.log.child({ task: taken.task.id, attempt: taken.task.attempt })
     this.#context = { ...context, log: this.#log }
+    this.#activity = new ActivityWatch(this.#attempt, this.#context)
     const { kind, session } = taken.workload
     if (context.tracking && (kind === 'experiment' || (session && !session.tensorboard)))
       this.#eventFiles = new EventCollector(this.#attempt, this.#context, context.tracking)
@@ -185,6 +188,7 @@ export class TaskRunner {
       if (attempt.savesOutputs) side.push(keepSynced(attempt, this.#context, watching))
       if (this.#eventFiles) side.push(this.#eventFiles.follow(watching))
       side.push(keepUse(attempt, found, this.#context, watching))
+      side.push(this.#activity.watch(found, watching))
       // This report is sent in the background, so that it does not delay the final one.
       if (attempt.task.state !== 'Running') side.push(reports.send(attempt.runningReport(found), watching))
     }
@@ -290,7 +294,10 @@ export class TaskRunner {
     const rewrite = (line: string) =>
       withConsoleLinks(withoutMirrorKeys(line), relayIn(line) ?? api.url, address)
     let progressed = false
-    const onProgress = () => (progressed = true)
+    const onProgress = (writtenAt: number) => {
+      progressed = true
+      this.#activity.wrote(writtenAt)
+    }
     const collector = new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress, rewrite })
     const over = new AbortController()
     const either = AbortSignal.any([signal, over.signal])

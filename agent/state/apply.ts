@@ -18,6 +18,7 @@ import * as workloadDeletion from './rules/workload-deletion.ts'
 import * as holders from './rules/holders.ts'
 import * as images from './rules/images.ts'
 import * as health from './rules/liveness.ts'
+import { setWarnings } from './rules/warnings.ts'
 import { reportPaths } from './rules/host-paths.ts'
 import * as identity from './rules/identity.ts'
 import * as idle from './rules/idle.ts'
@@ -82,6 +83,7 @@ const rules: Rules<Command> = {
   'node.remove': removal.removeNode,
   'node.liveness': health.liveness,
   'cluster.lead': health.lead,
+  'cluster.warnings': setWarnings,
   'cluster.voters': health.limitVoters,
   'user.create': users.create,
   'user.edit': users.edit,

@@ -11,6 +11,7 @@ import type {
   WorkloadKind,
   WorkloadSpec,
 } from '../../contract/index.ts'
+import type { Warning } from './rows/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { KindCommand } from '../kinds/commands.ts'
 import type { Origin } from './audit/origin.ts'
@@ -75,6 +76,8 @@ export type Command =
   | { type: 'cluster.voters'; most: number }
   /** A new leader announces itself. */
   | { type: 'cluster.lead'; node: string }
+  /** Replaces the open warnings. Needs state level 3. */
+  | { type: 'cluster.warnings'; warnings: readonly Warning[] }
   | {
       type: 'workload.create'
       kind: WorkloadKind

@@ -62,6 +62,8 @@ export interface BlobFiles {
   isIntact(file: FileHandle, sha256: string, signal: AbortSignal): Promise<boolean>
   /** Whether a stored file is known to be damaged. */
   isDamaged(sha256: string): boolean
+  /** Returns the size of a file that was fetched only for the cache, or 0 for a replica. */
+  cachedBytes(sha256: string): number
   /** Deletes the files that were fetched only for links, and have none left. */
   release(): Promise<void>
   /** The node's cache. An origin is the digest of a tree, or `dataset:ID`. */

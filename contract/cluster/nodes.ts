@@ -194,6 +194,12 @@ export const Usage = z
             .record(z.string(), z.number())
             .optional()
             .describe('Latest value of each metric that the task logs (at most 12).'),
+          quiet: z
+            .object({ seconds: z.int(), longest_seconds: z.int() })
+            .optional()
+            .describe(
+              'For a job with GPUs: the time since the task last wrote a log line, a metric or a file, and its longest earlier pause.',
+            ),
         }),
       )
       .optional()

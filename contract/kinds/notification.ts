@@ -3,7 +3,7 @@ import { line, Time } from '../grammar/text.ts'
 import { defineKind } from './define.ts'
 
 export const notificationLimits = { perUser: 10, pending: 100, attempts: 5, timeoutMs: 10_000 }
-export const notificationEvents = ['end', 'failure', 'preemption', 'idle'] as const
+export const notificationEvents = ['end', 'failure', 'preemption', 'idle', 'cluster'] as const
 export type NotificationEvent = (typeof notificationEvents)[number]
 export const smtpSecurities = ['starttls', 'tls', 'none'] as const
 
@@ -25,11 +25,11 @@ const common = {
     .max(notificationEvents.length)
     .default(['end'])
     .describe(
-      'When to notify. `end` includes failures. Both also warn before a time limit. `idle` means idle GPUs.',
+      'When to notify. `end` includes failures. Both also warn before a time limit. `idle` means idle GPUs. All three warn of a stalled job. `cluster` means the warnings about the cluster, for admins only.',
     ),
 }
 
-/** Reports events of its owner's experiments. */
+/** Reports events of its owner's experiments, and the cluster's warnings to an admin. */
 export const notificationKind = defineKind({
   kind: 'notification',
   plural: 'notifications',

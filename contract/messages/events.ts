@@ -190,10 +190,6 @@ export const events = templates({
     ({ name, index }) => `集群失去多数节点后，已从 ${name} 恢复（日志条目 ${index}）`,
   ],
   'cluster.backup_failed': ['A backup failed', '备份失败'],
-  'warning.backup': [
-    ({ error }: Args<'error'>) => `Scheduled backups are not working. ${error}`,
-    ({ error }) => `定时备份未正常运行。${error}`,
-  ],
   'cluster.restored': [
     ({ at }: Args<'at'>) => `The cluster was restored from a backup taken at ${at}`,
     ({ at }) => `集群已从 ${at} 的备份还原`,

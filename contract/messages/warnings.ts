@@ -1,7 +1,8 @@
 import { templates } from './catalog.ts'
-import { type Args, detailZh, listed } from './format.ts'
+import { type Args, detailZh, ended, endedZh, listed } from './format.ts'
 import { formatBytes } from '../grammar/bytes.ts'
 import { counted } from '../grammar/counted.ts'
+import { formatUtc } from '../grammar/duration.ts'
 
 type Nodes = { nodes: readonly string[] }
 type TasksOn = { node: string; tasks: readonly string[] }
@@ -11,7 +12,7 @@ const all = (nodes: readonly string[]) => listed(nodes, Infinity)
 const verb = (nodes: readonly string[], one: string, many: string) =>
   `${all(nodes)} ${nodes.length > 1 ? many : one}`
 
-/** Warnings about the health of the cluster, and the status of an upgrade. They are not stored. */
+/** Warnings about the health of the cluster, and the status of an upgrade. */
 export const warnings = templates({
   'members.no_leader': [
     ({ need, voters }: Majority) =>
@@ -129,6 +130,41 @@ export const warnings = templates({
   'warning.disk_low': [
     ({ nodes }: Nodes) => `${verb(nodes, 'is', 'are')} low on disk space. No new tasks are placed there.`,
     ({ nodes }) => `${nodes.join('、')} 磁盘空间不足，不会再向其调度新任务。`,
+  ],
+  'warning.disk_filling': [
+    ({ name, path, days, bytes }: Args<'name' | 'path', 'days' | 'bytes'>) =>
+      `The disk of ${path} on ${name} will be full ${days > 1 ? `in about ${days} days` : 'within about a day'}, at ${formatBytes(bytes)} per day. Run \`submarine storage disks\` to see the stored data. Then delete some, set retention rules, or enlarge the disk.`,
+    ({ name, path, days, bytes }) =>
+      `${name} 上 ${path} 所在的磁盘每天增加 ${formatBytes(bytes)}，将在约 ${days} 天内写满。请运行 \`submarine storage disks\` 查看已存储的数据，然后删除部分数据、设置保留规则或扩容磁盘。`,
+  ],
+  'warning.unreachable': [
+    ({ name, since }: Args<'name' | 'since'>) =>
+      `${name} has been unreachable since ${formatUtc(since)}. Check its power and network, and run \`systemctl status submarine\` there.`,
+    ({ name, since }) =>
+      `${name} 自 ${formatUtc(since)} 起不可达。请检查其电源和网络，并在该主机上运行 \`systemctl status submarine\`。`,
+  ],
+  'warning.backup': [
+    ({ error }: Args<'error'>) =>
+      `Scheduled backups are not working. ${ended(error)} Fix the cause before the next backup, which \`submarine cluster backup status\` shows.`,
+    ({ error }) =>
+      `定时备份未正常运行。${endedZh(error)}请在下次备份之前排除原因，备份时间见 \`submarine cluster backup status\`。`,
+  ],
+  'warning.manual_backup': [
+    ({ error }: Args<'error'>) =>
+      `A manual backup failed. ${ended(error)} Fix the cause, and start it again.`,
+    ({ error }) => `手动备份失败。${endedZh(error)}请排除原因后重新备份。`,
+  ],
+  'warning.backup_overdue': [
+    ({ due }: Args<'due'>) =>
+      `The backup that was due at ${formatUtc(due)} has not finished. If \`submarine cluster backup status\` shows no progress, check the storage.`,
+    ({ due }) =>
+      `应于 ${formatUtc(due)} 开始的备份尚未完成。如果 \`submarine cluster backup status\` 显示没有进展，请检查存储。`,
+  ],
+  'warning.stalled': [
+    ({ id, name, owner, task, gpus, hours }: Args<'id' | 'name' | 'owner' | 'task', 'gpus' | 'hours'>) =>
+      `${owner}'s job ${name} holds ${counted(gpus, 'GPU')}${task && ` in tasks such as ${task}`}, but has written no logs, metrics or files for ${counted(hours, 'hour')}. Check \`submarine logs ${id}\`. If the job hangs, run \`submarine experiment stop ${id}\`.`,
+    ({ id, name, owner, task, gpus, hours }) =>
+      `${owner} 的作业 ${name} ${task && `的 ${task} 等任务`}占用 ${gpus} 个 GPU，但已有 ${hours} 小时未写入日志、指标或文件。请查看 \`submarine logs ${id}\`。如果作业已卡住，请运行 \`submarine experiment stop ${id}\`。`,
   ],
   'warning.store_missing': [
     ({ name, path }: Args<'name' | 'path'>) =>

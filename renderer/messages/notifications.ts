@@ -56,4 +56,5 @@ export const eventNames = texts({
   failure: ['Failure', '失败'],
   preemption: ['Preemption', '抢占'],
   idle: ['Idle GPUs', 'GPU 空闲'],
+  cluster: ['Cluster warnings', '集群警告'],
 })

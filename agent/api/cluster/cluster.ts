@@ -23,7 +23,7 @@ import { livenessOf, roleOf } from '../views.ts'
 import { permits } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
-import { warningsOf } from './warnings.ts'
+import { aboutStalledJobs, warningsOf } from './warnings.ts'
 import type { Replication } from '../../../contract/cluster/data.ts'
 import { bearerTokenOf } from '../access/actors.ts'
 import { occupantsOf } from '../../state/rules/allocations.ts'
@@ -194,7 +194,10 @@ function clusterView(
     members,
     failure_costs: costs.map((text) => render(text)),
     failure_cost_texts: costs,
-    ...warningsView(warningsOf(cluster, permits(actor, 'node:admin'))),
+    ...warningsView([
+      ...warningsOf(cluster, permits(actor, 'node:admin')),
+      ...aboutStalledJobs(cluster.state(), actor),
+    ]),
     copy_age: copyAge(cluster),
   }
 }

@@ -7,14 +7,16 @@ import { deviceFaults } from '../../state/rules/devices.ts'
 import { pathFaults } from '../../state/host-paths.ts'
 import { livenessOf } from '../views.ts'
 import { publicAccessOf } from '../../state/public-access.ts'
-import { isFinal } from '../../../contract/index.ts'
+import { type Actor, isFinal } from '../../../contract/index.ts'
 import { missingStoreOf } from '../../store/data-directory/missing-stores.ts'
 import { unsavedOf } from '../../state/unsaved.ts'
+import { openWarnings } from '../../state/rules/warnings.ts'
+import { mayRead } from '../access/authorize.ts'
+import { checkBackups } from '../warnings/checks.ts'
 
 /** Warnings about the cluster's health, the most serious first. Only admins get the errors of others' tasks. */
 export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
   const nodes = [...cluster.state().nodes.values()].toSorted((a, b) => a.member - b.member)
-  const error = cluster.state().backups.get('scheduled')?.error
   return [
     ...aboutLeader(cluster, nodes),
     ...nodes.flatMap((node) => missingStoreOf(cluster.peers, node) ?? []),
@@ -22,10 +24,24 @@ export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
     ...aboutNodes(cluster, nodes, isAdmin),
     ...(isAdmin ? aboutUnsaved(cluster.state()) : []),
     ...caWarnings(cluster),
-    ...(isAdmin && error ? [message('warning.backup', { error })] : []),
+    ...(isAdmin ? aboutDisksAndBackups(cluster.state()) : []),
     ...aboutCertificate(cluster),
   ]
 }
+
+/** A failed manual backup is left out, because nothing would clear its warning. */
+const aboutDisksAndBackups = (state: State): Message[] =>
+  [
+    ...openWarnings(state).filter(({ kind }) => kind === 'disk_filling'),
+    ...checkBackups(state, Date.now()).filter(({ id }) => id === 'scheduled'),
+  ].map(({ text }) => text)
+
+/** Warns of the stalled jobs that the actor may read. */
+export const aboutStalledJobs = (state: State, actor: Actor): Message[] =>
+  openWarnings(state).flatMap(({ kind, id, text }) => {
+    const row = kind === 'stalled' ? state.workloads.get(id) : undefined
+    return row?.state === 'Running' && mayRead(actor, row) ? text : []
+  })
 
 /** Warns if the admin's own certificate expires within two weeks. */
 export function aboutCertificate(cluster: Cluster): Message[] {

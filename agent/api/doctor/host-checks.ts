@@ -9,6 +9,7 @@ import { parseAddress } from '../../net/host-port.ts'
 import { whyUnavailable } from '../../state/host-paths.ts'
 import { policyOf } from '../../state/rules/policy.ts'
 import type { NodeRow, State } from '../../state/state.ts'
+import { openWarnings } from '../../state/rules/warnings.ts'
 import { storageRoots } from '../../state/volumes.ts'
 import type { HostFacts } from './probes.ts'
 
@@ -38,6 +39,9 @@ export function checkHost(tell: Tell, state: State, node: NodeRow, facts: HostFa
     const text = message('doctor.disk', disk)
     tell(node, 'disk', disk.free < disk.floor ? failed(text, message('doctor.fix.disk')) : passed(text))
   }
+  for (const { kind, id, text } of openWarnings(state))
+    if (kind === 'disk_filling' && id === node.id)
+      tell(node, 'disk', failed(text, message('doctor.fix.disk')))
   tell(node, 'certificate', judgeCertificate(facts.certificate, hostOf(node), Date.now()))
   if (node.tie_breaker) return tell(node, 'container', skipped(message('doctor.tie_breaker')))
   tell(node, 'mount', ...judgeMounts(state, facts))

@@ -54,6 +54,12 @@ export const actorOf = ({ id, workload, attempt }: TaskRow): Actor => ({
 const fieldsOf = (kind: Field[0], values: Record<string, string | null> = {}) =>
   Object.entries(values).map(([key, value]): Field => [kind, key, value])
 
+/** wandb and MLflow go on logging system metrics while the script hangs. */
+const isProgress = (write: TrackingWrite) =>
+  write.type === 'log'
+    ? write.series.some(([key]) => !key.startsWith('system/'))
+    : write.type === 'media' || write.type === 'put_file'
+
 /** Removes the content of a run for a token that may only log, because changes are answered with the run. */
 export const redacted = ({ user }: Caller, run: StoredRun): StoredRun =>
   permits(user, 'project:read', ownTarget(user))
@@ -65,6 +71,8 @@ export const redacted = ({ user }: Caller, run: StoredRun): StoredRun =>
  * caller may not see is reported as `not_found`.
  */
 export class RunService {
+  /** Is called when a task logs a metric, media or a file, through any client. */
+  onProgress: (task: string) => void = () => undefined
   readonly deletion: RunDeletion
   readonly trash: RunTrash
   readonly #deps: ServiceDeps
@@ -272,6 +280,7 @@ export class RunService {
   write(caller: Caller, given: TrackingWrite): Promise<void> {
     const { user, job, logger = job && 'sdk' } = caller
     const write = { logger, ...given }
+    if (job && isProgress(write)) this.onProgress(job.task.id)
     const spooled = spooledSender(this.#deps, caller)
     if (spooled)
       return this.#deps.tracking.spool.write(user.name, { ...write, sender: spooled }, caller.skipsResults)

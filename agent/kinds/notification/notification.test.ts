@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { newSigningKey, notificationEvents } from '../../../contract/kinds/notification.ts'
+import { newSigningKey } from '../../../contract/kinds/notification.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { World } from '../../api/testing/world.ts'
 import { idle } from '../../state/rules/idle.ts'
@@ -71,7 +71,7 @@ it("hides a webhook's secret URL, and tries delivery five times without followin
 })
 
 it('queues at most 100 notifications, and sends none for jobs nested in another job', async () => {
-  await service.put(ana, 'x', { type: 'email', events: [...notificationEvents] })
+  await service.put(ana, 'x', { type: 'email', events: ['end', 'failure', 'preemption', 'idle'] })
   world.submit('top', { owner: 'ana' })
   world.submit('other')
   const tasks = world.submit('child', { owner: 'ana', replicas: 2 })

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { type Actor, invalidField, ProblemError } from '../../../contract/index.ts'
+import { type Actor, invalidField, permits, ProblemError } from '../../../contract/index.ts'
 import type {
   Delivery,
   NotificationSettings,
@@ -13,6 +13,7 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import { withNames } from '../../state/event-names.ts'
 import type { Notice } from '../../state/rows/notifications.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { resourceContext, smtpContext } from '../../state/sealed.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import { checkHost, sendEmail, sendWebhook, type Webhook } from './send.ts'
@@ -86,6 +87,7 @@ export class NotificationService extends ResourceService<'notification'> {
     const { type, events } = fields
     if (before && before.spec.type !== type)
       throw invalidField('/type', 'cannot be changed; create another notification')
+    if (events.includes('cluster')) this.#checkClusterEvent(actor, before?.owner)
     if (fields.url ?? fields.signing_key) {
       if (type === 'email') throw invalidField('/type', 'only a webhook can have a URL or a signing key')
       // Another user could otherwise receive the events of private experiments.
@@ -99,6 +101,18 @@ export class NotificationService extends ResourceService<'notification'> {
       seal: JSON.stringify(webhook),
       data: {},
     }
+  }
+
+  #checkClusterEvent(actor: Actor, owner: string | undefined): void {
+    const state = this.#deps.cluster.state()
+    if (!permits(actor, 'cluster:admin') || (owner && state.users.get(owner)?.role !== 'admin'))
+      throw new ProblemError('forbidden', "Only admins can get the cluster's warnings.", {
+        hint: 'Remove `cluster` from the events.',
+      })
+    if (!supportsLevel(state, 3))
+      throw new ProblemError('conflict', 'The event `cluster` needs version 0.4 on all nodes.', {
+        hint: 'Try again when the upgrade has finished.',
+      })
   }
 
   async #updatedWebhook(
@@ -128,6 +142,8 @@ export class NotificationService extends ResourceService<'notification'> {
     const { settings, sealed } = settingsOf(cluster.state())
     const owner = cluster.state().users.get(row.owner)
     if (!owner || owner.disabled) throw new Error(`The user ${row.owner} is disabled or was deleted.`)
+    if (notice.event === 'cluster' && owner.role !== 'admin')
+      throw new Error(`The user ${row.owner} is no longer an admin.`)
     const webhook = await this.#webhookOf(actor, row)
     if (webhook) return sendWebhook(settings, webhook, notice)
     // Members cannot change their own address, so they cannot send email to others.

@@ -35,6 +35,14 @@ export interface TaskUse {
 /** The newest use of each task that runs here, by its id. */
 export type TaskUses = Map<string, TaskUse>
 
+/** Tracks when a task last wrote a log line, a metric or a file. */
+export interface TaskActivity {
+  /** The time since then and the longest earlier pause, as of the last check. */
+  readonly quiet: { readonly seconds: number; readonly longest_seconds: number } | undefined
+  /** Notes a write. `at` is in ms since 1970. */
+  wrote(at: number): void
+}
+
 /** The ends and pauses of this node's tasks that the cluster does not know of yet, by task ID. */
 export type UnsentReports = Map<string, TaskReport>
 
@@ -108,6 +116,8 @@ export interface NodeServices {
   /** The meter of each task that is on this node, by its ID. */
   readonly transfers?: Map<string, TransferMeter> | undefined
   readonly uses?: TaskUses | undefined
+  /** By task ID, for the jobs with GPUs. */
+  readonly activities?: Map<string, TaskActivity> | undefined
   readonly unsentReports?: UnsentReports | undefined
   /** Returns the last values of a task's metrics. Never rejects. */
   readonly resultsOf?: ((task: TaskRow) => Promise<TaskUse['results']>) | undefined

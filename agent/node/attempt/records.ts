@@ -55,6 +55,12 @@ export interface AttemptRecord {
   /** Bytes of disk that the task requested. */
   readonly diskRequest?: number
   readonly diskBaseline?: Baseline
+  /** When it last wrote a log line, a metric or a file (ms since 1970), and `bytesWrittenBy` at the last check. */
+  readonly activity?: {
+    readonly at: number
+    readonly longestPauseMs: number
+    readonly written?: number | undefined
+  }
   /** When the files of a remote attempt were prepared here. After an adoption, that is later than its start. */
   readonly preparedAt?: string
   readonly owner?: string

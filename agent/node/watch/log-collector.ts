@@ -16,8 +16,8 @@ export interface LogCollectorOptions {
   readonly retryMs?: number
   /** Changes the text of a line before it is stored. */
   readonly rewrite?: (line: string) => string
-  /** Called whenever output was read. */
-  readonly onProgress?: () => void
+  /** Called whenever output was read, with the time of its newest line or progress bar in ms since 1970, or 0. */
+  readonly onProgress?: (writtenAt: number) => void
 }
 
 /** The lines at the end that are saved even beyond the limit, because they say why a task failed. */
@@ -65,7 +65,7 @@ export class LogCollector {
         if (size >= maxBytes) await streams.append(key, [noteRecord(warning)], 1)
       }
       await streams.setLive(key, batch.live)
-      onProgress?.()
+      onProgress?.(Math.max(0, ...[...records.slice(-1), ...batch.live].map(({ t }) => Date.parse(t))))
     }
     const cause = size >= maxBytes ? limit : backlog
     const missing = count - (last.at(-1)?.n ?? stored)

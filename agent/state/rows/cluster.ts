@@ -56,6 +56,18 @@ export interface ClusterRow extends Versioned {
   /** The groups of the team volumes among them. */
   readonly volume_trash_groups?: Readonly<Record<string, VolumeGroup>>
   readonly output_targets?: readonly OutputTarget[]
+  /** Needs state level 3. */
+  readonly warnings?: readonly Warning[]
+}
+
+/** A problem that has been announced, and is not over yet. */
+export interface Warning {
+  readonly kind: 'unreachable' | 'disk_low' | 'disk_filling' | 'backup' | 'certificate' | 'stalled'
+  /** The ID of the node, backup job or experiment. */
+  readonly id: string
+  /** A directory on the disk that is filling. */
+  readonly path?: string
+  readonly text: Message
 }
 
 /** A directory on a storage that holds logs and outputs. */

@@ -17,7 +17,7 @@ export interface NotificationSettingsRow extends Versioned {
 export interface Notice {
   readonly id: string
   readonly at: string
-  readonly event: NotificationEvent | 'time_limit' | 'test' | 'alert'
+  readonly event: NotificationEvent | 'time_limit' | 'stalled' | 'test' | 'alert'
   readonly text: Message
   readonly experiment?: Readonly<Record<'id' | 'name' | 'owner' | 'state', string>>
 }

@@ -15,6 +15,13 @@ export const notificationsOf = ({ resources }: State, owner: string) =>
     .find(resources, `owner:${owner}`)
     .filter(({ kind }) => kind === 'notification') as NotificationRow[]
 
+/** Returns the notifications that get the cluster's warnings. Their owners must still be admins. */
+export const clusterNotifications = (state: State): NotificationRow[] =>
+  [...state.users.values()]
+    .filter(({ role, disabled }) => role === 'admin' && !disabled)
+    .flatMap(({ name }) => notificationsOf(state, name))
+    .filter(({ spec }) => spec.events.includes('cluster'))
+
 export const update = (tx: Transaction, row: ResourceRow, change: Partial<NotificationStatus>) =>
   tx.put('resources', resourceKey(row), { ...row, status: { ...statusOf(row), ...change } })
 
@@ -25,6 +32,14 @@ const events: Readonly<Partial<Record<string, Notice['event']>>> = {
   preempted: 'preemption',
   idle: 'idle',
   time_limit: 'time_limit',
+  stalled: 'stalled',
+}
+
+/** The subscriptions that include an event, if not only its own. */
+const includedIn: Readonly<Partial<Record<Notice['event'], readonly string[]>>> = {
+  failure: ['end', 'failure'],
+  time_limit: ['end', 'failure'],
+  stalled: ['end', 'failure', 'idle'],
 }
 
 /** Queues messages in the same log entry as the workload's event, so that a leader change cannot lose them. */
@@ -36,7 +51,7 @@ export function notify(tx: Transaction, id: string, what: string, text: Message)
   if (hasEnded && workload.parent) return
   // A sweep would send one warning for each trial.
   if (event === 'time_limit' && workload.child?.parameters) return
-  const wanted = event === 'time_limit' || event === 'failure' ? ['end', 'failure'] : [event]
+  const wanted = includedIn[event] ?? [event]
   const { name, owner, state } = workload
   const notice = {
     id: `${id}-${event}-${tx.index}`,

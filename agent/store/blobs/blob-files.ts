@@ -130,6 +130,11 @@ export class LocalBlobFiles implements BlobFiles {
     return unlessDamaged(blob.ino === ino ? this.#local.withFile(sha256, verify) : verify())
   }
 
+  cachedBytes(sha256: string): number {
+    const use = this.#local.lastUse.of(this.#local.pathOf(sha256))
+    return use?.isOnlyCached ? use.bytes : 0
+  }
+
   async release(): Promise<void> {
     const local = this.#local
     for await (const sha256 of local.lastUse.marked()) {

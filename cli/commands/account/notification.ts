@@ -47,7 +47,9 @@ export const notificationCommand: KindCommand<'notification'> = {
       .option('--webhook <url>', 'Post to this URL, with a new signing key; - reads standard input')
       .addOption(new Option('--email', "Send email to your account's address").conflicts('webhook'))
       .addOption(
-        new Option('--on <events...>', 'Events to report (default: end)').choices(notificationEvents),
+        new Option('--on <events...>', 'Events to report; cluster is for admins (default: end)').choices(
+          notificationEvents,
+        ),
       )
       .option('--team <name>', 'Let the members of a team see the new notification')
       .option('--description <text>', 'Description')

@@ -16,11 +16,15 @@
 
   /** `notification` is the one to update, or undefined to create one. */
   const { notification, close }: { notification: Notification | undefined; close: () => void } = $props()
-  const { api, notices } = getConsole()
+  const { api, login, notices } = getConsole()
   const before = untrack(() => notification)
   const signing_key = newSigningKey()
   let form = $state({ name: before?.id ?? '', type: before?.type ?? 'webhook', url: '' })
   let events = $state<Notification['events']>(before?.events ?? ['end'])
+  // A former admin must be able to remove the event.
+  const choices = notificationEvents.filter(
+    (event) => event !== 'cluster' || login.isAdmin || before?.events.includes(event),
+  )
   const url = $derived(form.type === 'webhook' ? form.url.trim() : '')
   const fields = $derived({
     name: !before && { label: words.name, at: '/path/notification' },
@@ -50,7 +54,7 @@
     <CodeBlock code={signing_key} />{/if}
   <fieldset>
     <legend>{t.events}</legend>
-    {#each notificationEvents as event (event)}
+    {#each choices as event (event)}
       <label><input type="checkbox" value={event} bind:group={events} /> {eventNames[event]}</label>
     {/each}
   </fieldset>

@@ -44,8 +44,13 @@ export function clusterProblems(
     if (found.some(({ key }) => key === text)) continue
     const { key = '', args } = warning.text ?? {}
     if (!isAdmin && /^(members\.|warning\.(replica|one_node)$)/.test(key)) continue
-    const about = key === 'about' ? nodes.find(({ name }) => name === args?.['name']) : undefined
+    const about = ['about', 'warning.disk_filling'].includes(key)
+      ? nodes.find(({ name }) => name === args?.['name'])
+      : undefined
     if (about) add('warn', text, text, t.open, href('node', { name: about.name }))
+    else if (key === 'warning.stalled' && typeof args?.['id'] === 'string')
+      add('warn', text, text, t.open, href('experiment', { id: args['id'] }))
+    else if (key.startsWith('warning.backup')) add('warn', text, text, t.open, href('settings'))
     else if (key.startsWith('members.')) add('warn', text, text, t.members, href('settings'))
     // A demo is meant to run on a host without Docker.
     else add(demo && key === 'warning.no_isolation' ? 'info' : 'warn', text, text, t.nodes, href('nodes'))

@@ -45,7 +45,7 @@ interface Verified {
 /** With this file, a restarted agent does not read a large model again. A restarted host does. */
 const verifiedOf = (entry: string) => path.join(entry, 'verified')
 const descriptionOf = (entry: string) => path.join(entry, 'entry.json')
-const linksOf = (entry: string) => path.join(entry, 'links.jsonl')
+export const linksOf = (entry: string) => path.join(entry, 'links.jsonl')
 
 /** A corrupt description reads as that of an entry that was written before a crash. */
 const readDescription = (entry: string) =>

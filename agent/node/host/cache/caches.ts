@@ -68,6 +68,11 @@ export class Caches {
     return cache.data
   }
 
+  /** The size of all caches, as last measured. */
+  get bytes(): number {
+    return this.#all.values().reduce((sum, { usage }) => sum + usage.files, 0)
+  }
+
   /** Returns whether a host path is one of the caches. */
   has(directory: string): boolean {
     return directory.startsWith(`${this.#root}/`)

@@ -10,6 +10,7 @@ import type { BlobFiles, Space } from '../../../store/store.ts'
 import type { TreeView } from '../../../store/trees/view.ts'
 import { absent } from '../files.ts'
 import { CacheEntries, contentName, discard, listingLinks } from './cache-entries.ts'
+import { EntrySizes } from './entry-sizes.ts'
 import { type TreeSource, fetchTree } from './fetch-tree.ts'
 
 const dayMs = 24 * 3600_000
@@ -43,6 +44,7 @@ export class TreeCache {
   readonly #kernels: string
   readonly #records: CacheUsers
   readonly #space: Pick<Space, 'check'>
+  readonly #sizes = new EntrySizes()
   readonly #filling = new Map<string, Promise<void>>()
   /** Entries that were asked for since the current eviction began. */
   readonly #wanted = new Set<string>()
@@ -136,6 +138,13 @@ export class TreeCache {
     this.#filling.set(entry, filling)
     await filling
     this.#known.add(entry)
+  }
+
+  /** Returns about how many bytes eviction can free. The models of endpoints do not count, because they stay in use. */
+  async evictableBytes(signal: AbortSignal): Promise<number> {
+    const entries = await this.#inEvictionOrder(await this.#list())
+    const complete = entries.flatMap(({ at, isRetained }) => (isRetained || path.extname(at) ? [] : at))
+    return this.#sizes.total(complete, this.#files, signal)
   }
 
   async origins(): Promise<Set<string>> {
