@@ -11,6 +11,7 @@ import { amd, nvidia } from '../node/host/detect/gpus.ts'
 import { attachedGpus } from '../node/host/detect/pci.ts'
 import { detectInventory } from '../node/host/detect/inventory.ts'
 import { KernelLog } from '../node/host/detect/kernel-log.ts'
+import { CacheMeter } from '../node/host/cache/cache-meter.ts'
 import { LoadHistory } from '../node/host/detect/load-history.ts'
 import { latestDisks, sampleDisks } from '../node/host/disk/samples.ts'
 import { layersFolder } from '../node/watch/disk-recovery.ts'
@@ -137,10 +138,15 @@ export async function openHost(
   const load = started.add(new LoadHistory({ directory: join(dataDir, 'node', 'load'), log }), (it) =>
     it.close(),
   )
+  const cacheMeter = started.add(new CacheMeter(), (it) => it.stop())
   let layers: string | undefined
   const disks = latestDisks(async () => {
     layers ??= await layersFolder(runtimes)
-    return sampleDisks([storeDir, dataDir, join(storeDir, 'tasks'), layers])
+    const samples = await sampleDisks([storeDir, dataDir, join(storeDir, 'tasks'), layers])
+    const evictable = cacheMeter.bytes
+    return samples.map((one) =>
+      one.path === storeDir && evictable !== undefined ? { ...one, evictable } : one,
+    )
   })
   const measure = () => {
     measured = { ...usage.read(), ...(firewallFault && { firewall_fault: firewallFault() }) }
@@ -251,6 +257,7 @@ export async function openHost(
     confirm,
     uses,
     activities,
+    cacheMeter,
     transfers,
     prefetches,
     unsentReports,

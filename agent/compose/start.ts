@@ -132,6 +132,7 @@ export async function start(
   started.add(leases, (it) => it.stop()).start()
   await holdUpShutdown(log, folder.store === folder.path ? undefined : folder.store)
   if (isServer) await reconciler.start()
+  void host.cacheMeter.run((signal) => reconciler.evictableBytes(signal), log)
   const { replaced } = await openUpgrade(context, core, blobStores)
   started.add(cluster, (it) => handOver(it, log))
   started.add(heartbeat, (it) => it.announceRestart())
