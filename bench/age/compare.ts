@@ -98,7 +98,7 @@ async function measureAll(source: string, cli: string, measures: readonly Measur
       await agent.kill()
       const warnings = (await agent.log())
         .split('\n')
-        .filter((line) => /"level":"(warn|error|fatal)"(?!.*cannot connect)/.test(line))
+        .filter((line) => /"level":"(warn|error|fatal)"(?!.*(cannot connect|no leader))/.test(line))
       for (const line of warnings.slice(-5)) console.error(`${agent.name}: ${line.slice(0, 300)}`)
       // Node's own `rm` needs gigabytes of memory for this many files.
       await run('rm', ['-rf', join(agent.data, 'streams'), join(agent.data, 'blobs')])
