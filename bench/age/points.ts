@@ -19,7 +19,7 @@ export async function logPoints({ member }: Site, points: number): Promise<strin
     for (let first = 0; first < points / 4; first += 1000) {
       const metrics = range(1000).map((at) => ({
         key,
-        value: Math.random(),
+        value: Math.sin(first + at),
         step: first + at,
         time: Date.now(),
       }))
