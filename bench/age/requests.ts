@@ -62,7 +62,8 @@ export const overview = ({ admin, member, newcomer }: Site) =>
         client.call('cluster.get', {}),
         client.call('nodes.list', {}),
         client.call('events.list', { query: { page_size: 40 } }),
-        client.call('cluster.replication', { query }),
+        // A strong read makes the agent count again, as on a visit after a pause.
+        client.call('cluster.replication', client === admin ? {} : { query }),
         client.call('sessions.list', { query }),
         client.call('endpoints.list', { query }),
         client.call('reservations.list', { query }),
