@@ -196,6 +196,7 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
       task.gpus.map((uuid) => ({ uuid, task: task.id, holder: gpuHolder(state, task) })),
     ),
     tasks: holders.length,
+    workloads: [...new Set(holders.map((task) => task.workload))].sort(),
     state_differs: row.state_differs ? render(row.state_differs) : null,
     resource_version: row.resource_version,
   }

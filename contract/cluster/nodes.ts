@@ -281,6 +281,10 @@ export const Node = z
     gpus_pooled: z.array(z.string()).optional().describe('UUIDs of the GPUs that can be allocated to tasks.'),
     gpus_held: z.array(z.object({ uuid: z.string(), task: z.string(), holder: GpuHolder.optional() })),
     tasks: z.int().describe('Number of tasks that hold resources on the node.'),
+    workloads: z
+      .array(z.string())
+      .optional()
+      .describe('IDs of the workloads of these tasks, if the caller may read them.'),
     state_differs: z
       .string()
       .nullable()

@@ -24,8 +24,8 @@ export const t = texts({
   cpus: [(cpus: number) => count(cpus, 'CPU'), (cpus) => `${cpus} 核`],
   viewEvents: ['View node events', '查看节点事件'],
   othersTasks: [
-    (tasks: number) => `Endpoints and other users are running ${count(tasks, 'task')} on this node.`,
-    (tasks) => `服务端点和其他用户有 ${tasks} 个任务在此节点上运行。`,
+    (tasks: number) => `This node runs ${count(tasks, 'task')} that you cannot view.`,
+    (tasks) => `此节点上有 ${tasks} 个你无权查看的任务。`,
   ],
   noTask: ['No running tasks.', '没有运行中的任务。'],
 
@@ -52,7 +52,21 @@ export const t = texts({
   history: ['Utilization history', '历史使用率'],
   span: ['Time range', '时间范围'],
   inPercent: ['Utilization (%)', '使用率（%）'],
-  sinceStart: ['The history is reset when the agent restarts.', 'Agent 重启后历史记录会清空。'],
+  sinceStart: [
+    'This node runs release 0.3, which has at most a week of history and resets it at a restart.',
+    '此节点运行 0.3 版本，历史记录最多保留一周，重启后清空。',
+  ],
+  eachGpu: ['Utilization by GPU (%)', '各 GPU 使用率（%）'],
+  freeSpace: ['Free disk space (GiB)', '磁盘剩余空间（GiB）'],
+  historyNote: [
+    (every: string) =>
+      `Each point is the mean of ${every}. Gaps have no measurements. Drag to zoom, and double-click to reset.`,
+    (every) => `每个点是 ${every}内的平均值，空白处没有测量数据。拖动可放大，双击可还原。`,
+  ],
+  historyUnsaved: [
+    (cause: string) => `The newest points are not saved yet. Check the node's disk: ${cause}`,
+    (cause) => `最新的数据尚未保存。请检查节点的磁盘：${cause}`,
+  ],
   loadAverage: ['Load average', '平均负载'],
   cpuInUse: [
     (used: string, reserved: string, all: string) => `${used} in use; ${reserved} of ${all} CPUs allocated`,

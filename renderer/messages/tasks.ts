@@ -67,6 +67,12 @@ export const t = texts({
     (code: number, advice: string) => `The command failed with exit code ${code}. ${advice}`,
     (code, advice) => `命令执行失败，退出码 ${code}。${advice}`,
   ],
+  /** The end of the cluster's message about a failed build, which the console replaces with a link. */
+  buildCommand: [
+    (build: string) => ` For details, run \`submarine logs ${build}\`.`,
+    (build) => `运行 \`submarine logs ${build}\` 查看详情。`,
+  ],
+  viewBuildLog: ['View the build log', '查看构建日志'],
   seeLog: ['Check the log for details.', '详情请查看日志。'],
   nodeUnreachable: [
     'The node is unreachable. Showing the last known state.',

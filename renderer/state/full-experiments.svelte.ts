@@ -60,8 +60,8 @@ export class FullExperiments {
       const answer = await this.#api.call('experiments.get', { params, signal }).catch(problemFrom)
       // After a failure that may pass, the last answer stays visible.
       const mayPass = answer instanceof ProblemError && ![400, 401, 403, 404].includes(answer.status)
-      // The watch stream has only experiments, so active sessions and builds are polled.
-      const isPolled = 'id' in answer && /^(ses|bld)-/.test(answer.id) && !answer.finished_at
+      // The watch stream has only experiments, so active sessions, builds and replicas are polled.
+      const isPolled = 'id' in answer && /^(ses|bld|rep)-/.test(answer.id) && !answer.finished_at
       if (mayPass || isPolled) this.#readAt.delete(ref)
       if (!mayPass || !this.get(ref)) this.#found = new Map(this.#found).set(ref, answer)
       await sleep(mayPass || isPolled ? pause.failed : pause.usual, signal)

@@ -13,12 +13,12 @@ export interface Curve {
 export type Range = readonly [from: number, to: number]
 
 /**
- * Downsamples a curve to at most `max` points. The first and last points, and the minimum and maximum of each
- * bucket, are preserved.
+ * Downsamples a curve to at most `max` points. The first and last points, and the minimum, the maximum and one gap
+ * of each bucket, are preserved.
  */
 export function thin(points: Curve['points'], max: number): Curve['points'] {
   if (points.length <= max || max < 4) return points
-  const stretches = Math.floor((max - 2) / 2)
+  const stretches = Math.floor((max - 2) / (points.some(([, y]) => y === null) ? 3 : 2))
   const inner = points.length - 2
   const retained: (readonly [number, number | null])[] = [points[0]!]
   for (let at = 0; at < stretches; at++) {
@@ -26,13 +26,13 @@ export function thin(points: Curve['points'], max: number): Curve['points'] {
     const to = 1 + Math.floor(((at + 1) * inner) / stretches)
     let low = from
     let high = from
+    let gap: number | undefined
     for (let i = from; i < to; i++) {
       if ((points[i]![1] ?? Infinity) < (points[low]![1] ?? Infinity)) low = i
       if ((points[i]![1] ?? -Infinity) > (points[high]![1] ?? -Infinity)) high = i
+      if (points[i]![1] === null) gap = i
     }
-    const [first, second] = low < high ? [low, high] : [high, low]
-    retained.push(points[first]!)
-    if (second !== first) retained.push(points[second]!)
+    for (const i of new Set([low, high, gap ?? low].sort((a, b) => a - b))) retained.push(points[i]!)
   }
   retained.push(points.at(-1)!)
   return retained

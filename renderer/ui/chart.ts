@@ -11,7 +11,7 @@ import {
 } from './chart-data.ts'
 import { drawMarks, pictureOf } from './chart-canvas.ts'
 import { seriesColor } from './series-color.ts'
-import { clockTime, dayOf, figure, hourOf } from './format.ts'
+import { clockTime, dayOf, figure, hourOf, monthOf } from './format.ts'
 
 export interface ChartOptions {
   readonly curves: readonly Curve[]
@@ -165,7 +165,7 @@ export class Chart {
       width: style || isDense ? 1 : this.#curves.length > 20 ? 1.25 : 1.75,
       spanGaps: false,
       pxAlign: false,
-      points: { show: points.length < 2 },
+      points: { show: points.length < 2, ...(this.#options.isTime && !style && { filter: isolatedPoints }) },
     }
   }
 
@@ -185,6 +185,14 @@ export class Chart {
     resolvedColors.set(key, color)
     return color
   }
+}
+
+/** Returns the points between two gaps, which no line shows. */
+function isolatedPoints({ data }: uPlot, series: number): number[] | null {
+  const values = [...(data[series] ?? [])].flatMap((y, index) => (y === undefined ? [] : { y, index }))
+  const has = (at: number) => typeof values[at]?.y === 'number'
+  const isolated = values.filter((_, at) => has(at) && !has(at - 1) && !has(at + 1))
+  return isolated.length ? isolated.map(({ index }) => index) : null
 }
 
 function scalesOf({ isTime = false, fromZero, upTo, log, range }: ChartOptions): uPlot.Scales {
@@ -224,7 +232,9 @@ const clockTimes = (_: uPlot, all: number[], _axis: number, _space: number, step
       ? clockTime(new Date(at * 1000).toISOString()).replace('.000', '')
       : step < dayS
         ? hourOf(at * 1000)
-        : dayOf(at * 1000),
+        : step < 28 * dayS
+          ? dayOf(at * 1000)
+          : monthOf(at * 1000),
   )
 
 const roundNumbers = Array.from({ length: 30 }, (_, at) =>

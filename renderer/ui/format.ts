@@ -81,6 +81,8 @@ export function localTime(time: string, now: number): string {
 
 /** Formats a time for a chart axis: `14:05`. */
 export const hourOf = (ms: number): string => formatOf('hour', clock).format(ms)
+export const monthOf = (ms: number): string =>
+  formatOf('month', { month: 'short', year: 'numeric' }).format(ms)
 export const dayOf = (ms: number): string => formatOf('day', { month: 'short', day: 'numeric' }).format(ms)
 
 /** `14:03:07.250`, by the browser's clock. */

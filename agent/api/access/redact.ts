@@ -113,7 +113,11 @@ export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'workloads
       ? held
       : { uuid, task: called(task), holder: holder && { ...holder, name: undefined } }
   })
-  return { ...liveSeenBy(actor, state, node), gpus_held }
+  const workloads = node.workloads?.filter((id) => {
+    const row = state.workloads.get(id)
+    return row && mayRead(actor, row)
+  })
+  return { ...liveSeenBy(actor, state, node), gpus_held, workloads }
 }
 
 /** Redacts task IDs in live usage data, such as the task of a GPU process. */

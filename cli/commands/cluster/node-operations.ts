@@ -25,12 +25,20 @@ export function loadVerb(node: Command, tool: Tool): void {
     { title: 'MEMORY', cell: ([, , memory]) => percent(memory) },
     { title: 'GPUS', cell: ([, , , gpus]) => percent(gpus) },
   ]
-  verb(node, 'load <name>', "Show a node's recent CPU, memory and GPU load")
+  verb(
+    node,
+    'load <name>',
+    "Show the history of a node's CPU, memory and GPU load\n\nThe JSON output also has each GPU's load and each disk's free space.",
+  )
     .addOption(new Option('--span <time>', 'Period to show').choices(LoadSpan.options).default('1h'))
     .action((name: string, { span, ...options }: CommonOptions & { span: LoadSpan }) =>
       connected(tool, options, async ({ client }) => {
         const load = await client.call('nodes.load', { params: { node: name }, query: { span } })
         print(tool.terminal, options.output, load, () => table(columns, load.points))
+        if (load.from === undefined)
+          tool.terminal.err('This node runs release 0.3, which has at most a week of history.\n')
+        if (load.save_error)
+          tool.terminal.err(`The newest points are not saved yet: ${plain(load.save_error)}\n`)
       }),
     )
 }

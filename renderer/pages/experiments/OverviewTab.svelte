@@ -32,6 +32,7 @@
     ...(experiment.spec.localize_artifacts ?? []),
   ])
   const expired = $derived(experiment.expired ?? {})
+  const hasStarted = $derived(experiment.tasks.some(({ attempt }) => attempt > 0))
   const running = $derived(!isFinal(experiment.state))
 
   $effect(() => {
@@ -45,12 +46,12 @@
     {#if expired[kind]}<p>{storage.expired(dataNames[kind], expired[kind])}</p>{/if}
   {/each}
   {#if experiment.spec.query && !expired.outputs}<QueryResult {experiment} />{/if}
-  <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
+  {#if experiment.state === 'Failed' && hasStarted && !expired.logs}<LatestLog {experiment} />{/if}
+  {#if hasStarted}<ExperimentMetrics {experiment} {running} />{/if}
+  <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#key [id, experiment.state, experiment.spec.resume].join()}<JobLineage {experiment} />{/key}
   <Packages {experiment} />
-  {#if experiment.state === 'Failed' && !expired.logs}<LatestLog {experiment} />{/if}
-  <ExperimentMetrics {experiment} {running} />
   {#if experiment.state !== 'Failed' && !expired.logs}<LatestLog {experiment} />{/if}
   {#if feed.problem}<ProblemView problem={feed.problem} />{/if}
   <ResourceUsage {experiment} series={feed.series ?? []} />

@@ -1,6 +1,8 @@
 <script lang="ts">
   import Info from '@lucide/svelte/icons/info'
   import type { Experiment } from '../../../contract/api/objects.ts'
+  import { href } from '../../app/routes.ts'
+  import { t } from '../../messages/tasks.ts'
   import { explain } from './explain.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
@@ -13,6 +15,7 @@
     <span>
       {why.text}
       {#if why.hint}{why.hint}{/if}
+      {#if why.build}<a href={href('experiment', { id: why.build }, { tab: 'log' })}>{t.viewBuildLog}</a>{/if}
     </span>
   </p>
 {/if}
@@ -30,6 +33,10 @@
   }
   p :global(svg) {
     margin-top: 0.15rem;
+  }
+  a {
+    color: inherit;
+    text-decoration: underline;
   }
   .warn {
     background: var(--warn-soft);

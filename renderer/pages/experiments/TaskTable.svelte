@@ -6,6 +6,7 @@
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/tasks.ts'
+  import { parts } from '../../messages/queue.ts'
   import { words } from '../../messages/words.ts'
   import Badge from '../../ui/Badge.svelte'
   import Duration from '../../ui/Duration.svelte'
@@ -22,15 +23,15 @@
 
   interface Props {
     tasks: readonly Task[]
-    /** Shows the experiment column instead of the node column, for a node's page. */
-    withExperiment?: boolean
+    /** Shows the workloads' names instead of the node column, for a node's page. */
+    nameOf?: (workload: string) => string | undefined
   }
-  const { tasks, withExperiment = false }: Props = $props()
+  const { tasks, nameOf }: Props = $props()
   const { cluster } = getConsole()
   const all: Column<Task>[] = [
     { key: 'task', title: t.task, text: (task) => taskName(task) },
     { key: 'rank', title: t.rank, text: (task) => task.rank ?? unknown },
-    { key: 'experiment', title: words.experiment, cell: experiment },
+    { key: 'experiment', title: parts.workload, cell: experiment },
     { key: 'state', title: words.state, cell: state },
     { key: 'node', title: words.node, cell: node },
     { key: 'gpus', title: t.gpus, cell: gpus },
@@ -41,7 +42,7 @@
     { key: 'duration', title: t.duration, cell: ran, end: true },
   ]
   const left = $derived([
-    ...(withExperiment ? ['node', 'exit'] : ['experiment']),
+    ...(nameOf ? ['node', 'exit'] : ['experiment']),
     ...(tasks.some((task) => task.rank !== undefined) ? [] : ['rank']),
     ...(tasks.some((task) => task.gpus.length) ? [] : ['gpus']),
   ])
@@ -49,9 +50,7 @@
 </script>
 
 {#snippet experiment(task: Task)}
-  <a href={href('experiment', { id: task.workload })}
-    >{cluster.experiment(task.workload)?.name ?? task.workload}</a
-  >
+  <a href={href('experiment', { id: task.workload })}>{nameOf?.(task.workload) ?? task.workload}</a>
 {/snippet}
 {#snippet state(task: Task)}<span title={task.reason && localized(task.reason)}
     ><Status state={task.saving ? 'Saving' : task.state} /></span

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { LogLine } from '../../../contract/api/objects.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
+import { message as text, render } from '../../../contract/messages/cluster.ts'
 import { experiment, task } from '../../testing/objects.ts'
 import { explain, explainExit } from './explain.ts'
 import { filterOf, matches, metricsOf, resultOf, search } from './experiments.ts'
@@ -56,6 +57,18 @@ describe('state explanations', () => {
     })
     expect(failed(137, 'oom_killed', 'It needed more memory.')?.hint).toBeNull()
   })
+
+  test.each(['kernel.failed', 'image_build.failed'] as const)(
+    'links to the build of %s, and names no command',
+    (key) => {
+      const cause = text(key, { build: 'bld-1', cause: 'No such package' })
+      const reason = { code: 'kernel_failed', message: render(cause), text: cause }
+      expect(explain(experiment({ state: 'Failed', reason }))).toMatchObject({
+        text: expect.stringMatching(/not installed. No such package.$/),
+        build: 'bld-1',
+      })
+    },
+  )
 
   test('names the failed task in an experiment with several tasks', () => {
     const reason = { code: 'exit_code', message: 'it ended with exit code 127' }

@@ -17,6 +17,8 @@ export interface Explanation {
   readonly text: string
   readonly code: string | null
   readonly hint: string | null
+  /** The build whose log has the details. */
+  readonly build?: string
 }
 
 /** Returns the reason for the experiment's state and a hint, or undefined if there is nothing to explain. */
@@ -40,6 +42,9 @@ export function explain(experiment: Experiment): Explanation | undefined {
     experiment.reason ?? (state === 'Failed' ? failed?.reason : waiting(tasks)?.reason) ?? null
   const exit = state === 'Failed' ? (failed?.exit_code ?? null) : null
   if (!cause) return exit ? { text: explainExit(exit), code: null, hint: null } : undefined
+  const build = cause.text?.args?.['build']
+  if (typeof build === 'string')
+    return { text: sentence(cause).replace(t.buildCommand(build), ''), code: cause.code, hint: null, build }
   // A specific reason, such as out of memory, needs no hint about the exit code.
   const hint = exit && cause.code === 'exit_code' && !hasHint(cause.text) ? (exitAdvice[exit] ?? null) : null
   // If there are several tasks, name the one that caused the failure.

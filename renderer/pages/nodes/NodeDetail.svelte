@@ -33,20 +33,16 @@
     if (renamed) router.go(href('node', { name: renamed.name }), true)
     id = node?.id ?? id
   })
-  const here = $derived(
-    cluster.experiments.filter(
-      ({ state, nodes }) => !isFinal(state) && nodes.some((one) => one.id === node?.id),
-    ),
-  )
-  const full = new FullExperiments(api, cluster, () => here.map((one) => one.id))
+  const here = $derived(node?.workloads ?? [])
+  const full = new FullExperiments(api, cluster, () => here)
   const tasks = $derived(
     here
-      .flatMap((one) => full.get(one.id)?.tasks ?? [])
+      .flatMap((one) => full.get(one)?.tasks ?? [])
       .filter((task) => task.node === node?.id && !isFinal(task.state)),
   )
-  const others = $derived(
-    here.every((one) => full.get(one.id)) ? Math.max(0, (node?.tasks ?? 0) - tasks.length) : 0,
-  )
+  // A task that has just started or ended may be missing from one of the two sources.
+  const isCurrent = $derived(here.every((one) => tasks.some((task) => task.workload === one)))
+  const others = $derived(isCurrent ? Math.max(0, (node?.tasks ?? 0) - tasks.length) : 0)
   const parent = { title: t.nodes, href: href('nodes') }
   const silence = $derived.by(() => {
     if (!node || node.liveness === 'ready' || node.silent_ms === null) return undefined
@@ -72,7 +68,7 @@
     <Card title={t.tasks} flush>
       {#snippet aside()}<a href={href('events', undefined, { q: node.name })}>{t.viewEvents}</a>{/snippet}
       {#if tasks.length}
-        <TaskTable {tasks} withExperiment />
+        <TaskTable {tasks} nameOf={(workload) => full.get(workload)?.name} />
       {/if}
       {#if others}<p class="none">{t.othersTasks(others)}</p>
       {:else if !tasks.length && !node.tasks}<p class="none">{t.noTask}</p>{/if}

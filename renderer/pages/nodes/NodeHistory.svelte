@@ -1,42 +1,67 @@
 <script lang="ts">
-  import { untrack } from 'svelte'
   import type { LoadSpan, Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { spans, t } from '../../messages/nodes.ts'
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'
   import Chart from '../../ui/Chart.svelte'
-  import type { Curve } from '../../ui/chart-data.ts'
+  import type { Curve, Range } from '../../ui/chart-data.ts'
   import Choice from '../../ui/Choice.svelte'
   import Loading from '../../ui/Loading.svelte'
-  import { Reading } from '../../ui/read.svelte.ts'
+  import { timeLimit } from '../../ui/format.ts'
+  import ProblemView from '../../ui/ProblemView.svelte'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
+  import { historyCurve } from './history.ts'
 
   const { node }: { node: Node } = $props()
   const { api, router } = getConsole()
   const known = Object.keys(spans) as LoadSpan[]
   const span = $derived(known.find((one) => one === router.query('span')) ?? '1h')
-  const reading = new Reading(() => api.call('nodes.load', { params: { node: node.name }, query: { span } }))
-  const titles = [words.cpu, words.memory, t.gpus]
-  const curves = $derived.by<Curve[]>(() => {
-    const { points = [], every_seconds: every = 0 } = reading.value ?? {}
-    return titles.flatMap((label, which) => {
-      const drawn = points.flatMap((point, at): Curve['points'] => {
-        const before = points[at - 1]?.[0] ?? point[0]
-        // Leave a gap in the line for periods in which the agent was down.
-        const gap: Curve['points'] = point[0] - before > 2 * every ? [[before + every, null]] : []
-        return [...gap, [point[0], point[which + 1] ?? null]]
-      })
-      return drawn.some(([, value]) => value !== null) ? [{ label, points: drawn }] : []
-    })
+  const name = $derived(node.name)
+  let zoomed = $state.raw<{ from: number; to: number }>()
+  const zoom = (range?: Range) => (zoomed = range && { from: Math.floor(range[0]), to: Math.ceil(range[1]) })
+  const reading = new Reading(async () => {
+    const isAll = span === '10y' && !zoomed
+    const load = await api.call('nodes.load', { params: { node: name }, query: { span, ...zoomed } })
+    const { from, to, points } = load
+    const range: Range | undefined = from && to ? [isAll ? (points[0]?.[0] ?? from) : from, to] : undefined
+    return {
+      ...load,
+      range,
+      overall: [words.cpu, words.memory, t.gpus].flatMap((label, at) =>
+        historyCurve(
+          load,
+          label,
+          points.map((point) => point[at + 1] ?? null),
+        ),
+      ),
+      gpus: Object.entries(load.gpus ?? {}).flatMap(([uuid, values]) =>
+        historyCurve(load, gpuName(uuid), values),
+      ),
+      disks: (load.disks ?? []).flatMap(({ path, free }) =>
+        historyCurve(
+          load,
+          path,
+          free.map((bytes) => bytes && bytes / 1024 ** 3),
+        ),
+      ),
+    }
   })
 
+  function gpuName(uuid: string): string {
+    const gpu = node.inventory?.gpus.find((one) => one.uuid === uuid)
+    return gpu ? `GPU ${gpu.index}` : uuid.slice(0, 12)
+  }
+
   $effect(() => {
-    void span
-    untrack(() => void reading.refresh())
-    const timer = setInterval(() => void reading.refresh(), 20_000)
-    return () => clearInterval(timer)
+    void [name, zoomed]
+    return poll(reading, span === '1h' ? 20_000 : 60_000)
   })
 </script>
+
+{#snippet chart(label: string, curves: readonly Curve[], scale: { upTo: number } | { fromZero: true })}
+  <Chart {label} {curves} height={130} range={reading.value?.range} {zoom} sync="node" isTime {...scale} />
+{/snippet}
 
 <Card title={t.history}>
   {#snippet aside()}
@@ -44,12 +69,22 @@
       label={t.span}
       options={known.map((key) => ({ key, title: spans[key] }))}
       current={span}
-      select={(key) => router.setQuery({ span: key === '1h' ? undefined : key })}
+      select={(key) => {
+        zoom()
+        router.setQuery({ span: key === '1h' ? undefined : key })
+      }}
     />
   {/snippet}
   {#if reading.value}
-    <Chart label={t.inPercent} {curves} height={170} upTo={100} isTime />
-    <p>{t.sinceStart}</p>
+    {@const { overall, gpus, disks, range, every_seconds, save_error } = reading.value}
+    <div class="stack">
+      {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
+      {@render chart(t.inPercent, overall, { upTo: 100 })}
+      {#if gpus.length > 1}{@render chart(t.eachGpu, gpus, { upTo: 100 })}{/if}
+      {#if disks.length}{@render chart(t.freeSpace, disks, { fromZero: true })}{/if}
+    </div>
+    <p>{range ? t.historyNote(timeLimit(every_seconds)) : t.sinceStart}</p>
+    {#if save_error}<p role="alert">{t.historyUnsaved(save_error)}</p>{/if}
   {:else}<Loading problem={reading.problem} />{/if}
 </Card>
 

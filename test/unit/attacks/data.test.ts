@@ -63,6 +63,7 @@ describe("attack: indirect reads of another user's data", () => {
       (await nodes.get(actor, 'node-1', { consistency: 'strong' })).gpus_held.map((each) => each.task)
     expect(await held(ana)).toEqual([task])
     expect(await held(otto)).toEqual(['a job of ana'])
+    expect((await nodes.get(ana, 'node-1', { consistency: 'strong' })).workloads).toEqual(['secret-plan'])
     const list = await nodes.list(otto, { page_size: 10, consistency: 'strong' })
     expect(list.items[0]?.gpus_held[0]?.holder).toMatchObject({ owner: 'ana', kind: 'experiment' })
     expect(JSON.stringify(list)).not.toContain('secret-plan')

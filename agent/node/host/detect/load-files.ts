@@ -37,7 +37,7 @@ export class LoadFiles {
     const byFile = Map.groupBy([...this.#unsaved, ...rows], ({ at }) => at - (at % perFile))
     try {
       for (const [start, added] of byFile) {
-        await mkdir(this.#directory, { recursive: true })
+        await mkdir(this.#directory, { recursive: true, mode: 0o700 })
         if (start !== this.#lastWritten) await this.#prune(start)
         await appendFile(this.#path(start), added.map(encode).join(''), { mode: 0o600 })
         this.#lastWritten = start
