@@ -134,7 +134,7 @@ export type Prices = z.infer<typeof Prices>
 export const PricesInput = z.strictObject(Prices.partial().shape).meta({ id: 'PricesInput' })
 export type PricesInput = z.input<typeof PricesInput>
 
-export const usageGroups = ['user', 'team', 'workload', 'endpoint', 'day', 'detail'] as const
+export const usageGroups = ['user', 'team', 'workload', 'endpoint', 'day', 'month', 'detail'] as const
 const Day = z.iso.date('expected a date such as 2026-01-31')
 export const UsageQuery = z.object({
   by: z
@@ -143,14 +143,22 @@ export const UsageQuery = z.object({
     .describe(
       'Field to group by. `workload` omits requests, and `endpoint` omits workloads. `detail` groups by all fields.',
     ),
-  from: Day.optional().describe('First day (UTC). Default: the first day of this month.'),
+  from: Day.optional().describe(
+    'First day (UTC). Default: the first day of this month; by `month`, that of 11 months ago.',
+  ),
   to: Day.optional().describe('Last day (UTC). Default: today.'),
 })
 
 /** One row of the usage report. Running attempts are included up to now. */
 export const UsageRow = z
   .object({
-    day: z.string().nullable(),
+    day: z
+      .string()
+      .nullable()
+      .describe(
+        'Days over 400 days ago may be combined as YYYY-MM, and then count for the first day of that month.',
+      ),
+    month: z.string().nullable().default(null).describe('YYYY-MM, if grouped by month.'),
     user: z.string().nullable(),
     team: z.string().nullable(),
     workload: z
@@ -172,6 +180,18 @@ export const UsageRow = z
     requests: z.int().describe('Requests to endpoints.'),
     prompt_tokens: z.number(),
     completion_tokens: z.number(),
+    gpu_starts: z
+      .int()
+      .default(0)
+      .describe('Starts of GPU experiments and sessions whose waiting time was recorded.'),
+    mean_wait_seconds: z
+      .number()
+      .nullable()
+      .default(null)
+      .describe(
+        'Their mean time in the queue, without dependencies, builds and retry delays. Null if none was recorded.',
+      ),
+    max_wait_seconds: z.number().nullable().default(null),
   })
   .meta({ id: 'UsageRow' })
 export type UsageRow = z.infer<typeof UsageRow>

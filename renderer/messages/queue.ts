@@ -173,6 +173,23 @@ export const t = texts({
   total: ['Total', '合计'],
   earlier: ['Older workloads', '较早的工作负载'],
   withoutTeam: ['no team', '无团队'],
+  byMonth: ['GPU-hours and waiting time', 'GPU 小时与等待时间'],
+  exportMonths: ['Export all months', '导出所有月份'],
+  meanWait: ['Mean wait', '平均等待'],
+  monthHours: [
+    (month: string, hours: string) => `${month}: ${hours} GPU-hours.`,
+    (month, hours) => `${month}：${hours} GPU 小时。`,
+  ],
+  waits: [
+    (starts: number, mean: string, max: string) =>
+      `Starts: ${starts}. Mean wait: ${mean}. Longest wait: ${max}.`,
+    (starts, mean, max) => `启动 ${starts} 次，平均等待 ${mean}，最长等待 ${max}。`,
+  ],
+  noWaits: ['No waiting time was recorded.', '未记录等待时间。'],
+  waitNote: [
+    'Wait: the time that GPU jobs spent in the queue, without dependencies and builds. A dash means that none was recorded.',
+    '等待：GPU 作业的排队时间，不含等待依赖和构建的时间。短横线表示没有记录。',
+  ],
   usageNote: [
     (from: string, to: string) =>
       `${from} to ${to} (UTC). Wasted: used by attempts that failed, were preempted or were lost. Idle: allocated but not used.`,

@@ -143,6 +143,24 @@ describe('usage reports', () => {
     return replica
   }
 
+  it('reports waiting times by month, and none for the months of release 0.3', () => {
+    const replica = cluster([2], { state_level: 3 })
+    replica.state = { ...replica.state, ledger: clusterWithUsage().state.ledger }
+    replica.now = Date.parse('2026-05-01')
+    for (const owner of ['ana', 'bob']) replica.submit(owner, { gpu: 1, owner })
+    replica.run('ana', 'node-1', ['GPU-1-0'])
+    replica.end('ana', hour)
+    replica.run('bob', 'node-1', ['GPU-1-0'])
+    const { state, now } = replica
+    expect(usageReport(state, { by: 'month' }, now).rows).toMatchObject([
+      { month: '2026-03', gpu_hours: 4, mean_wait_seconds: null, max_wait_seconds: null },
+      { month: '2026-04', gpu_hours: 4, mean_wait_seconds: null },
+      { month: '2026-05', gpu_hours: 1, gpu_starts: 2, mean_wait_seconds: 1800, max_wait_seconds: 3600 },
+    ])
+    const own = usageReport(state, { by: 'month' }, now, ({ owner }) => owner === 'ana')
+    expect(own.total).toMatchObject({ gpu_starts: 1, max_wait_seconds: 0 })
+  })
+
   it('reports usage by user, team and day, including running attempts', () => {
     const { state, now } = clusterWithUsage()
     expect(usageReport(state, { by: 'user' }, now)).toMatchObject({

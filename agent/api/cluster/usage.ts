@@ -66,29 +66,53 @@ export function usageReport(
   sees: (entry: Entry) => boolean = () => true,
 ): UsageReport {
   const today = new Date(now).toISOString().slice(0, 10)
-  const { from = `${today.slice(0, 7)}-01`, to = today } = query
+  const start = new Date(today.slice(0, 7))
+  if (query.by === 'month') start.setUTCMonth(start.getUTCMonth() - 11)
+  const { from = start.toISOString().slice(0, 10), to = today } = query
   if (from > to) throw invalidField('/query/from', `expected a date no later than ${to}`)
   const workloads = query.by === 'endpoint' ? [] : [...state.ledger.values(), ...runningEntries(state, now)]
   const calls = query.by === 'workload' ? [] : [...state.calls.values()].map(callsEntry)
-  const entries = [...workloads, ...calls].filter(
-    (entry) => from <= entry.day && entry.day <= to && sees(entry),
-  )
   const grouped = new Map<string, UsageRow>()
-  for (const entry of entries) {
+  const total: UsageRow = { ...nobody, ...nothing }
+  for (const entry of [...workloads, ...calls]) {
+    const day = entry.day.padEnd(10, '-01')
+    if (day < from || day > to || !sees(entry)) continue
     const group = groupOf(entry, query.by)
     const key = JSON.stringify(group)
-    grouped.set(key, plus(grouped.get(key) ?? { ...group, ...nothing }, entry))
+    const row = grouped.get(key) ?? { ...nobody, ...group, ...nothing }
+    grouped.set(key, row)
+    addTo(row, entry)
+    addTo(total, entry)
   }
   const { currency } = state.prices.get(thePrices) ?? free
-  const total = entries.reduce(plus, { ...nobody, ...nothing })
   const rows = [...grouped].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => rounded(row))
   return { from, to, currency, rows, total: rounded(total) }
 }
 
-const callsEntry = (calls: Calls): Entry => ({
-  ...{ attempts: 0, money: 0, cpu_seconds: 0, memory_gib_seconds: 0 },
-  ...{ gpu_seconds: 0, wasted_gpu_seconds: 0, idle_gpu_seconds: 0 },
-  ...{ ...calls, owner: calls.user, name: '' },
+const callsEntry = ({
+  day,
+  user,
+  team,
+  endpoint,
+  requests,
+  prompt_tokens,
+  completion_tokens,
+}: Calls): Entry => ({
+  day,
+  owner: user,
+  team,
+  name: '',
+  endpoint,
+  requests,
+  prompt_tokens,
+  completion_tokens,
+  attempts: 0,
+  money: 0,
+  cpu_seconds: 0,
+  memory_gib_seconds: 0,
+  gpu_seconds: 0,
+  wasted_gpu_seconds: 0,
+  idle_gpu_seconds: 0,
 })
 
 /** Yields the usage of running attempts, which the ledger records only when they end. */
@@ -104,7 +128,7 @@ function* runningEntries(state: State, now: number): Generator<Entry> {
   }
 }
 
-const nobody = { day: null, user: null, team: null, workload: null, endpoint: null }
+const nobody = { day: null, month: null, user: null, team: null, workload: null, endpoint: null }
 const nothing = {
   attempts: 0,
   gpu_hours: 0,
@@ -116,35 +140,41 @@ const nothing = {
   requests: 0,
   prompt_tokens: 0,
   completion_tokens: 0,
+  gpu_starts: 0,
+  mean_wait_seconds: null,
+  max_wait_seconds: null,
 }
 
 function groupOf(
   { day, owner, team, name, endpoint: id = '' }: Entry,
   by: Query['by'],
-): Pick<UsageRow, keyof typeof nobody> {
+): Partial<Pick<UsageRow, keyof typeof nobody>> {
   const workload = name || null
   const endpoint = id || null
   if (by === 'detail') return { day, user: owner, team, workload, endpoint }
-  if (by === 'endpoint') return { ...nobody, user: owner, endpoint }
-  if (by === 'day') return { ...nobody, day }
-  if (by === 'team') return { ...nobody, team }
-  return by === 'user' ? { ...nobody, user: owner } : { ...nobody, user: owner, workload }
+  if (by === 'endpoint') return { user: owner, endpoint }
+  if (by === 'day') return { day }
+  if (by === 'month') return { month: day.slice(0, 7) }
+  if (by === 'team') return { team }
+  return by === 'user' ? { user: owner } : { user: owner, workload }
 }
 
-function plus(row: UsageRow, entry: Entry): UsageRow {
-  return {
-    ...row,
-    attempts: row.attempts + entry.attempts,
-    gpu_hours: row.gpu_hours + entry.gpu_seconds / 3600,
-    cpu_hours: row.cpu_hours + entry.cpu_seconds / 3600,
-    memory_gib_hours: row.memory_gib_hours + entry.memory_gib_seconds / 3600,
-    wasted_gpu_hours: row.wasted_gpu_hours + entry.wasted_gpu_seconds / 3600,
-    idle_gpu_hours: row.idle_gpu_hours + entry.idle_gpu_seconds / 3600,
-    money: row.money + entry.money,
-    requests: row.requests + (entry.requests ?? 0),
-    prompt_tokens: row.prompt_tokens + (entry.prompt_tokens ?? 0),
-    completion_tokens: row.completion_tokens + (entry.completion_tokens ?? 0),
-  }
+function addTo(row: UsageRow, entry: Entry): void {
+  row.attempts += entry.attempts
+  row.gpu_hours += entry.gpu_seconds / 3600
+  row.cpu_hours += entry.cpu_seconds / 3600
+  row.memory_gib_hours += entry.memory_gib_seconds / 3600
+  row.wasted_gpu_hours += entry.wasted_gpu_seconds / 3600
+  row.idle_gpu_hours += entry.idle_gpu_seconds / 3600
+  row.money += entry.money
+  row.requests += entry.requests ?? 0
+  row.prompt_tokens += entry.prompt_tokens ?? 0
+  row.completion_tokens += entry.completion_tokens ?? 0
+  if (!entry.gpu_starts) return
+  const waited = (row.mean_wait_seconds ?? 0) * row.gpu_starts + (entry.wait_seconds ?? 0)
+  row.gpu_starts += entry.gpu_starts
+  row.mean_wait_seconds = waited / row.gpu_starts
+  row.max_wait_seconds = Math.max(row.max_wait_seconds ?? 0, entry.max_wait_seconds ?? 0)
 }
 
 const rounded = (row: UsageRow): UsageRow =>
@@ -171,6 +201,10 @@ const columns = [
   'requests',
   'prompt_tokens',
   'completion_tokens',
+  'month',
+  'gpu_starts',
+  'mean_wait_seconds',
+  'max_wait_seconds',
 ] as const satisfies readonly (keyof UsageRow)[]
 
 const csvOf = (rows: readonly UsageRow[]): string =>

@@ -45,6 +45,7 @@ export interface ShareRow extends Versioned {
 
 /** The usage on one day (UTC) by one user's workloads of one name. The key is `DAY/OWNER/TEAM/NAME`. */
 export interface LedgerRow extends Versioned {
+  /** A UTC day, or only `YYYY-MM` in a row that combines the days of an old month. */
   readonly day: string
   readonly owner: string
   readonly team: string | null
@@ -58,6 +59,10 @@ export interface LedgerRow extends Versioned {
   readonly wasted_gpu_seconds: number
   readonly idle_gpu_seconds: number
   readonly money: number
+  /** The placements of GPU jobs, and the sum and maximum of their waiting times. Release 0.3 recorded none. */
+  readonly gpu_starts?: number
+  readonly wait_seconds?: number
+  readonly max_wait_seconds?: number
 }
 
 /** The hourly prices. The only row's key is `self`. */

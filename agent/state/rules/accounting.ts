@@ -5,10 +5,11 @@ import { idledUntil } from './idle.ts'
 import { moneyPerSecond } from './prices.ts'
 import { chargeShares } from './fair-share.ts'
 import { billOf, gpusOf, sharersOf } from './billing.ts'
+import { supportsLevel } from './upgrade.ts'
 
 const dayMs = 24 * 3600_000
 const GiB = 1024 ** 3
-/** The number of days that are retained when the ledger is pruned. */
+/** The number of days that stay separate when the ledger is pruned. Earlier ones are merged into months. */
 export const keepDays = 400
 /**
  * Beyond this many ledger rows, the oldest lose their workload names. This bounds memory when every run has its own
@@ -29,13 +30,13 @@ export function accountFor(tx: Transaction, task: TaskRow): void {
   const parts = usedBy(tx.state, workload, task, Date.parse(tx.at))
   const seconds = parts.reduce((sum, part) => sum + part.seconds, 0)
   chargeShares(tx, sharersOf(workload), billOf(task) * seconds)
-  for (const { day, amounts } of parts) record(tx, workload, day, amounts)
+  for (const { day, amounts } of parts) addToLedger(tx, workload, day, amounts)
 }
 
 function recordWaste(tx: Transaction, workload: Workload, task: TaskRow): void {
   for (const { day, amounts } of usedBy(tx.state, workload, task, Date.parse(tx.at))) {
     const { wasted_gpu_seconds } = amounts
-    if (wasted_gpu_seconds) record(tx, workload, day, { wasted_gpu_seconds })
+    if (wasted_gpu_seconds) addToLedger(tx, workload, day, { wasted_gpu_seconds })
   }
 }
 
@@ -97,7 +98,8 @@ function daysOf(workload: Workload, task: TaskRow, now: number): { day: string; 
   return days
 }
 
-function record(
+/** Adds to a workload's row of a UTC day. */
+export function addToLedger(
   tx: Transaction,
   { owner, team, name }: Workload,
   day: string,
@@ -126,6 +128,11 @@ function add(tx: Transaction, ledgerKey: LedgerKey, amounts: Partial<Amounts>): 
     wasted_gpu_seconds: sum('wasted_gpu_seconds'),
     idle_gpu_seconds: sum('idle_gpu_seconds'),
     money: sum('money'),
+    ...(sum('gpu_starts') > 0 && {
+      gpu_starts: sum('gpu_starts'),
+      wait_seconds: sum('wait_seconds'),
+      max_wait_seconds: Math.max(before?.max_wait_seconds ?? 0, amounts.max_wait_seconds ?? 0),
+    }),
   })
 }
 
@@ -136,14 +143,27 @@ function pruneLedger(tx: Transaction): void {
   // Count distinct days, so that a clock that is years ahead cannot expire all other rows.
   const days = new Set(ledger.valueSeq().map(({ day }) => day))
   const oldest = [...days].toSorted().at(-keepDays) ?? ''
+  const hasMonths = supportsLevel(tx.state, 3)
+  const oldestMonth = monthOf(oldest)
+  const old: [string, LedgerRow][] = []
   let first: string | undefined
-  for (const [key, { day, name }] of ledger)
-    if (day < oldest) tx.delete('ledger', key)
+  for (const [key, row] of ledger) {
+    const { day, name } = row
+    if (!hasMonths && day < oldest) tx.delete('ledger', key)
+    else if (day < oldestMonth && day !== monthOf(day)) old.push([key, row])
     else if (name !== '' && (first === undefined || day < first)) first = day
+  }
   const named = [...ledger].filter(([, { day, name }]) => name !== '' && day === first)
+  merge(tx, old, monthOf)
+  merge(tx, named, (day) => day)
+}
+
+const monthOf = (day: string) => day.slice(0, 7)
+
+function merge(tx: Transaction, rows: [string, LedgerRow][], periodOf: (day: string) => string): void {
   // Floating-point sums depend on the order, which must be the same on every member.
-  for (const [key, row] of named.toSorted(([a], [b]) => (a < b ? -1 : 1)).slice(0, atOnce)) {
+  for (const [key, row] of rows.toSorted(([a], [b]) => (a < b ? -1 : 1)).slice(0, atOnce)) {
     tx.delete('ledger', key)
-    add(tx, { ...row, name: '' }, row)
+    add(tx, { ...row, day: periodOf(row.day), name: '' }, row)
   }
 }

@@ -15,21 +15,27 @@ export interface MonthUse {
 
 const monthOf = (now: number) => new Date(now).toISOString().slice(0, 7)
 
-/** Sums the usage of ended attempts by month and subject. */
-const ledgerByMonth = memoize((ledger: State['ledger']) => {
+const summedMonths = memoize((_: State['ledger']) => new Map<string, Map<string, MonthUse>>())
+
+/** Sums the usage of the ended attempts of one month by subject. */
+function totalsOf(ledger: State['ledger'], month: string): Map<string, MonthUse> {
+  const known = summedMonths(ledger).get(month)
+  if (known) return known
   const totals = new Map<string, MonthUse>()
-  for (const { day, owner, team, gpu_seconds, money } of ledger.values())
-    for (const subject of subjectsOf({ owner, team })) {
-      const key = `${day.slice(0, 7)} ${subject}`
-      const before = totals.get(key) ?? { gpu_hours: 0, money: 0 }
-      totals.set(key, { gpu_hours: before.gpu_hours + gpu_seconds / 3600, money: before.money + money })
+  for (const row of ledger.values()) {
+    if (!row.day.startsWith(month)) continue
+    for (const subject of subjectsOf(row)) {
+      const { gpu_hours, money } = totals.get(subject) ?? noUse
+      totals.set(subject, { gpu_hours: gpu_hours + row.gpu_seconds / 3600, money: money + row.money })
     }
+  }
+  summedMonths(ledger).set(month, totals)
   return totals
-})
+}
 
 /** Returns the usage of a subject in the calendar month (UTC) of `now`, including running tasks. */
 export function monthUseOf(state: State, subject: string, now: number): MonthUse {
-  const past = ledgerByMonth(state.ledger).get(`${monthOf(now)} ${subject}`) ?? noUse
+  const past = totalsOf(state.ledger, monthOf(now)).get(subject) ?? noUse
   const running = runningThisMonth(state, subject, now)
   return { gpu_hours: past.gpu_hours + running.gpu_hours, money: past.money + running.money }
 }

@@ -19,6 +19,7 @@ import { attachVolumes } from './volume-use.ts'
 import { checkRemotePlacement } from './remote.ts'
 import { addsToBacklog, backloggedNodes } from './saving.ts'
 import { checkPlanned } from './queue-position.ts'
+import { recordWaits } from './waiting-time.ts'
 
 /** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
 export function place(tx: Transaction, { id, placements, edits }: CommandOf<'workload.place'>): void {
@@ -35,6 +36,7 @@ export function place(tx: Transaction, { id, placements, edits }: CommandOf<'wor
   checkQuota(tx, workload, tasks)
   if (workload.cluster) checkRemotePlacement(tx, workload, placements)
   else checkBacklog(tx, workload, placements)
+  recordWaits(tx, workload, tasks)
   const reserved = reservedOn(tx, workload)
   // Use the state from before the placement. The placement's own tasks are counted separately.
   const { state } = tx

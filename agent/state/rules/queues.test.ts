@@ -403,6 +403,25 @@ describe('usage accounting', () => {
     expect(monthUseOf(replica.state, 'user:ana', Date.parse('2026-01-31')).gpu_hours).toBe(manyRows)
   })
 
+  it('merges the days before the last 400 into months', () => {
+    const replica = cluster([1], { state_level: 3 })
+    const rows = Array.from({ length: manyRows }, (_, n): [string, LedgerRow] => {
+      const date = new Date(Date.parse('2024-01-30') + Math.floor(n / 49) * day).toISOString().slice(0, 10)
+      const waits = { gpu_starts: 1, wait_seconds: n, max_wait_seconds: n }
+      return [`row-${n}`, { day: date, owner: `user-${n % 49}`, team: null, name: '', ...used, ...waits }]
+    })
+    replica.state = { ...replica.state, ledger: replica.state.ledger.concat(rows) }
+    replica.submit('a', { gpu: 1 })
+    replica.run('a', 'node-1', gpus(1, 0))
+    expect(replica.state.ledger.size).toBe(manyRows - 49 + 1)
+    expect(replica.state.ledger.get('2024-01/user-1//')).toMatchObject({
+      gpu_seconds: 7200,
+      gpu_starts: 2,
+      wait_seconds: 51,
+      max_wait_seconds: 50,
+    })
+  })
+
   it("caps a task's recorded compute usage when its node's clock jumps", () => {
     const replica = cluster([1])
     replica.submit('a', { gpu: 1 })

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { usageGroups, type UsageReport, type UsageRow } from '../../../contract/cluster/queues.ts'
+import { formatDuration } from '../../../contract/grammar/duration.ts'
 import { UsageError } from '../../failure.ts'
 import { print } from '../../output/print.ts'
 import { plain, properties, table } from '../../output/table.ts'
@@ -26,7 +27,7 @@ export function usageVerbs(parent: Command, tool: Tool): void {
   const usage = verb(
     parent,
     'usage',
-    'Report resource usage, cost, requests and tokens\n\nWASTED is the GPU-hours of attempts that failed, were preempted or were lost. IDLE is the GPU-hours in which allocated GPUs were not used. GIB-HOURS measures memory.',
+    'Report resource usage, cost, requests and tokens\n\nWASTED is the GPU-hours of attempts that failed, were preempted or were lost. IDLE is the GPU-hours in which allocated GPUs were not used. GIB-HOURS measures memory. MEAN-WAIT and MAX-WAIT are the time that GPU jobs spent in the queue.',
   )
     .addOption(
       new Option('--by <group>', 'Group the report by this field; "detail" groups by all of them')
@@ -35,7 +36,7 @@ export function usageVerbs(parent: Command, tool: Tool): void {
     )
     .option(
       '--from <date>',
-      'First day as YYYY-MM-DD, in UTC (default: the first day of this month)',
+      'First day as YYYY-MM-DD, in UTC (default: the first day of this month; with --by month, that of 11 months ago)',
       dayOption,
     )
     .option('--to <date>', 'Last day as YYYY-MM-DD, in UTC (default: today)', dayOption)
@@ -71,12 +72,13 @@ const timelineQuery = ({ to, from = to }: UsageOptions) =>
     to: to && new Date(Date.parse(to) + 86_400_000).toISOString(),
   })
 
-const columnsBy: Record<Group, readonly ('day' | 'user' | 'team' | 'workload' | 'endpoint')[]> = {
+const columnsBy: Record<Group, readonly ('day' | 'month' | 'user' | 'team' | 'workload' | 'endpoint')[]> = {
   user: ['user'],
   team: ['team'],
   workload: ['user', 'workload'],
   endpoint: ['endpoint', 'user'],
   day: ['day'],
+  month: ['month'],
   detail: ['day', 'user', 'team', 'workload', 'endpoint'],
 }
 
@@ -92,6 +94,11 @@ function usageTable({ rows, total, currency, from, to }: UsageReport, by: Group)
     { title: 'PROMPT-TOKENS', cell: (row: UsageRow) => String(row.prompt_tokens) },
     { title: 'COMPLETION-TOKENS', cell: (row: UsageRow) => String(row.completion_tokens) },
   ]
+  const wait = (seconds: number | null) => (seconds === null ? '-' : formatDuration(Math.round(seconds)))
+  const waits = [
+    { title: 'MEAN-WAIT', cell: (row: UsageRow) => wait(row.mean_wait_seconds) },
+    { title: 'MAX-WAIT', cell: (row: UsageRow) => wait(row.max_wait_seconds) },
+  ]
   const resources = [
     { title: 'ATTEMPTS', cell: (row: UsageRow) => String(row.attempts) },
     { title: 'GPU-HOURS', cell: (row: UsageRow) => hours(row.gpu_hours) },
@@ -100,6 +107,7 @@ function usageTable({ rows, total, currency, from, to }: UsageReport, by: Group)
     { title: 'CPU-HOURS', cell: (row: UsageRow) => hours(row.cpu_hours) },
     { title: 'GIB-HOURS', cell: (row: UsageRow) => hours(row.memory_gib_hours) },
     { title: currency.toUpperCase(), cell: (row: UsageRow) => row.money.toFixed(2) },
+    ...(total.gpu_starts || by === 'month' ? waits : []),
   ]
   const columns =
     by === 'endpoint' ? [...keys, ...serving] : [...keys, ...resources, ...(total.requests ? serving : [])]

@@ -17,8 +17,9 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import IdleGpus from './IdleGpus.svelte'
+  import MonthlyUsage from './MonthlyUsage.svelte'
   import PricesDialog from './PricesDialog.svelte'
-  import { daysOf, type Group, groups, keyOf, monthName, monthsUntil, partOf } from './usage.ts'
+  import { daysOf, type Group, groups, keyOf, monthName, monthsUntil, partOf, waitText } from './usage.ts'
 
   const { api, router, login } = getConsole()
   const ways = [
@@ -43,11 +44,12 @@
     return { by: asked, ...(await api.call('usage.get', { query: { by, ...days } })) }
   })
   const total = $derived(reading.value?.total)
+  const select = (one: string) => router.turnTo({ month: one === months[0] ? undefined : one })
   let pricing = $state(false)
   onUrlAction({ prices: () => (pricing = true) })
 
   const hours = (value: number) => (Math.round(value * 100) / 100).toString()
-  type Figure = Exclude<keyof UsageRow, keyof typeof parts>
+  type Figure = Exclude<keyof UsageRow, keyof typeof parts | 'month'>
   const figure = (key: Figure, title: string): Column<UsageRow> => ({
     key,
     title,
@@ -77,6 +79,7 @@
       grow: at === 0,
     })),
     ...(reading.value?.by === 'endpoint' ? [] : compute),
+    ...(total?.gpu_starts ? [figure('mean_wait_seconds', t.meanWait)] : []),
     ...(reading.value?.by === 'endpoint' || total?.requests ? serving : []),
   ])
 
@@ -91,10 +94,15 @@
   {:else if part === columns[0]?.key}{t.total}{/if}
 {/snippet}
 {#snippet value(row: UsageRow, key: string)}
-  {key === 'money' ? `${row.money.toFixed(2)} ${reading.value?.currency}` : hours(row[key as Figure])}
+  {#if key === 'money'}{`${row.money.toFixed(2)} ${reading.value?.currency}`}
+  {:else if key === 'mean_wait_seconds'}{waitText(row[key])}
+  {:else}{hours(row[key as Figure] ?? 0)}{/if}
 {/snippet}
 
-<IdleGpus />
+<div class="stack">
+  <MonthlyUsage {months} current={month} {select} />
+  <IdleGpus />
+</div>
 <div class="head">
   <Choice
     label={t.usage}
@@ -103,10 +111,7 @@
     select={(key) => router.turnTo({ by: key === 'user' ? undefined : key })}
   />
   <span class="space"></span>
-  <select
-    aria-label={t.month}
-    bind:value={() => month, (one) => router.turnTo({ month: one === months[0] ? undefined : one })}
-  >
+  <select aria-label={t.month} bind:value={() => month, select}>
     {#each months as one (one)}<option value={one}>{monthName(one)}</option>{/each}
   </select>
   <Button icon={Download} href={urlOf(routes['usage.csv'], { query: { by: 'detail', ...days } })}>CSV</Button>

@@ -1,6 +1,7 @@
 import type { UsageRow } from '../../../contract/cluster/queues.ts'
 import { t } from '../../messages/queue.ts'
 import { locale } from '../../messages/language.ts'
+import { timeLimit, unknown } from '../../ui/format.ts'
 
 /** The groupings of the usage report, each with its key columns. */
 export const groups = {
@@ -40,6 +41,37 @@ export function daysOf(month: string, now: number): { from: string; to: string }
 
 export const monthName = (month: string): string =>
   new Intl.DateTimeFormat(locale, { month: 'long', year: 'numeric', timeZone: 'UTC' }).format(new Date(month))
+
+export const shortMonth = (month: string): string =>
+  new Intl.DateTimeFormat(locale, { month: 'short', timeZone: 'UTC' }).format(new Date(month))
+
+/** Formats a waiting time. Null means that none was recorded. */
+export const waitText = (seconds: number | null): string =>
+  seconds === null ? unknown : timeLimit(seconds < 60 ? Math.round(seconds) : 60 * Math.round(seconds / 60))
+
+/** Returns the figures of at least 12 of the `months` (newest first), from the first one with usage, oldest first. */
+export function chartMonths(months: readonly string[], rows: readonly UsageRow[]) {
+  const byMonth = new Map(rows.map((row) => [row.month, row]))
+  const count = Math.max(12, months.findLastIndex((month) => byMonth.has(month)) + 1)
+  return months
+    .slice(0, count)
+    .toReversed()
+    .map((month) => {
+      const {
+        gpu_hours = 0,
+        gpu_starts = 0,
+        mean_wait_seconds = null,
+        max_wait_seconds = null,
+      } = byMonth.get(month) ?? {}
+      return {
+        month,
+        hours: gpu_hours,
+        starts: gpu_starts,
+        wait: mean_wait_seconds,
+        maxWait: max_wait_seconds,
+      }
+    })
+}
 
 /** Formats GPU prices as `MODEL=PRICE`, one per line. */
 export const priceLines = (prices: Readonly<Record<string, number>>): string =>
