@@ -22,6 +22,7 @@ export function oldJob(
     workload: id,
     attempt: 1,
     gpus: [],
+    resources: { gpu: 0 },
     log: stored('log'),
     artifacts: stored('tree'),
   }
