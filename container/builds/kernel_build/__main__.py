@@ -161,7 +161,7 @@ class Build:
             wanted = self.dry_run()
         else:
             self.python.check_start(self.installer.arguments())
-            wanted = self.torch.resolve(self.installer, self.dry_run_with_pkg_resources)
+            wanted = self.torch.resolve(self.installer, lambda: self.dry_run_with_pkg_resources(self.installer))
         self.python.check_pins(wanted, self.earlier.get("wanted", {}))
         return wanted
 
@@ -169,18 +169,18 @@ class Build:
         with advertised(work / "empty", [] if isinstance(self.installer, Pip) else self.provided.values()):
             return self.installer.resolve(work / "empty")
 
-    def dry_run_with_pkg_resources(self):
+    def dry_run_with_pkg_resources(self, installer):
         """Pins that need an older Python predate setuptools 82, which lacks pkg_resources. PyTorch 1.10 imports it."""
-        wanted, preferred = self.dry_run(), self.installer.preferred
+        wanted, preferred = self.dry_run(), installer.preferred
         major = re.match(r"setuptools==(\d+)", wanted.get("setuptools", ""))
         if as_of or not python_choice.reason or not major or int(major.group(1)) < 82:
             return wanted
-        self.installer.preferred = preferred + [TOOLS["pkg_resources"]]
+        installer.preferred = preferred + [TOOLS["pkg_resources"]]
         try:
             return self.dry_run()
         except Failure:
             # The requirements ask for the newer version.
-            self.installer.preferred = preferred
+            installer.preferred = preferred
             return wanted
 
     def remove_unwanted(self):
