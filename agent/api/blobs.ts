@@ -18,6 +18,7 @@ import { type ServiceDeps, spacePatienceMs } from './context.ts'
 import { UserSlots } from './access/user-slots.ts'
 import { serversOf } from '../state/servers.ts'
 import { livenessOf } from './views.ts'
+import { recentOrLargeUploads } from '../state/uploads.ts'
 
 export interface Upload {
   readonly sha256?: string | undefined
@@ -137,7 +138,7 @@ export function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, acto
   if (added >= limits.uncountedUploadBytes) return
   const [since, name] = [new Date(now() - 24 * 3600_000).toISOString(), actorName(actor)]
   let recent = 0
-  for (const { created_at, uploaders, tree, bytes } of cluster.state().blobs.values())
+  for (const { created_at, uploaders, tree, bytes } of recentOrLargeUploads(cluster.state(), now()).values())
     if (created_at > since && uploaders?.[0] === name)
       recent += Number(bytes < limits.uncountedUploadBytes) + Math.floor((tree?.blobs.length ?? 0) / 16)
   if (recent >= limits.uploadsPerDay)
@@ -165,10 +166,10 @@ export function copied(
 }
 
 /** The parts of an upload go to the same second node. A manifest ends an upload, so each large tree starts a new key. */
-function uploadKey({ cluster }: ServiceDeps, actor: Actor): string {
+function uploadKey({ cluster, now }: ServiceDeps, actor: Actor): string {
   const name = actorName(actor)
   let newest = ''
-  for (const { created_at, uploaders, tree } of cluster.state().blobs.values())
+  for (const { created_at, uploaders, tree } of recentOrLargeUploads(cluster.state(), now?.()).values())
     if (tree && tree.bytes >= 1024 ** 2 && uploaders?.[0] === name && created_at > newest) newest = created_at
   return `${name} ${newest}`
 }

@@ -12,6 +12,7 @@ import { authorize, hasUploaded } from './access/authorize.ts'
 import { UserSlots } from './access/user-slots.ts'
 import { checkDailyUploads, copied, limited, maxTreeBytes } from './blobs.ts'
 import type { ServiceDeps } from './context.ts'
+import { recentOrLargeUploads } from '../state/uploads.ts'
 
 /** How long an upload is unused before it stops reserving space, is closed, and is deleted. */
 const unusedMs = { idle: 30_000, pause: 10 * 60_000, expiry: 24 * 3600_000 }
@@ -114,7 +115,7 @@ export class ResumableUploads {
   #mayHave(actor: Actor, { bytes, fingerprint }: UploadRequest): boolean {
     if (!fingerprint) return false
     const state = this.#deps.cluster.state()
-    return state.blobs.some(
+    return recentOrLargeUploads(state, this.#deps.now?.()).some(
       (row, sha256) =>
         row.bytes === bytes &&
         (row.fingerprint ?? fingerprint) === fingerprint &&

@@ -22,7 +22,11 @@ export function storedBytesOf(task: TaskRow): number {
 
 export function uploadsByUser({ blobs }: State): Totals {
   const totals =
-    uploadTotals.get(blobs) ?? blobs.reduce<Totals>((sum, row) => withUpload(sum, row, 1), ImmutableMap())
+    uploadTotals.get(blobs) ??
+    sumsBy(blobs, (row) => row.heir ?? row.uploaders).reduce<Totals>(
+      (sum, row) => withUpload(sum, row, 1),
+      ImmutableMap(),
+    )
   uploadTotals.set(blobs, totals)
   return totals
 }
@@ -31,19 +35,31 @@ export function uploadsByUser({ blobs }: State): Totals {
 export function uploadsByHolders({ blobs }: State): Amounts {
   const amounts =
     uploadReplicas.get(blobs) ??
-    ImmutableMap<string, DataAmount>().withMutations((sum) =>
-      blobs.forEach((row) => withReplicas(sum, row, 1)),
+    sumsBy(blobs, (row) => row.holders).reduce<Amounts>(
+      (sum, row) => withReplicas(sum, row, row.items),
+      ImmutableMap(),
     )
   uploadReplicas.set(blobs, amounts)
   return amounts
 }
 
-function withReplicas(amounts: Amounts, row: BlobRow | undefined, sign: 1 | -1): Amounts {
+/** Merges the rows that have the same key. Rows that were loaded together share their lists, so few remain. */
+function sumsBy(blobs: State['blobs'], keyOf: (row: BlobRow) => unknown) {
+  const sums = new Map<unknown, Omit<BlobRow, 'bytes'> & DataAmount>()
+  blobs.forEach((row) => {
+    const sum = sums.get(keyOf(row)) ?? { ...row, bytes: 0, items: 0 }
+    if (sum.items++ === 0) sums.set(keyOf(row), sum)
+    sum.bytes += row.bytes
+  })
+  return sums.values()
+}
+
+function withReplicas(amounts: Amounts, row: BlobRow | undefined, added: number): Amounts {
   if (!row) return amounts
   const key = String(row.holders)
   const { items = 0, bytes = 0 } = amounts.get(key) ?? {}
-  return items + sign
-    ? amounts.set(key, { items: items + sign, bytes: bytes + sign * row.bytes })
+  return items + added
+    ? amounts.set(key, { items: items + added, bytes: bytes + Math.sign(added) * row.bytes })
     : amounts.delete(key)
 }
 

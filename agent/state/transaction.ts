@@ -12,6 +12,7 @@ import { resourceRefs, trashRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
 import { updateTotals } from './rules/limits.ts'
 import { updateOutputTotals, updateUploadTotals } from './storage-totals.ts'
+import { updateRecentUploads } from './uploads.ts'
 import type { Archived, EventRow, GpuAllocation, Rows, State, TableName } from './state.ts'
 
 export const tableNames = [
@@ -198,7 +199,10 @@ export class Transaction {
       updateAllocations(before, this.#state, key)
       updateOutputTotals(before, this.#state, key)
     }
-    if (table === 'blobs') updateUploadTotals(before.blobs, this.#state.blobs, key)
+    if (table === 'blobs') {
+      updateUploadTotals(before.blobs, this.#state.blobs, key)
+      updateRecentUploads(before.blobs, this.#state.blobs, key)
+    }
     if (table === 'resources') resourceRefs.update(before.resources, this.#state.resources, key)
     if (table === 'trash') trashRefs.update(before.trash, this.#state.trash, key)
     if (table === 'workloads') {

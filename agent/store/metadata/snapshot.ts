@@ -1,5 +1,5 @@
 import { Map as ImmutableMap } from 'immutable'
-import type { Archived, State, TableName } from '../../state/state.ts'
+import type { Archived, BlobRow, State, TableName } from '../../state/state.ts'
 import { emptyState, tableNames } from '../../state/transaction.ts'
 import type { StoredAuditRecord } from '../../../contract/index.ts'
 import type { StoredEvent } from './event-table.ts'
@@ -70,9 +70,25 @@ const parse = (line: Uint8Array[]) => JSON.parse(Buffer.concat(line).toString())
  */
 export class Tables {
   readonly #tables = new Map(tableNames.map((name) => [name as string, emptyTable()]))
+  readonly #lists = new Map<string, readonly string[]>()
 
   add(table: string, key: string, row: object): void {
+    if (table === 'blobs') this.#shareValues(row as BlobRow)
     this.#tables.get(table)?.set(key, row)
+  }
+
+  /** Uploads are the only rows whose number grows with the years. Sharing their equal values saves a third of their memory. */
+  #shareValues(row: { -readonly [Field in keyof BlobRow]: BlobRow[Field] }): void {
+    row.holders = this.#shared(row.holders)
+    row.uploaders &&= this.#shared(row.uploaders)
+    if (row.used_at === row.created_at) row.used_at = row.created_at
+  }
+
+  #shared(list: readonly string[]): readonly string[] {
+    const key = list.join('\n')
+    const known = this.#lists.get(key)
+    if (!known) this.#lists.set(key, list)
+    return known ?? list
   }
 
   state(): State {

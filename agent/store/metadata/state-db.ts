@@ -59,6 +59,7 @@ const modulus = 2 ** 48
  * process would grow with the years. This is the least it allows, 64 tables of 1 MiB.
  */
 const fewTablesOpen = { maxOpenFiles: 74, maxFileSize: 1 << 20 }
+const largeReads = { highWaterMarkBytes: 128 << 10 }
 const after = (prefix: string) => ({ gt: prefix, lt: prefix + '\uffff' })
 
 /**
@@ -102,10 +103,13 @@ export class StateDb {
   /** Throws StateDamaged when a row was altered or a batch is missing. */
   async load(): Promise<{ applied: number; state: State }> {
     const tables = new Tables()
-    for await (const [key, value] of this.#db.iterator(after('r!'))) {
-      const [, table = '', ...rest] = key.split('!')
-      tables.add(table, rest.join('!'), decode(key, value) as object)
-      this.#countRow(key, value)
+    await using rows = this.#db.iterator({ ...after('r!'), ...largeReads })
+    for (let batch; (batch = await rows.nextv(1000)).length;) {
+      for (const [key, value] of batch) {
+        const end = key.indexOf('!', 2)
+        tables.add(key.slice(2, end), key.slice(end + 1), decode(key, value) as object)
+        this.#countRow(key, value)
+      }
     }
     for await (const [key, value] of this.#db.iterator(after('s!'))) this.#countSession(key, value)
     const mark = await this.#db.get(appliedKey)

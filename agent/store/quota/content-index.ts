@@ -3,7 +3,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { Applied } from '../../state/commands.ts'
 import { projectByNumber } from '../../state/projects.ts'
 import { trashRefs } from '../../state/references.ts'
-import { itemsOfTask, liveItems, type StoredItem } from '../../state/replicated-content.ts'
+import { itemsOfTask, liveItems, type StoredItem, treesOfResource } from '../../state/replicated-content.ts'
 import type { Archived, State } from '../../state/state.ts'
 import { quotaBytesOf, unsavedOf } from '../../state/unsaved.ts'
 import { payingTeam, unsyncedBytesOf } from '../../state/volumes.ts'
@@ -14,6 +14,7 @@ import type { Blobs } from '../store.ts'
 import { BlobLists, forEachInSlices } from './blob-lists.ts'
 import { type Holding, holdingsOf, unshared } from './holdings.ts'
 import { type UploadUse, uploadsOfWorkload } from './released-uploads.ts'
+import { recentOrLargeUploads } from '../../state/uploads.ts'
 
 export interface ContentSources {
   readonly cluster: Cluster
@@ -91,11 +92,12 @@ export class ContentIndex {
     const { applied } = cluster.archive()
     const holdings = await this.#runHoldings(state)
     await forEachInSlices(this.#archived.values(), (some) => some.forEach((one) => holdings.push(one)))
+    const trashed = [...state.workloads.values()].filter((row) => row.trashed)
+    const trashedCode = [...trashed.map(uploadsOfWorkload), ...this.#archivedTrashedCode.values()].flat()
     await forEachInSlices(
-      liveItems(state),
+      liveItems(state, undefined, uploadsToMeasure(state, trashedCode)),
       (item) => isListed(item, 0) && holdings.push(...holdingsOf(state, item)),
     )
-    const trashed = [...state.workloads.values()].filter((row) => row.trashed)
     for (const { owner, tasks } of trashed)
       for (const files of tasks.flatMap((id) => unsavedOf(state.tasks.get(id))))
         holdings.push(unshared(owner, quotaBytesOf(files), true))
@@ -103,7 +105,6 @@ export class ContentIndex {
       if (!payingTeam(state, row.id))
         holdings.push({ ...unshared(row.owner, unsyncedBytesOf(row), true), source: 'trash' })
     this.lists.prune(holdings)
-    const trashedCode = [...trashed.map(uploadsOfWorkload), ...this.#archivedTrashedCode.values()].flat()
     return { state, applied, holdings, trashedCode }
   }
 
@@ -140,6 +141,22 @@ export class ContentIndex {
       return file ? { ...holding, ...file, source: 'run', form: 'blob' } : holding
     })
   }
+}
+
+/** Leaves out the small code of old jobs, for which the running totals are right. */
+function uploadsToMeasure(state: State, trashedCode: readonly UploadUse[]): Set<string> {
+  const inTrash = [...state.trash.values()].flatMap(({ refs, trees }) => [
+    ...refs.map((ref) => ({ sha256: ref.replace(/^blob:/, '') })),
+    ...trees,
+  ])
+  const digests = new Set(recentOrLargeUploads(state).keys())
+  for (const { sha256 } of [
+    ...trashedCode,
+    ...inTrash,
+    ...[...state.resources.values()].flatMap(treesOfResource),
+  ])
+    for (const part of [sha256, ...(state.blobs.get(sha256)?.tree?.blobs ?? [])]) digests.add(part)
+  return digests
 }
 
 /** The rules already count the blobs of a user's kernels once. */

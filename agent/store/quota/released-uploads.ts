@@ -3,6 +3,7 @@ import { modelsOwnedBy, treesOfModel } from '../../state/models.ts'
 import { resourceRefs, trashRefs, workloadRefs } from '../../state/references.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { payersOf } from '../../state/storage-totals.ts'
+import { forEachInSlices } from './blob-lists.ts'
 
 /** A reference to an upload by a workload, a resource, a model version or an entry of the trash. */
 export interface UploadUse {
@@ -53,8 +54,10 @@ export async function unneededUploads(
     for (const part of state.blobs.get(sha256)?.tree?.blobs ?? [])
       if (isPaid(part) && !usersOf(state, part).length && !(await isOldCode(part)))
         unneeded.set(part, unneeded.get(part) ?? heir)
-  for (const [sha256, { tree }] of unneeded.size ? state.blobs : [])
-    if (tree && !unneeded.has(sha256) && isPaid(sha256)) for (const part of tree.blobs) unneeded.delete(part)
+  await forEachInSlices(unneeded.size ? state.blobs : [], ([sha256, { tree }]) => {
+    if (tree?.blobs.some((part) => unneeded.has(part)) && !unneeded.has(sha256) && isPaid(sha256))
+      for (const part of tree.blobs) unneeded.delete(part)
+  })
   return unneeded
 }
 

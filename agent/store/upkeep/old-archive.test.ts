@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { World } from '../../api/testing/world.ts'
+import { admin, World } from '../../api/testing/world.ts'
 import { retentionOf } from '../../state/rules/retention.ts'
+import { uploadsByUser } from '../../state/storage-totals.ts'
 import { ContentIndex } from '../quota/content-index.ts'
 import { oldJob, openArchive } from '../testing/archive.ts'
 import { diskUsage } from './disk-usage.ts'
@@ -62,3 +63,30 @@ test.each([50, 500])(
     expect(scans).not.toHaveBeenCalled()
   },
 )
+
+test('a quota measurement reads old small code only while its job is in the trash', async () => {
+  const world = await World.create(2)
+  onTestFinished(() => world.close())
+  const store = await openArchive()
+  const [old = '', trashed = '', large = ''] = ['a', 'b', 'c'].map((digit) => digit.repeat(64))
+  const { workload, tasks } = oldJob(0)
+  const spec = { ...workload.spec, code: { upload: trashed } }
+  store.change({ tasks, workload: { ...workload, spec, trashed: workload.id } })
+  vi.spyOn(world.cluster, 'archive').mockImplementation(store.read)
+  const upload = (sha256: string, bytes: number) =>
+    world.log.propose({ type: 'blob.create', sha256, bytes, holders: ['node-1'], by: 'user:ana' }, admin)
+  const index = ContentIndex.of(world.deps())
+  const measured = async () =>
+    (await index.snapshot()).holdings.flatMap(({ source, id }) => (source === 'upload' ? id : [])).sort()
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.UTC(2020, 0))
+  onTestFinished(() => now.mockRestore())
+
+  upload(trashed, 100)
+  expect(await measured()).toEqual([trashed])
+  upload(old, 100)
+  expect(await measured()).toEqual([old, trashed])
+  now.mockReturnValue(Date.UTC(2100, 0))
+  upload(large, 2 ** 20)
+  expect(await measured()).toEqual([trashed, large])
+  expect(uploadsByUser(world.log.state).get('ana')).toBe(200 + 2 ** 20)
+})

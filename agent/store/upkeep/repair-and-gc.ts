@@ -23,6 +23,7 @@ import { type HeldStream, streamName } from '../streams/local-streams.ts'
 import { ContentChanges } from './content-changes.ts'
 import { setImmediate } from 'node:timers/promises'
 import { period } from '../../time/time-scale.ts'
+import { recentOrLargeUploads } from '../../state/uploads.ts'
 
 /** A sweep lets Raft run after this many ms. Deleting a large dataset takes seconds. */
 const sliceMs = 50
@@ -31,7 +32,7 @@ const fullMsPerRecord = 2000
 
 /** Returns the only uploads that are stored as trees. */
 const uploadedOutputs = memoize((blobs: State['blobs']) => [
-  ...blobs
+  ...recentOrLargeUploads({ blobs })
     .toSeq()
     .filter(({ tree }) => !!tree?.from_outputs)
     .keys(),
