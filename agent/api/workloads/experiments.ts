@@ -26,6 +26,12 @@ export function createExperiments(deps: ServiceDeps) {
     'large submissions and dry runs in progress on one agent',
     limits.requestsPerUser,
   )
+  // A list holds several archived records, and goes on after its client has disconnected.
+  const lists = new UserSlots(
+    2,
+    'lists of experiments in progress on one agent',
+    limits.waitingRequestsPerUser,
+  )
   return {
     /** Submits a spec, a pipeline, a sweep or the call of a template. `input` is the raw request body. */
     async create(
@@ -50,7 +56,7 @@ export function createExperiments(deps: ServiceDeps) {
     ): Promise<Page<ExperimentSummary>> {
       authorizeOwn(actor, 'experiment:read')
       await awaitConsistency(cluster, query.consistency)
-      return listExperiments(cluster, actor, query)
+      return lists.run(actor, () => listExperiments(cluster, actor, query))
     },
     async get(actor: Actor, ref: string, { consistency }: ReadQuery): Promise<Experiment> {
       await awaitConsistency(cluster, consistency)

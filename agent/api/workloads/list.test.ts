@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import type { Actor, UserActor } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -136,4 +137,53 @@ test('finds an old experiment by a name that many newer ones of other users have
     user('eve', { teams: { nlp: 'member' } }),
   ])
     expect((await findExperiment(cluster, actor, 'experiment:read', 'train', 'local')).row.id).toBe('job0')
+})
+
+test("reveals nothing about a teammate's private experiments through the page token", async () => {
+  const hidden: Partial<WorkloadRow> = {
+    name: 'secret',
+    spec: { ...spec, team: 'nlp' },
+    sharing: { visibility: 'private', shares: [] },
+    tasks: Array<string>(2000).fill('task'),
+  }
+  const { cluster } = await clusterWith(Array.from({ length: 11 }, (_, n) => job(n, hidden)))
+  const guess = (search: string) =>
+    listExperiments(cluster, user('eve', { teams: { nlp: 'viewer' } }), { search, page_size: 10 })
+  expect(await guess('secr')).toEqual(await guess('wrong'))
+})
+
+/** Returns the largest increase of a counter within one turn of the event loop, until `work` has ended. */
+async function maxPerTurn(count: () => number, work: () => Promise<unknown>): Promise<number> {
+  const steps: number[] = []
+  let before = count()
+  const ended = work().then(() => true)
+  for (let isDone = false; !isDone; before = count()) {
+    isDone = await Promise.race([ended, setImmediate(false)])
+    steps.push(count() - before)
+  }
+  return steps.reduce((a, b) => Math.max(a, b))
+}
+
+const longTags = Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`t${at}`, 'a'.repeat(1000)]))
+const large = Array.from({ length: 40 }, (_, n) => job(n, { tags: longTags }))
+
+test.for([{}, { search: 'zz' }])(
+  'decodes few large records at once for the filter %o',
+  { timeout: 30_000 },
+  async (filter) => {
+    const { list } = await clusterWith(large)
+    using parse = vi.spyOn(JSON, 'parse')
+    const decoded = () => parse.mock.calls.filter(([text]) => text.length > 60_000).length
+    expect(await maxPerTurn(decoded, () => list(user('ana'), filter))).toBeLessThan(8)
+  },
+)
+
+test('searches the long tags of few live experiments at once', async () => {
+  const { cluster, list } = await clusterWith([])
+  const get = vi.fn(() => longTags)
+  const rows = large.map(({ workload }) => Object.defineProperty({ ...workload }, 'tags', { get }))
+  const workloads = emptyState.workloads.merge(rows.map((row) => [row.id, row]))
+  cluster.state = () => ({ ...emptyState, workloads })
+  const search = () => list(user('ana'), { search: `${'a '.repeat(90)}zz` })
+  expect(await maxPerTurn(() => get.mock.calls.length, search)).toBeLessThan(8)
 })

@@ -35,6 +35,8 @@ export interface ExperimentFilter {
 const maxScanned = 20_000
 /** The number of tasks between yields to the event loop. */
 const atOnce = 100
+/** Searching this many characters for one word counts as one task. */
+const charsPerTask = 2000
 
 /** Returns a page of the matching experiments that the actor may see, newest first, including archived ones. */
 export async function listExperiments(
@@ -45,6 +47,7 @@ export async function listExperiments(
   const position = readToken(Position, query.page_token)
   const resource_version = position?.version ?? cluster.status().applied
   const live = cluster.peers.liveness()
+  const words = wordsOf(query.search ?? '')
   const items: ExperimentSummary[] = []
   const pageUntil = (after?: string) => ({
     items,
@@ -61,7 +64,8 @@ export async function listExperiments(
     // The token holds a time alone, because the row that the search stopped at may be private.
     if (scanned >= maxScanned && row.created_at !== lastSeen) return pageUntil(lastSeen)
     lastSeen = row.created_at
-    if (isMeant) {
+    const text = isMeant && words.length ? cachedTextOf(row) : ''
+    if (isMeant && words.every((word) => text.includes(word))) {
       const last = items.at(-1)
       if (last && (items.length >= query.page_size || bytes >= limits.pageBytes))
         return pageUntil(archiveOrder(last))
@@ -70,7 +74,8 @@ export async function listExperiments(
       bytes += jsonBytes(summary)
     }
     if (isArchived) scanned += row.tasks.length || 1
-    if ((sincePause += row.tasks.length) >= atOnce) {
+    sincePause += row.tasks.length + (words.length * text.length) / charsPerTask
+    if (sincePause >= atOnce) {
       sincePause = 0
       await othersFirst()
     }
@@ -103,7 +108,10 @@ function archiveFilterOf(actor: Actor, query: ExperimentFilter): ArchiveFilter |
 
 const cachedTextOf = memoize(searchTextOf)
 
-/** Yields the live rows that match, and the archived rows that the indexes cannot rule out, newest first. */
+/**
+ * Yields the live rows that match, and the archived rows that the indexes cannot rule out, newest first. The caller checks
+ * the words of a search, because that can be slow.
+ */
 async function* candidates(
   cluster: Cluster,
   actor: Actor,
@@ -111,10 +119,8 @@ async function* candidates(
   after: string | undefined,
 ) {
   const state = cluster.state()
-  const words = wordsOf(query.search ?? '')
   const isMeant = (row: WorkloadRow) =>
     matches(row, query) &&
-    words.every((word) => cachedTextOf(row).includes(word)) &&
     row.kind === 'experiment' &&
     (!query.unsaved || hasUnsaved(state, row)) &&
     mayRead(actor, row)

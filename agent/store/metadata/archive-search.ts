@@ -23,7 +23,8 @@ export function labelsOf(row: WorkloadRow): string[] {
     `state:${row.state}`,
     ...shares.map((share) => share.with),
   ]
-  if (row.spec.team) labels.push(`team:${row.spec.team}`)
+  // Readers must be exact. A hidden record that matches a search would show in where a page ends.
+  if (row.spec.team) labels.push(`${visibility === 'private' ? 'team-admin' : 'team'}:${row.spec.team}`)
   if (visibility === 'everyone') labels.push('everyone')
   if (row.kind === 'experiment' && !row.parent) labels.push('top')
   return labels
@@ -32,7 +33,10 @@ export function labelsOf(row: WorkloadRow): string[] {
 /** Returns the groups of labels that every workload has if `levelOf` lets the actor see it. */
 export function labelsSeenBy(actor: Actor): string[][] {
   if (actor.kind !== 'user' || actor.role === 'admin') return []
-  return [[`user:${actor.name}`, 'everyone', ...Object.keys(actor.teams ?? {}).map((team) => `team:${team}`)]]
+  const teams = Object.entries(actor.teams ?? {}).flatMap(([team, role]) =>
+    role === 'admin' ? [`team:${team}`, `team-admin:${team}`] : `team:${team}`,
+  )
+  return [[`user:${actor.name}`, 'everyone', ...teams]]
 }
 
 /**
@@ -64,10 +68,11 @@ export function indexCursor({ db, snapshot, decode }: IndexSource, prefix: strin
   return async (before) => {
     if (before <= readTo) {
       limit = Math.min(2 * limit, 256)
-      const rows = await db
-        .iterator({ gt: prefix, lt: prefix + before, reverse: true, limit, snapshot })
-        .all()
-      readTo = rows[limit - 1]?.[0].slice(prefix.length) ?? ''
+      // Tags can make a text very long, so the bytes of a read are limited too.
+      const range = { gt: prefix, lt: prefix + before, highWaterMarkBytes: 32 << 10 }
+      await using iterator = db.iterator({ ...range, reverse: true, snapshot })
+      const rows = await iterator.nextv(limit)
+      readTo = rows.at(-1)?.[0].slice(prefix.length) ?? ''
       orders = rows
         .filter(matches)
         .map(([key]) => key.slice(prefix.length))

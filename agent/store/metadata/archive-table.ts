@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import type { Level } from 'level'
 import type { Archived, WorkloadRow } from '../../state/state.ts'
 import type { ArchiveChange } from '../../state/transaction.ts'
@@ -9,6 +10,8 @@ import { datasetsOf } from '../../state/datasets.ts'
 export type { ArchiveChange }
 
 const records = 'h!'
+/** Decoding yields to the event loop after each record of this size. */
+const largeRecordBytes = 32 << 10
 
 /** Returns the sort key of an experiment: its creation time, then its ID. */
 export const archiveOrder = ({ created_at, id }: Pick<WorkloadRow, 'created_at' | 'id'>): string =>
@@ -64,7 +67,13 @@ export class ArchiveTable {
   ): Promise<Archived[]> {
     const names = orders.map((order) => records + order)
     const values = await this.#db.getMany(names, options)
-    return values.flatMap((value, at) => (value ? [decode(names[at] ?? '', value) as Archived] : []))
+    const decoded: Archived[] = []
+    for (const [at, value] of values.entries()) {
+      if (!value) continue
+      decoded.push(decode(names[at] ?? '', value) as Archived)
+      if (value.length >= largeRecordBytes) await setImmediate()
+    }
+    return decoded
   }
 
   /** Iterates over a snapshot taken at the call, newest first, starting before the given sort key. */
