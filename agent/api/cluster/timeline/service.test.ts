@@ -107,6 +107,20 @@ describe('the GPU timeline', () => {
     await expect(read({ ...bo, scopes: ['usage:read'] })).rejects.toThrow(/node:read/)
   })
 
+  it('hides a compute cluster that is not shared with a member, except for their own jobs', async () => {
+    lab.start('remote', 'node-1', [0])
+    const { state } = world.log
+    world.log.state = {
+      ...state,
+      tasks: state.tasks.map((task) => ({ ...task, gpus: [] })),
+      workloads: state.workloads.map((row) => ({ ...row, spec: { ...row.spec, cluster: 'secret' } })),
+    }
+    world.now += hour
+    expect(JSON.stringify(await read(bo))).not.toMatch(/secret|ana/)
+    for (const actor of [admin, { ...bo, name: 'ana' }])
+      expect((await read(actor)).nodes.at(-1)).toMatchObject({ name: 'secret', state: 'compute' })
+  })
+
   it('shows time limits, announced starts and reservations in a future period', async () => {
     const now = world.now / 1000
     lab.reserve('course', ['node-2'], 0, 48)

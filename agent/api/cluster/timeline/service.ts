@@ -21,6 +21,7 @@ import {
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { inSlices } from '../../../scheduler/slices.ts'
 import { surroundingsOf } from '../../../scheduler/surroundings.ts'
+import { usableCompute } from '../../../state/computes.ts'
 import { dayMs, type Period } from '../../../state/gpu-allocations.ts'
 import { reservationsOf } from '../../../state/rules/reserved.ts'
 import type { State } from '../../../state/state.ts'
@@ -62,7 +63,10 @@ export function createTimeline(
     const period = periodOf(query, now)
     const state = cluster.state()
     const grid = new Grid(state, period)
-    const add = (one: ShownAllocation) => grid.add(one, maySee(actor, state, one) ? one.owner : null)
+    const add = (one: ShownAllocation) => {
+      if (maySee(actor, state, one)) grid.add(one, one.owner)
+      else if (one.node || usableCompute(state, actor, one.place)) grid.add(one, null)
+    }
     for (const one of await inSlices(
       announcedSteps(
         state,
@@ -161,7 +165,7 @@ function placeView(
 
 /**
  * Reveals no more than other reads do. The usage report has the owners and names of jobs. Nodes and pending reasons name
- * the owners of running and pending jobs.
+ * the owners of running and pending jobs, except on compute clusters.
  */
 function barView({ start, end, attempts, source, usage }: Bar, readable: ReadonlySet<string>): TimelineBar {
   const isReadable = !!source && readable.has(source.job.id)
@@ -173,7 +177,7 @@ function barView({ start, end, attempts, source, usage }: Bar, readable: Readonl
     ...(source?.limit && { limit: Math.round(source.limit / 1000) }),
     gpu_hours: totalHours(usage),
     attempts,
-    user: user ?? (isReadable || source?.state ? source.owner : null),
+    user: user ?? (isReadable || (source?.state && source.node) ? source.owner : null),
     ...(usage.size > 1 && { mixed: true }),
     ...(source &&
       (isReadable || !usage.has(null)) && { job: { ...source.job, id: isReadable ? source.job.id : null } }),
