@@ -2,11 +2,13 @@ import type { z } from 'zod'
 import { parseJson } from '../../../contract/grammar/json.ts'
 import {
   type Actor,
+  actorName,
   AgentLog,
   AgentLogQuery,
   type CordonRequest,
   type DrainRequest,
   invalidField,
+  limits,
   LoadQuery,
   type Node,
   NodeLoad,
@@ -18,6 +20,7 @@ import type { NodeCommand } from '../../state/commands/node.ts'
 import { readWhole } from '../../peers/exchange.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
+import { UserSlots } from '../access/user-slots.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import type { createAudit } from './audit.ts'
@@ -39,6 +42,8 @@ export function createNodes(
   audit: Pick<ReturnType<typeof createAudit>, 'note'>,
 ) {
   const dataAtRisk = createDataAtRisk({ cluster, tracking, replication })
+  // A node reads and saves its history in one queue, which a read does not leave if its client disconnects.
+  const historyReads = new UserSlots(1, "reads of one node's history in progress", limits.requestsPerUser)
   cluster.peers.serve(loadPath, async (_from, request, response) => {
     const header = request.headers[loadHeader]
     const query: unknown =
@@ -101,9 +106,10 @@ export function createNodes(
       if ((from ?? 0) > (to ?? Infinity))
         throw invalidField('/query/from', `expected a time no later than ${to}`)
       const oldSpan = (from ?? to) === undefined && ['1h', '24h'].includes(span) ? span : '7d'
-      return ofNode(ref, loadPath + oldSpan, NodeLoad, () => load(query), {
-        [loadHeader]: JSON.stringify(query),
-      })
+      const { id } = nodeFor(cluster.state(), ref)
+      return historyReads.run(`${actorName(actor)} ${id}`, () =>
+        ofNode(id, loadPath + oldSpan, NodeLoad, () => load(query), { [loadHeader]: JSON.stringify(query) }),
+      )
     },
     /** Fetches the recent log lines of the node's agent. */
     async log(actor: Actor, ref: string, query: AgentLogQuery): Promise<AgentLog> {
