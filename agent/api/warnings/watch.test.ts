@@ -1,10 +1,11 @@
 import { pino } from 'pino'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { Actor, NodeLoad, Usage } from '../../../contract/index.ts'
-import { render } from '../../../contract/messages/cluster.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { system } from '../../state/commands.ts'
 import type { BackupRow } from '../../state/rows/backups.ts'
+import type { Warning } from '../../state/rows/cluster.ts'
 import { notificationsOf, statusOf } from '../../state/rules/notify.ts'
 import { admin, GiB, World } from '../testing/world.ts'
 import { startWarningWatch } from './watch.ts'
@@ -82,6 +83,23 @@ it('tells the owner and admins once when no rank writes, and leaves the job runn
 it("sends one message about an admin's own job", async () => {
   await gang({ owner: 'admin' })([1, 1])
   expect(sent('admin')).toHaveLength(1)
+})
+
+it("does not let one user's stalled jobs crowd out an admin's other messages", () => {
+  const warnings: Warning[] = []
+  function stall(owner: string, count: number) {
+    for (let n = 0; n < count; n++) {
+      const id = `job${warnings.length}`
+      world.submit(id, { owner })
+      const text = message('warning.stalled', { id, name: id, owner, task: '', gpus: 1, hours: 1 })
+      warnings.push({ kind: 'stalled', id, text })
+    }
+    world.log.propose({ type: 'cluster.warnings', warnings: warnings.toReversed() }, system)
+  }
+  stall('ana', 100)
+  stall('ana', 1)
+  stall('bob', 1)
+  expect(sent('admin').map((text) => text.slice(0, 3))).toEqual(['ana', 'ana', 'ana', 'bob'])
 })
 
 it('ignores jobs without GPUs', async () => {

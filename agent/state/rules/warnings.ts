@@ -5,6 +5,9 @@ import type { Transaction } from '../transaction.ts'
 import { clusterNotifications, enqueue, statusOf } from './notify.ts'
 import { workloadEvent } from './status.ts'
 
+/** Admins are not notified of a user's further stalled jobs. A sweep would fill their queues, which then drop messages. */
+const maxStalledPerOwner = 3
+
 export const openWarnings = ({ cluster }: State): readonly Warning[] =>
   cluster.get(theCluster)?.warnings ?? []
 
@@ -15,13 +18,22 @@ export const isSameEpisode = (a: Warning, b: Warning): boolean =>
 export function setWarnings(tx: Transaction, { warnings }: CommandOf<'cluster.warnings'>): void {
   const before = openWarnings(tx.state)
   tx.put('cluster', theCluster, { ...tx.getOrThrow('cluster', theCluster, 'cluster'), warnings })
-  for (const [at, warning] of warnings.entries())
-    if (!before.some((one) => isSameEpisode(one, warning))) announce(tx, warning, `cluster-${tx.index}-${at}`)
+  const isOld = (warning: Warning) => before.some((one) => isSameEpisode(one, warning))
+  const ownerOf = ({ kind, id }: Warning) => kind === 'stalled' && tx.get('workloads', id)?.owner
+  const owners = warnings.filter(isOld).map(ownerOf)
+  for (const [at, warning] of warnings.entries()) {
+    if (isOld(warning)) continue
+    const { kind, id, text } = warning
+    if (kind === 'stalled') workloadEvent(tx, { kind: 'experiment', id }, 'stalled', text)
+    if (kind === 'disk_filling') tx.event('node.disk_filling', { kind: 'node', id }, text)
+    const owner = ownerOf(warning)
+    if (owner && owners.filter((one) => one === owner).length >= maxStalledPerOwner) continue
+    owners.push(owner)
+    notifyAdmins(tx, warning, `cluster-${tx.index}-${at}`)
+  }
 }
 
-function announce(tx: Transaction, { kind, id, text }: Warning, notice: string): void {
-  if (kind === 'stalled') workloadEvent(tx, { kind: 'experiment', id }, 'stalled', text)
-  if (kind === 'disk_filling') tx.event('node.disk_filling', { kind: 'node', id }, text)
+function notifyAdmins(tx: Transaction, { kind, id, text }: Warning, notice: string): void {
   for (const row of clusterNotifications(tx.state))
     // An admin may have just been told as the owner of the job.
     if (statusOf(row).queue.at(-1)?.id !== `${id}-${kind}-${tx.index}`)
