@@ -133,9 +133,9 @@ export const warnings = templates({
   ],
   'warning.disk_filling': [
     ({ name, path, days, bytes }: Args<'name' | 'path', 'days' | 'bytes'>) =>
-      `The disk of ${path} on ${name} will be full ${days > 1 ? `in about ${days} days` : 'within about a day'}, at ${formatBytes(bytes)} per day. Run \`submarine storage disks\` to see the stored data. Then delete some, set retention rules, or enlarge the disk.`,
+      `The disk of ${path} on ${name} will be full ${days > 1 ? `in about ${days} days` : days ? 'within about a day' : 'within hours'}, at ${formatBytes(bytes)} per day. Run \`submarine storage disks\` to see the stored data. Then delete some, set retention rules, or enlarge the disk.`,
     ({ name, path, days, bytes }) =>
-      `${name} 上 ${path} 所在的磁盘每天增加 ${formatBytes(bytes)}，将在约 ${days} 天内写满。请运行 \`submarine storage disks\` 查看已存储的数据，然后删除部分数据、设置保留规则或扩容磁盘。`,
+      `${name} 上 ${path} 所在的磁盘每天增加 ${formatBytes(bytes)}，将在${days ? `约 ${days} 天` : '数小时'}内写满。请运行 \`submarine storage disks\` 查看已存储的数据，然后删除部分数据、设置保留规则或扩容磁盘。`,
   ],
   'warning.unreachable': [
     ({ name, since }: Args<'name' | 'since'>) =>

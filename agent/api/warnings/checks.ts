@@ -60,7 +60,7 @@ export function checkDisks(state: State, { id, name }: NodeRow, disks: NodeLoad[
     // A disk that the node no longer uses has no recent values.
     const forecast = free.slice(-2).some((bytes) => bytes !== null) && forecastDisk(available, isWarned)
     if (!forecast) return []
-    const figures = { days: Math.max(1, Math.round(forecast.days)), bytes: Math.round(forecast.bytesPerDay) }
+    const figures = { days: Math.round(forecast.days), bytes: Math.round(forecast.bytesPerDay) }
     const text = message('warning.disk_filling', { name, path, ...figures })
     return { kind: 'disk_filling' as const, id, path, text }
   })

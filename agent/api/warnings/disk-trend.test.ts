@@ -18,10 +18,13 @@ const workdays = (hour: number) => 5 * Math.floor(hour / 168) + Math.min(5, Math
 
 it.for<[string, (hour: number) => number]>([
   ['slow growth', (hour) => 1000 - hour],
-  ['a download of 12 hours', (hour) => 5000 - hour / 10 - 4700 * ramp(hour, 300, 12)],
-  ['a download on a new node', (hour) => 5000 - 4700 * ramp(hour, 3, 10)],
-  ['rotating checkpoints', (hour) => 600 - 120 * (hour % 5)],
-  ['a nightly cleanup', (hour) => 1000 - 40 * (hour % 24) - hour / 100],
+  ['a download of 12 hours', (hour) => 5000 - hour / 10 - 2900 * ramp(hour, 300, 12)],
+  ['a short download that only just fits', (hour) => 5000 - hour / 10 - 4700 * ramp(hour, 300, 2)],
+  ['a download on a new node', (hour) => 5000 - 2700 * ramp(hour, 3, 10)],
+  ['rotating checkpoints', (hour) => 1500 - 120 * (hour % 5)],
+  ['a nightly cleanup', (hour) => 1300 - 40 * (hour % 24) - hour / 100],
+  // https://github.com/netdata/netdata/issues/9802
+  ['a large temporary file every night', (hour) => 100 - hour / 100 - (hour % 24 === 3 ? 90 : 0)],
   ['a scratch file that is deleted again', (hour) => 2000 - hour - (hour === 300 ? 1690 : 0)],
 ])('does not warn of %s', ([, level]) => {
   expect(follow(level).raised).toEqual([])
@@ -45,6 +48,19 @@ it('clears a warning as soon as space is freed, and within four days after growt
   expect(follow((hour) => 1000 - 4 * Math.min(hour, 200)).cleared[0]).toBeLessThanOrEqual(200 + 4 * 24)
 })
 
-it('learns that a disk is cleaned every week', () => {
-  expect(follow((hour) => 1000 - 5 * (hour % 168)).raised.filter((hour) => hour > 2 * 168)).toEqual([])
+it.for<[string, number, (hour: number) => number]>([
+  ['in 20 hours', 8, (hour) => 2400 - 2400 * ramp(hour, 300, 20)],
+  ['in 6 hours', 3, (hour) => 2400 - 2400 * ramp(hour, 300, 6)],
+  ['on its first day', 8, (hour) => 2400 - 2400 * ramp(hour, 2, 12)],
+  ['with a checkpoint every 3 hours', 6, (hour) => 960 - 120 * Math.floor(Math.max(0, hour - 300) / 3)],
+])('warns once of a disk that fills %s, %d hours ahead', ([, hours, level]) => {
+  expect(follow(level)).toMatchObject({ daysAhead: [hours / 24], cleared: [] })
+})
+
+it.for<[number, (hour: number) => number]>([
+  [5, (hour) => 600 - 120 * (hour % 5)],
+  [24, (hour) => 1000 - 40 * (hour % 24) - hour / 100],
+  [168, (hour) => 1000 - 5 * (hour % 168)],
+])('learns that a nearly full disk is cleaned every %d hours', ([hours, level]) => {
+  expect(follow(level).raised.filter((hour) => hour > 2 * hours)).toEqual([])
 })

@@ -7,6 +7,12 @@ const patterns = [
   { hours: 24, periods: 7, falls: 4 },
 ]
 const warningDays = 7
+/** A long download has these patterns too, so they count only if the disk will be full within `urgentHours`. */
+const fastPatterns = [
+  { hours: 1, periods: 4, falls: 3 },
+  { hours: 3, periods: 3, falls: 3 },
+]
+const urgentHours = 8
 
 export interface DiskForecast {
   readonly days: number
@@ -18,6 +24,17 @@ export interface DiskForecast {
  * With `isWarned`, two weeks and any loss over three days are enough, so that a warning does not come and go.
  */
 export function forecastDisk(available: readonly number[], isWarned: boolean): DiskForecast | undefined {
+  return fastForecast(available, isWarned) ?? slowForecast(available, isWarned)
+}
+
+function fastForecast(available: readonly number[], isWarned: boolean): DiskForecast | undefined {
+  const bytesPerDay = Math.max(...fastPatterns.map((pattern) => dailyLoss(available, pattern)))
+  if (bytesPerDay <= 0) return undefined
+  const days = Math.max(0, available.at(-1) ?? 0) / bytesPerDay
+  return days * 24 <= (isWarned ? 2 : 1) * urgentHours ? { days, bytesPerDay } : undefined
+}
+
+function slowForecast(available: readonly number[], isWarned: boolean): DiskForecast | undefined {
   const lows = lowsOf(available, 24)
   const [today = 0, yesterday = today] = lows
   const recentLoss = isWarned
