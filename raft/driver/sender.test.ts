@@ -16,6 +16,7 @@ function manualSender() {
         return () => (timer = undefined)
       },
     },
+    node: { status: () => ({ progress: new Map() }) },
     metrics: { messagesOut: 0 },
   }
   const sender = new Sender(member as unknown as Member, {} as Snapshots)

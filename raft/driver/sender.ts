@@ -1,12 +1,12 @@
 import type { Member } from './member.ts'
 import { SegmentReader } from './segment-reader.ts'
 import type { Snapshots } from './snapshots.ts'
-import type { AppendMessage, Index, Message, NodeId } from '../core/types.ts'
+import type { AppendMessage, Index, Message, NodeId, Term } from '../core/types.ts'
 
 /** The maximum delay of an append that carries only a commit index. */
 const HOLD_MS = 5
 
-/** The state of commit notifications for one follower. */
+/** The state of appends and commit notifications for one follower. */
 interface Follower {
   /** The highest commit index sent to the follower in an append. */
   told: Index
@@ -14,6 +14,8 @@ interface Follower {
   wanted: Index
   /** A delayed append that carries only a commit index. */
   held: AppendMessage | undefined
+  /** The position of the last append with entries. */
+  last?: { readonly term: Term; readonly prevIndex: Index }
 }
 
 /**
@@ -78,8 +80,19 @@ export class Sender {
       this.#stopTimer ??= this.#m.env.after(HOLD_MS, () => this.release())
     } else {
       f.told = m.commit
-      now.push(m)
+      now.push(this.#withoutRepeats(m, f))
     }
+  }
+
+  /**
+   * The core repeats a probe after every heartbeat, which goes on for minutes while the follower installs a snapshot. A
+   * probe without entries gets an answer too, and the core then sends them again if they were lost.
+   */
+  #withoutRepeats(m: AppendMessage, f: Follower): AppendMessage {
+    if (m.entries.length === 0) return m
+    const isRepeat = f.last?.term === m.term && f.last.prevIndex === m.prevIndex
+    f.last = { term: m.term, prevIndex: m.prevIndex }
+    return isRepeat && this.#m.node.status().progress.get(m.to)?.state === 'probe' ? { ...m, entries: [] } : m
   }
 
   #release(f: Follower, now: Message[]): void {
