@@ -98,7 +98,7 @@ async function openSurvivor(dataDirectory: DataFolder): Promise<Survivor> {
   try {
     const machine = await ClusterStateMachine.open(await StateDb.open(folders.state)).catch(throwDamaged)
     try {
-      const end = await replayAll({ store, stateMachine: machine })
+      const end = await replayAll({ store, stateMachine: machine }).catch(throwDamaged)
       const row = machine.state.cluster.get(theCluster)
       if (!row) throw noState(dataDirectory.path)
       return { folder: dataDirectory, machine, end, row, lastWritten }

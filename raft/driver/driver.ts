@@ -73,6 +73,8 @@ export class RaftDriver {
     const driver = new RaftDriver(o, options, await openState(o))
     o.transport.onMessage((m) => driver.#input.onMessage(m))
     o.transport.onSnapshot((m, data) => driver.#input.onSnapshot(m, data))
+    const lost = o.store.segments?.lost()
+    if (lost) driver.#snapshots.replace(lost, 'its file is missing')
     // A single voter does not need to wait for an election timeout.
     const { node } = driver.#member
     const { voters, votersOutgoing } = node.conf

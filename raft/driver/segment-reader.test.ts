@@ -74,6 +74,24 @@ test('a returning Raft member gets only the missed entries, even after a snapsho
   expect(await formatOf(1)).toMatchObject({ format: 2 })
 })
 
+test('a Raft leader does not resend entries with every heartbeat while a returning member is busy', async () => {
+  await start()
+  await miss(100)
+  const { store } = members.get(2)
+  const append = store.append.bind(store)
+  const disk = Promise.withResolvers<void>()
+  const appends: number[][] = []
+  store.append = async (...args) => {
+    members.hub.filter = (m) => m.type !== 'append' || appends.push(m.entries.map((e) => e.index)) > 0
+    await disk.promise
+    return append(...args)
+  }
+  members.hub.heal(2)
+  await until(() => appends.length >= 10).finally(disk.resolve)
+  expect(appends.flat()).toEqual([...new Set(appends.flat())])
+  await caughtUp()
+})
+
 test('a Raft leader commits while the read of a segment hangs', async () => {
   await start()
   await miss(100)
@@ -104,6 +122,27 @@ test('a Raft leader replaces a corrupt segment with a snapshot', async () => {
   members.hub.heal(2)
   await caughtUp()
   expect([count(1, 'segmentsDamaged'), count(2, 'snapshotsInstalled')]).toEqual([1, 1])
+})
+
+// rabbitmq/rabbitmq-mqtt#219: an empty segment file kept a node from starting.
+test.each([
+  ['missing', (file: string) => rm(file)],
+  ['empty', (file: string) => writeFile(file, '')],
+])('the only Raft voter starts with %s segment files, and replaces them', async (kind, damage) => {
+  await start()
+  await miss(100)
+  const { driver, machine } = leader()
+  await driver.close()
+  for (const name of await diskOf(1).list('segments'))
+    await damage(path.join(diskOf(1).where, 'segments', name))
+  const store = await DiskStore.open(diskOf(1), { id: 1, clusterId: 'lab' })
+  await members.start(1, store, machine.crashed())
+  if (kind === 'missing') await until(() => count(1, 'snapshotsTaken') > 0)
+  members.hub.heal(2)
+  await caughtUp()
+  const rebuilt = await members.start(1, (await members.kill(1)).store)
+  await rebuilt.driver.barrier()
+  expect(rebuilt.machine.list).toEqual(machine.list)
 })
 
 test('Raft rebuilds a lost state and its members from the snapshot and the segments', async () => {

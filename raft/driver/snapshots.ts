@@ -96,7 +96,8 @@ export class Snapshots {
     if (last <= this.#damaged) return
     this.#damaged = last
     this.#metrics.segmentsDamaged++
-    const reason = error instanceof StoreError && error.code === 'corrupt' ? 'it is corrupt' : String(error)
+    const reason =
+      error instanceof StoreError && error.code === 'corrupt' ? 'it is corrupt or missing' : String(error)
     this.#o.log?.warn('replacing an unreadable log segment with a snapshot; check the disk', {
       first,
       last,

@@ -388,10 +388,11 @@ describe('segments of the Raft store', () => {
     },
   )
 
-  test('refuses to open a Raft store that lost the file of a segment', async () => {
+  test('refuses to read a Raft segment whose file is lost', async () => {
     await segmented()
     await rm(path.join(dir, 'segments', '7-8.seg'))
-    await expect(reopen()).rejects.toMatchObject(refused)
+    const { segments } = await reopen()
+    await expect(segments.read(segments.at(7)!)).rejects.toMatchObject(refused)
   })
 })
 

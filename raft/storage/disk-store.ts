@@ -23,6 +23,7 @@ import {
   type HeldSnapshot,
   type LogSegments,
   type LogStore,
+  type Segment,
   type SnapshotBytes,
   type SnapshotPoint,
   type SnapshotSource,
@@ -52,6 +53,7 @@ export class DiskStore extends BaseStore implements LogStore {
   readonly #files: SnapshotFiles
   readonly #batches: Batches
   readonly #segments: SegmentFiles
+  readonly #lost: Segment | undefined
   readonly #raiseFormat: () => Promise<void>
   #checkpoint: Checkpoint | undefined
   /** The end of the queued moves and compactions. Both cut off the start of the tail, so they take turns. */
@@ -65,15 +67,17 @@ export class DiskStore extends BaseStore implements LogStore {
     move: (to, checkpoint, maxBytes) => this.#inTurn(() => this.#move(to, checkpoint, maxBytes)),
     memoryBytes: () => this.tail.bytesAfter(0),
     used: () => this.#checkpoint !== undefined,
+    lost: () => this.#lost,
   }
 
-  private constructor(disk: Disk, o: StoreIdentity, kv: KeyValue, state: Loaded) {
+  private constructor(disk: Disk, o: StoreIdentity, kv: KeyValue, state: Loaded, lost?: Segment) {
     super(state.tail, state.hard, state.meta)
     this.#kv = kv
     this.#guard = new StorageGuard(disk.where)
     this.#files = new SnapshotFiles(disk, this.#guard)
     this.#batches = new Batches(state.batches)
     this.#segments = new SegmentFiles(disk, state.segments)
+    this.#lost = lost
     this.#raiseFormat = () => writeIdentity(disk, o, formats.segmented)
     this.#checkpoint = state.checkpoint
   }
@@ -109,8 +113,7 @@ export class DiskStore extends BaseStore implements LogStore {
     try {
       const state = await load(disk.where, kv)
       await SnapshotFiles.tidy(disk, state.meta)
-      await SegmentFiles.tidy(disk, state.segments)
-      return new DiskStore(disk, o, kv, state)
+      return new DiskStore(disk, o, kv, state, await SegmentFiles.tidy(disk, state.segments))
     } catch (e) {
       await kv.close()
       throw e instanceof StoreError ? e : unreadable(disk, e)

@@ -20,12 +20,12 @@ export class SegmentFiles {
     this.#list = list
   }
 
-  /** Removes files left by a crash. Throws a StoreError if a file of the log is lost. */
-  static async tidy(disk: Disk, list: readonly Segment[]): Promise<void> {
+  /** Removes files left by a crash. Returns the newest segment whose file is lost. */
+  static async tidy(disk: Disk, list: readonly Segment[]): Promise<Segment | undefined> {
     const files = new Set((await disk.list(FOLDER)).map((name) => `${FOLDER}/${name}`))
-    for (const name of list.map(fileOf))
-      if (!files.delete(name)) throw new StoreError('corrupt', `${disk.where}: ${name} is lost. ${REJOIN}`)
+    const lost = list.filter((segment) => !files.delete(fileOf(segment)))
     for (const name of files) await disk.remove(name)
+    return lost.at(-1)
   }
 
   get firstIndex(): Index | undefined {
@@ -83,6 +83,8 @@ export class SegmentFiles {
   async read(segment: Segment): Promise<Entry[]> {
     const where = `${this.#disk.where}/${fileOf(segment)}`
     const file = await readWhole(this.#disk, fileOf(segment)).catch((cause: unknown) => {
+      if ((cause as { code?: unknown }).code === 'ENOENT')
+        throw new StoreError('corrupt', `${where} is lost. ${REJOIN}`, { cause })
       throw new StoreError('io', `${where} cannot be read: ${String(cause)}`, { cause })
     })
     const entries = seal.open(file, where, decodeBatch)

@@ -73,6 +73,8 @@ export interface LogSegments {
   memoryBytes(): number
   /** Returns whether the store has ever had a segment. */
   used(): boolean
+  /** Returns the newest segment whose file was missing when the store was opened. */
+  lost(): Segment | undefined
 }
 
 /**
