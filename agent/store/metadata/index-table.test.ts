@@ -5,7 +5,7 @@ import { oldJob, openArchive } from '../testing/archive.ts'
 import { totalsPrefix } from './index-rows.ts'
 import { archiveOrder, ArchiveTable } from './archive-table.ts'
 import type { Archive } from './archive.ts'
-import { type Change, encode, operationOf } from './record-checksum.ts'
+import { type Change, encode, operationOf, StateDamaged } from './record-checksum.ts'
 
 type Opened = Awaited<ReturnType<typeof openArchive>>
 
@@ -92,4 +92,15 @@ test('rebuilds a corrupt total instead of failing the flush', async () => {
   await store.flush()
   await store.db.indexes.build()
   expect(await store.read().totals('replicas')).toEqual([{ holders: 'node-1,node-2', items: 4, bytes: 40 }])
+})
+
+test('does not trust the indexes after a crash during their repair', async () => {
+  const first = await openArchive()
+  for (let n = 0; n < 60; n++) first.change(oldJob(n))
+  await first.flush()
+  const damaged = await reopen(first, () => [
+    [`${totalsPrefix('replicas')}{"holders":"node-1,node-2"}`, Buffer.from('damaged')],
+  ])
+  await expect(damaged.read().totals('replicas')).rejects.toThrow(StateDamaged)
+  expect(await (await reopen(damaged)).read().totals('replicas')).toMatchObject([{ items: 120 }])
 })

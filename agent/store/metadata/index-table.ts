@@ -21,6 +21,8 @@ import { type Change, decode, encode, keyOnly, operationOf, StateDamaged } from 
 /** These sort before and after every `archiveOrder`. */
 const nothing = ' '
 const everything = '\uffff'
+/** Exists during a build. The last flush may still say that the indexes are complete. */
+const buildingKey = 'm!indexing'
 const retryMs = 10_000
 const names = Object.keys(archiveIndexes) as IndexName[]
 
@@ -44,6 +46,11 @@ export class IndexTable {
   /** Until this is true, readers must scan the records. */
   get isComplete(): boolean {
     return this.#upTo === everything
+  }
+
+  /** Returns whether the stored rows are from a build that has not ended. */
+  async wasInterrupted(): Promise<boolean> {
+    return (await this.#db.get(buildingKey)) !== undefined
   }
 
   /** Declares that the stored rows match the records. */
@@ -154,7 +161,7 @@ export class IndexTable {
 
   /** This can take seconds, so it only waits for the change in progress. Later ones write no rows. */
   async #clear(): Promise<void> {
-    await this.#lane.run(() => Promise.resolve())
+    await this.#lane.run(() => this.#db.put(buildingKey, keyOnly, { sync: true }))
     await this.#db.clear({ gt: indexPrefix, lt: indexPrefix + everything })
     this.#upTo = nothing
   }
@@ -165,6 +172,7 @@ export class IndexTable {
     const records = await this.#archive.someAfter(from)
     await this.#db.batch((await this.#rowsFor([], records)).map(operationOf))
     const last = records.at(-1)
+    if (!last) await this.#db.del(buildingKey)
     if (this.#upTo === from) this.#upTo = last ? archiveOrder(last.workload) : everything
   }
 

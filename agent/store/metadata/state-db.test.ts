@@ -2,9 +2,11 @@ import { randomBytes } from 'node:crypto'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { Level } from 'level'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { oldJob, openArchive } from '../testing/archive.ts'
 import { eventsFrom } from './event-table.ts'
-import { StateDb } from './state-db.ts'
+import { StateDamaged, StateDb } from './state-db.ts'
 import type { EventRow } from '../../state/state.ts'
 
 /** Returns how many MiB of files in the directory this process has memory-mapped. */
@@ -34,4 +36,19 @@ test('does not keep a long event history in memory after reading it', { timeout:
   expect(read).toBe(count)
   // Tables are larger until they are compacted.
   await expect.poll(() => mapped(dir), { timeout: 30_000 }).toBeLessThan(100)
+})
+
+test('refuses a database that has lost only its archive in a crash while it was cleared', async () => {
+  const store = await openArchive()
+  store.db.stage('users!ana', { name: 'ana' })
+  store.change(oldJob(1))
+  await store.flush()
+  using _ = vi.spyOn(Level.prototype, 'clear').mockImplementationOnce(async function (this: Level) {
+    // Keys are deleted in order, and those of the archive come before the applied index and the rows.
+    await this.clear({ lt: 'm' })
+    throw new Error('crash')
+  })
+  await expect(store.db.clear()).rejects.toThrow('crash')
+  await store.db.close()
+  await expect(openArchive(store.directory)).rejects.toThrow(StateDamaged)
 })

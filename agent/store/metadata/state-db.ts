@@ -118,7 +118,8 @@ export class StateDb {
       : { applied: 0, digest: 0 }
     if (digest % modulus !== (this.#digest + this.#sessionSum) % modulus)
       throw new StateDamaged('rows are missing from the state database')
-    if (indexes === indexesVersion || !(await this.#db.keys({ limit: 1 }).all()).length) this.indexes.trust()
+    const isIndexed = indexes === indexesVersion && !(await this.indexes.wasInterrupted())
+    if (isIndexed || !(await this.#db.keys({ limit: 1 }).all()).length) this.indexes.trust()
     return { applied, state: tables.state() }
   }
 
@@ -201,7 +202,7 @@ export class StateDb {
     this.#sessionSum = 0
     await this.indexes.stop()
     // Clearing is not atomic. After a crash, a database that has lost only its history must not pass as intact.
-    await this.#db.del(appliedKey)
+    await this.#db.del(appliedKey, { sync: true })
     await this.#db.clear()
     this.indexes.trust()
   }
