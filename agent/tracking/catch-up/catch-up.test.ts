@@ -60,6 +60,8 @@ beforeEach(async () => {
     return intercept(request, () => send(node, request))
   }
   first = await start(0)
+  // On a busy machine, starting the database's thread can take longer than a write waits.
+  await first.db.call('applied')
 })
 afterEach(async () => {
   vi.restoreAllMocks()
@@ -209,6 +211,21 @@ it('resumes a copy after both nodes restart, adds the runs logged meanwhile, and
   await first.store.replica.catchUp.sweep()
   expect(await filesIn(first, '.')).not.toContain('outgoing')
   expect(await filesIn(second, '.')).not.toContain('incoming')
+})
+
+it('asks for no more copies while its disk has no space for one', async () => {
+  await logRuns(1)
+  const checkSpace = vi.spyOn(DiskDatabase.prototype, 'checkSpace')
+  checkSpace.mockImplementation(function (this: DiskDatabase, bytes) {
+    if (this !== first.db && bytes) throw new ProblemError('disk_low', 'Not enough disk space.')
+  })
+  const second = await start(1)
+  await expect.poll(() => warningsOf(second), { timeout: 60_000 }).toContain('Not enough disk space')
+  requests = []
+  await expect(second.store.replica.catchUp.next(0)).rejects.toMatchObject({ code: 'disk_low' })
+  expect(requests.map(({ path }) => path)).not.toContain('/tracking-copy')
+  checkSpace.mockRestore()
+  await expectAllRuns(second)
 })
 
 it('loses nothing if the only complete database is destroyed, but another can catch up', async () => {

@@ -24,6 +24,8 @@ export class CopyReceiver {
   readonly #directory: string
   readonly #transfers: () => Transfers
   readonly #signal: AbortSignal
+  /** The size of the last copy, if this disk had no space for it. */
+  #refusedBytes: number | undefined
 
   constructor(peers: Peers, db: RunDatabase, transfers: () => Transfers, signal: AbortSignal) {
     this.#peers = peers
@@ -37,8 +39,11 @@ export class CopyReceiver {
     return existsSync(join(this.#directory, node))
   }
 
-  /** Installs a copy that is newer than the log index `after`. Throws if the node cannot send one. */
+  /** Installs a copy that is newer than the log index `after`. Throws if the node cannot send one, or it does not fit. */
   async receive(node: string, after: number): Promise<void> {
+    // Otherwise every other node would prepare a copy, and retain it for as long as this disk is full.
+    if (this.#refusedBytes) this.#db.checkSpace(this.#refusedBytes)
+    this.#refusedBytes = undefined
     const progress: this['progress'] = (this.progress = { node, bytes: 0 })
     try {
       const sums = await this.#offerOf(node, after)
@@ -46,6 +51,9 @@ export class CopyReceiver {
       progress.total = sums.bytes
       await this.#download(node, sums, (bytes) => (progress.bytes += bytes))
       await this.delete()
+    } catch (error) {
+      if (failedWith(error, 'disk_low')) this.#refusedBytes = progress.total
+      throw error
     } finally {
       this.progress = undefined
     }
