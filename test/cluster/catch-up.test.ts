@@ -8,8 +8,9 @@ import { createClient } from '../../contract/index.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
 import { SlowLink } from './slow-link.ts'
 
-/** They take 9.2 MiB in the database. */
 const missedPoints = 400_000
+/** A point is three doubles, so this is 9.2 MiB. */
+const missedBytes = 24 * missedPoints
 const links = new Map<Agent, SlowLink>()
 let lab: Lab
 
@@ -65,15 +66,15 @@ it('sends a returning node at most twice the metrics that it missed, although it
   const [other, away] = lab.agents.filter((agent) => agent !== leader) as [Agent, Agent]
   await lab.client(away).call('runs.get', { params: { run: older } })
   await away.kill('SIGTERM')
-  const deliveredBefore = receivedBy(other)
   const run = await logRun(missedPoints)
-  const missedBytes = receivedBy(other) - deliveredBefore
   const expected = await answersOf(leader, run)
   expect(expected.lines).toBe(missedPoints + 2)
 
   const receivedBefore = receivedBy(away)
   const storedBefore = databaseBytes(away)
   const hasStored = (bytes: number) => databaseBytes(away) > storedBefore + bytes
+  // Otherwise the kill could lose up to 8 MiB of entries that have arrived, but are not on disk yet.
+  for (const link of links.values()) link.rate = 4 << 20
   away.spawn()
   await eventually('the node has stored some of the points', () => hasStored(1 << 20))
   await away.kill()
