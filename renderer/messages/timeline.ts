@@ -31,6 +31,7 @@ export const t = texts({
   busy: ['Busy', '繁忙'],
   idle: ['Held, but idle', '已占用但空闲'],
   noLoad: ['Load unknown', '负载未知'],
+  outside: ['Load without a job', '作业之外的负载'],
   unreachable: ['Not responding', '无响应'],
   removed: ['Removed', '已移除'],
   compute: ['Compute cluster', '计算集群'],

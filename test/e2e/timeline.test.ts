@@ -109,6 +109,12 @@ describe('the GPU timeline of 20 nodes with 8 GPUs', needs.chromium, () => {
     await page.waitForURL(/experiments\/exp-/)
   })
 
+  it('marks no time limit at the edge of the view', async () => {
+    const page = await open('admin', '?span=600')
+    const limit = page.locator('.track .limit.continues').first()
+    expect(await limit.evaluate((bar) => getComputedStyle(bar).boxShadow)).not.toContain('inset')
+  })
+
   // Other charts have shifted or lost days here: https://github.com/frappe/gantt/issues/110
   it('keeps the axis on local hours when daylight saving time begins', async () => {
     const page = await open('admin', `?from=${Date.parse('2026-03-28T22:30:00Z') / 1000}&span=${9 * 3600}`)

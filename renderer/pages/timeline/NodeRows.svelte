@@ -38,7 +38,7 @@
 {#snippet part(item: Item, kind: string, start: number, end: number, hasTitle: boolean)}
   {#if start <= timeline.to && end >= timeline.from}
     <a
-      class={[kind, { selected: item === selected }]}
+      class={[kind, { selected: item === selected, continues: end > timeline.to }]}
       href={linkOf(item)}
       tabindex="-1"
       draggable="false"

@@ -122,7 +122,7 @@
   {/if}
 </div>
 <footer class="muted">
-  {#each ['busy', 'idle', 'noLoad', 'limit', 'announced', 'reservation'] as const as kind (kind)}
+  {#each ['busy', 'idle', 'noLoad', 'outside', 'limit', 'announced', 'reservation'] as const as kind (kind)}
     <span><i class={kind}></i>{t[kind]}</span>
   {/each}
   <p {id}>{t.keys}</p>

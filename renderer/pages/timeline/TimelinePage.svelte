@@ -1,3 +1,8 @@
+<script lang="ts" module>
+  /** Users keep their colors while the console is open, also after a visit to a job. */
+  let colored = $state.raw<(string | null)[]>([])
+</script>
+
 <script lang="ts">
   import { onDestroy, untrack } from 'svelte'
   import ChartGantt from '@lucide/svelte/icons/chart-gantt'
@@ -34,8 +39,6 @@
   let draft = $state.raw<View>()
   const view = $derived(draft ?? viewOf(span, from, now))
   let highlighted = $state<string | null>()
-  /** Users keep their colors while the page is open. */
-  let colored = $state.raw<(string | null)[]>([])
 
   let previous: Promise<unknown> = Promise.resolve()
   let turns = 0
