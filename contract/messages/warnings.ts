@@ -143,6 +143,11 @@ export const warnings = templates({
     ({ name, since }) =>
       `${name} 自 ${formatUtc(since)} 起不可达。请检查其电源和网络，并在该主机上运行 \`systemctl status submarine\`。`,
   ],
+  'warning.undeliverable': [
+    ({ name, error }: Args<'name' | 'error'>) =>
+      `Your notification ${name} cannot deliver the cluster's warnings. ${ended(error)} Test it when you have fixed the cause.`,
+    ({ name, error }) => `你的通知 ${name} 无法发送集群警告。${endedZh(error)}请在排除原因后测试该通知。`,
+  ],
   'warning.backup': [
     ({ error }: Args<'error'>) =>
       `Scheduled backups are not working. ${ended(error)} Fix the cause before the next backup, which \`submarine cluster backup status\` shows.`,

@@ -72,6 +72,7 @@ export const t = texts({
     (build: string) => ` For details, run \`submarine logs ${build}\`.`,
     (build) => `运行 \`submarine logs ${build}\` 查看详情。`,
   ],
+  stallHint: ['Check its log, and stop it if it hangs.', '请查看日志，如果作业已卡住，请将其停止。'],
   viewBuildLog: ['View the build log', '查看构建日志'],
   seeLog: ['Check the log for details.', '详情请查看日志。'],
   nodeUnreachable: [

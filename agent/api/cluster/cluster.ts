@@ -23,7 +23,7 @@ import { livenessOf, roleOf } from '../views.ts'
 import { permits } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
-import { aboutStalledJobs, warningsOf } from './warnings.ts'
+import { aboutNotifications, aboutStalledJobs, warningsOf } from './warnings.ts'
 import type { Replication } from '../../../contract/cluster/data.ts'
 import { bearerTokenOf } from '../access/actors.ts'
 import { occupantsOf } from '../../state/rules/allocations.ts'
@@ -196,6 +196,7 @@ function clusterView(
     failure_cost_texts: costs,
     ...warningsView([
       ...warningsOf(cluster, permits(actor, 'node:admin')),
+      ...aboutNotifications(cluster.state(), actor),
       ...aboutStalledJobs(cluster.state(), actor),
     ]),
     copy_age: copyAge(cluster),

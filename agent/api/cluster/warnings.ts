@@ -7,9 +7,10 @@ import { deviceFaults } from '../../state/rules/devices.ts'
 import { pathFaults } from '../../state/host-paths.ts'
 import { livenessOf } from '../views.ts'
 import { publicAccessOf } from '../../state/public-access.ts'
-import { type Actor, isFinal } from '../../../contract/index.ts'
+import { type Actor, isFinal, permits } from '../../../contract/index.ts'
 import { missingStoreOf } from '../../store/data-directory/missing-stores.ts'
 import { unsavedOf } from '../../state/unsaved.ts'
+import { clusterNotifications, emailErrors, statusOf } from '../../state/rules/notify.ts'
 import { openWarnings } from '../../state/rules/warnings.ts'
 import { mayRead } from '../access/authorize.ts'
 import { checkBackups } from '../warnings/checks.ts'
@@ -42,6 +43,18 @@ export const aboutStalledJobs = (state: State, actor: Actor): Message[] =>
     const row = kind === 'stalled' ? state.workloads.get(id) : undefined
     return row?.state === 'Running' && mayRead(actor, row) ? text : []
   })
+
+/** Warns an admin whose own subscription to these warnings does not work, because silence looks like health. */
+export function aboutNotifications(state: State, actor: Actor): Message[] {
+  if (actor.kind !== 'user' || !permits(actor, 'cluster:admin')) return []
+  const emailError = state.notificationSettings.get(theCluster)?.settings.smtp
+    ? !state.users.get(actor.name)?.email && emailErrors.address
+    : emailErrors.server
+  return clusterNotifications(state).flatMap((row) => {
+    const error = (row.spec.type === 'email' && emailError) || statusOf(row).last_delivery?.error
+    return error && row.owner === actor.name ? message('warning.undeliverable', { name: row.id, error }) : []
+  })
+}
 
 /** Warns if the admin's own certificate expires within two weeks. */
 export function aboutCertificate(cluster: Cluster): Message[] {

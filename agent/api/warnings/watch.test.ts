@@ -12,6 +12,7 @@ import { startWarningWatch } from './watch.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const hour = 3600
+const smtp = { host: 'mail.lab', port: 25, security: 'none', from: 'cluster@lab.example' } as const
 let world: World
 let api: Services
 let disks: NodeLoad['disks']
@@ -23,6 +24,8 @@ beforeEach(async () => {
   api = createServices(world.deps())
   await api.notifications.put(admin, 'mail', { type: 'email', events: ['end', 'cluster'] })
   await api.notifications.put(ana, 'mail', { type: 'email', events: ['end'] })
+  await api.notifications.setSettings(admin, { webhook_hosts: [], smtp })
+  await api.users.edit(admin, 'admin', { email: 'admin@lab.example' }, undefined)
   disks = []
 })
 afterEach(async () => {
@@ -100,6 +103,21 @@ it("does not let one user's stalled jobs crowd out an admin's other messages", (
   stall('ana', 1)
   stall('bob', 1)
   expect(sent('admin').map((text) => text.slice(0, 3))).toEqual(['ana', 'ana', 'ana', 'bob'])
+})
+
+// As requested of another project: https://github.com/nzymeorg/nzyme/issues/975
+it('tells an admin that their notification cannot deliver warnings', async () => {
+  const root = { ...ana, name: 'root', role: 'admin' } as const
+  world.addUser('root', 'admin')
+  await api.notifications.put(root, 'ops', { type: 'email', events: ['cluster'] })
+  expect(await shown(root)).toEqual([expect.stringMatching(/ops cannot deliver.*no email address/)])
+  for (const error of ['Connection refused', null]) {
+    world.log.propose({ type: 'notification.attempt', id: 'admin/mail', notice: 'test', error }, system)
+    expect(await shown(admin)).toEqual(error ? [expect.stringContaining(error)] : [])
+  }
+  await api.notifications.setSettings(admin, { webhook_hosts: [], smtp: null })
+  expect(await shown(admin)).toEqual([expect.stringContaining('no SMTP server')])
+  expect(await shown(ana)).toEqual([])
 })
 
 it('ignores jobs without GPUs', async () => {

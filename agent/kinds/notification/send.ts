@@ -5,6 +5,7 @@ import { notificationLimits, type NotificationSettings } from '../../../contract
 import { render } from '../../../contract/messages/cluster.ts'
 import { guarded } from '../../net/link-local-guard.ts'
 import type { Notice } from '../../state/rows/notifications.ts'
+import { emailErrors } from '../../state/rules/notify.ts'
 
 const { timeoutMs } = notificationLimits
 
@@ -72,11 +73,8 @@ export async function sendEmail(
   address: string | undefined,
   notice: Notice,
 ): Promise<void> {
-  if (!smtp)
-    throw new Error(
-      'The cluster has no SMTP server. Ask an admin to set one with `submarine account notification settings`.',
-    )
-  if (!address) throw new Error("The owner's account has no email address. Ask an admin to add one.")
+  if (!smtp) throw new Error(emailErrors.server)
+  if (!address) throw new Error(emailErrors.address)
   const { host, port, security, user, from } = smtp
   const { createTransport } = await import('nodemailer')
   const text = render(notice.text)

@@ -8,6 +8,13 @@ import type { Transaction } from '../transaction.ts'
 
 export type NotificationRow = ResourceRow<SpecOf<'notification'>>
 
+/** Why no email can be sent. */
+export const emailErrors = {
+  server:
+    'The cluster has no SMTP server. An admin can set one with `submarine account notification settings`.',
+  address: "The owner's account has no email address. An admin can add one with `submarine user edit`.",
+}
+
 export const statusOf = (row: ResourceRow) => row.status as NotificationStatus
 
 export const notificationsOf = ({ resources }: State, owner: string) =>

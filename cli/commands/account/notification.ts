@@ -70,6 +70,8 @@ export const notificationCommand: KindCommand<'notification'> = {
             options,
           )
           if (signing_key) terminal.err(`Signing key (shown only once): ${signing_key}\n`)
+          if (email)
+            terminal.err(`Check that email arrives: submarine account notification test ${notification}\n`)
         }),
       )
     verb(group, 'test', 'Send a test message')

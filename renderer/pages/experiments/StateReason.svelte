@@ -1,14 +1,19 @@
 <script lang="ts">
   import Info from '@lucide/svelte/icons/info'
   import type { Experiment } from '../../../contract/api/objects.ts'
+  import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/tasks.ts'
+  import { stallWarning } from '../../ui/cluster-warnings.ts'
   import { explain } from './explain.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
   const why = $derived(explain(experiment))
+  const { cluster } = getConsole()
+  const stall = $derived(experiment.state === 'Running' && stallWarning(cluster.info, experiment.id))
 </script>
 
+{#if stall}<p class="warn"><Info size={15} /><span>{stall} {t.stallHint}</span></p>{/if}
 {#if why}
   <p class={{ bad: experiment.state === 'Failed', warn: why.code === 'time_limit' }}>
     <Info size={15} />

@@ -2,6 +2,7 @@
   import Info from '@lucide/svelte/icons/info'
   import type { Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
+  import { diskWarnings } from '../../ui/cluster-warnings.ts'
   import { Reading } from '../../ui/read.svelte.ts'
   import RichText from '../../ui/RichText.svelte'
   import { localTime } from '../../ui/format.ts'
@@ -9,11 +10,12 @@
   import { nodeNotices, reservationNotices } from './nodes.ts'
 
   const { node }: { node: Node } = $props()
-  const { api } = getConsole()
+  const { api, cluster } = getConsole()
   const reservations = new Reading(async () => (await api.call('reservations.list', {})).items)
   void reservations.refresh()
   const notices = $derived([
     ...nodeNotices(node, (time) => localTime(time, clock.now)),
+    ...diskWarnings(cluster.info, node.name).map((text) => ({ text, bad: false })),
     ...reservationNotices(node, reservations.value ?? [], clock.now),
   ])
 </script>

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import type { Node } from '../../../contract/cluster/nodes.ts'
 import type { Cluster } from '../../../contract/api/objects.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
+import { diskWarnings, stallWarning } from '../../ui/cluster-warnings.ts'
 import { node, usage } from '../../testing/objects.ts'
 import {
   cpuLevel,
@@ -23,6 +25,27 @@ test('lists cluster problems by severity, each with a link', () => {
     ['gpu-01 is not responding', '/nodes/gpu-01'],
   ])
   expect(clusterProblems([node()], undefined)).toEqual([])
+})
+
+test('a warning links to a page that shows the problem', () => {
+  const job = { name: 'v1.5', owner: 'ana', task: '', gpus: 2, hours: 1 }
+  const texts = [
+    message('warning.backup', { error: 'No space' }),
+    message('warning.stalled', { ...job, id: 'exp-1' }),
+    message('warning.stalled', { ...job, id: 'exp-2' }),
+    message('warning.disk_filling', { name: 'gpu-01', path: '/data', days: 3, bytes: 1 }),
+  ]
+  const info = { warnings: texts.map((text) => render(text)), warning_texts: texts } as unknown as Cluster
+  expect(clusterProblems([node()], info).map(({ at }) => at)).toEqual([
+    '/settings?tab=recovery',
+    '/experiments/exp-1',
+    '/experiments/exp-2',
+    '/nodes/gpu-01',
+  ])
+  expect(stallWarning(info, 'exp-1')).toMatch(/^ana's job v1.5 holds 2 GPUs.* for 1 hour\.$/)
+  expect(stallWarning(info, 'exp-3')).toBeUndefined()
+  expect(diskWarnings(info, 'gpu-01')).toEqual([expect.stringContaining('/data')])
+  expect(diskWarnings(info, 'gpu-02')).toEqual([])
 })
 
 test('demo mode shows "tasks run without isolation" as a note instead of a warning', () => {

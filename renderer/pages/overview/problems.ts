@@ -4,7 +4,8 @@ import type { Replication } from '../../../contract/cluster/data.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/overview.ts'
-import { localized, paired } from '../../messages/localized.ts'
+import { paired } from '../../messages/localized.ts'
+import { warningText } from '../../ui/cluster-warnings.ts'
 
 export interface ClusterProblem {
   readonly key: string
@@ -40,7 +41,7 @@ export function clusterProblems(
       add('warn', `${node.id}-runtime`, t.noRuntime(node.name), t.open, at)
   }
   for (const warning of paired(info?.warnings, info?.warning_texts)) {
-    const text = localized(warning)
+    const text = warningText(warning)
     if (found.some(({ key }) => key === text)) continue
     const { key = '', args } = warning.text ?? {}
     if (!isAdmin && /^(members\.|warning\.(replica|one_node)$)/.test(key)) continue
@@ -49,8 +50,10 @@ export function clusterProblems(
       : undefined
     if (about) add('warn', text, text, t.open, href('node', { name: about.name }))
     else if (key === 'warning.stalled' && typeof args?.['id'] === 'string')
-      add('warn', text, text, t.open, href('experiment', { id: args['id'] }))
-    else if (key.startsWith('warning.backup')) add('warn', text, text, t.open, href('settings'))
+      add('warn', args['id'], text, t.open, href('experiment', { id: args['id'] }))
+    else if (key.startsWith('warning.backup'))
+      add('warn', text, text, t.open, href('settings', undefined, { tab: 'recovery' }))
+    else if (key === 'warning.undeliverable') add('warn', text, text, t.open, href('notifications'))
     else if (key.startsWith('members.')) add('warn', text, text, t.members, href('settings'))
     // A demo is meant to run on a host without Docker.
     else add(demo && key === 'warning.no_isolation' ? 'info' : 'warn', text, text, t.nodes, href('nodes'))
