@@ -111,8 +111,9 @@ describe('the GPU timeline of 20 nodes with 8 GPUs', needs.chromium, () => {
 
   it('marks no time limit at the edge of the view', async () => {
     const page = await open('admin', '?span=600')
-    const limit = page.locator('.track .limit.continues').first()
-    expect(await limit.evaluate((bar) => getComputedStyle(bar).boxShadow)).not.toContain('inset')
+    const style = `getComputedStyle(document.querySelector('.track .limit.continues')).boxShadow`
+    await page.locator('.track .limit').first().waitFor()
+    expect(await page.evaluate(style)).not.toContain('inset')
   })
 
   // Other charts have shifted or lost days here: https://github.com/frappe/gantt/issues/110
