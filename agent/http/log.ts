@@ -29,7 +29,7 @@ function withoutValues(url: unknown): unknown {
 }
 
 /**
- * Creates the agent's logger, which redacts credentials. It writes JSON lines (docs/admin/monitoring.md), or readable lines
+ * Creates the agent's logger, which redacts credentials. It writes JSON lines (docs/reference/metrics.md), or readable lines
  * on a terminal. `keep` receives every line.
  */
 export function createLog(

@@ -168,6 +168,7 @@ it('exports every metric that the alert rules, dashboard and documentation use',
     'resources/monitoring/alerts.yml',
     'resources/monitoring/dashboard.json',
     'docs/admin/monitoring.md',
+    'docs/reference/metrics.md',
   ]
   const texts = await Promise.all(
     shipped.map((file) => readFile(new URL(`../../${file}`, import.meta.url), 'utf8')),

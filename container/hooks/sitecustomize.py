@@ -1,7 +1,7 @@
 """Python runs this file at the start of every process of a task, so it must be fast and valid in every version.
 
 The hooks change other modules only through `_patch`, so that their errors never reach the program
-(docs/guide/task-environment.md).
+(docs/reference/task-environment.md).
 """
 
 import os

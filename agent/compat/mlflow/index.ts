@@ -1,4 +1,4 @@
-// MLflow's REST API (https://mlflow.org/docs/latest/api_reference/rest-api.html). docs/guide/mlflow.md lists the differences.
+// MLflow's REST API (https://mlflow.org/docs/latest/api_reference/rest-api.html). docs/reference/compatibility.md lists the differences.
 import { artifactRoutes } from './artifacts.ts'
 import { experimentRoutes } from './experiments.ts'
 import { loggedModelRoutes } from './logged-models.ts'

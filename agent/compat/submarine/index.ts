@@ -1,4 +1,4 @@
-// The REST API of Apache Submarine 0.8. docs/guide/apache-submarine.md lists the differences.
+// The REST API of Apache Submarine 0.8. docs/reference/compatibility.md lists the differences.
 import type { Node } from '../../../contract/index.ts'
 import { environmentRoutes, templateRoutes } from './documents.ts'
 import { experimentRoutes } from './experiments.ts'

@@ -1,4 +1,4 @@
-// Assembles the variables of a task for every runtime. docs/guide/task-environment.md lists them for users.
+// Assembles the variables of a task for every runtime. docs/reference/task-environment.md lists them for users.
 import path from 'node:path'
 import { inputsPath } from '../../../contract/flows/pipeline.ts'
 import { ticketFiles } from '../../../contract/index.ts'
