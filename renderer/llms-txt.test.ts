@@ -10,7 +10,7 @@ test('llms.txt links to every page of the guides and references', () => {
   const links = [...(files.get('llms.txt') ?? '').matchAll(/^- \[.+?\]\(\/(.+?)\): \S/gm)].map(
     ([, link = '']) => link,
   )
-  const pages = globSync('docs/{guide,admin,reference}/*.md', { cwd: root })
+  const pages = globSync(['docs/{guide,admin,reference}/*.md', 'docs/known-limitations.md'], { cwd: root })
   expect(links.toSorted()).toEqual(pages.filter((page) => !page.endsWith('README.md')).toSorted())
   expect(links.filter((link) => !files.has(link))).toEqual([])
 })

@@ -19,7 +19,12 @@ The commands are not those of Apache Submarine, Slurm or Kubernetes. Check them 
  */
 export function llmsFiles(docs: string): Map<string, string> {
   const files = new Map<string, string>()
-  const index = [introduction, 'The whole user guide is also in [one file](/llms-full.txt).']
+  files.set('docs/known-limitations.md', readFileSync(path.join(docs, 'known-limitations.md'), 'utf8'))
+  const index = [
+    introduction,
+    'The whole user guide is also in [one file](/llms-full.txt).\n',
+    '- [Known limitations](/docs/known-limitations.md): Missing features and their workarounds',
+  ]
   const guide = [introduction]
   for (const book of books) {
     const read = (page: string) => readFileSync(path.join(docs, book, `${page}.md`), 'utf8')

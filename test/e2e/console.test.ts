@@ -94,6 +94,9 @@ describe('the console', needs.chromium, () => {
     await article.getByRole('link', { name: /Write a submitter/ }).click()
     await article.getByText('(agent/submitters/interface.ts in the source repository)').waitFor()
     await page.getByRole('link', { name: 'Documentation', exact: true }).click()
+    await article.getByRole('link', { name: 'known limitations' }).click()
+    await article.locator('a[href="/docs/reference/limits"]').waitFor()
+    await page.goBack()
     await article.getByRole('link', { name: 'Concepts', exact: true }).click()
     await article.getByRole('img').evaluate((image: { decode(): Promise<void> }) => image.decode())
 

@@ -51,16 +51,20 @@ test('parses every CLI command that the console suggests', async () => {
   expect(await refusals(lines)).toEqual([])
 })
 
-test.each(globSync(['README.md', '{docs/guide,docs/admin,examples}/**/*.md'], { cwd: root }))(
-  'parses every CLI command in %s',
-  async (file) => {
-    const shell = codeBlocks(read(file), 'sh').join('\n').replaceAll('\\\n', ' ')
-    expect(await refusals(shell.match(/(?<=(?:^|\| |sudo )submarine ).*/gm) ?? [])).toEqual([])
-    // Commands in the text may be incomplete, and have placeholders.
-    const mentions = read(file).match(/(?<=`submarine )[^`…]+(?=`)/g) ?? []
-    expect((await refusals(mentions)).filter((error) => /unknown (command|option)/.test(error))).toEqual([])
-  },
-)
+const pages = [
+  'README.md',
+  '{docs/guide,docs/admin,examples}/**/*.md',
+  'docs/known-limitations.md',
+  'docs/reference/{compatibility,serving,submitters,task-environment}.md',
+]
+
+test.each(globSync(pages, { cwd: root }))('parses every CLI command in %s', async (file) => {
+  const shell = codeBlocks(read(file), 'sh').join('\n').replaceAll('\\\n', ' ')
+  expect(await refusals(shell.match(/(?<=(?:^|\| |sudo )submarine ).*/gm) ?? [])).toEqual([])
+  // Commands in the text may be incomplete, and have placeholders.
+  const mentions = read(file).match(/(?<=`submarine )[^`…]+(?=`)/g) ?? []
+  expect((await refusals(mentions)).filter((error) => /unknown (command|option)/.test(error))).toEqual([])
+})
 
 test('messages, scripts and documentation mention only CLI commands that exist', async () => {
   const files = globSync(

@@ -6,11 +6,20 @@ import { wordSearch } from '../../../contract/grammar/word-search.ts'
 import { t } from '../../messages/docs.ts'
 import { plainText, type Section, sectionsOf, sourceOf } from './sections.ts'
 
-const files = import.meta.glob<string>('../../../docs/{guide,admin,reference}/*.md', {
-  eager: true,
-  import: 'default',
-})
-const addressOf = (file: string) => file.replace(/^[./]*(.*)\.md$/, '/$1')
+const files = import.meta.glob<string>(
+  ['../../../docs/{guide,admin,reference}/*.md', '../../../docs/known-limitations.md'],
+  {
+    eager: true,
+    import: 'default',
+  },
+)
+const pathOf = (file: string) => file.replace(/^[./]*/, '/')
+/** Every address names a book, so a page directly in docs/ is shown with the user guide. */
+const addressOf = (file: string) =>
+  pathOf(file)
+    .replace(/^\/docs\/(?!.*\/)/, '/docs/guide/')
+    .replace(/\.md$/, '')
+const paths = new Map(Object.keys(files).map((file) => [addressOf(file), pathOf(file)]))
 const texts = new Map(Object.entries(files).map(([file, text]) => [addressOf(file), text]))
 
 /** Returns no sections if the page does not exist. */
@@ -48,7 +57,10 @@ export const render =
   (element) => {
     element.replaceChildren(DOMPurify.sanitize(marked.parser([block]), { RETURN_DOM_FRAGMENT: true }) ?? '')
     for (const link of element.querySelectorAll('a')) {
-      const { protocol, pathname, hash } = new URL(link.getAttribute('href') ?? '', `file://${address}`)
+      const { protocol, pathname, hash } = new URL(
+        link.getAttribute('href') ?? '',
+        `file://${paths.get(address) ?? address}`,
+      )
       if (protocol !== 'file:') Object.assign(link, { target: '_blank', rel: 'noreferrer' })
       else if (texts.has(addressOf(pathname))) link.href = addressOf(pathname) + hash
       else link.replaceWith(...link.childNodes, ` (${t.inRepository(pathname.slice(1))})`)
