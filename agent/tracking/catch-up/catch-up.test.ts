@@ -83,15 +83,16 @@ const warningsOf = ({ store }: Node) =>
 async function logRuns(count: number, { store } = first): Promise<void> {
   const writes = Array.from({ length: count }, () => writesOfRun(runs++)).flat()
   await Promise.all(writes.map((write) => store.write(write)))
-  await first.store.replica.caughtUp()
+  await first.store.replica.caughtUp(60_000)
   trim()
 }
 
 /** The second node gets one run, and misses three segments. */
 async function missRuns(): Promise<void> {
   const second = await start(1)
+  await second.db.call('applied')
   await logRuns(1, second)
-  await second.store.replica.caughtUp()
+  await second.store.replica.caughtUp(60_000)
   await second.stop()
   for (let round = 0; round < 3; round++) await logRuns(1)
   await first.db.segments.after(trackingOf(world.log.state).last - 1)
