@@ -109,7 +109,6 @@ function mountAll(
           withOrigin(origin, () => handle(call as unknown as Call<RouteId>)),
         )
         const stillAllowed = () => !credential || services.account.stillThere(credential.token) !== undefined
-        if (id === 'runs.csv' || id === 'runs.export') endWithLogin(reply, stillAllowed, options.heartbeatMs)
         if (route.stream === 'bytes') return sendFile(request, reply, answer as FileReply)
         if (route.stream !== 'events') return sendObject(request, reply, answer)
         return sendEvents(request, reply, answer as EventReply, { ...options, stillAllowed, abort })
@@ -120,9 +119,10 @@ function mountAll(
 
 /**
  * Checks a request's token and its scope before the body is read, and holds the request to its user's limits until the
- * response has closed. A response that is never read therefore blocks only its own user.
+ * response has closed. A response that is never read therefore blocks only its own user. A download's token is checked
+ * again every `recheckMs`.
  */
-export function admission(services: CoreServices) {
+export function admission(services: CoreServices, recheckMs: number) {
   const requests = new UserSlots(
     limits.requestsPerUser,
     'requests in progress on one agent',
@@ -133,11 +133,13 @@ export function admission(services: CoreServices) {
     const { route, accessFor } = request.routeOptions.config
     if (!route || isOpen(route)) return
     const closed = closeSignal(reply)
-    const { actor } = await whoAsks(services, route, request)
+    const { actor, credential } = await whoAsks(services, route, request)
     request.actor = actor
     const access = accessFor?.(actor) ?? route.access
     checkSessionRoute(actor, request.method, { path: route.path, access })
     if (request.headers['content-type'] && request.method !== 'GET') checkScope(actor, access as Action)
+    if (route.stream === 'bytes' && credential)
+      endWithLogin(reply, () => !!services.account.stillThere(credential.token), recheckMs)
     // Uploads have limits of their own.
     if (route.upload) return widenWindow(request.raw)
     const release = await (route.stream ? streams : requests).wait(actor, closed)

@@ -86,7 +86,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   limitBodies(app, deps.bodyMs ?? usualBodyMs)
   if (deps.answered) meterRequests(app, deps.answered)
   const { services, handlers, heartbeatMs = 15_000 } = deps
-  const admit = admission(services)
+  const admit = admission(services, heartbeatMs)
   const options = { handlers, heartbeatMs, admit }
   await app.register(async (api) => mount(api, services, options), { prefix: '/api/v2' })
   await app.register(async (api) => mountMlflow(api, services, admit), { prefix: '/mlflow' })

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { type ClientHttp2Session, connect } from 'node:http2'
+import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { UserSlots } from '../api/access/user-slots.ts'
@@ -57,5 +58,21 @@ it('aborts a CSV export when its token is revoked', async () => {
   expect(await once(download, 'response')).toMatchObject({ 0: { ':status': 200 } })
   const failure = once(download, 'error')
   await served.services.account.logOut({ kind: 'user', name: 'ana', role: 'member' }, token)
+  expect(await failure).toMatchObject([{ code: 'ERR_HTTP2_STREAM_ERROR' }])
+})
+
+it('aborts the download of a file when its token is revoked', async () => {
+  const ana = { kind: 'user', name: 'ana', role: 'member' } as const
+  const { runs, runFiles, account } = served.services
+  const { id } = await runs.create(ana, {})
+  await runFiles.upload(ana, id, 'weights', Readable.from([Buffer.alloc(500_000)]))
+  const leaked = served.world.logIn('ana')
+  const download = session.request({
+    ':path': `/api/v2/runs/${id}/file?path=weights`,
+    authorization: `Bearer ${leaked}`,
+  })
+  expect(await once(download, 'response')).toMatchObject({ 0: { ':status': 200 } })
+  const failure = once(download, 'error')
+  await account.logOut(ana, leaked)
   expect(await failure).toMatchObject([{ code: 'ERR_HTTP2_STREAM_ERROR' }])
 })
