@@ -3,7 +3,7 @@ import { type Actor, limits } from '../../contract/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Demand } from '../kinds/endpoint/demand-reporter.ts'
-import type { EndpointRow } from '../state/endpoints.ts'
+import { endpointOf, type EndpointRow, revisionOf } from '../state/endpoints.ts'
 import { Access, modelsOf } from './access.ts'
 import { type Admitted, Call, toGatewayError } from './call.ts'
 import type { Caller } from './callers.ts'
@@ -156,12 +156,22 @@ export class Gateway {
       upstream.lastTurn = ++this.#turn
       upstream.inFlight++
       const { pool, backend } = upstream
-      const outcome = await call.forward({ ...route, pool, backend }).finally(() => upstream.inFlight--)
+      const refusesMediaUrls = this.#refusesMediaUrls(endpoint, backend.revision)
+      const outcome = await call
+        .forward({ ...route, pool, backend, refusesMediaUrls })
+        .finally(() => upstream.inFlight--)
       if (outcome !== 'over') upstream.failed()
       // After a stale connection, the same replica may well accept a new one.
       if (outcome === 'stale') route.mayReuse = false
       else tried.add(upstream)
     }
+  }
+
+  /** The other runtimes refuse them on their own. A held call may get a revision that is newer than its `endpoint`. */
+  #refusesMediaUrls(endpoint: EndpointRow, revision: number): boolean {
+    const row = endpointOf(this.#deps.cluster.state(), endpoint.id) ?? endpoint
+    const template = revisionOf(row, revision)?.template
+    return template?.runtime === 'llama.cpp' && !template.source.args?.includes('--media-allow-private-urls')
   }
 
   /** A timer, because keys also expire without any change of the state. */

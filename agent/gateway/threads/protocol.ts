@@ -34,6 +34,7 @@ export interface Route {
   readonly backend: Backend
   readonly mayReuse: boolean
   readonly countsTokens: boolean
+  readonly refusesMediaUrls: boolean
 }
 
 /** `stale` is the failure of a reused connection that was already closing. */

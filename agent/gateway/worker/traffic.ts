@@ -12,6 +12,7 @@ import { PortStream } from '../threads/port-stream.ts'
 import type { MainMethods, Outcome, Route, TaskPort, WorkerMethods } from '../threads/protocol.ts'
 import { Bodies, modelIn } from './bodies.ts'
 import { Exchange } from './exchange.ts'
+import { hasMediaUrl, mediaUrlRefusal } from './media-urls.ts'
 import { Pool } from './pool.ts'
 import { forward } from './proxy.ts'
 import { acceptTunnel, connectToTask } from './tunnels.ts'
@@ -79,6 +80,8 @@ export class Traffic implements WorkerMethods {
     const call = this.#calls.get(id)
     if (!call) return 'over'
     const pool = this.#pools.get(route.pool) ?? this.#addPool(route)
+    if (route.refusesMediaUrls && (await hasMediaUrl(call.body))) call.fail(mediaUrlRefusal())
+    if (call.isOver) return 'over'
     // The main thread relays these responses. A millisecond for each makes about 1,000 writes per second in all.
     const gapMs = () =>
       this.#fromApi.has(call.request.socket) ? Math.min(this.#fromApi.size - 1, longestGapMs) : 0
