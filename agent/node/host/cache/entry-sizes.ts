@@ -10,6 +10,18 @@ const sumScript = `find "$1" -links 1 -printf '%k\\n' | awk '{ sum += $1 } END {
 /** Measures entries of the tree cache. They never change, so each is searched only once. */
 export class EntrySizes {
   #copied = new Map<string, number>()
+  readonly #upperBounds = new Map<string, number>()
+
+  /** Returns the most bytes that deleting an entry could free, counting its links too. Infinity means unknown. */
+  async upperBound(entry: string): Promise<number> {
+    const measure = async () => 1024 * parseInt((await ask('du', ['-sk', entry])) ?? '')
+    // du gives up on millions of files, because the starts of other tasks wait for it.
+    const bytes = this.#upperBounds.get(entry) ?? (await measure().catch(() => NaN))
+    if (Number.isNaN(bytes)) return Infinity
+    if (this.#upperBounds.size >= 10_000) this.#upperBounds.clear()
+    this.#upperBounds.set(entry, bytes)
+    return bytes
+  }
 
   /** Returns the bytes that deleting the entries would free. A link to one of this node's replicas frees nothing. */
   async total(

@@ -1,5 +1,6 @@
+import { randomBytes } from 'node:crypto'
 import { readdirSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, rm, utimes } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -26,11 +27,13 @@ test("does not clear the node's cache for a dataset that would not fit on the di
   onTestFinished(() => rm(data, { recursive: true }))
   const root = path.join(data, 'trees')
   await mkdir(path.join(root, 'dataset-a-1'), { recursive: true })
+  await writeFile(path.join(root, 'dataset-a-1/content'), randomBytes(65_536), { flush: true })
   const check = (_?: number, bytes = 0) => {
-    if (bytes) throw new Error('Not enough disk space.')
+    if (bytes > 0) throw new Error('Not enough disk space.')
   }
   const cache = new TreeCache(data, { all: async () => [] }, { check })
   await cache.evict(2 ** 60)
+  await cache.evict(10_000_000)
   expect(await readdir(root)).toEqual(['dataset-a-1'])
   await cache.evict(1024)
   expect(await readdir(root)).toEqual([])

@@ -182,6 +182,8 @@ export class TreeCache {
         .flatMap(({ inputs = [], base }) => [...inputs, ...(base ? [base] : [])])
         .map(({ source }) => path.dirname(source)),
     )
+    const unused = entries.filter((at) => !used.has(at))
+    if (bytes && !(await this.#couldFit(bytes, unused))) return this.#evict(0)
     for (const { at, mtimeMs, isRetained } of await this.#inEvictionOrder(entries)) {
       // The space that earlier entries have freed may be enough.
       if (isRetained && !used.has(at) && this.#isLow(bytes)) await delay(remeasureMs)
@@ -194,6 +196,17 @@ export class TreeCache {
       await discard(at)
       if (this.#isLow(bytes)) await this.#files?.release()
     }
+  }
+
+  /** Whether deleting all `entries` might leave enough space for a download of `bytes`. */
+  async #couldFit(bytes: number, entries: readonly string[]): Promise<boolean> {
+    let rest = bytes
+    for (const entry of entries) {
+      if (!this.#isLow(rest, 1)) return true
+      rest -= await this.#sizes.upperBound(entry)
+    }
+    if (this.#isLow(rest, 1)) await delay(remeasureMs)
+    return !this.#isLow(rest, 1)
   }
 
   async #inEvictionOrder(entries: readonly string[]) {
@@ -218,9 +231,9 @@ export class TreeCache {
     return [...(await list(this.#root)), ...(await list(this.#kernels))]
   }
 
-  #isLow(bytes: number): boolean {
+  #isLow(bytes: number, floors = 2): boolean {
     try {
-      this.#space.check(2, bytes)
+      this.#space.check(floors, bytes)
       return false
     } catch {
       return true
