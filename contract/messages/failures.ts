@@ -28,6 +28,12 @@ export const failures = templates({
     ({ date }) =>
       `代码写于 ${date}，且没有锁文件。如需使用当天的 Python 和软件包，请添加 \`--as-of ${date}\`。`,
   ],
+  'hint.as_of_release': [
+    ({ release, date }: Args<'release' | 'date'>) =>
+      `This error is common since ${release}. For the packages from before that release, use \`--as-of ${date}\`.`,
+    ({ release, date }) =>
+      `此错误自 ${release} 起很常见。如需该版本发布前的软件包，请使用 \`--as-of ${date}\`。`,
+  ],
   'hint.as_of_undated': [
     'If the code was written for older packages, add `--as-of DATE` with a day on which it worked.',
     '如果代码是为旧版软件包编写的，请添加 `--as-of DATE`，并填写代码还能正常运行的日期。',

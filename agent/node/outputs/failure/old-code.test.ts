@@ -36,6 +36,11 @@ test.each<Partial<PackageFailure>>([
   { error: "RuntimeError: DefaultCPUAllocator: can't allocate memory" },
   { error: 'train.py: error: unrecognized arguments: --lr' },
   { error: '' },
+  {
+    error:
+      'Because pandas==2.2.0 depends on python-dateutil>=2.8.2 and you require pandas==2.2.0, we can conclude that you require python-dateutil>=2.8.2. And because you require python-dateutil==2.7.0, we can conclude that your requirements are unsatisfiable.',
+    isBuild: true,
+  },
   { file: 'uv.lock' },
   { isBuild: true, asOf: old },
 ])('offers no date after %j', async (fields) => expect(await hintOf(fields)).toBeUndefined())
@@ -65,7 +70,24 @@ test('adds the date to the hint for a missing package, but to no other', async (
 })
 
 test('offers an earlier date if the run has one', async () =>
-  expect(await hintOf({ asOf: '2023-03-01T23:59:59Z' }, ['2023-03-01', old])).toContain(`--as-of ${old}`))
+  expect(await hintOf({ error: 'TypeError', asOf: '2023-03-01T23:59:59Z' }, ['2023-03-01', old])).toContain(
+    `--as-of ${old}`,
+  ))
 
 test('offers half a year earlier if the history has no pause', async () =>
-  expect(await hintOf({ asOf: '2023-03-01T23:59:59Z' }, ['2023-03-01'])).toContain('--as-of 2022-08-30'))
+  expect(await hintOf({ error: 'TypeError', asOf: '2023-03-01T23:59:59Z' }, ['2023-03-01'])).toContain(
+    '--as-of 2022-08-30',
+  ))
+
+// From RUCAIBox/RecBole 2215, 2090, 2212 and 1714.
+test.each([
+  ["AttributeError: module 'numpy' has no attribute 'bool8'. Did you mean: 'bool'?", '2024-06-15'],
+  ["AttributeError: 'dok_matrix' object has no attribute '_update'. Did you mean: 'update'?", '2024-04-01'],
+  ['_pickle.UnpicklingError: Weights only load failed.', '2025-01-28'],
+  ["AttributeError: module 'numpy' has no attribute 'float'.", '2022-12-17'],
+])('offers a date before the release that causes %s', async (error, date) => {
+  const after = (asOf?: string) => hintOf({ error, asOf }, ['2025-02-23'])
+  expect(await after()).toContain(`--as-of ${date}`)
+  expect(await after('2025-02-23T23:59:59Z')).toContain(`--as-of ${date}`)
+  expect(await after(`${date}T23:59:59Z`)).not.toContain(`--as-of ${date}`)
+})

@@ -32,6 +32,30 @@ const unrelated = [
   /^[\w.]*(?:FileNotFound|OS|IO|EOF|Memory|Connection|Timeout|HTTP|URL|CalledProcess|Name|UnboundLocal|Syntax|Indentation|ZeroDivision)Error/,
   /\[Errno |No such file|(?:file|dataset|directory|path)\b.{0,200}(?:not found|not exist)|No space left/i,
   /out of memory|allocate|signal: Killed|CUDA|NCCL|NVIDIA|Cannot reach|Failed to fetch/,
+  // An earlier date only removes versions. It settles a conflict only if the cause is the Python version.
+  /^(?!.*(?:Python|wheels)).*you require .*unsatisfiable/,
+]
+
+/** Releases that broke much code, which often went unfixed for years. `date` is the day before the upload to PyPI. */
+const breakingReleases = [
+  { release: 'protobuf 4', date: '2022-05-24', error: /Descriptors cannot (?:not )?be created directly/ },
+  {
+    release: 'NumPy 1.24',
+    date: '2022-12-17',
+    error: /'numpy' has no attribute '(?:float|int|bool|object|str|complex)'/,
+  },
+  {
+    release: 'SciPy 1.13',
+    date: '2024-04-01',
+    error: /'dok_matrix' .* '_update'|'tri[ul]' from 'scipy\.linalg'/,
+  },
+  {
+    release: 'NumPy 2',
+    date: '2024-06-15',
+    error:
+      /in (?:the )?NumPy 2\.0|'numpy' has no attribute '(?:bool8|int0|product|alltrue)'|dtype size changed.*Expected 96 .*got 88|Numpy is not available/,
+  },
+  { release: 'PyTorch 2.6', date: '2025-01-28', error: /Weights only load failed/ },
 ]
 
 /** Returns the newest time after which the code was unchanged for half a year. Later changes are those of a new user. */
@@ -50,6 +74,12 @@ function dateOf({ commits, files }: CodeTimes, end: number): string | undefined 
   return time ? dayOf(time) : undefined
 }
 
+/** Returns a hint if the packages of the day `tooLate` would fail with this error too. */
+function releaseHint(error: string, tooLate = ''): Message | undefined {
+  const found = breakingReleases.find((one) => one.error.test(error) && one.date < tooLate.slice(0, 10))
+  return found && message('hint.as_of_release', { release: found.release, date: found.date })
+}
+
 /** Returns the failure's own hint, with advice on `--as-of` if newer packages may be the cause. */
 export async function withAsOfHint(failure: PackageFailure): Promise<Message | undefined> {
   const { error, hint, isBuild, file, asOf, now } = failure
@@ -59,6 +89,8 @@ export async function withAsOfHint(failure: PackageFailure): Promise<Message | u
   if (isExplained || !isSuspect || lock.test(file ?? '')) return hint
   const times = await failure.times()
   const date = dateOf(times, asOf ? Date.parse(asOf) : now)
+  const cause = file === undefined ? undefined : releaseHint(error, asOf ?? date)
+  if (cause) return cause
   if (asOf)
     return message('hint.earlier_date', {
       used: asOf.slice(0, 10),
