@@ -94,7 +94,12 @@ function variablesOf(launch: Launch, { root, apiPort, token }: Site, moved: (tex
   )
   return {
     env: { ...Object.fromEntries(env), ...(!launch.env['PYTHONPATH'] && { PYTHONPATH: undefined }) },
-    defaults: { ...limits, ...Object.fromEntries(defaults), ...proxy },
+    defaults: {
+      ...limits,
+      ...Object.fromEntries(defaults),
+      ...proxy,
+      ...(launch.kernels?.names.length && { BASH_ENV: `${root}${toolsPath}/login-bash.sh` }),
+    },
   }
 }
 
