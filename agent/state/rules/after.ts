@@ -45,8 +45,15 @@ function setPending(tx: Transaction, row: WorkloadRow, reason: StoredReason | nu
   if (row.awaits) return tx.put('workloads', row.id, row)
   for (const task of tasksOf(tx, row).filter(waits))
     tx.put('tasks', task.id, { ...task, state: 'Queued', reason })
-  tx.put('workloads', row.id, { ...row, reason })
+  tx.put('workloads', row.id, { ...row, reason, ...(row.flow && flowStatus(tx, row)) })
   updateStatus(tx, row.id)
+}
+
+/** A pipeline or sweep has no tasks from which its state could follow. */
+function flowStatus(tx: Transaction, row: WorkloadRow): Pick<WorkloadRow, 'state' | 'started_at'> {
+  return row.awaits_jobs
+    ? { state: 'Queued', started_at: row.flow?.children ? row.started_at : null }
+    : { state: 'Running', started_at: row.started_at ?? tx.at }
 }
 
 /** `awaits_jobs` stays set, so that a retry waits again. */
