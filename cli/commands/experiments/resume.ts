@@ -1,5 +1,6 @@
 import type { Client } from '../../../contract/api/client.ts'
 import type { Experiment } from '../../../contract/api/objects.ts'
+import { failedWith } from '../../../contract/api/problem.ts'
 import { isDocument, omitFields } from '../../../contract/flows/document.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 import type { ExperimentInput } from '../../../contract/workload/spec.ts'
@@ -27,7 +28,8 @@ export async function withEarlierSettings(
   return spec as ExperimentInput
 }
 
-function settingText(field: string, value: unknown): string {
+/** Returns the value of a spec's field in one line. */
+export function settingText(field: string, value: unknown): string {
   if (field === 'code') return 'that of the earlier job'
   if (Array.isArray(value))
     return field === 'command'
@@ -46,13 +48,22 @@ function settingText(field: string, value: unknown): string {
 export const resumeWarnings = (terminal: Terminal, { resume_notes = [] }: Experiment): string =>
   resume_notes.map(({ message }) => `${terminal.paint('yellow', 'warning:')} ${plain(message)}\n`).join('')
 
-/** Returns a table of the jobs that an experiment resumes and that resume it, or "" if there are none. */
+/** Returns a table of the jobs that an experiment resumes and that resume it, "" if there are none, or the error. */
 export async function lineageText(client: Client, job: Experiment): Promise<string> {
-  const { earlier = [], later = [] } =
-    (await client
-      .call('experiments.lineage', { params: { experiment: job.id }, query: { consistency: 'local' } })
-      // An agent of version 0.3 lacks the route.
-      .catch(() => undefined)) ?? {}
+  try {
+    return await lineageTable(client, job)
+  } catch (error) {
+    // An agent of version 0.3 lacks the route.
+    if (failedWith(error, 'not_found')) return ''
+    return `\nLineage: unknown. ${plain((error as Error).message)}\n`
+  }
+}
+
+async function lineageTable(client: Client, job: Experiment): Promise<string> {
+  const { earlier, later } = await client.call('experiments.lineage', {
+    params: { experiment: job.id },
+    query: { consistency: 'local' },
+  })
   if (!job.spec.resume && !later.length) return ''
   const rows = [...earlier, { ...job, resume: job.spec.resume }, ...later]
   return `\nLineage:\n${table<(typeof rows)[number]>(
