@@ -58,9 +58,30 @@ export const SessionInput = z
     datasets: z.array(z.string()).optional(),
     storages: z.array(z.string()).optional(),
     team: Name.optional(),
+    reuse: z
+      .boolean()
+      .optional()
+      .describe(
+        'Unless false, a session with a workspace takes omitted or empty resources, mounts and scheduling fields from its last start.',
+      ),
   })
   .meta({ id: 'SessionInput' })
 export type SessionInput = z.output<typeof SessionInput>
+
+/** The fields that `reuse` applies to. Those that can give a session credentials must be named at each start. */
+export const reusedFields = [
+  'size',
+  'resources',
+  'queue',
+  'constraints',
+  'team',
+  'mounts',
+  'volumes',
+  'inputs',
+  'models',
+  'datasets',
+] as const
+export type ReusedFields = Pick<SessionInput, (typeof reusedFields)[number]>
 
 /** A running JupyterLab, VS Code or TensorBoard. */
 export const Session = z
@@ -88,6 +109,10 @@ export const Session = z
     environment: z.string().nullable().describe('Its environment, or else its image.'),
     resources: Resources,
     defaulted: Defaulted.optional(),
+    reused: z
+      .record(z.string(), z.unknown())
+      .optional()
+      .describe('Only in the response to a start: the fields that were taken from the last one.'),
     conflicts: z
       .array(
         z.object({

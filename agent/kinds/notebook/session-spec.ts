@@ -23,24 +23,40 @@ import { continueWorkspace, type WorkspaceStart, workspaceStart } from './worksp
 
 const sharedPackagesPath = '/opt/submarine/packages'
 
-/** Returns the workload of a session and its workspace, and starts the builds that it needs. Throws what a submission throws. */
-export async function sessionSpec(
+interface SessionStart {
+  /** The compute cluster, unless it is the built-in one. */
+  readonly remote?: string | undefined
+  readonly start?: WorkspaceStart | undefined
+}
+
+/** Chooses the cluster and the workspace of a new session. Throws ProblemError. */
+export async function sessionStart(
   deps: ServiceDeps,
   actor: Actor,
-  { id, owner }: { id: string; owner: string },
-  given: SessionInput,
-): Promise<{ spec: WorkloadSpec; workspace?: SessionDefaults }> {
-  const { editor, size, shared, idle_seconds, ...input } = given
+  owner: string,
+  input: SessionInput,
+): Promise<SessionStart> {
   await deps.cluster.barrier()
-  if (editor !== 'jupyterlab' && !supportsLevel(deps.cluster.state(), 2))
+  if (input.editor !== 'jupyterlab' && !supportsLevel(deps.cluster.state(), 2))
     throw new ProblemError('conflict', 'VS Code needs version 0.3 on all nodes.', {
       hint: 'Try again when the upgrade has finished.',
     })
   // Volumes are on our own nodes, so a remote session works in /code.
   const remote = chooseCluster(deps.cluster.state(), actor, input)
   const start =
-    remote || !supportsLevel(deps.cluster.state(), 3) ? undefined : await workspaceStart(deps, owner, given)
+    remote || !supportsLevel(deps.cluster.state(), 3) ? undefined : await workspaceStart(deps, owner, input)
   for (const action of start ? (['volume:read', 'volume:edit'] as const) : []) authorizeOwn(actor, action)
+  return { remote, start }
+}
+
+/** Returns the workload of a session and its workspace, and starts the builds that it needs. Throws what a submission throws. */
+export async function sessionSpec(
+  deps: ServiceDeps,
+  actor: Actor,
+  { id, owner, remote, start }: SessionStart & { id: string; owner: string },
+  given: SessionInput,
+): Promise<{ spec: WorkloadSpec; workspace?: SessionDefaults }> {
+  const { editor, size, shared, idle_seconds, reuse: _, ...input } = { ...given, ...start?.fields }
   const request = parseResourceRequest(input.resources ?? {})
   const hasGpus = 'resources' in request && request.resources.gpu > 0
   const { role, program } = editors[editor]
@@ -48,7 +64,6 @@ export async function sessionSpec(
   const volume = shared && !remote && packagesVolumeOf(deps.cluster.state(), owner, input.name)
   const fields = {
     ...input,
-    ...start?.fields,
     ...(volume && { volumes: [...(input.volumes ?? []), `${volume}:${sharedPackagesPath}`] }),
     cluster: remote ?? 'local',
     resources: { ...(hasGpus && !size ? {} : sessionSizes[size ?? 'S']), ...input.resources },

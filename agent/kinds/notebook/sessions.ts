@@ -11,7 +11,8 @@ import type { AuditService } from '../../api/cluster/audit.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { findResource } from '../../api/resources.ts'
 import { newId } from '../../api/workloads/submit.ts'
-import { sessionSpec } from './session-spec.ts'
+import { withReuseHint } from './reuse.ts'
+import { sessionSpec, sessionStart } from './session-spec.ts'
 import {
   conflictsOf,
   notebooksIn,
@@ -44,9 +45,16 @@ export class SessionService {
     authorizeOwn(actor, 'notebook:edit')
     await cluster.barrier()
     const named = { id: newId(now(), 'ses'), owner: userOf(actor) }
-    const resolved = await sessionSpec(this.#deps, actor, named, input)
-    await cluster.propose({ type: 'session.create', ...named, ...resolved, shared: input.shared }, actor)
-    return sessionView(cluster.state(), cluster.state().workloads.get(named.id) as SessionRow)
+    const chosen = await sessionStart(this.#deps, actor, named.owner, input)
+    const reused = chosen.start?.reused
+    try {
+      const resolved = await sessionSpec(this.#deps, actor, { ...named, ...chosen }, input)
+      await cluster.propose({ type: 'session.create', ...named, ...resolved, shared: input.shared }, actor)
+    } catch (error) {
+      throw withReuseHint(error, reused)
+    }
+    const row = cluster.state().workloads.get(named.id) as SessionRow
+    return { ...sessionView(cluster.state(), row), ...(reused && { reused }) }
   }
 
   async list(actor: Actor, consistency: Consistency): Promise<{ items: Session[] }> {

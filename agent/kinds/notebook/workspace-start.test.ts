@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Actor } from '../../../contract/index.ts'
+import type { Actor, Gpu } from '../../../contract/index.ts'
 import { unlimitedVolumeBytes } from '../../../contract/kinds/volume.ts'
 import { SessionInput } from '../../../contract/notebooks/session.ts'
 import { projectRecordPath } from '../../../contract/notebooks/workspace.ts'
@@ -72,6 +72,26 @@ test('gives a start without code the workspace, image and packages of the last o
   const { image, kernels, env } = first.spec.roles['lab'] ?? {}
   expect(second).toMatchObject({ volume: 'workspace.lab', spec: { code, roles: { lab: { image, env } } } })
   expect(second.spec.roles['lab']?.kernels?.map(({ name }) => name)).toEqual(kernels?.map(({ name }) => name))
+})
+
+test('reuses the resources and mounts of the last start', async () => {
+  world.report('node-1', {
+    state_level: 3,
+    gpuIds: ['GPU-1'],
+    gpus: [{ uuid: 'GPU-1', model: 'L4', memory: 2 ** 34 } as Gpu],
+  })
+  await services.resources('volume').put(ana, 'corpus', {})
+  const settings = { resources: { gpu: 1, memory: '3Gi' }, volumes: ['corpus:/data'] }
+  const first = await start({ code: codeOf({ a: '1' }), environment, env: { KEY: 'a' }, ...settings })
+  const second = await start({ code: codeOf({ a: '2' }), volumes: [] })
+  expect(second.reused).toEqual(settings)
+  expect(second).toMatchObject({ resources: first.resources, spec: { volumes: first.spec.volumes } })
+  expect((await start({ size: 'S' })).resources).toMatchObject({ gpu: 1, memory: 2 * 1024 ** 3 })
+  expect((await start({ resources: { gpu: 0 } })).resources.gpu).toBe(0)
+  await services.resources('volume').delete(ana, 'corpus')
+  await expect(start()).rejects.toMatchObject({ hint: expect.stringContaining('--no-reuse') })
+  await start({ reuse: false })
+  expect((await start()).reused).toEqual({})
 })
 
 test('keeps the image when new code is uploaded', async () => {

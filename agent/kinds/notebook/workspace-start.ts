@@ -1,7 +1,7 @@
 // Decides what a new session takes over from the earlier ones of its name.
 import { isFinal, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
-import type { SessionInput } from '../../../contract/notebooks/session.ts'
+import type { ReusedFields, SessionInput } from '../../../contract/notebooks/session.ts'
 import { earlierFilesTarget } from '../../../contract/notebooks/workspace.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
@@ -10,6 +10,7 @@ import type { Archived } from '../../state/state.ts'
 import type { VolumeRow } from '../../state/volumes.ts'
 import { workspaceOf } from '../../state/workspaces.ts'
 import { locateInput } from '../../store/trees/inputs.ts'
+import { reuseSettings } from './reuse.ts'
 import { isSameProject } from './same-project.ts'
 import { sessionsOf, workspaceVolumeOf } from './state.ts'
 
@@ -17,6 +18,7 @@ export interface WorkspaceStart {
   readonly owner: string
   /** The fields that replace those of the request. */
   readonly fields: SessionDefaults
+  readonly reused: ReusedFields
   readonly volume: VolumeRow | undefined
   /** A session without a workspace volume, as in version 0.3, whose files no workspace has taken over yet. */
   readonly earlier: Archived | undefined
@@ -35,12 +37,14 @@ export async function workspaceStart(
   const last: SessionDefaults = input.code
     ? { environment: volume?.status.last_start?.environment }
     : (volume?.status.last_start ?? { code: earlier?.workload.spec.code })
+  const { settings, reused } = reuseSettings(input, volume?.status.last_start)
   const fields = present({
+    ...settings,
     code: input.code ?? (state.blobs.has(last.code?.upload ?? '') ? last.code : undefined),
     environment: input.environment ?? last.environment,
     kernel: input.kernel ?? last.kernel,
   })
-  return { owner, fields, volume, earlier }
+  return { owner, fields, reused, volume, earlier }
 }
 
 async function earlierSession(

@@ -1,6 +1,6 @@
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { StoredTree } from './workloads.ts'
-import type { SessionInput } from '../../../contract/notebooks/session.ts'
+import type { ReusedFields, SessionInput } from '../../../contract/notebooks/session.ts'
 
 /** Where a volume's files are. See docs/decisions/0017-volumes.md. */
 export interface VolumeStatus {
@@ -34,7 +34,7 @@ export interface VolumeStatus {
   readonly last_start?: SessionDefaults
 }
 
-export type SessionDefaults = Pick<SessionInput, 'code' | 'environment' | 'kernel'>
+export type SessionDefaults = Pick<SessionInput, 'code' | 'environment' | 'kernel'> & ReusedFields
 
 export interface VolumeGroup {
   readonly gid: number

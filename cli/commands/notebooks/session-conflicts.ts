@@ -4,6 +4,15 @@ import { isActive, type Session } from '../../../contract/notebooks/session.ts'
 import { ProgressLine } from '../../output/progress.ts'
 import { plain } from '../../output/table.ts'
 import type { Terminal } from '../../terminal.ts'
+import { settingText } from '../experiments/resume.ts'
+
+/** Returns lines about the settings that a new session has from its last start. */
+export function reuseNote({ reused = {} }: Session): string {
+  const lines = Object.entries(reused).map(
+    ([field, value]) => `  ${field}: ${plain(settingText(field, value))}\n`,
+  )
+  return lines.length ? `Reusing from the last start (--no-reuse omits these):\n${lines.join('')}` : ''
+}
 
 /** Returns a line about where the files of a session are saved, unless that is the home volume. */
 export function workspaceNote({ id, name, volume, workspace, tensorboard }: Session): string {

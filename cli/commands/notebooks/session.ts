@@ -27,7 +27,7 @@ import { orInterrupt, requestStop } from '../experiments/follow.ts'
 import { durationOption, integerOption, sharedWith } from '../options.ts'
 import { inputOption, modelOption, volumeOption } from '../schema-options.ts'
 import { findExperiment } from '../experiments/resolve.ts'
-import { conflictNotes, restoreConflicts, workspaceNote } from './session-conflicts.ts'
+import { conflictNotes, restoreConflicts, reuseNote, workspaceNote } from './session-conflicts.ts'
 import { queueOptions, schedulingOf, type SchedulingOptions } from '../experiments/scheduling-options.ts'
 import { type ShareOptions, sharingChange, sharingText } from '../share.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from '../experiments/task-options.ts'
@@ -55,6 +55,7 @@ interface StartOptions extends OpenOptions, TaskOptions, KernelOptions, Scheduli
   model?: string[]
   volume?: string[]
   shared?: boolean
+  reuse: boolean
   idleTimeout?: number
   detach?: boolean
 }
@@ -180,6 +181,7 @@ function startVerb(group: Command, tool: Tool): void {
       modelOption,
     )
     .option('--volume <name:target[:ro]>', 'Mount a volume (repeatable)', volumeOption)
+    .option('--no-reuse', "Do not reuse the resources, queue and mounts of the workspace's last start")
     .option('--no-browser', 'Only print the link')
     .option('-d, --detach', 'Print the session ID and exit without waiting')
   kernelOptions(
@@ -202,6 +204,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
   const { data: body, error } = SessionInput.safeParse({
     ...{ name, editor, size, shared, idle_seconds, models, volumes },
     inputs: options.input,
+    ...(!options.reuse && { reuse: false }),
     ...taskFieldsOf(terminal, options),
     ...dataFieldsOf(options),
     ...schedulingOf(options),
@@ -218,7 +221,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
         uploadDirectory(terminal, connection, listing, more),
       )
     const session = await connection.client.call('sessions.create', { body })
-    terminal.err(defaultsNote({ lab: { ...session, image: session.environment } }))
+    terminal.err(reuseNote(session) + defaultsNote({ lab: { ...session, image: session.environment } }))
     if (body.code ?? body.kernel) {
       const workload = await findExperiment(connection.client, session.id)
       terminal.err(chosenFilesText(workload.spec))

@@ -27,7 +27,8 @@
       size: 'default',
       cpu: '2',
       memory: '8Gi',
-      gpu: '0',
+      gpu: '',
+      reuse: 'yes',
       volumes: '',
     },
     ...{ cluster: '', environment: '', image: '', mounts: '', models: '', inputs: '', shared: '', calls: '' },
@@ -50,7 +51,14 @@
     },
     cpu: !form.size && { label: words.cpu, at: '/resources/cpu' },
     memory: !form.size && { label: words.memory, at: '/resources/memory' },
-    gpu: { label: t.gpus, at: '/resources/gpu' },
+    gpu: { label: t.gpus, at: '/resources/gpu', optional: true },
+    reuse: {
+      label: t.unsetFields,
+      options: [
+        ['yes', t.reuse],
+        ['', t.noReuse],
+      ] as const,
+    },
     shared: {
       label: t.access,
       options: [
@@ -80,7 +88,8 @@
       name: form.name.trim(),
       editor: form.editor as Editor,
       size: size in sessionSizes ? (size as keyof typeof sessionSizes) : undefined,
-      resources: { ...(size ? {} : { cpu, memory }), gpu },
+      resources: { ...(size ? {} : { cpu, memory }), ...(gpu.trim() && { gpu }) },
+      ...(!form.reuse && { reuse: false }),
       environment: form.environment || (image ? { image } : undefined),
       cluster: form.cluster || undefined,
       mounts: listFrom(form.mounts),

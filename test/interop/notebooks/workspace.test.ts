@@ -29,8 +29,8 @@ test(
     const env = { ...process.env, ...hosts.env, GIT_SSH_COMMAND: `${cli} ssh`, GIT_SSH_VARIANT: 'simple' }
     const laptop = (script: string) => exec('sh', ['-ec', `exec </dev/null; ${script}`], { cwd, env })
     const session = async (script: string) => (await laptop(`${cli} exec lab -- sh -ec '${script}'`)).stdout
-    const start = `${cli} notebook start lab --volume corpus:data`
-    const withCode = `${start} --image ${pythonImage} --code .`
+    const start = `${cli} notebook start lab`
+    const withCode = `${start} --volume corpus:data --image ${pythonImage} --code .`
 
     await laptop(`git init -qb main; git config user.name Ana; git config user.email ana@example.org
     echo 1 | tee model.py >train.py; git add .; git commit -qm first; ${withCode}`)
