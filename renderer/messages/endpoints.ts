@@ -117,6 +117,7 @@ export const t = texts({
   clear: ['Clear', '清空'],
   attachImage: ['Attach image', '添加图片'],
   removeImage: [(name: string) => `Remove ${name}`, (name) => `移除 ${name}`],
+  newLineHint: ['Enter sends, and Shift+Enter starts a new line.', '按 Enter 发送，按 Shift+Enter 换行。'],
   imagesHint: [
     (side: number) => `Paste or drop images here. Large images are scaled down to ${side} pixels.`,
     (side) => `可在此粘贴或拖入图片。较大的图片会缩小到 ${side} 像素。`,

@@ -20,6 +20,7 @@
     value: V
     example?: string
     rows?: number
+    onkeydown?: (event: KeyboardEvent) => void
     options?: readonly (readonly [string, string])[]
   }
   let {

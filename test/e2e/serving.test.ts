@@ -154,6 +154,8 @@ describe('serving in the console', needs.chromium, () => {
     })(document.activeElement)`)
     await shell.main.getByRole('button', { name: 'Remove wide.webp' }).nth(1).press('Enter')
     await visit.page.keyboard.type('Compare')
+    await visit.page.keyboard.press('Shift+Enter')
+    expect(await field('Message').inputValue()).toBe('Compare\n')
     await expectAccessible()
     await visit.page.keyboard.press('Enter')
     await shows('Got data:image/jpeg,data:image/jpeg,Compare')

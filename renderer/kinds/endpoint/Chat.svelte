@@ -5,7 +5,7 @@
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
-  import TextFields from '../../ui/TextFields.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { EndpointCall } from './call.svelte.ts'
   import { maxImageSide } from './chat-images.ts'
   import ChatExchange from './ChatExchange.svelte'
@@ -20,12 +20,17 @@
   const prompt = $derived({
     label: t.message,
     error: chat.imageError,
-    ...(takesImages && { hint: t.imagesHint(maxImageSide) }),
+    hint: takesImages ? `${t.newLineHint} ${t.imagesHint(maxImageSide)}` : t.newLineHint,
   })
 
-  function send(event: SubmitEvent) {
+  function send(event: Event) {
     event.preventDefault()
     void chat.send(id)
+  }
+
+  function sendOnEnter(event: KeyboardEvent) {
+    // In an input method, such as Pinyin, Enter confirms a word.
+    if (event.key === 'Enter' && !event.shiftKey && !event.isComposing) send(event)
   }
 
   function attach(event: Event, files: FileList | null | undefined) {
@@ -45,7 +50,7 @@
   function remove(at: number) {
     chat.draft.images.splice(at, 1)
     chat.imageError = undefined
-    form.querySelector('input')?.focus()
+    form.querySelector('textarea')?.focus()
   }
 </script>
 
@@ -67,7 +72,7 @@
     {#if chat.failure}<ProblemView
         problem={{ message: t.response(call.status ?? 0), hint: chat.failure }}
       />{/if}
-    <TextFields bind:form={chat.draft} fields={{ prompt }} />
+    <TextField bind:value={chat.draft.prompt} {...prompt} rows={3} onkeydown={sendOnEnter} />
     <ChatImages images={chat.draft.images} onremove={remove} />
     <div class="toolbar">
       <Button kind="primary" type="submit" busy={call.running}>{t.send}</Button>

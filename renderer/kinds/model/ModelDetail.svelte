@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Snippet } from 'svelte'
   import { urlOf } from '../../../contract/api/client.ts'
+  import { limits } from '../../../contract/api/limits.ts'
   import { routes } from '../../../contract/api/routes.ts'
   import type { Model } from '../../../contract/kinds/model.ts'
   import { getConsole } from '../../app/context.ts'
@@ -44,7 +45,9 @@
     return {
       list: (path, page) => api.call('models.files', request(path, page)),
       fileUrl: ({ path }) => url(path),
-      ...(chosen?.source.kind !== 'host' && { archiveUrl: url }),
+      ...(chosen?.source.kind === 'host'
+        ? { maxFileBytes: limits.hostModelDownloadBytes }
+        : { archiveUrl: url }),
     }
   }
 </script>

@@ -14,7 +14,7 @@
   import FilePath from './FilePath.svelte'
   import FilePreview from './FilePreview.svelte'
   import FileTable from './FileTable.svelte'
-  import { type FileSource, viewOf } from './source.ts'
+  import { type FileSource, viewOf, isTooLarge } from './source.ts'
 
   /** Browses a directory tree. The current path is the `path` parameter of the page's URL. */
   interface Props {
@@ -73,7 +73,9 @@
     <div class="sheet-top">
       <FilePath {label} {path} {hrefOf} searchable={Boolean(token ?? next ?? view?.truncated)} />
       {#if view?.file}
-        <Button small icon={Download} href={source.fileUrl(view.file)} download>{t.download}</Button>
+        {#if !isTooLarge(source, view.file)}
+          <Button small icon={Download} href={source.fileUrl(view.file)} download>{t.download}</Button>
+        {/if}
       {:else if hasFiles && source.archiveUrl}
         <Button small icon={Download} href={source.archiveUrl(path)} download>{t.downloadArchive}</Button>
       {/if}

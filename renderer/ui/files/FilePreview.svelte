@@ -9,7 +9,7 @@
   import { Reading } from '../read.svelte.ts'
   import Time from '../Time.svelte'
   import { previewLimits, previewOf, previewOfTable } from './preview.ts'
-  import { baseName, type FileEntry, type FileSource, modifiedAt } from './source.ts'
+  import { baseName, type FileEntry, type FileSource, modifiedAt, isTooLarge } from './source.ts'
 
   const { file, source }: { file: FileEntry; source: FileSource } = $props()
   const url = $derived(source.fileUrl(file))
@@ -25,7 +25,7 @@
   const content = $derived(`${url} ${file.sha256}`)
   $effect(() => {
     void content
-    untrack(() => void reading.refresh())
+    untrack(() => isTooLarge(source, file) || void reading.refresh())
   })
 </script>
 
@@ -39,7 +39,8 @@
     </span>
   {/if}
 </p>
-{#if reading.problem || !preview}<Loading problem={reading.problem} />
+{#if isTooLarge(source, file)}<EmptyState title={t.noPreview} />
+{:else if reading.problem || !preview}<Loading problem={reading.problem} />
 {:else if preview.kind === 'text' || preview.kind === 'table'}
   <!-- A scrolling region must be reachable with the keyboard. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->

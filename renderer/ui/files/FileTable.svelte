@@ -13,7 +13,7 @@
   import Table from '../Table.svelte'
   import type { Column } from '../table.ts'
   import Time from '../Time.svelte'
-  import { baseName, type FileEntry, type FileSource, modifiedAt } from './source.ts'
+  import { baseName, type FileEntry, type FileSource, modifiedAt, isTooLarge } from './source.ts'
 
   interface Props {
     label: string
@@ -54,7 +54,7 @@
 {#snippet time(entry: FileEntry)}<Time at={modifiedAt(entry)} />{/snippet}
 {#snippet download(entry: FileEntry)}
   {@const href = entry.type === 'file' ? source.fileUrl(entry) : source.archiveUrl?.(entry.path)}
-  {#if href && entry.type !== 'symlink'}
+  {#if href && entry.type !== 'symlink' && !isTooLarge(source, entry)}
     <Button
       small
       kind="quiet"

@@ -24,6 +24,8 @@ export interface FileSource {
   list(path: string, page: { page_size: number; page_token?: string }): Promise<FilePage>
   /** Returns the download URL of a file. The URL must support Range requests. */
   fileUrl(file: FileEntry): string
+  /** Larger files can be neither downloaded nor previewed. */
+  readonly maxFileBytes?: number
   /** Returns the URL that downloads a directory as one archive. */
   readonly archiveUrl?: (directory: string) => string
   /** Has the server read the first rows of a table. Returns undefined for other files. */
@@ -59,6 +61,9 @@ export async function viewOf(source: FileSource, path: string, token?: string): 
     ...(truncated && { truncated }),
   }
 }
+
+export const isTooLarge = ({ maxFileBytes = Infinity }: FileSource, { bytes }: FileEntry): boolean =>
+  bytes > maxFileBytes
 
 export const baseName = (path: string): string => path.slice(path.lastIndexOf('/') + 1)
 
