@@ -182,15 +182,23 @@ it('runs a pipeline after its session has ended, without credentials that were a
   expect(() => openForTask(world.log.state, 'node-1', request, { open: () => '' })).toThrow('not given')
 })
 
-it("attack: the owner's retry gives no other secrets to a sweep that a session has written", async () => {
-  await addSecret('given')
-  await addSecret('other')
-  await addSecret('third')
-  const { login } = await start(ana, { secrets: ['given', 'third'] })
-  // A submission checks only the first and the last value.
-  const sweep = { algorithm: 'grid', parameters: { secret: ['given', 'other', 'third'] }, parallel: 3 }
-  async function getsSecret(author: string, retriers: string[]) {
-    const { id } = await submit(author, { secrets: ['{{secret}}'], sweep })
+it("attack: a session cannot hide another secret in a sweep, for the owner's rerun", async () => {
+  for (const name of ['a1', 'a2', 'b1', 'b2']) await addSecret(name)
+  const { login } = await start(ana, { secrets: ['a1', 'b1', 'b2'] })
+  const sweep = (parameters: object, more: object = { secrets: ['{{x}}{{y}}'] }) =>
+    submit(login, { ...more, sweep: { algorithm: 'random', trials: 2, parameters } })
+  await expect(sweep({ x: ['a', 'b'], y: [1, 2] })).rejects.toThrow('not given the secret ana/a2')
+  await sweep({ x: ['a', 'b'], y: [1] })
+  const many = { x: 'int:1:1000' }
+  await sweep(many, { command: 'echo {{x}}' })
+  await expect(sweep(many, { image: 'lab:{{x}}' })).rejects.toThrow('more than 100')
+  await expect(sweep({ x: [1] }, { code: { url: 'https://git.lab/{{x}}.git' } })).rejects.toThrow('its code')
+})
+
+it("keeps a session's limits when the owner retries a sweep that the session has written", async () => {
+  const { login } = await start()
+  async function isLimited(author: string, retriers: string[]) {
+    const { id } = await submit(author, { command: 'echo {{x}}', sweep: { parameters: { x: [1, 2] } } })
     const params = { experiment: id }
     const advance = () => served.services.flowController.reconcile(world.log.state, id, world.now).effect?.()
     for (const token of retriers) {
@@ -198,13 +206,11 @@ it("attack: the owner's retry gives no other secrets to a sweep that a session h
       await advance()
       await as(token).call('experiments.retry', { params, body: {} })
     }
-    for (let trial = 0; trial < 3; trial++) await advance()
-    return world.log.state.workloads.some(
-      ({ parent, spec }) => parent === id && spec.secrets?.[0]?.name === 'other',
-    )
+    await advance()
+    return world.log.state.workloads.some(({ parent, from_session }) => parent === id && !!from_session)
   }
-  expect(await getsSecret(ana, [login, ana])).toBe(true)
-  expect(await getsSecret(login, [ana, ana])).toBe(false)
+  expect(await isLimited(ana, [login, ana])).toBe(false)
+  expect(await isLimited(login, [ana, ana])).toBe(true)
 })
 
 it('ends the login with the token that started it, and records its jobs for that token and in the audit log', async () => {

@@ -22,7 +22,7 @@ import {
 import { actionSteps, isAction, parseSteps, type Step } from '../../../contract/flows/pipeline.ts'
 import { usesOptuna } from '../../../contract/flows/sweep.ts'
 import { formatDatasetMount } from '../../../contract/kinds/dataset.ts'
-import { userOf } from '../../api/access/actors.ts'
+import { sessionLimitsOf, userOf } from '../../api/access/actors.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import { findTemplate, type FoundTemplate } from '../template/service.ts'
 import { expand, invalidSpec } from '../template/expand.ts'
@@ -39,6 +39,7 @@ import { authorizePut } from '../../api/resources.ts'
 import { readSpec, resolveSpec } from '../../api/workloads/submit.ts'
 import { graphFields, inheritedBy, readSweep, samplerDocument, trialDocument } from './documents.ts'
 import { extremesOf } from './search.ts'
+import { trialsToAuthorize } from './session-sweep.ts'
 import { checkRunnable } from '../../api/workloads/compute.ts'
 import { resolveId } from '../../state/ownership.ts'
 import { pinAfter } from './after.ts'
@@ -180,6 +181,8 @@ export class Preparation {
       // Each of the two extremes stands for half of the trials.
       await this.check(trial.document, sweep.trials / 2)
     }
+    if (sessionLimitsOf(this.#actor))
+      for (const trial of trialsToAuthorize(document, sweep)) await this.check(trial, 0)
     if (usesOptuna(sweep))
       await located(
         (at) => `/sweep/sampler${at}`,
