@@ -10,6 +10,7 @@ export const Progress = z.object({
   counts: z
     .partialRecord(z.enum(runStates), z.int())
     .describe('The submitted steps or trials in each state.'),
+  interrupted: z.int().optional().describe('The stopped trials, without those that early stopping ended.'),
   result: z
     .string()
     .optional()

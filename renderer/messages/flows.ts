@@ -9,8 +9,9 @@ export const t = texts({
     (done, total) => `${total} 个步骤中 ${done} 个已成功`,
   ],
   trialsDone: [
-    (done: number, total: number) => `${done} of ${total} trials finished`,
-    (done, total) => `${total} 次试验中 ${done} 次已结束`,
+    (done: number, total: number, stopped: number) =>
+      `${done} of ${total} trials finished${stopped ? `, ${stopped} stopped` : ''}`,
+    (done, total, stopped) => `${total} 次试验中 ${done} 次已结束${stopped ? `，${stopped} 次已停止` : ''}`,
   ],
   stopEffect: [
     'All pending and running steps or trials are stopped too.',

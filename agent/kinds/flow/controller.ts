@@ -19,6 +19,7 @@ import { delegateOf } from '../../state/user-ids.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { newId } from '../../api/workloads/submit.ts'
 import type { Decision, Driver, Flow } from './driver.ts'
+import { resumeStep } from './resume.ts'
 import { submitPrepared } from './submit.ts'
 import { withinSession } from '../../state/session-login.ts'
 import { withJobScriptDefault } from '../../../contract/job-script/stored.ts'
@@ -131,12 +132,11 @@ async function start(
   }
   try {
     const next = await driver.start(flow, child, actor)
-    if ('document' in next)
-      await submitPrepared(deps, actor, withJobScriptDefault({ ...next.document, name }, flow.row.flow), {
-        dryRun: false,
-        lineage: { parent, child },
-      })
-    else
+    if ('document' in next) {
+      const document = withJobScriptDefault({ ...next.document, name }, flow.row.flow)
+      if (!(await resumeStep(deps, actor, flow, child.name, document)))
+        await submitPrepared(deps, actor, document, { dryRun: false, lineage: { parent, child } })
+    } else
       await record(
         next.type,
         { state: 'Succeeded', reason: next.reason },

@@ -352,6 +352,7 @@ describe('sweeps', () => {
       await log(interrupted, 1)
       await eventually(() => world.log.state.workloads.get(interrupted)?.child?.rungs).toEqual([1])
       await stop(interrupted)
+      expect((await get('job')).progress).toMatchObject({ counts: { Stopped: 2 }, interrupted: 1 })
       await retry()
       const repeated = await start('2')
       await log(repeated, 4)
@@ -382,6 +383,49 @@ describe('sweeps', () => {
       const id = await complete('0', { loss: 1 })
       await reaches('Succeeded')
       expect(JSON.stringify((await get(id)).spec)).toContain(`fixed ${String(before?.parameters?.['x'])}`)
+    })
+
+    describe('inside a pipeline', () => {
+      const pipeline = (fields = {}, command = 'train {{x}}') => {
+        const sweep = { algorithm: 'grid', parameters: { x: 'int:1:2' }, minimize: 'loss', ...fields }
+        const tune = step('tune', { command, sweep, inputs: ['prepare:/prepared'] })
+        return {
+          name: 'job',
+          steps: [step('split'), { name: 'a', needs: ['split'], steps: [step('prepare'), tune] }],
+        }
+      }
+      let finished: string
+      beforeEach(async () => {
+        for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 3 })
+        await submit(pipeline())
+        for (const name of ['split', 'a.prepare']) await complete(name, { files: { data: '1' } })
+        finished = await complete('a.tune.0', { loss: 1 })
+        await stop(await start('a.tune.1'))
+        archiveAll()
+      })
+
+      it('repeats only the interrupted trial, with the corrected command', async () => {
+        await retry(pipeline({}, 'fixed {{x}}'))
+        const repeated = await complete('a.tune.1', { loss: 5 })
+        await reaches('Succeeded')
+        expect(JSON.stringify((await get(repeated)).spec)).toContain('fixed 2')
+        expect((await get('job.a.tune')).progress?.result).toBe(finished)
+        expect(await children()).toMatchObject([{}, { earlier: [] }])
+      })
+
+      it('starts a new sweep for another search space', async () => {
+        await retry(pipeline({ parameters: { x: 'int:3:4' } }))
+        expect((await get(await start('a.tune.0'))).parent).not.toBe((await get(finished)).parent)
+      })
+
+      it('retains the finished trials after a correction that is refused', async () => {
+        await retry(pipeline({ trials: 1 }))
+        await reaches('Failed')
+        expect((await get('job')).reason?.message).toContain('expected at least 2')
+        await retry(pipeline())
+        await complete('a.tune.1', { loss: 5 })
+        await reaches('Succeeded')
+      })
     })
 
     it('counts the GPU-hours of interrupted trials when a sweep is resumed', async () => {

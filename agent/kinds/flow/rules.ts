@@ -2,7 +2,7 @@ import { isFinal, jsonBytes, limits, ProblemError } from '../../../contract/inde
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import { type ChildRow, childrenOf, childState, hasResult, isFlow, wholeFamily } from '../../state/flows.ts'
-import { activeFlow, addChild } from '../../state/rules/children.ts'
+import { activeFlow, addChild, restoreChild } from '../../state/rules/children.ts'
 import type { Ending, WorkloadRow } from '../../state/state.ts'
 import { trailOf } from '../../state/token-trail.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
@@ -100,6 +100,7 @@ function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.r
   tx.put('workloads', id, {
     ...(flow.by_session ? row : unlimited),
     ...reopened,
+    ...(row.parent && row.child && { child: restoreChild(tx, row.parent, row.child) }),
     ...(after && { awaits_jobs: after.length > 0 }),
     ...trailOf(tx, isByAdmin ? row.via : []),
     spec: { ...row.spec, ...(code && { code }), ...(sweep && { sweep }), ...(after && { after }) },

@@ -90,7 +90,8 @@ async function observe({ tracking }: ServiceDeps, flow: Flow): Promise<ChildChan
 
 function decide(flow: Flow, now: number): Decision {
   const [sweep, trials] = [sweepOf(flow), trialsOf(flow)]
-  const progress = bestOf(sweep, trials)
+  const interrupted = trials.filter(({ state, child }) => state === 'Stopped' && !child.pruned).length
+  const progress = { ...bestOf(sweep, trials), ...(interrupted > 0 && { interrupted }) }
   const active = flow.children.filter(({ state, stop_requested }) => !isFinal(state) && !stop_requested)
   const finish = (end: Ending, reason: StoredReason) => ({
     progress,

@@ -5,7 +5,8 @@ import { t } from '../../messages/flows.ts'
 export function progressText({ spec, progress }: ExperimentSummary): string | undefined {
   if (!progress) return undefined
   const { Succeeded = 0, Failed = 0, Stopped = 0 } = progress.counts
+  const { interrupted = 0 } = progress
   return spec.type === 'sweep'
-    ? t.trialsDone(Succeeded + Failed + Stopped, progress.total)
+    ? t.trialsDone(Succeeded + Failed + Stopped - interrupted, progress.total, interrupted)
     : t.stepsDone(Succeeded, progress.total)
 }

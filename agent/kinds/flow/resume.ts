@@ -1,0 +1,72 @@
+import { isDeepStrictEqual } from 'node:util'
+import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { type Document, formOf } from '../../../contract/flows/document.ts'
+import type { Sweep } from '../../../contract/flows/sweep.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { childrenOf, isFlow, replacedChildrenOf } from '../../state/flows.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { State } from '../../state/state.ts'
+import { invalidSpec } from '../template/expand.ts'
+import type { Flow } from './driver.ts'
+import { flowOf, flowToStore } from './submit.ts'
+import { gpuHoursOf } from './sweep.ts'
+
+/** The results of earlier trials are comparable with new ones only if these stay the same. */
+const fixedFields = ['parameters', 'objective', 'algorithm', 'early_stopping'] as const
+
+const changedField = (before: Sweep | undefined, next: Sweep | undefined) =>
+  fixedFields.find((field) => !isDeepStrictEqual(before?.[field], next?.[field]))
+
+/** Throws ProblemError unless a sweep can continue with the settings `next`. `now` is in milliseconds. */
+export function checkResumable(state: State, id: string, next: Sweep, now: number): void {
+  const row = state.workloads.get(id)
+  if (!isFlow(row) || !row.spec.sweep) return
+  if (!supportsLevel(state, 2))
+    throw new ProblemError('conflict', 'Resuming a sweep needs version 0.3 on all nodes.', {
+      hint: 'Try again when the upgrade has finished.',
+    })
+  const before = row.spec.sweep
+  const changed = changedField(before, next)
+  if (changed)
+    throw invalidSpec([{ pointer: '/sweep', message: `a resumed sweep cannot change its ${changed}` }])
+  if (next.trials < before.trials)
+    throw invalidSpec([{ pointer: '/sweep/trials', message: `expected at least ${before.trials}` }])
+  const hours = next.max_gpu_hours
+  if (hours && gpuHoursOf({ state, row, children: childrenOf(state, id) }, now) >= hours)
+    throw new ProblemError('conflict', `Cannot retry ${row.name}: it has used its ${hours} GPU-hours.`, {
+      hint: row.parent
+        ? 'Raise max_gpu_hours in the spec of its pipeline, and retry the pipeline with `-f FILE`.'
+        : `Raise max_gpu_hours in its spec, and run \`submarine experiment retry ${row.name} -f FILE\`.`,
+    })
+}
+
+/**
+ * Reopens the sweep or pipeline that was the step `name` before a retry. Returns false if there is none, or if
+ * `document` has another search or other inputs. Throws ProblemError.
+ */
+export async function resumeStep(
+  { cluster, now = Date.now }: ServiceDeps,
+  actor: Actor,
+  { state, row }: Flow,
+  name: string,
+  document: Document,
+): Promise<boolean> {
+  if (formOf(document) === 'spec' || !supportsLevel(state, 3)) return false
+  const earlier = replacedChildrenOf(state, row.id)
+    .filter(({ child, flow }) => flow && child.name === name)
+    .sort((a, b) => Date.parse(a.created_at) - Date.parse(b.created_at))
+    .at(-1)
+  if (!earlier || earlier.state === 'Succeeded') return false
+  const { flow, spec } = flowOf(actor, document)
+  const { code, sweep } = spec
+  if (changedField(earlier.spec.sweep, sweep)) return false
+  // A stored document has no undefined fields.
+  if (!isDeepStrictEqual(earlier.flow?.document.inputs, JSON.parse(JSON.stringify(document.inputs))))
+    return false
+  if (sweep) checkResumable(state, earlier.id, sweep, now())
+  await cluster.propose(
+    { type: 'workload.retry', id: earlier.id, flow: flowToStore(state, flow), code, ...(sweep && { sweep }) },
+    actor,
+  )
+  return true
+}
