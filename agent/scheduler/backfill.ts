@@ -5,7 +5,7 @@ import type { ClusterIndex } from './cluster-index.ts'
 import { type Gang, leastGpus } from './gang.ts'
 import { within } from './holds.ts'
 import type { Hold } from './hold.ts'
-import { mayNeverEnd } from './overdue.ts'
+import { runsLong } from './overdue.ts'
 import { type Bounds, type PlaceContext, placeGang } from './place.ts'
 import type { Calendar } from './reservations.ts'
 import { CapacityWatch } from './capacity-watch.ts'
@@ -102,7 +102,7 @@ class Aside {
 /** Simulates the end of one task after another until the gang fits. */
 function* firstFit(
   context: PlaceContext,
-  { view, releases, lanes }: ClusterIndex,
+  { view, releases, lanes, live }: ClusterIndex,
   gang: Gang,
   { bounds, calendar, placed, overdue }: BackfillSlot,
   now: number,
@@ -133,7 +133,11 @@ function* firstFit(
   const waited = now - (lanes.entry(workload.id)?.waitingSince ?? now)
   const aside = new Aside(view, gang)
   let scanned = 0
-  const running = overdue ? releases.from(now).filter((one) => !mayNeverEnd(one, now)) : releases.from(now)
+  // A user decides when their own tasks end, and could keep a node idle with one.
+  const isOwn = (task: TaskRow) => live.get(task.workload)?.workload.owner === workload.owner
+  const running = overdue
+    ? releases.from(now).filter((one) => !runsLong(one, now) && !isOwn(one.task))
+    : releases.from(now)
   for (const ending of withEstimates(endings(running, others), now, waited)) {
     // Apply all simultaneous endings before trying a placement.
     if (last && ending.at > last.at) {

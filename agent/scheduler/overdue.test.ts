@@ -154,7 +154,7 @@ it('still preempts a low-priority job that is old only because it has run for lo
 
 it('does not block high-priority jobs for an overdue job that waits for a distant time limit', () => {
   const replica = current(2)
-  replica.submit('blocker', { gpu: 1, owner: 'eve', timeout_seconds: 300 * 86_400 })
+  replica.submit('blocker', { gpu: 1, owner: 'bob', timeout_seconds: 300 * 86_400 })
   replica.run('blocker', 'node-1', ['GPU-1-0'])
   replica.submit('large', { ...low, gpu: 2, owner: 'eve' })
   replica.now += 4 * day
@@ -182,4 +182,19 @@ it('still preempts for a high-priority job while many overdue jobs cannot start'
   replica.now += 4 * day
   replica.submit('urgent', high)
   expect(pass(replica).left).toEqual(['filler'])
+})
+
+it.each([
+  ["another user's task of 23 hours", 'bob', 23, []],
+  ["another user's task of 25 hours", 'bob', 25, ['urgent']],
+  ["its owner's new task", 'eve', 1, ['urgent']],
+])('limits the hold of an overdue job that waits for %s', (_, owner, hours, placed) => {
+  const replica = current(2)
+  replica.submit('large', { ...low, gpu: 2, owner: 'eve' })
+  replica.now += 4 * day
+  replica.submit('blocker', { gpu: 1, owner })
+  replica.run('blocker', 'node-1', ['GPU-1-0'])
+  replica.now += hours * hour
+  replica.submit('urgent', high)
+  expect(pass(replica).placed).toEqual(placed)
 })

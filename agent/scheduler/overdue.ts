@@ -20,12 +20,13 @@ export const overdueAt = (createdAt: number, { past = [] }: TaskRow): number =>
 export const mayStartOverdue = (last: ShareRow['overdue'], createdAt: number, now: number): boolean =>
   !last || now - Date.parse(last.started_at) >= overdueAfterMs || createdAt < Date.parse(last.created_at)
 
-/** Whether a task has run for days, and may run for days more. A hold that waits for it could block all priorities forever. */
-export const mayNeverEnd = (
+const longRunMs = 24 * 3600_000
+
+/** Whether a task has run for a day, and may run for another. A hold that waits for it would block all priorities for days. */
+export const runsLong = (
   { task, at, certain }: { task: TaskRow; at: number; certain: boolean },
   now: number,
-): boolean =>
-  (!certain || at - now >= overdueAfterMs) && now - Date.parse(task.started_at ?? '') >= overdueAfterMs
+): boolean => (!certain || at - now > longRunMs) && now - Date.parse(task.started_at ?? '') > longRunMs
 
 /** The overdue workloads of one pass, which go before all priorities: the oldest first, and one for each user. */
 export class Overdue {
