@@ -74,7 +74,9 @@ export class Simulation {
   #submit(job: Job): void {
     const { spec, hosts } = this.#options
     const gpuMemoryGib = hosts.find(({ shared }) => shared)?.gpuMemoryGib
-    this.lab.submit(job.id, spec?.(job) ?? specOf(job, gpuMemoryGib), job.owner)
+    const fields = { id: job.id, owner: job.owner, spec: spec?.(job) ?? specOf(job, gpuMemoryGib) }
+    // The system submits, because a trace may exceed the limit on a user's active jobs.
+    this.lab.must({ type: 'workload.create', kind: 'experiment', ...fields })
     this.meter.submitted(job, this.lab.now)
   }
 

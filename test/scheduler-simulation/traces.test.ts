@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { limits } from '../../contract/index.ts'
 import { planner } from './policies.ts'
 import { Simulation } from './simulation.ts'
 import { readHosts, readTrace } from './trace.ts'
@@ -69,4 +70,9 @@ it('a CPU-only job leaves enough CPUs on a node for other jobs to use its free G
 
 it('the scheduler simulator rejects a job trace with a non-integer GPU count above 1', () => {
   expect(() => readTrace('submit_s,duration_s,gpus\n0,1,1.5')).toThrow('line 2: gpus is 1.5')
+})
+
+it('the scheduler simulator accepts more pending jobs of one user than a cluster does', () => {
+  const count = limits.activeExperiments + 1
+  expect(replay('8,32,1,1', repeated(count, 0, 60, 2)).unfinished).toBe(count)
 })
