@@ -80,6 +80,7 @@ export const ModelSource = z
       kind: z.literal('run'),
       run: z.string().nullable().describe('ID of the run. null: a model that was logged outside a run.'),
       name: z.string(),
+      run_name: z.string().optional().describe('Name of the run that logged the model, at registration.'),
       logged_model: z.string().nullable().describe("ID of MLflow's logged model."),
       path: z.string().nullable().describe('null: all of its files.'),
       uri: z.string().optional().describe('The source that an MLflow client gave.'),

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { Readable } from 'node:stream'
 import { z } from 'zod'
-import { type Actor, limits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
+import { type Actor, failedWith, limits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import { filesExpiredTag, type RunFile, type RunJob } from '../../../contract/tracking/run.ts'
 import { comparePaths, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import type { VersionContent } from '../../state/models.ts'
@@ -181,17 +181,35 @@ export class RunFiles {
     await blobs.copyTo?.(manifest.sha256, holders)
     const ids =
       run.kind === 'run' ? { run: run.id, logged_model: null } : { run: run.source_run, logged_model: run.id }
+    const run_name = run.source_run && (await this.#nameOf(actor, run.source_run))
     return {
       tree: {
         sha256: manifest.sha256,
         holders,
         stored: files.reduce((sum, { bytes }) => sum + bytes, manifest.bytes),
       },
-      source: { kind: 'run', ...ids, name: run.name, path: path || null, ...(run.job && lineageOf(run.job)) },
+      source: {
+        kind: 'run',
+        ...ids,
+        ...(run_name && { run_name }),
+        name: run.name,
+        path: path || null,
+        ...(run.job && lineageOf(run.job)),
+      },
       recheckRun: async () => ({
         ids: run.source_run ? [run.id, run.source_run] : [run.id],
         index: await this.#recheck(actor, run.id, path, files),
       }),
+    }
+  }
+
+  /** A client can give any ID as the run of its model, so the actor may be unable to read that run. */
+  async #nameOf(actor: Actor, id: string): Promise<string | undefined> {
+    try {
+      return (await this.#runs.find(await this.#runs.reader(actor), id, 'read')).name
+    } catch (error) {
+      if (failedWith(error, 'not_found') || failedWith(error, 'forbidden')) return undefined
+      throw error
     }
   }
 

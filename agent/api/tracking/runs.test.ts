@@ -400,13 +400,15 @@ describe('model registration from an experiment', () => {
     const task = taskOf('exp-1')
     const caller = api.runs.writer(task)
     const project = await ensureProject(world.deps(), caller, 'ana/vision')
-    const parent = await api.runs.start(caller, project, {})
+    const parent = await api.runs.start(caller, project, { name: 'forest' })
     const fold = await api.runs.start(caller, project, {}, [['tag', parentTag, parent]])
     const model = (source_run: string, start_time: number) =>
       api.runs.start(caller, project, { kind: 'model', status: 'READY', source_run, start_time })
     const wanted = await model(parent, 1)
     await model(fold, 2)
-    expect(await api.runFiles.modelLoggedBy(ana, 'exp-1')).toBe(wanted)
+    await upload(wanted, 'MLmodel')
+    world.finish(task.task, { artifacts: world.keep({ 'notes.txt': 'content' }) })
+    expect((await register()).source).toMatchObject({ logged_model: wanted, run: parent, run_name: 'forest' })
   })
 
   it('refuses to register a logged model with a wrong path or for another user', async () => {

@@ -18,7 +18,7 @@ import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb
 import { oneOf, repeated, tagOption } from '../options.ts'
 import { collect } from '../pages.ts'
 import type { KindCommand } from '../kind-command.ts'
-import { type HostSource, hostSource, registerModel } from './register-model.ts'
+import { type HostSource, hostSource, registerModel, runOf } from './register-model.ts'
 import { downloadTo, fileColumns, trimmed } from '../data/tree-files.ts'
 import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 
@@ -118,6 +118,7 @@ function details(version: ModelVersion): string {
     ['format', version.format + (file ? ` (${file})` : '')],
     ['size', `${sizeOf(version)} in ${counted(files, 'file')}`],
     ['source', sourceText(source)],
+    ['run', runOf(source)],
     ['experiment', source.kind === 'run' ? source.experiment : undefined],
     ['commit', git && git.commit + (git.dirty ? ' with uncommitted changes' : '')],
     ['image', run?.image],

@@ -5,7 +5,7 @@ import { fieldErrors } from '../../../contract/api/problem-schema.ts'
 import { parseDataUrl } from '../../../contract/data/url.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { refPattern } from '../../../contract/kinds/define.ts'
-import { type ModelVersion, ModelVersionFields } from '../../../contract/kinds/model.ts'
+import { type ModelSource, type ModelVersion, ModelVersionFields } from '../../../contract/kinds/model.ts'
 import { comparePaths } from '../../../contract/trees/path.ts'
 import { importFromHub } from '../../connection/hub-import.ts'
 import type { Connection } from '../../connection/open.ts'
@@ -64,13 +64,26 @@ export async function registerModel(
   if (from.startsWith('hf://')) return importFromHub(terminal, connection, name, { ...fields, source: from })
   const local = path.resolve(terminal.cwd, from)
   const source = isLocalPath(from) ? await uploaded(context, local) : outputOf(from)
-  return connection.client
+  const version = await connection.client
     .call('models.register', { params: { model: name }, body: { ...fields, from: source } })
     .catch((problem: unknown) => {
       const isMissing = problem instanceof ProblemError && problem.code === 'not_found'
       if (!isMissing || isLocalPath(from) || !existsSync(local)) throw problem
       throw new ProblemError('not_found', problem.message, { hint: `For the local path, use ./${from}.` })
     })
+  const run = runOf(version.source)
+  if (run && 'experiment' in source)
+    terminal.err(
+      `Using the last logged model of ${plain(from)}, from run ${plain(run)}. To choose another run, use runs:/RUN_ID.\n`,
+    )
+  return version
+}
+
+/** Returns the name and ID of the run that a version comes from, if any. */
+export function runOf(source: ModelSource): string | undefined {
+  if (source.kind !== 'run' || !source.run) return undefined
+  const name = source.logged_model ? source.run_name : source.name
+  return name ? `${name} (${source.run})` : source.run
 }
 
 async function uploaded({ terminal, connection }: RegisterContext, local: string) {

@@ -29,7 +29,9 @@
 {#snippet origin()}
   {#if run}{@render output(run.experiment, run.path, run.name)}
   {:else if source.kind === 'run'}
-    {#if source.run}<a href={href('run', { id: source.run })}>{source.name}</a>{:else}{source.name}{/if}
+    {#if source.run}<a href={href('run', { id: source.run })}>{source.run_name ?? source.name}</a
+      >{:else}{source.name}{/if}
+    {#if source.run_name}<code>{source.name}</code>{/if}
     {#if source.path}<code>{source.path}</code>{/if}
   {:else if source.kind === 'hub'}
     <a href="https://huggingface.co/{source.repository}/tree/{source.commit}" target="_blank" rel="noreferrer"
