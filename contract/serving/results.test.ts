@@ -43,3 +43,11 @@ it('finds the message of an error', () => {
   const bodies = ['{"error":{"message":"a"}}', '{"error_code":"BAD_REQUEST","message":"a"}', 'a']
   expect(bodies.map(errorMessageIn)).toEqual(['a', 'a', 'a'])
 })
+
+it("adds the model's exception to MLflow's general error message", () => {
+  const cause = 'ValueError: Expected 2D array, got 1D array instead:\narray=[1 2 3 4].'
+  const frames = 'Traceback (most recent call last):\n  File "a.py", line 1, in f\n    check(X)\n    ^^^^^\n'
+  const stack_trace = `${frames}KeyError: 0\n\nDuring handling:\n\n${frames}${cause}\n`
+  expect(errorMessageIn(JSON.stringify({ message: 'Failed.', stack_trace }))).toBe(`Failed. ${cause}`)
+  expect(errorMessageIn(JSON.stringify({ message: 'Failed.', stack_trace: null }))).toBe('Failed.')
+})

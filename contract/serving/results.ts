@@ -83,8 +83,18 @@ export function readResult(response: unknown, { documents }: ModelInput): ModelR
   return url ? { type: 'image', url } : undefined
 }
 
+/** Returns the last exception of a Python traceback, without its frames. */
+function exceptionIn(traceback: string): string {
+  const lastFrame = traceback.split('\n  File "').at(-1) ?? ''
+  return /\n(\S.*)/s.exec(lastFrame)?.[1]?.slice(0, 800) ?? ''
+}
+
 const Failure = z.union([
   z.object({ error: z.object({ message: text }) }).transform(({ error }) => error.message),
+  // MLflow's server has one message for all exceptions of a model.
+  z
+    .object({ message: text, stack_trace: z.string() })
+    .transform(({ message, stack_trace }) => `${message} ${exceptionIn(stack_trace)}`.trim()),
   z.object({ message: text }).transform(({ message }) => message),
 ])
 

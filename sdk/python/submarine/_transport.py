@@ -182,6 +182,10 @@ def _gateway_error(status: int, body: bytes) -> SubmarineError:
     with suppress(ValueError, KeyError, TypeError, AttributeError):
         error = json.loads(body).get("error") or json.loads(body)
         code, message = error.get("code") or error.get("error_code"), error["message"]
+        # MLflow's server has one message for all exceptions of a model. The cause follows the last frame.
+        cause = re.search(r"\n(\S.*)", error.get("stack_trace", "").split('\n  File "')[-1], re.DOTALL)
+        if cause:
+            message = f"{message} {cause[1][:800]}".strip()
     return SubmarineError(str(code or "request_failed").lower(), message, status)
 
 
