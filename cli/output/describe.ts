@@ -212,7 +212,12 @@ function cordonSuffix({ cordon, tasks }: Node): string {
 const roleText = ({ role, tie_breaker }: Pick<Node, 'role' | 'tie_breaker'>) =>
   tie_breaker ? `${role}, tie-breaker` : role
 
-export function nodeTable(terminal: Terminal, nodes: readonly Node[]): string {
+/** Formats `node list`. `reservations` are the current and future reservations. */
+export function nodeTable(
+  terminal: Terminal,
+  nodes: readonly Node[],
+  reservations: readonly Reservation[],
+): string {
   const columns: Column<Node>[] = [
     { title: 'NAME', cell: (n) => n.name },
     { title: 'ID', cell: (n) => n.id },
@@ -233,7 +238,17 @@ export function nodeTable(terminal: Terminal, nodes: readonly Node[]): string {
     { title: 'LOAD', cell: (n) => percent(n.usage?.cpu_percent) },
     { title: 'RUNTIMES', cell: (n) => n.inventory?.runtimes.join(',') ?? '-' },
   ]
-  return table(columns, nodes) + gpuUseTable(nodes)
+  return table(columns, nodes) + gpuUseTable(nodes, reservations) + reservationTable(nodes, reservations)
+}
+
+function reservationTable(nodes: readonly Node[], reservations: readonly Reservation[]): string {
+  const namesOf = (one: Reservation) =>
+    nodes.filter(({ id }) => one.nodes.includes(id)).map(({ name }) => name)
+  const columns: Column<Reservation>[] = [
+    { title: 'NODES', cell: (one) => namesOf(one).join(',') },
+    { title: 'RESERVATION', cell: reservationText },
+  ]
+  return reservations.length ? `\n${table(columns, reservations)}` : ''
 }
 
 function cordonText({ by, at, reason, drain }: NonNullable<Node['cordon']>): string {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Gpu, GpuProcess, Node } from '../../contract/cluster/nodes.ts'
+import type { Reservation } from '../../contract/workload/scheduling.ts'
 import type { Terminal } from '../terminal.ts'
 import { gpuUseTable, nodeGpus } from './gpus.ts'
 
@@ -110,4 +111,16 @@ test('lists the free GPUs of all nodes, and who has the others until when', () =
     'gpu-1 | 7 | A100 | unavailable: xid | -',
     'gpu-2 | 0 | A100 | unavailable: node is cordoned | -',
   ])
+})
+
+test.each([
+  [{}, /2 unused; the node is reserved for team:nlp +2999-/],
+  [{ gpus: 1 }, /2 unused; 1 GPU of the node is reserved for team:nlp +2999-/],
+  [{ starts_at: '2999-05-01T00:00:00Z' }, /2 free +-/],
+  [{ nodes: ['node-2'] }, /2 free +-/],
+])('calls GPUs free only if no reservation has begun on their node: %j', (fields, expected) => {
+  const node = { id: 'node-1', name: 'gpu-1', inventory: { gpus: [gpu('a', 0), gpu('b', 1)] }, gpus_held: [] }
+  const times = { starts_at: '2020-01-01T00:00:00Z', ends_at: '2999-06-01T00:00:00Z' }
+  const reservation = { nodes: ['node-1'], holders: ['team:nlp'], gpus: null, ...times, ...fields }
+  expect(gpuUseTable([node as unknown as Node], [reservation as Reservation])).toMatch(expected)
 })

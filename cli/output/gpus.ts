@@ -2,6 +2,8 @@ import { type GpuGroup, gpuGroups, gpuRanges } from '../../contract/cluster/gpu-
 import type { Gpu, GpuHolder, GpuProcess, Node } from '../../contract/cluster/nodes.ts'
 import { formatLimit } from '../../contract/grammar/duration.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { counted } from '../../contract/grammar/counted.ts'
+import type { Reservation } from '../../contract/workload/scheduling.ts'
 import type { Terminal } from '../terminal.ts'
 import { type Column, plain, table } from './table.ts'
 import { localTime } from './time.ts'
@@ -14,16 +16,34 @@ interface Device {
 }
 
 /** Formats which GPUs are free, and who has the others until when. Empty if the nodes have no GPUs. */
-export function gpuUseTable(nodes: readonly Node[]): string {
-  const rows = nodes.flatMap((node) => gpuGroups(node).map((group) => ({ ...group, node: node.name })))
+export function gpuUseTable(nodes: readonly Node[], reservations: readonly Reservation[] = []): string {
+  const begun = reservations.filter(({ starts_at }) => Date.parse(starts_at) <= Date.now())
+  const rows = nodes.flatMap((node) => {
+    const reserved = begun.filter((one) => one.nodes.includes(node.id))
+    return gpuGroups(node).map((group) => ({ ...group, node: node.name, ...useCells(group, reserved) }))
+  })
   const columns: Column<(typeof rows)[number]>[] = [
     { title: 'NODE', cell: ({ node }) => node },
     { title: 'GPUS', cell: ({ gpus }) => gpuRanges(gpus) },
     { title: 'MODEL', cell: ({ model }) => plain(model) },
-    { title: 'USE', cell: (group) => plain(groupText(group)) },
-    { title: 'UNTIL', cell: ({ holder }) => (holder ? endText(holder) : '-') },
+    { title: 'USE', cell: ({ use }) => plain(use) },
+    { title: 'UNTIL', cell: ({ until }) => until },
   ]
   return rows.length ? `\n${table(columns, rows)}` : ''
+}
+
+/** A reservation is for a number of GPUs, not for particular ones. */
+function useCells(group: GpuGroup, reserved: readonly Reservation[]) {
+  if (group.state !== 'free' || !reserved.length)
+    return { use: groupText(group), until: group.holder ? endText(group.holder) : '-' }
+  const parts = reserved.map(({ gpus, holders }) => {
+    const subject = gpus ? `${counted(gpus, 'GPU')} of the node ${gpus > 1 ? 'are' : 'is'}` : 'the node is'
+    return `${subject} reserved for ${holders.join(', ')}`
+  })
+  return {
+    use: [`${group.gpus.length} unused`, ...parts].join('; '),
+    until: reserved.map(({ ends_at }) => localTime(ends_at)).join('; '),
+  }
 }
 
 const kindNouns = {

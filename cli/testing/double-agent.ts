@@ -222,6 +222,7 @@ export class DoubleAgent {
       case 'joinTokens.create':
         return [201, { token: 'join-me', expires_at: '2099-01-01T00:00:00Z' }]
       case 'nodes.list':
+      case 'reservations.list':
       case 'events.list':
       case 'experiments.events':
         return page([])

@@ -78,6 +78,9 @@ context = ssl.create_default_context(cafile=${ca})
 context.verify_flags |= ssl.VERIFY_X509_STRICT
 context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hostname="localhost")`
     await run('python3', connect)
+    expect(JSON.parse((await cli('ps', '-o', 'json')).stdout)).toMatchObject({
+      endpoints: [{ name: 'linear' }],
+    })
     expect((await cli('ps')).stdout).toMatch(/^endpoint +linear +ready +host-\d/m)
   })
 

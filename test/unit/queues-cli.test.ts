@@ -134,6 +134,8 @@ describe('scheduling commands', () => {
     expect((await cli('node', 'get', 'host-2')).stdout).toMatch(
       /whole node for team:vision from .*\(course\)/,
     )
+    expect((await cli('node', 'list')).stdout).toMatch(/host-2 +whole node for team:vision from/)
+    expect(await json('node', 'list')).toMatchObject({ reservations: [{ name: 'course' }] })
     const twice = await reserve('--from', '2030-01-31T11:00:00Z', '--duration', '4h')
     expect(twice).toMatchObject({
       code: 5,

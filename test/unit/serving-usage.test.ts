@@ -171,3 +171,8 @@ describe('API keys', () => {
     expect(names.toSorted()).toEqual(['laptop', ...Array<string>(20).fill('submarine serve')])
   })
 })
+
+it('ps lists notebooks and endpoints in JSON, but no endpoint without replicas', async () => {
+  const { stdout } = await cli('ana', 'ps', '-o', 'json')
+  expect(JSON.parse(stdout)).toMatchObject({ items: [], notebooks: [], endpoints: [] })
+})

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import type { Client } from '../../../contract/api/client.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
 import type { Authority } from '../../../contract/api/objects.ts'
 import type { Reservation } from '../../../contract/workload/scheduling.ts'
@@ -23,7 +24,6 @@ import { hostVerbs } from './hosts.ts'
 import { monitoringVerbs } from './monitoring.ts'
 import { publicAccessVerb } from './public-access.ts'
 import { recoveryVerbs } from './recovery.ts'
-import { listVerb } from '../standard.ts'
 import { listAll } from '../pages.ts'
 import { checkDataSafety } from '../../output/replication.ts'
 
@@ -91,12 +91,15 @@ export function clusterVerbs(program: Command, tool: Tool): void {
 
 export function nodeVerbs(program: Command, tool: Tool): void {
   const node = program.command('node').description('Manage nodes')
-  listVerb(
-    node,
-    tool,
-    'List nodes with their load, their free GPUs and the users of the others',
-    'nodes.list',
-    (page) => nodeTable(tool.terminal, page.items),
+  readVerb(node, 'list', 'List nodes with their load, GPU use and reservations').action(
+    (options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const page = await listAll(client, 'nodes.list', options)
+        const reservations = await listReservations(client, options)
+        print(tool.terminal, options.output, { ...page, reservations }, () =>
+          nodeTable(tool.terminal, page.items, reservations),
+        )
+      }),
   )
   readVerb(node, 'get <name>', 'Show details of a node').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
@@ -147,13 +150,19 @@ export function nodeVerbs(program: Command, tool: Tool): void {
   })
 }
 
-/** Returns a node's current and future reservations, or none if the token may not list them. */
-async function reservationsOn(client: Client, node: string, options: CommonOptions): Promise<Reservation[]> {
-  const all = await listAll(client, 'reservations.list', options).catch(() => undefined)
-  return (
-    all?.items.filter(({ nodes, ends_at }) => nodes.includes(node) && Date.parse(ends_at) > Date.now()) ?? []
-  )
+/** Returns the current and future reservations, or none if the token may not list them. */
+async function listReservations(client: Client, options: CommonOptions): Promise<Reservation[]> {
+  try {
+    const { items } = await listAll(client, 'reservations.list', options)
+    return items.filter(({ ends_at }) => Date.parse(ends_at) > Date.now())
+  } catch (error) {
+    if (error instanceof ProblemError && error.code === 'forbidden') return []
+    throw error
+  }
 }
+
+const reservationsOn = async (client: Client, node: string, options: CommonOptions) =>
+  (await listReservations(client, options)).filter(({ nodes }) => nodes.includes(node))
 
 function rotateCaVerb(cluster: Command, tool: Tool): void {
   verb(cluster, 'rotate-ca', 'Rotate the certificate authority (CA) that signs node certificates')

@@ -21,10 +21,10 @@ export function psVerb(program: Command, tool: Tool): void {
   readVerb(
     program,
     'ps',
-    'List your active experiments, notebooks and endpoints\n\nJSON, YAML and --quiet print only the experiments. To include other users, run `submarine experiment list`.',
+    'List your active experiments, notebooks and endpoints\n\nJSON and YAML have the lists `items` (experiments), `notebooks` and `endpoints`. To include other users, run `submarine experiment list`.',
   )
     .option('-a, --all', 'Include finished experiments')
-    .option('-q, --quiet', 'Print only the IDs')
+    .option('-q, --quiet', 'Print only the IDs of the experiments')
     .option(
       '--limit <n>',
       'Maximum number of experiments (default: 100 with --all)',
@@ -45,13 +45,11 @@ export function psVerb(program: Command, tool: Tool): void {
           (query) => client.call('experiments.list', { query: { ...query, ...filter } }),
           options.limit ?? (options.all ? 100 : Infinity),
         )
-        const servers =
-          options.output === 'table' && !options.quiet ? await serversOf(client, owner, options) : []
-        print(terminal, options.output, page, () =>
-          options.quiet
-            ? page.items.map(({ id }) => `${id}\n`).join('')
-            : experimentTable(terminal, page.items) +
-              (servers.length ? `\n${table(serverColumns, servers)}` : ''),
+        const servers = options.quiet ? undefined : await serversOf(client, owner, options)
+        print(terminal, options.output, { ...page, ...servers }, () =>
+          servers
+            ? experimentTable(terminal, page.items) + serverTable(servers)
+            : page.items.map(({ id }) => `${id}\n`).join(''),
         )
         if (page.next_page_token !== null)
           terminal.err('More experiments exist. Increase --limit to see them.\n')
@@ -76,7 +74,7 @@ const serverColumns: Column<Server>[] = [
 ]
 
 /** Lists the user's notebook sessions and endpoints that hold or wait for resources. */
-async function serversOf(client: Client, owner: string, options: CommonOptions): Promise<Server[]> {
+async function serversOf(client: Client, owner: string, options: CommonOptions) {
   const query = consistencyOf(options)
   // The token may not be allowed to list them.
   const ifForbidden = (error: unknown) => {
@@ -87,16 +85,22 @@ async function serversOf(client: Client, owner: string, options: CommonOptions):
     client.call('sessions.list', { query }).catch(ifForbidden),
     listAll(client, 'endpoints.list', { local: options.local ?? false }).catch(ifForbidden),
   ])
-  return [
-    ...sessions.items
-      .filter(({ state }) => state !== 'stopped' && state !== 'failed')
-      .map((one) => ({ ...one, kind: 'notebook', nodes: [one.cluster ?? one.node] })),
-    ...endpoints.items
-      .map((one) => ({
-        ...one,
-        kind: 'endpoint',
-        nodes: one.replicas.filter(isActive).map(({ cluster, node }) => cluster ?? node),
-      }))
-      .filter(({ nodes }) => nodes.length),
-  ].filter((one) => one.owner === owner)
+  return {
+    notebooks: sessions.items.filter(
+      (one) => one.owner === owner && one.state !== 'stopped' && one.state !== 'failed',
+    ),
+    endpoints: endpoints.items.filter((one) => one.owner === owner && one.replicas.some(isActive)),
+  }
+}
+
+function serverTable({ notebooks, endpoints }: Awaited<ReturnType<typeof serversOf>>): string {
+  const rows: Server[] = [
+    ...notebooks.map((one) => ({ ...one, kind: 'notebook', nodes: [one.cluster ?? one.node] })),
+    ...endpoints.map((one) => ({
+      ...one,
+      kind: 'endpoint',
+      nodes: one.replicas.filter(isActive).map(({ cluster, node }) => cluster ?? node),
+    })),
+  ]
+  return rows.length ? `\n${table(serverColumns, rows)}` : ''
 }
