@@ -10,7 +10,8 @@ export interface ProcessId {
 /** Returns the identity of a process, or undefined if it does not exist or is a zombie. */
 export function identify(pid: number): ProcessId | undefined {
   try {
-    return parseStat(readFileSync(`/proc/${pid}/stat`, 'latin1'))
+    // In a process's own /proc/PID/stat, qemu-user shows a later start than other processes see.
+    return parseStat(readFileSync(`/proc/${pid}/task/${pid}/stat`, 'latin1'))
   } catch {
     return undefined
   }
