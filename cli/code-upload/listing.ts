@@ -3,6 +3,7 @@ import { realpath, stat } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { counted } from '../../contract/grammar/counted.ts'
+import { decodeTextFile } from '../../contract/grammar/text-file.ts'
 import { CodeFilter } from '../../contract/workload/code-filter.ts'
 import type { SkippedPath } from '../../contract/workload/skipped-paths.ts'
 import { holdsKey, largestKeyFile } from '../../contract/workload/upload-rules.ts'
@@ -70,7 +71,8 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
   const cache = new UploadCache(env, `code ${root}`)
   const cached = await cache.latest()
   const loginFile = Buffer.from(await resolved(configPath(env)))
-  const own = (isSessionHome ? '/.*\n!/.python-version\n' : '') + textOf(root, '.submarineignore')
+  const ignoreFile = orElse('', () => decodeTextFile(readFileSync(path.join(root, '.submarineignore'))))
+  const own = (isSessionHome ? '/.*\n!/.python-version\n' : '') + ignoreFile
   const rules = CodeFilter.atRoot(own, readGitRules(root, env), existsIn(root))
   const exclusions: Exclusions = {
     excluded: [],

@@ -4,7 +4,7 @@ import { UsageError } from '../failure.ts'
 
 /**
  * Creates a directory and its parents, or throws UsageError. Node's recursive mkdir is avoided because it never
- * returns in places such as /proc.
+ * returns in places such as /proc, and fails for the root of a Windows drive.
  */
 export async function makeDirectory(given: string, mode = 0o777): Promise<void> {
   const directory = path.resolve(given)

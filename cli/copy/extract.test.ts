@@ -87,6 +87,8 @@ it('an interrupted `cp` leaves the existing destination file unchanged', async (
 it.each([
   ['train:/output/a:b', 'linux', { experiment: 'train', path: '/output/a:b' }],
   ['train:', 'win32', { experiment: 'train', path: '.' }],
+  ['train:a\\b', 'win32', { experiment: 'train', path: 'a/b' }],
+  ['train:a\\b', 'linux', { experiment: 'train', path: 'a\\b' }],
   ['a:/output', 'linux', { experiment: 'a', path: '/output' }],
   ['C:/data', 'win32', undefined],
   ['C:data', 'win32', undefined],

@@ -1,6 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { chmod, link, lstat, mkdir, rename, rm, symlink, utimes, writeFile } from 'node:fs/promises'
+import { lstatSync } from 'node:fs'
+import { chmod, link, lstat, mkdir, rm, utimes, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { encodeName } from '../../contract/trees/path.ts'
+import { makeDirectory } from '../connection/directory.ts'
+import { createSymlink, foldedPath, replaceFile, windowsName } from '../transfer/local-files.ts'
 import type { Tally } from './tally.ts'
 import { readEntries, type TarEntry, toBinary, toBytes } from './tar-format.ts'
 
@@ -39,9 +43,10 @@ export async function extract(
 
 const nameOf = ({ name }: TarEntry) => name.replace(/\/$/, '')
 
-/** On Windows, a backslash is a separator, and a colon selects a drive or a data stream. */
-const isPlainName = (name: string) =>
-  !/^\.{0,2}$/.test(name) && !(process.platform === 'win32' && /[\\:]|[. ]$/.test(name))
+const savedName = (binary: string) =>
+  process.platform === 'win32' ? toBinary(windowsName(encodeName(toBytes(binary)))) : binary
+
+const inodeOf = (binary: string) => lstatSync(toBytes(binary), { bigint: true, throwIfNoEntry: false })?.ino
 
 /** All paths in here are binary strings. */
 class Extractor {
@@ -49,6 +54,8 @@ class Extractor {
   readonly #options: Extraction
   /** The local path of each directory, by its name in the archive. */
   readonly #directories = new Map<string, string>()
+  /** The saved files, by `foldedPath`. */
+  readonly #saved = new Map<string, { name: string; at: string }>()
   readonly #created: { at: string; mode: number; mtime: Date }[] = []
   readonly #temporary = `.submarine-${randomUUID()}`
 
@@ -63,10 +70,16 @@ class Extractor {
       throw new Error('It is not a directory.')
     const at = name === this.top ? await this.#topPath(entry) : this.#pathOf(name)
     if (entry.type === 'Directory') return this.#makeDirectory(name, at, entry)
+    const other = this.#saved.get(foldedPath(toBytes(at)))
+    if (other && other.name !== name && inodeOf(other.at) === inodeOf(at))
+      throw new Error(
+        `This file system treats ${toBytes(path.posix.basename(other.name)).toString()} as the same name.`,
+      )
     const temporary = toBytes(path.join(path.dirname(at), this.#temporary))
     try {
       await this.#create(temporary, entry)
-      await rename(temporary, toBytes(at))
+      replaceFile(temporary, toBytes(at))
+      this.#saved.set(foldedPath(toBytes(at)), { name, at })
       this.#options.tally.files++
     } finally {
       await rm(temporary, { force: true })
@@ -84,7 +97,7 @@ class Extractor {
   async #topPath({ type, size }: Entry): Promise<string> {
     const { destination: at, tally } = this.#options
     if (type === 'File') tally.total = size
-    await mkdir(path.dirname(at), { recursive: true })
+    await makeDirectory(path.dirname(at))
     return toBinary(at)
   }
 
@@ -92,8 +105,8 @@ class Extractor {
     const slash = name.lastIndexOf('/')
     const [parent, own] = [this.#directories.get(name.slice(0, Math.max(0, slash))), name.slice(slash + 1)]
     if (parent === undefined) throw new Error('The path is outside the copied directories.')
-    if (!isPlainName(own)) throw new Error('The name is not allowed on this system.')
-    return path.join(parent, own)
+    if (/^\.{0,2}$/.test(own)) throw new Error('The name is not allowed on this system.')
+    return path.join(parent, savedName(own))
   }
 
   async #makeDirectory(name: string, at: string, { mode, mtime }: Entry): Promise<void> {
@@ -108,7 +121,7 @@ class Extractor {
   }
 
   async #create(at: Buffer, entry: Entry): Promise<void> {
-    if (entry.type === 'SymbolicLink') return symlink(toBytes(entry.link), at)
+    if (entry.type === 'SymbolicLink') return createSymlink(toBytes(entry.link), at)
     if (entry.type === 'Link') {
       const original = toBytes(this.#pathOf(entry.link))
       // On macOS, a hard link to a symlink is a link to the file behind it.

@@ -2,6 +2,7 @@
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { limits } from '../../contract/api/limits.ts'
+import { decodeTextFile } from '../../contract/grammar/text-file.ts'
 import { readExport } from '../../contract/kernels/conda-export.ts'
 import {
   checkDefinition,
@@ -70,8 +71,7 @@ async function requirementsIn(terminal: Terminal, file: string, text: string): P
 
 /** `pip freeze > requirements.txt` writes UTF-16 in PowerShell. */
 export async function readText(terminal: Terminal, file: string): Promise<string> {
-  const bytes = await readInputFile(terminal, file)
-  return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
+  return decodeTextFile(await readInputFile(terminal, file))
 }
 
 /** Matches a requirement that is a path, such as `-e .`, `libs/a` or `a @ file:///a`. */

@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import type { Client } from '../../contract/api/client.ts'
 import { limits } from '../../contract/api/limits.ts'
+import { decodeTextFile } from '../../contract/grammar/text-file.ts'
 import { packagesOf } from '../../contract/kernels/kernel.ts'
 import { MirrorMissInput } from '../../contract/mirror/mirror.ts'
 import { ifMissing, UsageError } from '../failure.ts'
@@ -62,7 +63,7 @@ async function describeDefault(client: Client): Promise<string> {
 export async function readRequest(terminal: Terminal, file: string): Promise<MirrorRequest> {
   const content = await readInputFile(terminal, file)
   try {
-    return MirrorRequest.parse(JSON.parse(String(content)))
+    return MirrorRequest.parse(JSON.parse(decodeTextFile(content)))
   } catch {
     throw new UsageError(
       `${file} is not a valid request file.`,

@@ -11,6 +11,7 @@ import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
 import { yamlFixes } from '../../contract/grammar/yaml-fix.ts'
 import { formOf } from '../../contract/flows/document.ts'
+import { decodeTextFile } from '../../contract/grammar/text-file.ts'
 import { yamlContent } from '../../contract/grammar/yaml-spelling.ts'
 
 const largest = 1024 ** 2
@@ -116,7 +117,7 @@ function offsetOf(document: Document, pointer: string): number {
 async function readText(terminal: Terminal, file: string): Promise<string> {
   const info = await stat(path.resolve(terminal.cwd, file)).catch(() => undefined)
   if (info && info.size > largest) throw tooLarge()
-  return String(await readInputFile(terminal, file, 'Specify a YAML or JSON file, or - for stdin.'))
+  return decodeTextFile(await readInputFile(terminal, file, 'Specify a YAML or JSON file, or - for stdin.'))
 }
 
 async function readStdin(terminal: Terminal): Promise<string> {
@@ -126,7 +127,7 @@ async function readStdin(terminal: Terminal): Promise<string> {
     if ((size += chunk.length) > largest) throw tooLarge()
     chunks.push(chunk)
   }
-  return Buffer.concat(chunks).toString()
+  return decodeTextFile(Buffer.concat(chunks))
 }
 
 const tooLarge = () =>

@@ -1,38 +1,17 @@
 import { hash } from 'node:crypto'
-import {
-  chmodSync,
-  lstatSync,
-  lutimesSync,
-  mkdirSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  unlinkSync,
-} from 'node:fs'
+import { chmodSync, lstatSync, lutimesSync, mkdirSync, readdirSync, rmSync, unlinkSync } from 'node:fs'
 import path from 'node:path'
 import { isInside } from '../../contract/grammar/text.ts'
 import type { TreeEntry } from '../../contract/trees/entry.ts'
 import { decodeName, nameOf, parentOf } from '../../contract/trees/path.ts'
+import { createSymlink, foldedPath, NotSaved, replaceFile, windowsName } from './local-files.ts'
 import { type Advance, digestOf } from './part-file.ts'
-
-/** One entry cannot be saved. The others still can. */
-export class NotSaved extends Error {}
 
 type Entry = Omit<TreeEntry, 'parts'>
 
 const statOf = (file: Buffer) => lstatSync(file, { throwIfNoEntry: false })
-const folded = (name: string) => name.normalize().toLowerCase()
-
-/**
- * Escapes what Windows forbids in a name or gives a meaning: separators, drives, streams, devices, and a final dot or
- * space. See https://learn.microsoft.com/windows/win32/fileio/naming-a-file.
- */
-export const windowsName = (name: string): string =>
-  name.replace(
-    /[<>:"|?*]|[. ]$|^(?=(?:con|prn|aux|nul|conin\$|conout\$|(?:com|lpt)[\d¹²³]) *(?:\.|$))./gi,
-    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
-  )
+/** NTFS has inode numbers that are too large for a number to be exact, so the name is part of the key. */
+const identityOf = (file: Buffer, inode: number) => `${inode} ${foldedPath(file)}`
 
 /**
  * Writes the entries of a tree below a directory. Names are untrusted, so every parent is checked to be a real
@@ -41,8 +20,8 @@ export const windowsName = (name: string): string =>
 export class Destination {
   readonly #root: Buffer
   readonly #directories = new Set([''])
-  /** Saved paths by inode. They reveal two names that are one file on this file system. */
-  readonly #saved = new Map<number, string>()
+  /** Saved paths by `identityOf`. They reveal two names that are one file on this file system. */
+  readonly #saved = new Map<string, string>()
   readonly #oldParts = new Map<string, string[]>()
 
   constructor(root: string) {
@@ -101,7 +80,7 @@ export class Destination {
     try {
       this.#replaceable(entry, file)
       this.#finish(entry, part)
-      renameSync(part, file)
+      replaceFile(part, file)
     } catch (error) {
       rmSync(part, { force: true })
       throw error
@@ -112,7 +91,7 @@ export class Destination {
     const part = this.partOf(entry)
     const target = Buffer.from(decodeName(entry.target ?? ''))
     if (target.includes(0)) throw new NotSaved('the target of the symlink is not valid')
-    symlinkSync(target, part)
+    createSymlink(target, part)
     this.commit(entry, part)
   }
 
@@ -136,8 +115,8 @@ export class Destination {
   #replaceable(entry: Entry, file: Buffer) {
     const found = statOf(file)
     if (found?.isDirectory()) throw new NotSaved('a directory with this name already exists')
-    const other = found && this.#saved.get(found.ino)
-    if (other !== undefined && other !== entry.path && folded(other) === folded(entry.path))
+    const other = found && this.#saved.get(identityOf(file, found.ino))
+    if (other !== undefined && other !== entry.path)
       throw new NotSaved(`this file system treats ${nameOf(other)} as the same name`)
     return found
   }
@@ -153,6 +132,6 @@ export class Destination {
       // Some file systems, such as FAT and SMB shares, have no modes. The content still matters.
       if (!['EPERM', 'ENOTSUP', 'EINVAL'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
     }
-    this.#saved.set(lstatSync(file).ino, at)
+    this.#saved.set(identityOf(this.#locate(at), lstatSync(file).ino), at)
   }
 }

@@ -52,7 +52,7 @@ describe('the causes of failures in containers', { ...needs.engine, timeout: 180
     'names the script with CRLF line endings when %s fails',
     async (command) => {
       await writeFile(path.join(root, 'code/run.sh'), '#!/bin/sh\r\nset -e\r\necho a\r\n', { mode: 0o755 })
-      expect(await shell(`${run} -- ${command}`)).toContain('run.sh has Windows line endings')
+      expect(await shell(`${run} -- ${command}`)).toContain('run.sh has Windows line endings (CRLF). Convert')
     },
   )
 

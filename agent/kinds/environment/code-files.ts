@@ -1,6 +1,7 @@
 // Reads the files of uploaded code as data. Nothing in them is run.
 import { createHash } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
+import { decodeTextFile } from '../../../contract/grammar/text-file.ts'
 import type { TreeEntry } from '../../../contract/index.ts'
 import { pathInCode, projectError, type ProjectFiles } from '../../../contract/kernels/project-files.ts'
 import { nameOf, parentOf } from '../../../contract/trees/path.ts'
@@ -34,8 +35,6 @@ const isTextPath = (path: string) => textName.test(path.slice(-255))
 /** Open code can hold `textBudget` bytes of this process, so callers use it only within a slot of its user. */
 export const codeSearches = new UserSlots(2, 'submissions whose code is being searched', 4094)
 
-/** `pip freeze > requirements.txt` writes UTF-16 in PowerShell. */
-const decode = (bytes: Buffer) => new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
 const tooLarge = () =>
   projectError(
     'The code is too large to search for the files that define its packages.',
@@ -92,7 +91,7 @@ function treeFiles(view: TreeView): CodeFiles {
       if (entry?.type !== 'file') return undefined
       const bytes = Math.min(entry.bytes, largestText)
       if ((budget -= bytes) < 0) throw tooLarge()
-      return decode(await buffer(view.content.read(entry, { start: 0, end: bytes - 1 })))
+      return decodeTextFile(await buffer(view.content.read(entry, { start: 0, end: bytes - 1 })))
     },
     async *entries() {
       for await (const { entry } of view.list('')) if (entry.type !== 'directory') yield entry
@@ -142,7 +141,7 @@ function inMemory(files: Archive): CodeFiles {
       const target = files.get(path)?.target
       const file = files.get(target ? (pathInCode(parentOf(path), target) ?? '') : path)
       if ((budget -= file?.content.length ?? 0) < 0) throw tooLarge()
-      return file && decode(file.content)
+      return file && decodeTextFile(file.content)
     },
     async *entries() {
       yield* files.values()

@@ -10,6 +10,7 @@ import { meansContents, TaskFiles } from '../../copy/task-files.ts'
 import { UsageError } from '../../failure.ts'
 import type { Terminal } from '../../terminal.ts'
 import { type CommonOptions, connected, type Tool } from '../../tool.ts'
+import { localName, withSlashes } from '../../transfer/local-files.ts'
 import { onlyRunning } from './exec.ts'
 import { orInterrupt } from '../experiments/follow.ts'
 import { findResult, findRunning, findTask, preferSession } from '../experiments/resolve.ts'
@@ -61,7 +62,9 @@ export function cpVerb(program: Command, tool: Tool): void {
 export function remoteOf(given: string, platform = process.platform): Remote | undefined {
   const [, experiment, rest = ''] = /^([A-Za-z0-9][\w.-]*):(.*)$/s.exec(given) ?? []
   const isDrive = experiment?.length === 1 && (platform === 'win32' || rest.startsWith('\\'))
-  return experiment === undefined || isDrive ? undefined : { experiment, path: rest || '.' }
+  return experiment === undefined || isDrive
+    ? undefined
+    : { experiment, path: withSlashes(rest, platform) || '.' }
 }
 
 /** No shell expands the path. A directory named `~` would invite `rm -r ~`, which deletes the home volume's files. */
@@ -150,5 +153,5 @@ async function destinationFor({ cwd }: Terminal, source: string, given: string):
   const real = existing ? await realpath(local) : local
   const endsInSlash = given.endsWith('/') || given.endsWith(path.sep)
   const isInside = (existing?.isDirectory() ?? endsInSlash) && !meansContents(source)
-  return isInside ? path.join(real, path.posix.basename(source)) : real
+  return isInside ? path.join(real, localName(path.posix.basename(source))) : real
 }

@@ -8,6 +8,7 @@ import { print } from '../../output/print.ts'
 import { type Column, plain } from '../../output/table.ts'
 import type { CommonOptions, Tool } from '../../tool.ts'
 import { downloadFile, type FileRequest } from '../../transfer/download-file.ts'
+import { localName, withSlashes } from '../../transfer/local-files.ts'
 
 export const fileColumns: Column<VolumeFile>[] = [
   {
@@ -18,7 +19,7 @@ export const fileColumns: Column<VolumeFile>[] = [
   { title: 'SIZE', cell: ({ type, bytes }) => (type === 'file' ? formatBytes(bytes) : '-') },
 ]
 
-export const trimmed = (path: string | undefined) => path?.replace(/^\.?\/+|\/+$|^\.$/g, '') || undefined
+export const trimmed = (path = '') => withSlashes(path).replace(/^\.?\/+|\/+$|^\.$/g, '') || undefined
 
 /** Saves a file, or a directory as `NAME.tar`, and prints where it is. */
 export async function downloadTo(
@@ -27,7 +28,10 @@ export async function downloadTo(
   { name, isFile }: { name: string; isFile: boolean },
   request: FileRequest,
 ): Promise<void> {
-  const file = path.resolve(terminal.cwd, options.to ?? path.basename(name) + (isFile ? '' : '.tar'))
+  const file = path.resolve(
+    terminal.cwd,
+    options.to ?? localName(path.posix.basename(name) + (isFile ? '' : '.tar')),
+  )
   await checkNew(file)
   await downloadFile(terminal, file, request)
   print(terminal, options.output, { file }, () => `Saved ${plain(file)}.\n`)

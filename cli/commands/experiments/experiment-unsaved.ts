@@ -11,6 +11,7 @@ import { unsavedIn, unsavedSummary, unsavedText } from '../../output/unsaved.ts'
 import { confirmIfInteractive, yesOption } from '../../prompt.ts'
 import type { Terminal } from '../../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
+import { withSlashes } from '../../transfer/local-files.ts'
 import { orInterrupt } from './follow.ts'
 import { integerOption } from '../options.ts'
 import { findExperiment, findTask } from './resolve.ts'
@@ -22,8 +23,8 @@ interface DeleteOptions extends CommonOptions {
 }
 
 /** Normalizes a path of the outputs that a user has typed. Undefined means all outputs. */
-export const outputPathOf = (given: string | undefined): string | undefined =>
-  given?.replace(/^(\.\/)+|\/+$|^\.$/g, '') || undefined
+export const outputPathOf = (given = ''): string | undefined =>
+  withSlashes(given).replace(/^(\.\/)+|\/+$|^\.$/g, '') || undefined
 
 export const noUnsavedFiles = ({ id }: Experiment): ProblemError =>
   new ProblemError('not_found', `${id} has no unsaved files.`, {

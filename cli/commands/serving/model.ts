@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
+import { decodeTextFile } from '../../../contract/grammar/text-file.ts'
 import {
   type Model,
   type ModelSource,
@@ -137,7 +138,7 @@ const editOptions = (command: Command) =>
     .option('--card <file>', 'Markdown file to use as the model card')
 
 const cardOf = async ({ terminal }: Tool, { card }: EditOptions) =>
-  card === undefined ? undefined : String(await readInputFile(terminal, card))
+  card === undefined ? undefined : decodeTextFile(await readInputFile(terminal, card))
 
 const withTags = (tags: Model['tags'], { tag = [] }: EditOptions): Model['tags'] =>
   Object.fromEntries(

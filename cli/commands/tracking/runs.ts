@@ -1,4 +1,3 @@
-import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import type { Command } from 'commander'
 import type { Client } from '../../../contract/api/client.ts'
@@ -12,13 +11,14 @@ import { ProgressLine } from '../../output/progress.ts'
 import { describeRun, keyOf, runTable } from '../../output/runs.ts'
 import { type Column, plain, table } from '../../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
-import { windowsName } from '../../transfer/destination.ts'
 import { downloadFile } from '../../transfer/download-file.ts'
 import { describeArguments } from '../help/help.ts'
 import { integerOption, repeated } from '../options.ts'
 import { collect } from '../pages.ts'
 import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
+import { makeDirectory } from '../../connection/directory.ts'
+import { localName } from '../../transfer/local-files.ts'
 
 interface ListOptions extends CommonOptions {
   project?: string[]
@@ -215,8 +215,7 @@ function addFiles(runs: Command, tool: Tool): void {
 /** Returns the local path of a run's file. */
 async function createParents(file: string, directory: string): Promise<string> {
   if (!isInside(file)) throw new Error(`Cannot save ${plain(file)}: the path leaves the directory.`)
-  const names = file.split('/').map((name) => (process.platform === 'win32' ? windowsName(name) : name))
-  const target = path.join(directory, ...names)
-  await mkdir(path.dirname(target), { recursive: true })
+  const target = path.join(directory, ...file.split('/').map(localName))
+  await makeDirectory(path.dirname(target))
   return target
 }

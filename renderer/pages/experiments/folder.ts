@@ -1,4 +1,5 @@
 import pMap from 'p-map'
+import { decodeTextFile } from '../../../contract/grammar/text-file.ts'
 import { CodeFilter } from '../../../contract/workload/code-filter.ts'
 import {
   type SkippedPath,
@@ -51,6 +52,12 @@ export const droppedFolder = (root: FileSystemDirectoryEntry, onFile: () => void
 
 const textOf = async (node: PickedNode | undefined) => (await node?.read?.())?.text() ?? ''
 
+/** Unlike git's files, .submarineignore may be in UTF-16. */
+async function ownRulesOf(node: PickedNode | undefined): Promise<string> {
+  const file = await node?.read?.()
+  return file ? decodeTextFile(new Uint8Array(await file.arrayBuffer())) : ''
+}
+
 async function select(
   name: string,
   root: PickedNode,
@@ -92,7 +99,7 @@ async function select(
   await walk(
     top,
     '',
-    CodeFilter.atRoot(await textOf(top.get('.submarineignore')), git, (child) => top.has(child)),
+    CodeFilter.atRoot(await ownRulesOf(top.get('.submarineignore')), git, (child) => top.has(child)),
   )
   entries.sort((a, b) => (a.path < b.path ? -1 : 1))
   const record = skippedRecord(skipped)

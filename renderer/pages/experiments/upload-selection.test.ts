@@ -156,6 +156,11 @@ describe('file selection for uploads', commands('git', 'python3'), () => {
     await expectSelected(root, ['.submarineignore', 'env/maze.py', 'test/pyvenv.cfg'])
   })
 
+  test('obeys a .submarineignore in UTF-16, as Windows PowerShell writes it', async () => {
+    const root = prepare(String.raw`files a b; printf '\377\376a\0\r\0\n\0' >.submarineignore`)
+    await expectSelected(root, ['.submarineignore', 'b'])
+  })
+
   test('uploads only the source files when the project root is a virtual environment', async () => {
     await expectSelected(prepare('files pyvenv.cfg bin/pip lib/python3/six.py src/lib/a.py'), [
       'src/lib/a.py',

@@ -207,7 +207,9 @@ def _credential_rules(root: Path) -> list[Rule]:
 def _own_rules(root: Path) -> tuple[list[Rule], list[Rule]]:
     """Returns the rules of .submarineignore, and the rules for credential files."""
     hidden = "/.*\n!/.python-version\n" if _is_session_home(root) else ""
-    own = parse_rules(root, hidden) + parse_rules(root, text_of(root / ".submarineignore"), file=".submarineignore")
+    # `>` writes UTF-16 in Windows PowerShell.
+    text = text_of(root / ".submarineignore", allow_utf16=True)
+    own = parse_rules(root, hidden) + parse_rules(root, text, file=".submarineignore")
     # `!data/**` is meant for the data, so a credential file needs a pattern that names it.
     return own, _credential_rules(root) + [rule for rule in own if rule.line[0] == "!" and rule.line[-1] != "*"]
 

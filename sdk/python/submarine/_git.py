@@ -63,10 +63,11 @@ def git_bytes(directory: Path, *args: str) -> bytes | None:
         return None
 
 
-def text_of(file: Path) -> str:
+def text_of(file: Path, allow_utf16: bool = False) -> str:
     """Returns a file's text. As in git, a file that is missing or unreadable counts as empty."""
     try:
-        return file.read_text("utf-8-sig", "replace")
+        is_utf16 = allow_utf16 and file.read_bytes().startswith(b"\xff\xfe")
+        return file.read_text("utf-16" if is_utf16 else "utf-8-sig", "replace")
     except OSError:
         return ""
 
