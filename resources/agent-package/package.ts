@@ -34,12 +34,16 @@ export interface Packed {
   readonly deb: string
 }
 
-/** Builds the agent's packages in `outDir` for each architecture whose Node.js is installed, and returns their paths. */
+/**
+ * Builds the agent's packages in `outDir`, and returns their paths. `binaries` is the node_modules with Node.js and the
+ * bindings of Koffi and DuckDB. An architecture is skipped if its Node.js is not there.
+ */
 export async function packageAgent(
   outDir: string,
   keyFile?: string,
   log = console.log,
   version: string = manifest.version,
+  binaries = modules,
 ): Promise<{ files: string[]; packed: Packed[]; key: KeyObject }> {
   const { key, made } = await signingKey(keyFile, path.join(root, '.submarine/release-key.pem'))
   if (made)
@@ -52,7 +56,7 @@ export async function packageAgent(
   await stageCommon(common, version, publicPem(key))
   const packed: Packed[] = []
   for (const architecture of architectures) {
-    if (!existsSync(path.join(modules, architecture.node))) {
+    if (!existsSync(path.join(binaries, architecture.node))) {
       log(`Skipping ${architecture.name}: ${architecture.node} is not installed.`)
       continue
     }
@@ -61,7 +65,7 @@ export async function packageAgent(
     await stageMicromamba(tree, architecture).catch(({ message }: Error) =>
       log(`micromamba is not included, so nodes need their own to install conda packages: ${message}`),
     )
-    await stageTree(tree, architecture, log)
+    await stageTree(tree, architecture, log, binaries)
     packed.push({
       platform: `linux-${architecture.name}`,
       tar: await packTar(outDir, tree, version, architecture),
@@ -148,21 +152,22 @@ async function stageTree(
   tree: string,
   { name: arch, node, level }: Architecture,
   log: (line: string) => void,
+  binaries = modules,
 ): Promise<void> {
   await stageUv(tree, arch).catch(({ message }: Error) =>
     log(`uv is not included, so nodes need their own to install Python packages: ${message}`),
   )
-  await copyFile(path.join(modules, node, 'bin/node'), path.join(tree, 'bin/node'))
+  await copyFile(path.join(binaries, node, 'bin/node'), path.join(tree, 'bin/node'))
   await chmod(path.join(tree, 'bin/node'), 0o755)
   const binding = path.join(tree, 'lib/classic-level.node')
   await copyFile(path.join(modules, 'classic-level/prebuilds', level), binding)
   await chmod(binding, 0o644)
   const koffi = path.join(tree, 'lib/koffi.node')
-  await copyFile(path.join(modules, `@koromix/koffi-linux-${arch}/linux_${arch}/koffi.node`), koffi)
+  await copyFile(path.join(binaries, `@koromix/koffi-linux-${arch}/linux_${arch}/koffi.node`), koffi)
   await chmod(koffi, 0o644)
   for (const name of ['duckdb.node', 'libduckdb.so']) {
     await copyFile(
-      path.join(modules, `@duckdb/node-bindings-linux-${arch}`, name),
+      path.join(binaries, `@duckdb/node-bindings-linux-${arch}`, name),
       path.join(tree, 'lib/sandbox', name),
     )
     await chmod(path.join(tree, 'lib/sandbox', name), 0o644)
