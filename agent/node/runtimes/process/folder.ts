@@ -16,6 +16,9 @@ export function filesIn(directory: string) {
   }
 }
 
+/** The exit code of a shim that found the disk full. It has not claimed the attempt, and cannot write an error. */
+export const diskFullExit = 28
+
 export interface ProcessLaunch {
   readonly task: string
   readonly attempt: number

@@ -5,7 +5,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { Worker } from 'node:worker_threads'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { LogRecord } from '../../../store/store.ts'
 import { needs } from '../../../../test/setup/needs.ts'
 import { shippedFiles } from '../../../daemon/shipped-files.ts'
@@ -16,6 +16,7 @@ import { filesIn } from './folder.ts'
 import { bootId, identify, isAlive, parseStat } from '../../host/proc.ts'
 import { saver } from '../../testing/saver.ts'
 import { ProcessRuntime } from './runtime.ts'
+import { smallDisk } from '../../../store/testing/small-disk.ts'
 
 describe('process identity', () => {
   test('detects PID reuse by the process start time', () => {
@@ -169,6 +170,27 @@ test("runs a task's command only once when several supervisor processes start to
   expect(await Promise.all(codes)).toEqual([0, 0, 0, 0])
   expect(await readFile(path.join(root, 'code', 'count'), 'utf8')).toBe('started\n')
 })
+
+test.for([0, 1, 2])(
+  'runs a task once if its disk has %i free blocks at the first try',
+  needs.namespaces,
+  async (blocks) => {
+    const { folder, remove } = await smallDisk(256)
+    onTestFinished(remove)
+    const fill = `cat /dev/zero >../filler 2>&-; truncate -s -${blocks * 4096} ../filler; exec "$0" "$@"`
+    const filling = new ProcessRuntime({
+      folder,
+      shim: ['sh', '-c', fill, process.execPath, shippedFiles.shim],
+    })
+    const task = launch('echo started >> count')
+    const first = await filling.start(task).then(() => 'started', String)
+    await rm(path.join(folder, 'filler'))
+    const runtime = new ProcessRuntime({ folder })
+    expect(await runtime.wait(await runtime.start(task), never)).toMatchObject({ exitCode: 0, failure: null })
+    expect(await readFile(path.join(root, 'code', 'count'), 'utf8')).toBe('started\n')
+    expect(first).toMatch(blocks < 2 ? /no space left on device/ : /^started$/)
+  },
+)
 
 test('leaves no command for a supervisor process that starts while its attempt is removed', async () => {
   const { runtime, found } = await start('true')

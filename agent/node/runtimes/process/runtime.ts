@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { access, chmod, constants, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
@@ -21,7 +21,7 @@ import {
   StartFailure,
   type TaskCounters,
 } from '../../attempt/runtime.ts'
-import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
+import { type Claim, diskFullExit, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { supervisorArguments } from '../../environment/grace.ts'
 import { taskCommand } from '../../environment/script.ts'
 import { mirrorSettingsOf, writeMirrorSettings } from '../../environment/mirror.ts'
@@ -89,10 +89,7 @@ export class ProcessRuntime implements Runtime {
       await writeJson(files.launch, await supervised(plain))
     }
     let found = await observe(handle, launch)
-    if (found.startedAt === null && !found.exit) {
-      this.#spawnShim(handle)
-      found = await begun(handle, launch)
-    }
+    if (found.startedAt === null && !found.exit) found = await begun(handle, launch, this.#spawnShim(handle))
     if (found.exit?.failure?.code === 'start_failed') {
       await removeAttempt(handle)
       throw new StartFailure('start_failed', found.exit.failure.text)
@@ -169,7 +166,7 @@ export class ProcessRuntime implements Runtime {
     return this.#gpu(gpus[0] ?? '')?.vendor ?? 'nvidia'
   }
 
-  #spawnShim(handle: string): void {
+  #spawnShim(handle: string): ChildProcess {
     const [program, ...words] = this.#shim
     const errors = openSync(path.join(handle, 'shim.err'), 'a', 0o600)
     // No secrets of the agent's environment reach the shim, and so none the task.
@@ -184,6 +181,7 @@ export class ProcessRuntime implements Runtime {
     // If the shim fails to start, `begun` reports that.
     child.on('error', () => undefined)
     child.unref()
+    return child
   }
 }
 
@@ -258,11 +256,16 @@ async function findExecutable(name: string, search: string, cwd: string): Promis
   return undefined
 }
 
-async function begun(handle: string, of: { task: string; attempt: number }): Promise<Found> {
+async function begun(
+  handle: string,
+  of: { task: string; attempt: number },
+  shim: ChildProcess,
+): Promise<Found> {
   const deadline = performance.now() + beginMs
   for (;;) {
     const found = await observe(handle, of)
     if (found.startedAt !== null || found.exit) return found
+    if (shim.exitCode === diskFullExit) throw new Error(`cannot write to ${handle}: no space left on device`)
     if (performance.now() > deadline)
       throw new Error(`the process in ${handle} did not start within ${beginMs / 1000} s; see shim.err there`)
     await delay(20)

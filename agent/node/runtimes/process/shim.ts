@@ -1,20 +1,33 @@
 // Runs one attempt's command, and records its timestamped output and its exit. It outlives the agent that started it.
 // Its only argument is the attempt's folder. It must not need anything that changes when the agent is upgraded.
 import { type ChildProcess, spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  closeSync,
+  existsSync,
+  fsyncSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import os from 'node:os'
 import type { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { Recorder } from '../../attempt/log/recorder.ts'
 import type { Exit } from '../../attempt/runtime.ts'
-import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
+import { type Claim, diskFullExit, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { bootId, identify, signalGroup } from '../../host/proc.ts'
 
 /** How long to wait for output after the command has exited. A leftover child process may hold the pipe open. */
 const drainMs = 2000
 
-const files = filesIn(process.argv[2] ?? '')
+const directory = process.argv[2] ?? ''
+const files = filesIn(directory)
 
 // Stopping the agent, or closing its terminal, is not stopping the workload.
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => undefined)
@@ -26,11 +39,33 @@ function claim(): boolean {
   const shim = identify(process.pid)
   if (!shim) throw new Error('this system has no /proc')
   const mine: Claim = { shim, bootId: bootId() }
+  const draft = `${files.claim}.${process.pid}`
   try {
-    writeFileSync(files.claim, JSON.stringify(mine), { flag: 'wx', mode: 0o600, flush: true })
-    return true
+    // Everything that needs disk space comes before the claim, so that the agent can try again.
+    writeFileSync(draft, JSON.stringify(mine), { mode: 0o600, flush: true })
+    if (!existsSync(files.spool)) mkdirSync(files.spool, 0o700)
+    appendFileSync(`${files.running}.draft`, ' '.repeat(256), { mode: 0o600 })
+    linkSync(draft, files.claim)
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'ENOSPC' || code === 'EDQUOT') process.exitCode = diskFullExit
+    else if (code !== 'EEXIST') throw error
+    return false
+  } finally {
+    rmSync(draft, { force: true })
+  }
+  const handle = openSync(directory, 'r')
+  fsyncSync(handle)
+  closeSync(handle)
+  return true
+}
+
+/** Writes into the space that `claim` has reserved. If even that fails, nothing could stop the command later. */
+function recordStart(pid: number, startedAt: string): void {
+  try {
+    write(files.running, { leader: identify(pid) ?? null, startedAt } satisfies Running, 'r+')
+  } catch (error) {
+    signalGroup(pid, 'SIGKILL')
     throw error
   }
 }
@@ -44,7 +79,6 @@ function resetPriority(): void {
 
 async function run(launch: ProcessLaunch): Promise<void> {
   resetPriority()
-  mkdirSync(files.spool, { recursive: true, mode: 0o700 })
   const log = new Recorder(files.spool)
   const startedAt = new Date().toISOString()
   const [program = '', ...words] = launch.command
@@ -57,9 +91,8 @@ async function run(launch: ProcessLaunch): Promise<void> {
   })
   const drained = Promise.all([keep(child.stdout, 'o', log), keep(child.stderr, 'e', log)])
   const ended = ending(child)
-  const leader = (child.pid === undefined ? undefined : identify(child.pid)) ?? null
   // A command that failed to spawn must never appear to be running.
-  if (child.pid !== undefined) write(files.running, { leader, startedAt } satisfies Running)
+  if (child.pid !== undefined) recordStart(child.pid, startedAt)
   const exit = await ended
   // Like a container, whose processes end with the first one.
   if (child.pid !== undefined) signalGroup(child.pid, 'SIGKILL')
@@ -105,7 +138,7 @@ function written(exit: Exit): boolean {
   }
 }
 
-function write(file: string, value: unknown): void {
-  writeFileSync(`${file}.draft`, JSON.stringify(value), { mode: 0o600, flush: true })
+function write(file: string, value: unknown, flag = 'w'): void {
+  writeFileSync(`${file}.draft`, JSON.stringify(value), { flag, mode: 0o600, flush: true })
   renameSync(`${file}.draft`, file)
 }
