@@ -24,7 +24,7 @@ export const hostProgram = (directory: string, program: string): readonly string
   existsSync(path.join(directory, readyFile(program))) ? commandIn(toolsPath, program) : undefined
 
 /** Returns the path of one of the host's programs, or undefined. */
-export async function findProgram(name: string): Promise<string | undefined> {
+async function findProgram(name: string): Promise<string | undefined> {
   const script = 'PATH=$PATH:/usr/lib/openssh:/usr/libexec/openssh:/usr/lib/ssh; command -v "$0"'
   return (await run('/bin/sh', ['-c', script, name]).catch(() => undefined))?.stdout.trim()
 }

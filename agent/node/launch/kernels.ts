@@ -4,7 +4,7 @@ import path from 'node:path'
 import { getCACertificates } from 'node:tls'
 import { kernelPath } from '../../../contract/kernels/kernel.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
-import { findProgram } from '../environment/tools.ts'
+import { findBinary } from '../environment/binary.ts'
 import type { Bind, Launch } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 
@@ -53,6 +53,6 @@ async function buildBinds(
 
 /** An agent that runs from source may have only the program on its PATH. */
 async function programBind(name: 'uv' | 'micromamba'): Promise<Bind[]> {
-  const source = existsSync(shippedFiles[name]) ? shippedFiles[name] : await findProgram(name)
+  const source = existsSync(shippedFiles[name]) ? shippedFiles[name] : await findBinary(name)
   return source ? [{ source, target: `/run/submarine/${name}`, readOnly: true }] : []
 }
