@@ -120,6 +120,18 @@ it('tells an admin that their notification cannot deliver warnings', async () =>
   expect(await shown(ana)).toEqual([])
 })
 
+it('sends the open problems to a new subscription, once', async () => {
+  const root = { ...ana, name: 'root', role: 'admin' } as const
+  world.addUser('root', 'admin')
+  await gang()([5, 5])
+  await api.notifications.put(root, 'ops', { type: 'email', events: ['end'] })
+  expect(sent('root')).toEqual([])
+  await api.notifications.put(root, 'ops', { type: 'email', events: ['cluster'] })
+  await api.notifications.put(root, 'ops', { type: 'email', events: ['cluster', 'end'] })
+  expect(sent('admin')).toHaveLength(1)
+  expect(sent('root')).toEqual(sent('admin'))
+})
+
 it('ignores jobs without GPUs', async () => {
   await gang({ gpu: 0 })([5, 5])
   expect(sent('admin')).toEqual([])

@@ -94,12 +94,14 @@ export class NotificationService extends ResourceService<'notification'> {
       if (actor.kind !== 'user' || !id.startsWith(`${actor.name}/`))
         throw new ProblemError('forbidden', `Only the owner can change the URL or the signing key of ${id}.`)
     }
-    if (type === 'email') return { spec: { type, events }, data: {} }
+    const isNewSubscriber = events.includes('cluster') && !before?.spec.events.includes('cluster')
+    const data = isNewSubscriber ? { send_open_warnings: true } : {}
+    if (type === 'email') return { spec: { type, events }, data }
     const webhook = await this.#updatedWebhook(actor, fields, before)
     return {
       spec: { type, events, host: new URL(webhook.url).host },
       seal: JSON.stringify(webhook),
-      data: {},
+      data,
     }
   }
 

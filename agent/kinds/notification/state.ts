@@ -5,12 +5,13 @@ import type { NotificationStatus } from '../../state/rows/notifications.ts'
 import { notificationsOf, statusOf } from '../../state/rules/notify.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 import { type State, theCluster } from '../../state/state.ts'
+import { sendOpenWarnings } from '../../state/rules/warnings.ts'
 
 export const notificationTable: KindTable<'notification'> = {
   deletion: 'credential',
   refs: () => [],
   // The limit is lower than that of other kinds, because each event writes all of a user's notifications.
-  afterPut(tx, { owner }) {
+  afterPut(tx, { id, owner }, data) {
     if (notificationsOf(tx.state, owner).length > notificationLimits.perUser)
       throw new ProblemError(
         'limit_exceeded',
@@ -19,6 +20,7 @@ export const notificationTable: KindTable<'notification'> = {
           hint: 'Delete some with `submarine account notification delete NAME`.',
         },
       )
+    if ('send_open_warnings' in data) sendOpenWarnings(tx, id)
   },
   status: {
     initial: (): NotificationStatus => ({ queue: [], failures: 0, dropped: 0, last_delivery: null }),

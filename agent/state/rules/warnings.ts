@@ -19,7 +19,7 @@ export function setWarnings(tx: Transaction, { warnings }: CommandOf<'cluster.wa
   const before = openWarnings(tx.state)
   tx.put('cluster', theCluster, { ...tx.getOrThrow('cluster', theCluster, 'cluster'), warnings })
   const isOld = (warning: Warning) => before.some((one) => isSameEpisode(one, warning))
-  const ownerOf = ({ kind, id }: Warning) => kind === 'stalled' && tx.get('workloads', id)?.owner
+  const ownerOf = (warning: Warning) => stalledOwner(tx, warning)
   const owners = warnings.filter(isOld).map(ownerOf)
   for (const [at, warning] of warnings.entries()) {
     if (isOld(warning)) continue
@@ -32,6 +32,19 @@ export function setWarnings(tx: Transaction, { warnings }: CommandOf<'cluster.wa
     notifyAdmins(tx, warning, `cluster-${tx.index}-${at}`)
   }
 }
+
+/** Queues the open warnings for a notification that has just subscribed to them. */
+export function sendOpenWarnings(tx: Transaction, notification: string): void {
+  const groups = Map.groupBy(openWarnings(tx.state), (warning) => stalledOwner(tx, warning) || warning)
+  const warnings = [...groups.values()].flatMap((group) => group.slice(0, maxStalledPerOwner))
+  for (const [at, { text }] of warnings.entries()) {
+    const row = clusterNotifications(tx.state).find(({ id }) => id === notification)
+    if (row) enqueue(tx, row, { id: `cluster-${tx.index}-${at}`, at: tx.at, event: 'cluster', text })
+  }
+}
+
+const stalledOwner = (tx: Transaction, { kind, id }: Warning) =>
+  kind === 'stalled' && tx.get('workloads', id)?.owner
 
 function notifyAdmins(tx: Transaction, { kind, id, text }: Warning, notice: string): void {
   for (const row of clusterNotifications(tx.state))
