@@ -202,6 +202,26 @@ describe('logging', () => {
   })
 })
 
+it("sends a task's alerts when the leader is back", async () => {
+  const { world, services } = served
+  world.report('node-1', { state_level: 3 })
+  await services.notifications.put(ana, 'mail', { type: 'email', events: ['end'] })
+  const [task = ''] = world.submit('job', { owner: 'ana' })
+  const inTask = wandbClient(served.origin, world.run('job')[0])
+  await inTask.init()
+  world.log.setLeader(null)
+  for (const title of ['Loss is NaN', 'Loss is NaN', 'Done'])
+    await inTask.mutate('notifyScriptableRunAlert', { ...inTask.names, title, text: 'at step 3' })
+  world.log.setLeader('node-1')
+  await services.wandb.deps.tracking.spool.flush(task, AbortSignal.timeout(10_000))
+  const queue = notificationsOf(world.log.state, 'ana').flatMap((one) => statusOf(one).queue)
+  expect(queue).toMatchObject(
+    ['Loss is NaN', 'Done'].map((title) => ({ event: 'alert', text: { args: { title } } })),
+  )
+  expect(queue[0]?.id).not.toBe(queue[1]?.id)
+  expect((await run()).tags[warningTag]).toBeUndefined()
+})
+
 it("fails a task's run that was never finished, even if the task succeeds", async () => {
   const { world, services } = served
   const [task = ''] = world.submit('job', { owner: 'ana' })

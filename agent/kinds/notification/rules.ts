@@ -2,17 +2,15 @@ import { notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import { resourceOf } from '../../state/references.ts'
 import { checkKey } from '../../state/rules/cluster-key.ts'
-import { enqueue, notificationsOf, statusOf, update } from '../../state/rules/notify.ts'
+import { sendAlert, statusOf, update } from '../../state/rules/notify.ts'
 import { theCluster } from '../../state/state.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import type { NotificationCommand } from './commands.ts'
 
 export const notificationRules: Rules<NotificationCommand> = {
   'notification.attempt': recordAttempt,
-  'notification.alert'(tx, { owner, text }) {
-    const notice = { id: `alert-${tx.index}`, at: tx.at, event: 'alert', text } as const
-    for (const row of notificationsOf(tx.state, owner)) enqueue(tx, row, notice)
-  },
+  'notification.alert': (tx, { owner, text }) =>
+    sendAlert(tx, `alert-${tx.index}`, { owner, text, at: tx.at }),
   'notificationSettings.set': setSettings,
 }
 

@@ -30,3 +30,11 @@ export interface NotificationStatus {
   readonly dropped: number
   readonly last_delivery: Delivery | null
 }
+
+/** A script's message for all notifications of its owner. */
+export interface Alert {
+  readonly owner: string
+  readonly text: Message
+  /** When the script raised it. */
+  readonly at: string
+}

@@ -2,6 +2,7 @@ import type { StoredReason } from '../../../contract/index.ts'
 import type { Media } from '../../../contract/tracking/media.ts'
 import type { RunJob } from '../../../contract/tracking/run.ts'
 import type { Versioned } from './versioned.ts'
+import type { Alert } from './notifications.ts'
 
 /** A run, or a logged model or a version of a wandb artifact, which also have parameters, tags, metrics and files. */
 export interface NewRun {
@@ -124,8 +125,8 @@ export type TrackingWrite =
       }
     /** Needs state level 2. */
     | ({ type: 'rewind'; id: string } & Rewind)
-    /** Needs state level 2. `replaces` works as for `log`. */
-    | { type: 'media'; id: string; entries: readonly EncodedMedia[]; replaces?: true }
+    /** Needs state level 2. `replaces` works as for `log`. `alert` (state level 3) is sent when the write is committed. */
+    | { type: 'media'; id: string; entries: readonly EncodedMedia[]; replaces?: true; alert?: Alert }
     /** Gives one user's runs in a project to another, or only those of `workloads`. Needs state level 3. */
     | { type: 'hand_over'; project: number; from: string; to: string; workloads?: readonly string[] }
     | { type: 'put_file'; id: string; file: StoredFile }

@@ -2,7 +2,7 @@ import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { resourceKey, resourceRefs } from '../references.ts'
-import type { Notice, NotificationStatus } from '../rows/notifications.ts'
+import type { Alert, Notice, NotificationStatus } from '../rows/notifications.ts'
 import type { ResourceRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 
@@ -69,6 +69,11 @@ export function notify(tx: Transaction, id: string, what: string, text: Message)
   }
   for (const row of notificationsOf(tx.state, owner))
     if (row.spec.events.some((one) => wanted.includes(one))) enqueue(tx, row, notice)
+}
+
+/** Queues an alert. The receivers use `id` to recognize a repeated delivery. */
+export function sendAlert(tx: Transaction, id: string, { owner, at, text }: Alert): void {
+  for (const row of notificationsOf(tx.state, owner)) enqueue(tx, row, { id, at, event: 'alert', text })
 }
 
 export function enqueue(tx: Transaction, row: ResourceRow, notice: Notice): void {

@@ -12,6 +12,7 @@ import { resourceKey } from '../references.ts'
 import type { State, TrackingBatchRow, TrackingRow, TrackingWrite } from '../state.ts'
 import { Transaction } from '../transaction.ts'
 import { supportsLevel } from './upgrade.ts'
+import { sendAlert } from './notify.ts'
 
 /** Writers must wait while the retained batches take more than this many bytes. */
 export const maxBacklog = 48 << 20
@@ -52,6 +53,9 @@ export function append(tx: Transaction, command: CommandOf<'tracking.append'>): 
   const writes = command.writes.map((write) =>
     outOfDeletedProject(tx, spool ? inProject(tx, write) : fenced(tx, write)),
   )
+  for (const [at, write] of writes.entries())
+    if (write.type === 'media' && write.alert && supportsLevel(tx.state, 3))
+      sendAlert(tx, `alert-${tx.index}-${at}`, write.alert)
   const forwarded = spool && { forwarded: { ...head.forwarded, [spool.node]: spool.through } }
   const batch = { previous: head.last, time: Date.parse(tx.at), bytes }
   tx.put('trackingBatches', String(tx.index), { ...batch, writes })
