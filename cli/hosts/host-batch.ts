@@ -22,9 +22,10 @@ import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 import { installAgent } from './install.ts'
 import { type BundleOptions, bundlesFor } from './bundles.ts'
-import { readCredentials, sshLogin, type SshOptions, firstLine } from './ssh-login.ts'
+import { readCredentials, sshLogin, type SshCredentials, type SshOptions, firstLine } from './ssh-login.ts'
 import { savedLogin, firstLogin } from './first-login.ts'
 import { type HostPlan, planInstall, runPreflight, requireChecksPassed } from './preflight.ts'
+import { openMemberFirewalls } from './member-firewalls.ts'
 
 export interface HostBatchOptions extends SshOptions, BundleOptions {
   readonly fix?: boolean
@@ -53,7 +54,7 @@ async function withHosts<T>(
   terminal: Terminal,
   targets: readonly string[],
   options: SshOptions,
-  work: (hosts: readonly Host[]) => Promise<T>,
+  work: (hosts: readonly Host[], credentials: SshCredentials) => Promise<T>,
 ): Promise<T> {
   const twice = targets.find((target, at) => targets.indexOf(target) !== at)
   if (twice !== undefined) throw new UsageError(`Host ${twice} is listed twice.`)
@@ -61,7 +62,7 @@ async function withHosts<T>(
   const answers = { current: await readCredentials(terminal, options) }
   try {
     for (const target of targets) hosts.push(await sshLogin(terminal, target, options, answers))
-    return await work(hosts)
+    return await work(hosts, answers.current)
   } finally {
     for (const host of hosts) host.close()
   }
@@ -165,7 +166,8 @@ export async function joinAll(
   const bundles = await bundlesFor(terminal, options)
   const { id } = await connection.client.call('cluster.get', { query: {} })
   const mode = joinMode(id, (job) => job(connection.client))
-  return withHosts(terminal, targets, options, async (hosts) => {
+  return withHosts(terminal, targets, options, async (hosts, credentials) => {
+    const { items } = await connection.client.call('nodes.list', {})
     const [members, added] = [await nodeAddresses(connection.client), addressesOf(hosts)]
     const wanted = { platforms: [...bundles.keys()], cluster: id, nodes: [...members, ...added], tieBreaker }
     const plans = []
@@ -175,11 +177,15 @@ export async function joinAll(
       options,
     )
     const joined = await joinEach(terminal, connection, plans, { mode, bundles, tieBreaker })
-    const others = members.filter((address) => !added.includes(address)).map((address) => `USER@${address}`)
-    if (others.length && !tieBreaker)
-      terminal.err(
-        `If the other nodes have a firewall, open it for distributed jobs with the new nodes:\n  submarine cluster host check --fix ${others.join(' ')}\n`,
-      )
+    if (!tieBreaker)
+      await openMemberFirewalls(terminal, {
+        members: items,
+        nodes: wanted.nodes,
+        plans,
+        joined,
+        credentials,
+        options,
+      })
     return joined
   })
 }

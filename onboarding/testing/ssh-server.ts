@@ -28,13 +28,23 @@ export function newKeys(passphrase?: string): { private: string; public: string 
 }
 export const newHostKey = (): string => newKeys().private
 
-/** Accepts `root` with the given password or public key. `greeting` simulates the output of shell startup files. */
+/**
+ * Accepts `root` with the given password or public key. `greeting` simulates the output of shell startup files. With
+ * `respond`, scripts do not run, and print what it returns.
+ */
 export async function startSshServer({
   hostKey = newHostKey(),
   publicKey,
   port = 0,
   greeting = '',
-}: { hostKey?: string; publicKey?: string; port?: number; greeting?: string } = {}): Promise<SshServer> {
+  respond,
+}: {
+  hostKey?: string
+  publicKey?: string
+  port?: number
+  greeting?: string
+  respond?: (script: string) => string
+} = {}): Promise<SshServer> {
   const password = 'right'
   const open = new Set<Connection>()
   let written = 0
@@ -56,7 +66,9 @@ export async function startSshServer({
     client.on('session', (accept) => {
       const session = accept()
       session.on('exec', (take, _refuse, { command }) =>
-        run(take(), greeting ? `echo '${greeting}'; ${command}` : command),
+        respond
+          ? answer(take(), respond)
+          : run(take(), greeting ? `echo '${greeting}'; ${command}` : command),
       )
       session.on('sftp', (take) => serveFiles(take(), (bytes) => (written += bytes)))
     })
@@ -76,6 +88,16 @@ export async function startSshServer({
         cut()
       }),
   }
+}
+
+function answer(channel: ServerChannel, respond: (script: string) => string): void {
+  let script = ''
+  channel.on('data', (data: Buffer) => (script += String(data)))
+  channel.on('end', () => {
+    channel.write(`submarine: begins\n${respond(script)}`)
+    channel.exit(0)
+    channel.end()
+  })
 }
 
 function run(channel: ServerChannel, command: string): void {
