@@ -1,5 +1,6 @@
 import type { Features } from '../api/context.ts'
 import { withDownloads } from '../api/data/downloads.ts'
+import { withCudaRequirements } from '../api/images/cuda.ts'
 import { withAfter } from '../api/workloads/after.ts'
 import { withCluster } from '../api/workloads/compute.ts'
 import { withDefaultResources } from '../api/workloads/default-resources.ts'
@@ -44,6 +45,7 @@ export const features: Features = {
     withSecrets,
     checkCallEndpoints,
     checkSessionLimits,
+    withCudaRequirements,
     withDefaultResources,
   ],
   // The files of code at a URL are known only after the download.

@@ -15,6 +15,7 @@ import { type Entry, nextInLine } from './lanes.ts'
 import type { Shape } from './shape.ts'
 import type { NodeCapacity } from './node-capacity.ts'
 import { namesTeamVolume } from '../../contract/kinds/volume.ts'
+import { isCudaConstraint, mainRequirement } from '../state/image-cuda.ts'
 
 /** The rule that keeps a gang pending. */
 export interface Verdict {
@@ -189,6 +190,8 @@ function unmetWords(constraint: Constraint): Message {
     return constraint.operator === 'exists'
       ? message('fit.no_mapped_mounts')
       : message('volume.elsewhere', { name: constraint.values[1] ?? '' })
+  if (isCudaConstraint(constraint))
+    return message('fit.image_cuda', { requirement: mainRequirement(constraint.values[0]) })
   return constraint.attribute === 'kerberos' && constraint.operator === 'exists'
     ? message('fit.no_kinit')
     : message('fit.constraint', { constraint: formatConstraint(constraint) })

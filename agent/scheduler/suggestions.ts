@@ -20,6 +20,7 @@ import { Calendar } from './reservations.ts'
 import { protectedWorkloadHints } from './protected.ts'
 import type { Surroundings } from './surroundings.ts'
 import type { Verdict } from './pending-reasons.ts'
+import { isCudaConstraint } from '../state/image-cuda.ts'
 
 interface SuggestionInput {
   readonly state: State
@@ -158,7 +159,9 @@ function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean)
   const same = (task: TaskRow) => task
   const help: Message[] = []
   const { constraints } = gang.workload
-  for (const one of constraints.filter((each) => !isPathConstraint(each) && !isVolumeConstraint(each)))
+  for (const one of constraints.filter(
+    (each) => !isPathConstraint(each) && !isVolumeConstraint(each) && !isCudaConstraint(each),
+  ))
     if (fits(changed(index, gang, same, { constraints: constraints.filter((other) => other !== one) })))
       help.push(message('help.constraint', { constraint: formatConstraint(one) }))
   const model = gang.tasks.find(({ gpu }) => gpu?.model)?.gpu?.model

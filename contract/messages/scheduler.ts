@@ -197,6 +197,11 @@ export const scheduler = templates({
     'kinit is not installed (package krb5-user), so the task cannot get its Kerberos ticket',
     '未安装 kinit（krb5-user 软件包），任务无法获取 Kerberos 票据',
   ],
+  'fit.image_cuda': [
+    ({ requirement }: Args<'requirement'>) =>
+      `its GPU driver does not meet the image's requirement ${requirement}`,
+    ({ requirement }) => `GPU 驱动不满足镜像的要求 ${requirement}`,
+  ],
   'fit.constraint': [
     ({ constraint }: Args<'constraint'>) => `does not meet ${constraint}`,
     ({ constraint }) => `不满足 ${constraint}`,

@@ -253,6 +253,12 @@ const Role = z.strictObject({
     .array(Architecture)
     .optional()
     .describe('CPU architectures of the imported image. Tasks run only on matching nodes.'),
+  image_cuda: z
+    .string()
+    .optional()
+    .describe(
+      'GPU drivers that the image needs, in the syntax of NVIDIA_REQUIRE_CUDA. Applies if the role has GPUs.',
+    ),
   image_build: z
     .string()
     .optional()

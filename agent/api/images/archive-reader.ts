@@ -8,6 +8,7 @@ import { limited } from '../blobs.ts'
 import { checkJsonSize } from '../../../contract/api/untrusted-json.ts'
 import type { Stored, StoredFile } from './archive.ts'
 import { compressionOf, decompressed, notAnArchive } from './decompress.ts'
+import { cudaOf } from '../../state/image-cuda.ts'
 
 /** An image found in an archive. */
 export interface Contained {
@@ -46,6 +47,7 @@ export const Config = z.object({
   os: nameOr('linux'),
   variant: z.string().max(100).optional(),
   created: z.string().max(100).nullish(),
+  config: z.object({ Env: z.array(z.string()).nullish() }).nullish(),
   rootfs: z.object({ diff_ids: z.array(Digest).max(1000).nullish() }),
 })
 
@@ -142,10 +144,11 @@ function parse(text: string, check?: typeof refuseLookalikes): unknown {
   }
 }
 
-export const platformOf = ({ os, architecture, variant }: z.infer<typeof Config>) => ({
+export const platformOf = ({ os, architecture, variant, config }: z.infer<typeof Config>) => ({
   os,
   architecture,
   ...(variant === undefined ? {} : { variant }),
+  ...cudaOf(config?.Env),
 })
 
 export function timeOf({ created }: z.infer<typeof Config>): string | null {

@@ -38,6 +38,7 @@ import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 import { withDefaultResources } from '../../api/workloads/default-resources.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
+import { withCudaRequirements } from '../../api/images/cuda.ts'
 
 export interface DeployRequest {
   readonly id: string
@@ -144,7 +145,12 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     trained ? withServer(named, trained.base) : withImage,
     owner,
   )
-  const sized = await withDefaultResources(deps, actor, resolved, owner)
+  const sized = await withDefaultResources(
+    deps,
+    actor,
+    await withCudaRequirements(deps, actor, resolved),
+    owner,
+  )
   const spec = withModelPackages(state, request, runtime, sized)
   checkSecrets(state, spec.secrets, owner)
   await checkCallEndpoints(deps, actor, spec)

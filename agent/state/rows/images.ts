@@ -15,6 +15,8 @@ export interface ImageManifest extends BlobReference {
   readonly os: string
   readonly architecture: string
   readonly variant?: string
+  /** The GPU driver that the image needs, as `cudaOf` returns it. */
+  readonly cuda?: string
   /** Its digest is what engines call the image's id. */
   readonly config: BlobReference
   readonly layers: readonly BlobReference[]
@@ -49,6 +51,8 @@ export interface EngineImage {
   readonly bytes: number
   readonly os: string
   readonly architecture: string
+  /** The GPU driver that the image needs, as `cudaOf` returns it. */
+  readonly cuda?: string
   /** Where the agent pulled the image from. If null, the agent did not pull it and must not remove it. */
   readonly brought: 'cluster' | 'registry' | null
   /** When the agent first saw it. */

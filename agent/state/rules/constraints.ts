@@ -4,6 +4,7 @@ import type { NodeRow } from '../state.ts'
 import { isVolumeConstraint } from '../volumes.ts'
 import { isKind } from './capacity.ts'
 import { hasCached, isCacheConstraint } from '../datasets.ts'
+import { isCudaConstraint, meetsCuda } from '../image-cuda.ts'
 
 /**
  * Returns whether a node meets a constraint. A GPU constraint needs at least one matching GPU, which `usableGpu` then
@@ -15,6 +16,7 @@ export function meets(node: NodeRow, constraint: Constraint): boolean {
       ? node.inventory?.docker?.id_mapped_mounts !== false
       : node.id === constraint.values[0]
   if (isCacheConstraint(constraint)) return hasCached(node, constraint.values[0])
+  if (isCudaConstraint(constraint)) return meetsCuda(node, constraint.values[0] ?? '')
   if (isPathConstraint(constraint)) return pathStatusOn(node, constraint) === 'found'
   if (!constraint.attribute.startsWith('gpu.'))
     return holds(constraint, attributeOf(node, constraint.attribute))

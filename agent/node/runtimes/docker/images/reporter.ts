@@ -10,6 +10,7 @@ import { idleImage } from '../idle-image.ts'
 import { tagsOf } from '../image.ts'
 import type { PulledImages } from './pulled.ts'
 import { period } from '../../../../time/time-scale.ts'
+import { cudaOf } from '../../../../state/image-cuda.ts'
 
 export interface ImageReporterOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>
@@ -22,10 +23,7 @@ export interface ImageReporterOptions {
 /** The maximum number of images to report. The oldest are left out. */
 const mostImages = 1000
 
-interface Kind {
-  readonly os: string
-  readonly architecture: string
-}
+type Kind = Pick<EngineImage, 'os' | 'architecture' | 'cuda'>
 
 /** Reports the images on this host's engine to the cluster whenever they change. */
 export class ImageReporter {
@@ -109,7 +107,7 @@ export class ImageReporter {
     if (known) return known
     const info = await docker.getImage(id).inspect().catch(gone)
     if (!info) return undefined
-    const kind = { os: info.Os, architecture: info.Architecture }
+    const kind = { os: info.Os, architecture: info.Architecture, ...cudaOf(info.Config?.Env) }
     this.#kinds.set(id, kind)
     return kind
   }
