@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, expect, it } from 'vitest'
 import { meets } from '../../state/rules/constraints.ts'
 import { workloadOf } from '../../state/workloads.ts'
 import { layerOf, savedArchive } from '../testing/image-archives.ts'
@@ -106,7 +106,7 @@ it('uses the requirement of an image that a node has pulled, and explains the wa
     { kind: 'node', node: 'node-1' },
   )
   const ready = { liveness: 'ready', silent_ms: 0, usage: null } as const
-  vi.spyOn(world.cluster.peers, 'liveness').mockReturnValue(new Map(world.log.state.nodes.map(() => ready)))
+  for (const node of world.log.state.nodes.keys()) world.log.liveness.set(node, ready)
   world.submit('busy', { replicas: 8 })
   world.run('busy', 'node-3')
   expect(JSON.stringify((await submit({}, true)).plan)).toContain(
