@@ -168,6 +168,16 @@ test('a node keeps trying to join the cluster until a leader is elected', async 
   expect([reply.member, attempts]).toEqual([5, 3])
 })
 
+test('a joining node waits longer for a busy cluster, and then says what to check', async () => {
+  const ca = await createCa('lab')
+  let attempts = 0
+  const admit = admitting(ca)
+  const one = await agent(ca, (body) => (++attempts === 5 ? admit(body) : problem(new ProblemError('busy'))))
+  const join = async () => requestJoin(tokenFor(ca, one), await joiner(), { pauseMs: 1 })
+  expect((await join()).member).toBe(5)
+  await expect(join()).rejects.toHaveProperty('hint', expect.stringContaining('submarine node list'))
+})
+
 test('a joining node tries no other address after its join token is rejected', async () => {
   const ca = await createCa('lab')
   const used = new ProblemError('bad_credentials', 'the token was used', { hint: 'make a new one' })

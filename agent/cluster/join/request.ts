@@ -41,6 +41,9 @@ const elsewhere: readonly ProblemCode[] = [
   'rate_limited',
 ]
 
+/** A busy cluster is tried this many times. A tie-breaker must wait for the servers that are still starting. */
+const busyRounds = 30
+
 /** Sends a join request. Throws the cluster's ProblemError, or `node_unreachable` with the error for each address. */
 export async function requestJoin(
   token: string,
@@ -50,7 +53,8 @@ export async function requestJoin(
   const ticket = parseJoinToken(token)
   const { rounds = 3, pauseMs = 1000, timeoutMs = 15_000 } = options
   let failures = new Map<string, ProblemError>()
-  for (let round = 0; round < rounds; round++) {
+  const isBusy = () => failures.values().some(({ code }) => code === 'busy')
+  for (let round = 0; round < rounds || (isBusy() && round < busyRounds); round++) {
     if (round > 0) await pause(pauseMs)
     failures = new Map()
     for (const address of ticket.addresses) {
@@ -66,7 +70,9 @@ export async function requestJoin(
   const [first] = failures.values()
   const all = [...failures].map(([address, error]) => `${address}: ${error.message}`).join('; ')
   throw new ProblemError(first?.code === 'no_leader' ? 'no_leader' : 'node_unreachable', all, {
-    hint: 'Check that the agents at these addresses are running and reachable from this host.',
+    hint: isBusy()
+      ? 'Check `submarine node list`, and try again when all nodes are ready.'
+      : 'Check that the agents at these addresses are running and reachable from this host.',
   })
 }
 
