@@ -33,6 +33,7 @@ beforeEach(async () => {
   replicator = new Replicator({ cluster: world.cluster, tracking: world.deps().tracking, scrubber, log })
 })
 afterEach(async () => {
+  vi.useRealTimers()
   vi.restoreAllMocks()
   await world.close()
   await rig.stop()
@@ -115,6 +116,20 @@ test('re-replicates the log and outputs of an experiment in the trash, and resto
     [a, b, c],
   ])
   expect(await rig.agent(c).streams.size(key)).toBe(10)
+})
+
+test('repeats a slow repair soon after its first failure, and less often while it keeps failing', async () => {
+  vi.useFakeTimers()
+  const repair = vi.spyOn(replicator, 'repair').mockImplementation(async () => {
+    await new Promise((resolve) => setTimeout(resolve, 12_000))
+    return { planned: 30, repaired: 0 }
+  })
+  replicator.start()
+  await vi.advanceTimersByTimeAsync(45_000)
+  expect(repair).toHaveBeenCalledTimes(2)
+  await vi.advanceTimersByTimeAsync(30 * 60_000)
+  expect(repair).toHaveBeenCalledTimes(8)
+  await replicator.stop()
 })
 
 test('repairs data onto the node that has nearly all the free space', async () => {

@@ -25,6 +25,8 @@ export interface ReplicatorOptions {
 
 const lostAfterMs = period(60_000)
 const rebootMs = 15 * 60_000
+/** The rest after a failed pass starts at `first` at most, and doubles. */
+const maxRestMs = { first: 10_000, last: 10 * 60_000 }
 const repairFailed = 'failed to replicate data; retrying'
 
 /** On the leader, gives every stored item two verified replicas. See docs/decisions/0030-re-replication.md. */
@@ -37,7 +39,7 @@ export class Replicator {
   readonly #failed = new Set<string>()
   #chore: Chore | undefined
   #running: Promise<void> | undefined
-  #lastPass = { nodes: '', settledAt: -1, dueAt: 0 }
+  #lastPass = { nodes: '', settledAt: -1, dueAt: 0, failures: 0 }
 
   constructor(options: ReplicatorOptions) {
     this.#options = options
@@ -60,12 +62,19 @@ export class Replicator {
     const nodes = String([...this.#conditions()])
     if (nodes === last.nodes && (applied === last.settledAt || began < last.dueAt)) return
     const result = await this.repair().catch(this.#warn)
+    const hasFailed = !result || (result.planned > 0 && !result.repaired)
+    const failures = hasFailed ? 1 + (nodes === last.nodes ? last.failures : 0) : 0
+    // A pass can be slow only because it waited for an agent that is starting.
+    const backoffMs = hasFailed ? maxRestMs.first * 2 ** (failures - 1) : Infinity
     // Passes that achieve nothing take a small share of the time, however much is stored.
-    const restMs = result?.repaired ? 0 : Math.min(50 * (performance.now() - began), 10 * 60_000)
+    const restMs = result?.repaired
+      ? 0
+      : Math.min(50 * (performance.now() - began), backoffMs, maxRestMs.last)
     this.#lastPass = {
       nodes,
       settledAt: result?.planned === 0 ? applied : -1,
       dueAt: performance.now() + restMs,
+      failures,
     }
   }
 
