@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 
 # On a slow machine, the time limit ends during the imports below.
+# ruff: noqa: E402
 signals = []
 signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
 
