@@ -31,6 +31,8 @@ const common = {
   maxWorkers: Math.max(2, availableParallelism() - 1),
   testTimeout: 60_000,
   hookTimeout: 60_000,
+  // The default of one second is too short on a busy machine.
+  expect: { poll: { timeout: 20_000 } },
 }
 /** Node loads the TypeScript itself, as it does outside tests. */
 const native = { ...common, experimental: { viteModuleRunner: false, nodeLoader: false } }

@@ -353,8 +353,8 @@ describe('on the disks of three nodes', () => {
       space.check = (share = 1) => {
         if (share > 0.25) throw new ProblemError('disk_low')
       }
-    const freed = async () => (await remove('checkpoint-1', { dry_run: true }, {}, admin)).freed
-    await expect.poll(freed).toMatchObject({ quota: [{ user: 'ana', bytes: 18 }], disk: 36 })
+    const { freed } = await remove('checkpoint-1', { dry_run: true }, {}, admin)
+    expect(freed).toMatchObject({ quota: [{ user: 'ana', bytes: 18 }], disk: 36 })
     await remove('checkpoint-1', { permanent: true })
     expect(nodesWith(treeNow().sha256)).toEqual([a, b, c])
     await collect()
