@@ -1,7 +1,8 @@
+import { writeFileSync } from 'node:fs'
 import { mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { DiskStore } from '../storage/disk-store.ts'
 import { levelDisk } from '../storage/level-disk.ts'
 import { ListMachine } from '../testing/list-machine.ts'
@@ -122,6 +123,25 @@ test('a Raft leader replaces a corrupt segment with a snapshot', async () => {
   members.hub.heal(2)
   await caughtUp()
   expect([count(1, 'segmentsDamaged'), count(2, 'snapshotsInstalled')]).toEqual([1, 1])
+})
+
+test('an idle Raft leader replaces a corrupt snapshot', async () => {
+  await start(() => false)
+  const { store } = leader()
+  const last = store.lastIndex()
+  members.hub.isolate(2)
+  await write(40)
+  await until(() => store.firstIndex() > last + 1)
+  let damaged = Infinity
+  vi.spyOn(store, 'holdSnapshot').mockImplementationOnce(() => {
+    const { index, term } = store.snapshot()!
+    writeFileSync(path.join(diskOf(1).where, 'snapshots', `${index}-${term}.snap`), '!', { flag: 'r+' })
+    damaged = index
+    return store.holdSnapshot()
+  })
+  members.hub.heal(2)
+  await caughtUp()
+  expect(members.get(2).store.snapshot()?.index).toBeGreaterThan(damaged)
 })
 
 // rabbitmq/rabbitmq-mqtt#219: an empty segment file kept a node from starting.

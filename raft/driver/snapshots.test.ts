@@ -218,7 +218,7 @@ test('Raft restarts the transfer of a snapshot that arrives corrupt', async () =
   expect(members.get(lagging).failures).toEqual([])
 })
 
-test('an unreadable Raft snapshot stops the leader that sends it, not the follower', async () => {
+test('a second unreadable Raft snapshot stops the leader that sends it, not the follower', async () => {
   members = new Members(frequentSnapshots)
   const { leader, lagging } = await withOneBehind()
   const { store } = leader

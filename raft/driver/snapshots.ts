@@ -34,6 +34,8 @@ export class Snapshots {
   #moving: Promise<void> | undefined
   /** The last entry of the newest segment that could not be read. */
   #damaged: Index = 0
+  /** The index of a snapshot that could not be read, or -1. */
+  #unreadable: Index = -1
   readonly #retention: Retention
   #receiving: { readonly done: Promise<unknown>; readonly cut: (why: RaftError) => void } | undefined
   readonly #transfers: Transfers
@@ -48,6 +50,7 @@ export class Snapshots {
       node: host.node,
       env: o.env ?? systemEnv,
       bytesPerSecond: options.snapshotBytesPerSecond,
+      unreadable: (index, error) => this.#retake(index, error),
       fatal: (e) => host.fatal(e),
       ended: (ok) => {
         if (ok) metrics.snapshotsSent++
@@ -71,7 +74,8 @@ export class Snapshots {
     const have = store.snapshot()?.index ?? 0
     const index = node.appliedIndex
     const wanted = node.takeSnapshotWanted() && this.#isWanted(have)
-    const due = index > have && (this.#retention.isSnapshotDue(index) || wanted || this.#damaged > have)
+    const isDamaged = this.#damaged > have || this.#unreadable === have
+    const due = index > have && (this.#retention.isSnapshotDue(index) || wanted || isDamaged)
     if (!due && this.#damaged < store.firstIndex()) return
     this.#taking = this.#watch(due ? this.#take(index) : this.#compact(), () => (this.#taking = undefined))
   }
@@ -103,6 +107,18 @@ export class Snapshots {
       last,
       reason,
     })
+    this.#host.schedule()
+  }
+
+  /** Replaces an unreadable snapshot. A second one means that the disk is failing, so another member must lead. */
+  #retake(index: Index, error: StoreError): void {
+    const { node } = this.#host
+    if (index !== this.#o.store.snapshot()?.index || index === this.#unreadable) return
+    if (this.#unreadable >= 0) return this.#host.fatal(error)
+    this.#unreadable = index
+    this.#o.log?.warn('replacing an unreadable snapshot; check the disk', { index, reason: error.code })
+    // The new snapshot needs a higher index, also in an idle cluster.
+    if (node.role === 'leader') node.propose(new Uint8Array())
     this.#host.schedule()
   }
 

@@ -9,6 +9,7 @@ export interface TransferHost {
   readonly env: Env
   readonly bytesPerSecond: number
   ended(ok: boolean): void
+  unreadable(index: Index, error: StoreError): void
   fatal(e: unknown): void
 }
 
@@ -147,7 +148,7 @@ export class Transfers {
     held.release().catch((e: unknown) => this.#host.fatal(e))
   }
 
-  /** Reads the snapshot at the limited rate. A storage error is fatal for this member. */
+  /** Reads the snapshot at the limited rate. */
   async *#data(transfer: Transfer, from: number): SnapshotSource {
     const { env, bytesPerSecond } = this.#host
     if (from > transfer.from && from > 0) transfer.stalled = transfer.failures = 0
@@ -155,7 +156,10 @@ export class Transfers {
     try {
       yield* paced(transfer.held.read(from), env, bytesPerSecond)
     } catch (e) {
-      if (e instanceof StoreError && e.code !== 'closed') this.#host.fatal(e)
+      if (e instanceof StoreError && e.code !== 'closed') {
+        transfer.stalled = MAX_STALLED
+        this.#host.unreadable(transfer.held.meta.index, e)
+      }
       throw e
     }
   }

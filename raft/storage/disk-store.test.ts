@@ -448,7 +448,6 @@ describe('storage errors', () => {
     ['writing a received snapshot', 'write', (s) => s.receiveSnapshot(meta, sender('imported').data)],
     ['syncing a received snapshot', 'sync', (s) => s.receiveSnapshot(meta, sender('imported').data)],
     ['reading a snapshot', 'read', (s) => collect(s.openSnapshot())],
-    ['reading a snapshot for a peer', 'read', (s) => collect(s.holdSnapshot().read(1))],
     [
       'installing a snapshot',
       'rename',

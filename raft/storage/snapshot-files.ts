@@ -1,6 +1,6 @@
 import type { Disk } from './disk.ts'
 import { extend, measure, writeDurably, type Written } from './disk-files.ts'
-import type { StorageGuard } from './storage-guard.ts'
+import { StorageGuard } from './storage-guard.ts'
 import { REJOIN, StoreError, type HeldSnapshot, type SnapshotBytes, type SnapshotSource } from './store.ts'
 import { RaftError, type Index, type SnapshotMeta } from '../core/types.ts'
 
@@ -92,14 +92,15 @@ export class SnapshotFiles {
 
   /**
    * Yields the bytes starting at `from`. The whole file is read and verified, so that a corrupt snapshot is not
-   * retried forever.
+   * retried forever. An error fails `guard`.
    */
-  async *read(meta: SnapshotMeta, from = 0): SnapshotSource {
+  async *read(meta: SnapshotMeta, from = 0, guard = this.#guard): SnapshotSource {
     let seen: Written = { bytes: 0, crc32c: 0 }
     const pieces = this.#disk.read(whole(meta))[Symbol.asyncIterator]()
     try {
       for (;;) {
-        const next = await this.#guard.run(() => pieces.next())
+        this.#guard.check()
+        const next = await guard.run(() => pieces.next())
         if (next.done) break
         const skip = Math.max(0, from - seen.bytes)
         seen = extend(seen, next.value)
@@ -109,7 +110,7 @@ export class SnapshotFiles {
       await pieces.return?.()
     }
     if (seen.bytes !== meta.bytes || seen.crc32c !== meta.crc32c)
-      await this.#guard.run(() =>
+      await guard.run(() =>
         Promise.reject(
           new StoreError('corrupt', `${this.#disk.where}: ${whole(meta)} is damaged. ${REJOIN}`),
         ),
@@ -124,7 +125,8 @@ export class SnapshotFiles {
       // Take another reference, because the transfer may be abandoned while a read is in progress.
       files.#retain(name)
       try {
-        yield* files.read(meta, from)
+        // A running member can take another snapshot, so a failed read must not fail its store.
+        yield* files.read(meta, from, new StorageGuard(files.#disk.where))
       } finally {
         await files.#letGo(name)
       }
