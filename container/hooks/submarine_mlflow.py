@@ -24,6 +24,15 @@ def connect(mlflow: ModuleType, patch: "Callable[..., None]") -> None:
     patch(mlflow, "set_tracking_uri", _replace_uris, _explain)
     patch(mlflow, "set_registry_uri", _replace_uris)
     patch(mlflow.MlflowClient, "__init__", _replace_uris)
+    artifacts = sys.modules.get("mlflow.store.artifact.http_artifact_repo")
+    if artifacts:
+        patch(artifacts.HttpArtifactRepository, "__init__", _remove_token)
+
+
+def _remove_token(args, options):
+    """For `mlflow-artifacts://HOST/`, MLflow sends HOST the path of the tracking URI, which ends with the token."""
+    if len(args) > 1 and urlsplit(args[1]).netloc != urlsplit(_CLUSTER).netloc:
+        args[1] = args[1].replace(urlsplit(_CLUSTER).path, "")
 
 
 def _replace_uris(args, options):

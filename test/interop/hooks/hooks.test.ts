@@ -82,6 +82,13 @@ describe(
       },
     )
 
+    it('leaves the token out of the address of artifacts on another host', needs.fullRun, async () => {
+      const script = `from mlflow.store.artifact.artifact_repository_registry import get_artifact_repository as get; print(get("mlflow-artifacts://other/1").artifact_uri)`
+      expect(await run(`python -c '${script}'`)).toContain(
+        'https://other/api/2.0/mlflow-artifacts/artifacts/1',
+      )
+    })
+
     it('sends another MLflow server nothing of use with the variables of `submarine env`', async () => {
       const { stdout } = await runCli(['env', '-o', 'json'], {
         env: { ...hosts.env, SSL_CERT_FILE: at('cert.pem') },
