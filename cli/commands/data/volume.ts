@@ -1,8 +1,7 @@
 import type { Command } from 'commander'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { unlimitedVolumeBytes, type Volume } from '../../../contract/kinds/volume.ts'
-import type { Connection } from '../../connection/open.ts'
-import { UsageError } from '../../failure.ts'
+import { Exit, exitCode, UsageError } from '../../failure.ts'
 import { print } from '../../output/print.ts'
 import { type Column, plain, table } from '../../output/table.ts'
 import { localTime } from '../../output/time.ts'
@@ -80,8 +79,7 @@ export const volumeCommand: KindCommand<'volume'> = {
 }
 
 /** Says so if the volume may have newer files than the ones that can be read. */
-async function noteAge({ terminal }: Tool, { client }: Connection, volume: string): Promise<void> {
-  const { state, synced_at, warning } = await client.call('volumes.get', { params: { volume } })
+function noteAge({ terminal }: Tool, { state, synced_at, warning }: Volume): void {
   const age = synced_at
     ? `These are the files as of ${localTime(synced_at)}.`
     : 'The volume has not been synced yet.'
@@ -101,7 +99,8 @@ function filesVerb(group: Command, tool: Tool): void {
         const files = await collect((page) =>
           connection.client.call('volumes.files', { params: { volume }, query: { ...page, ...selection } }),
         )
-        if (conflict === undefined) await noteAge(tool, connection, volume)
+        if (conflict === undefined)
+          noteAge(tool, await connection.client.call('volumes.get', { params: { volume } }))
         print(tool.terminal, options.output, files, () => table(fileColumns, files.items))
       }),
     )
@@ -123,10 +122,17 @@ function downloadVerb(group: Command, tool: Tool): void {
           query: { ...request.query, page_size: 1 },
         })
         const what = { name: at ?? volume, isFile: !!at && items[0]?.path === at }
+        const found = await client.call('volumes.get', { params: { volume } })
         await downloadTo(tool, options, what, (input) =>
           client.raw('volumes.download', { ...request, ...input }),
         )
-        if (options.conflict === undefined) await noteAge(tool, connection, volume)
+        const { warning } = found.conflicts.find(({ id }) => id === options.conflict) ?? found
+        if (warning && !what.isFile)
+          throw new Exit(
+            exitCode.failure,
+            `The download may be incomplete. ${plain(warning.message)}\n${options.conflict ? 'Ask an admin for the rest, which is still on its node.' : 'To read the rest, mount the volume in a job or session.'}`,
+          )
+        if (options.conflict === undefined) noteAge(tool, found)
       }),
     )
 }
