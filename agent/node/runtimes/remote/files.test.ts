@@ -5,7 +5,7 @@ import { type AddressInfo, connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, it } from 'vitest'
-import { pull, type PullOptions } from './files.ts'
+import { pull, type PullOptions, pullWithRetries } from './files.ts'
 import { Link } from './link.ts'
 import { ProblemError } from '../../../../contract/index.ts'
 
@@ -30,14 +30,19 @@ const directory = (path: string) => file(path, { type: 'directory' })
 const outputs = () => fs.readdir(join(root, 'output'), { recursive: true })
 
 /** Pulls from a helper that lists these entries, and sends four bytes for every file. */
-async function pullFrom(entries: unknown[], options: Partial<PullOptions> = {}, end = 'complete') {
+async function pullFrom(
+  entries: unknown[],
+  options: Partial<PullOptions> = {},
+  end = 'complete',
+  copy = pull,
+) {
   const server = createServer(({ url }, response) =>
     response.end(url === '/list' ? [...entries.map((one) => JSON.stringify(one)), end].join('\n') : 'evil'),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const link = new Link(connect((server.address() as AddressInfo).port, '127.0.0.1'))
   try {
-    return await pull(link, { root, space: { check() {} }, maxBytes: 100, ...options })
+    return await copy(link, { root, space: { check() {} }, maxBytes: 100, ...options })
   } finally {
     link.close()
     server.close()
@@ -104,4 +109,11 @@ it("copying a remote job's final outputs to a full disk fails with disk_low", as
   await expect(
     pullFrom([file('/output/model')], { space: { check }, needsSpace: true }),
   ).rejects.toMatchObject({ code: 'disk_low' })
+})
+
+it("copies a remote job's final output again if it grew during the first try", async () => {
+  const sizes = [2, 4]
+  const growing = { toJSON: () => file('/output/model', { bytes: sizes.shift() }) }
+  expect(await pullFrom([growing], {}, 'complete', (...args) => pullWithRetries(...args, 0))).toEqual([])
+  expect(await outputs()).toEqual(['model'])
 })

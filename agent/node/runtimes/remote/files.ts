@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs'
 import fs from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import type { Space } from '../../../store/store.ts'
 import { absent } from '../../host/files.ts'
@@ -121,6 +122,15 @@ export async function pull(link: Link, options: PullOptions): Promise<string[]> 
   }
   await inParallel(files, (entry, lane) => copy(entry, lane).catch(skip(entry.path)))
   return notes
+}
+
+/** Like `pull`, but tries three times, `waitMs` apart. The last copy has no later sync to make up for a failed read. */
+export async function pullWithRetries(link: Link, options: PullOptions, waitMs = 2000): Promise<string[]> {
+  for (let tries = 1; ; tries++) {
+    const notes = await pull(link, options)
+    if (!notes.length || tries === 3) return notes
+    await delay(waitMs)
+  }
 }
 
 /** Parses one entry per line, so that a huge listing cannot block the agent. The last word says if it is complete. */

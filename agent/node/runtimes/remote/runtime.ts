@@ -12,7 +12,7 @@ import type { LogBatch } from '../../attempt/log/spool.ts'
 import type { Exit, Found, Launch, Runtime, TaskCounters } from '../../attempt/runtime.ts'
 import type { AttemptFolders } from '../../attempt/folders.ts'
 import { Engines, type EnginesOptions } from './engines.ts'
-import { pull, type PullOptions } from './files.ts'
+import { pull, type PullOptions, pullWithRetries } from './files.ts'
 import { jobTasks, runsRemotely } from './jobs.ts'
 import { Link } from './link.ts'
 import { readLog } from './log.ts'
@@ -223,7 +223,8 @@ export class RemoteRuntime implements Runtime {
     const maxBytes = options ? quotaOverdraft * storageOf(cluster.state(), workload.owner).limit : Infinity
     return task.pulls.run(async () => {
       if (task.hasFinalOutputs) return []
-      const notes = await pull(link, { ...options, root, space, maxBytes, needsSpace: !options })
+      const copy = options ? pull : pullWithRetries
+      const notes = await copy(link, { ...options, root, space, maxBytes, needsSpace: !options })
       task.hasFinalOutputs = !options
       return notes
     })
