@@ -36,6 +36,13 @@ test.each([
   expect(space.floor).toBe(floor)
 })
 
+test('a disk with few free inodes is low, but still takes finished work', async () => {
+  const measure = () => ({ free: 90 * gibi, total: 100 * gibi, lacksInodes: true })
+  space = await DiskSpace.open(directory, { measure, reserve: 0 })
+  expect(space.low()).toBe(true)
+  space.check(1, gibi)
+})
+
 test('refuses new work when the system disk is low, but still saves to the data disk', async () => {
   const stateSpace = await DiskSpace.open(directory, { ...disk(gibi), reserve: 0 })
   stateSpace.close()

@@ -1,5 +1,5 @@
 import { randomFillSync } from 'node:crypto'
-import { existsSync, statfsSync } from 'node:fs'
+import { existsSync, statfsSync, type StatsFs } from 'node:fs'
 import { mkdir, open, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -19,6 +19,13 @@ export const spareFloors = 1.25
 /** A reading of the free space is renewed within this time. */
 export const remeasureMs = 300
 
+/** The free and total bytes of a file system. */
+interface Reading {
+  readonly free: number
+  readonly total: number
+  readonly lacksInodes?: boolean
+}
+
 export interface DiskSpaceOptions {
   /** New work is rejected below this many free bytes. The default is 5% of the disk, between 1 GiB and 10 GiB. */
   readonly floor?: number
@@ -27,7 +34,7 @@ export interface DiskSpaceOptions {
   /** The disk of the data directory, if this is a separate store directory. A node is low on disk if either is. */
   readonly stateSpace?: Space
   /** Free and total bytes of the file system; a test may measure something else. */
-  readonly measure?: (directory: string) => { free: number; total: number }
+  readonly measure?: (directory: string) => Reading
 }
 
 /** Monitors the free space of the data or store directory, and holds a reserve for when the disk is full. */
@@ -35,12 +42,13 @@ export class DiskSpace implements Space {
   readonly directory: string
   readonly floor: number
   readonly #stateSpace: Space | undefined
-  readonly #measure: () => { free: number; total: number }
+  readonly #measure: () => Reading
   readonly #reserveFile: string
   readonly #reserveBytes: number
   readonly #stopTimer: () => void
   #hasReserve = false
   #hasFailedSave = false
+  #lacksInodes = false
   #free: number
   #total: number
   #measuredAt: number
@@ -81,7 +89,7 @@ export class DiskSpace implements Space {
   }
 
   low(): boolean {
-    return this.#hasFailedSave || this.#free < this.floor || !!this.#stateSpace?.low()
+    return this.#hasFailedSave || this.#lacksInodes || this.#free < this.floor || !!this.#stateSpace?.low()
   }
 
   /** Returns the limits for new work, which needs both disks. Saving finished work needs only this one. */
@@ -117,7 +125,8 @@ export class DiskSpace implements Space {
   /** An unreadable disk, such as a stale mount, counts as full. That blocks new work, but stops no running task. */
   #sample(): void {
     try {
-      const { free, total } = this.#measure()
+      const { free, total, lacksInodes = false } = this.#measure()
+      this.#lacksInodes = lacksInodes
       this.#free = free
       this.#total = total
     } catch {
@@ -140,6 +149,10 @@ export class DiskSpace implements Space {
 
 /** Returns the default free-space floor for a disk of this size: 5%, between 1 GiB and 10 GiB. */
 export const floorOf = (total: number): number => Math.min(10 * gibi, Math.max(gibi, total * 0.05))
+
+/** Whether a smaller share of the inodes is free than the default floor is of the bytes. Btrfs reports no inodes. */
+export const isLowOnInodes = ({ files, ffree, blocks, bsize }: StatsFs): boolean =>
+  ffree < files * Math.min(0.25, floorOf(blocks * bsize) / (blocks * bsize))
 
 /** Deletes the reserve in a data directory, and returns whether there was one. */
 export const releaseReserve = (directory: string): Promise<boolean> =>
@@ -205,9 +218,14 @@ export const tasksFolder = (data: string): string =>
   existsSync(path.join(data, 'tasks')) ? path.join(data, 'tasks') : data
 
 /** New work needs space for the state and for the tasks. */
-function measureDataDisks(directory: string): { free: number; total: number } {
-  const state = measureDisk(directory)
-  return { ...state, free: Math.min(state.free, measureDisk(tasksFolder(directory)).free) }
+function measureDataDisks(directory: string): Reading {
+  const state = statfsSync(directory)
+  const tasks = statfsSync(tasksFolder(directory))
+  return {
+    free: Math.min(state.bavail * state.bsize, tasks.bavail * tasks.bsize),
+    total: state.blocks * state.bsize,
+    lacksInodes: isLowOnInodes(state) || isLowOnInodes(tasks),
+  }
 }
 
 /** Returns the size of a directory's file system and the bytes free for non-root users. */

@@ -128,8 +128,9 @@ export const warnings = templates({
       `在 Leader 收到之前，运行数据仅存储在此节点上。等待中：写入 ${count} 次（${size}；每位用户上限 ${limit}），文件 ${files} 个。请勿移除或重装此节点。`,
   ],
   'warning.disk_low': [
-    ({ nodes }: Nodes) => `${verb(nodes, 'is', 'are')} low on disk space. No new tasks are placed there.`,
-    ({ nodes }) => `${nodes.join('、')} 磁盘空间不足，不会再向其调度新任务。`,
+    ({ nodes }: Nodes) =>
+      `${verb(nodes, 'is', 'are')} low on disk space or inodes. No new tasks are placed there.`,
+    ({ nodes }) => `${nodes.join('、')} 磁盘空间或 inode 不足，不会再向其调度新任务。`,
   ],
   'warning.disk_filling': [
     ({ name, path, days, bytes }: Args<'name' | 'path', 'days' | 'bytes'>) =>

@@ -6,7 +6,7 @@ import { largestPackedFile, type TreeEntry } from '../../../contract/trees/entry
 import { decodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { diskProblem, hasCode, removeTree, SparseWriter, whenAbsent } from '../disk.ts'
 import { secondsOf } from '../blobs/blob-files.ts'
-import { floorOf } from '../space.ts'
+import { isLowOnInodes } from '../space.ts'
 import type { BlobFiles, Blobs, Space } from '../store.ts'
 import { TreeContent } from './content.ts'
 import { Directory } from './directory.ts'
@@ -63,9 +63,9 @@ async function isWritten({ bytes, mtime_us }: TreeEntry, at: Buffer): Promise<bo
 
 /** Empty files take no bytes, and the disk guard does not watch a task before it has started. */
 export async function checkInodes(at: Buffer | string): Promise<void> {
-  const { files, ffree, blocks, bsize } = await statfs(at)
-  if (ffree < files * Math.min(0.25, floorOf(blocks * bsize) / (blocks * bsize)))
-    throw new ProblemError('disk_low', `Not enough disk space: only ${ffree} inodes are free.`)
+  const disk = await statfs(at)
+  if (isLowOnInodes(disk))
+    throw new ProblemError('disk_low', `Not enough disk space: only ${disk.ffree} inodes are free.`)
 }
 
 class Restorer {

@@ -74,6 +74,13 @@ test('first stops the task that uses more disk space than requested when the dis
   expect(evicted).toEqual(['beyond, files deleted'])
 })
 
+test('deletes no files of a smaller writer when a task fills the disk at once within its request', async () => {
+  task('within', { files: 3 * GiB, requested: 10 * GiB })
+  task('bystander', { files: GiB })
+  await guard.check()
+  expect(evicted).toEqual(['within, files deleted'])
+})
+
 test('stops only tasks that are still writing when another program has filled the disk', async () => {
   free = 400 * MiB
   task('quiet', { files: 200 * MiB })

@@ -86,7 +86,7 @@ export class DiskGuard {
     const full = this.#fullPools(stopShare)
     const all = full.length ? await this.#measure(full) : []
     const hiding = all.findLast(({ opaque }) => opaque)
-    const suspect = hiding ?? worstOf(all, leastGrown / 2)
+    const suspect = hiding ?? worstOf(mayLoseFiles(all, full), leastGrown / 2)
     if (suspect) await this.#evict(suspect, !hiding)
     return suspect !== undefined
   }
@@ -121,7 +121,8 @@ export class DiskGuard {
     const full = this.#fullPools(this.#share)
     if (!full.length) return false
     const all = await this.#measure(full)
-    const worst = worstOf(all, 1)
+    const isCritical = this.#fullPools(this.#share / 2).length > 0
+    const worst = worstOf(isCritical ? mayLoseFiles(all, full) : all, 1)
     const tasksFilledIt = worst !== undefined && this.#explains(all, worst, full)
     const culprit = tasksFilledIt
       ? worst
@@ -130,8 +131,6 @@ export class DiskGuard {
           1,
         )
     if (!culprit || !this.#fullPools(this.#share).length) return false
-    // A task within its request is stopped last. Its writes cost another user files only if it would be stopped next.
-    const isCritical = this.#fullPools(this.#share / 2).length > 0
     const discard = tasksFilledIt && (isCritical || hasWrittenMost(all, culprit.writer, full))
     await this.#evict(culprit, discard)
     // Its files stay, so the next task is stopped only when half of the remaining space is gone too.
@@ -198,6 +197,13 @@ export class DiskGuard {
 }
 
 const totalOf = (some: readonly Measured[]) => some.reduce((sum, { grown }) => sum + grown, 0)
+
+/** A request must not let a user have the files of a smaller writer deleted, unless that has exceeded its own request. */
+const mayLoseFiles = (all: readonly Measured[], full: readonly Pool[]) =>
+  all.filter(
+    ({ writer, isWithinRequest }) =>
+      (writer.requested > 0 && !isWithinRequest) || hasWrittenMost(all, writer, full),
+  )
 
 function hasWrittenMost(all: readonly Measured[], writer: Writer, full: readonly Pool[]): boolean {
   const byOwner = Map.groupBy(all, (one) => one.writer.owner)
