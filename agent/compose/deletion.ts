@@ -47,5 +47,5 @@ export function createDeletion(
     team: (actor, { ref }, options) => planAccountDeletion(deps, actor, 'team', ref, options),
     trash: (actor, { ref }) => trash.planPurge(actor, ref),
   }
-  return { trash, deletions: new DeletionService(deps, planners) }
+  return { trash, deletions: new DeletionService(deps, planners, core.audit) }
 }

@@ -25,11 +25,11 @@ const objectColumns: Column<PlannedObject>[] = [
 ]
 
 function dependantLine(dependant: Dependant, force: boolean): string {
-  const { target, reason, kind, name, owner, blocks, can_force } = dependant
+  const { target, reason, kind, name, owner, blocks, can_force, fallback } = dependant
   const what = name === null ? `a private ${kindText(kind)}` : `${kindText(kind)} ${name}`
   const relation = { uses: `uses ${target}`, pinned: 'is pinned', active: 'is still active' }[reason]
-  const forced =
-    reason !== 'uses' ? 'overridden by --force' : kind === 'alias' ? 'will be removed' : 'will fail'
+  const fate = fallback ? `will use the older experiment ${plain(fallback)}` : 'will fail'
+  const forced = reason !== 'uses' ? 'overridden by --force' : kind === 'alias' ? 'will be removed' : fate
   const effect = !can_force ? 'blocks the deletion' : force ? forced : 'needs --force'
   return `  ${plain(`${what}${owner ? ` of ${owner}` : ''} ${relation}`)}${blocks ? ` (${effect})` : ''}\n`
 }

@@ -86,6 +86,10 @@ export const Dependant = z.object({
   owner: z.string().nullable(),
   blocks: z.boolean().describe('Whether the deletion needs `force`.'),
   can_force: z.boolean().describe('Whether you may use `force`.'),
+  fallback: z
+    .string()
+    .optional()
+    .describe('The ID of an older experiment with the same name, which the dependant would use instead.'),
   hint: z.string().optional().describe('What to do, if `force` does not help.'),
 })
 export type Dependant = z.infer<typeof Dependant>

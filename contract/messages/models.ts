@@ -18,6 +18,16 @@ export const models = templates({
     ({ owner, count }) => `永久删除了 ${owner} 的 ${count} 个运行`,
   ],
   'audit.run_deleted': [({ id }: Args<'id'>) => `Deleted run ${id}`, ({ id }) => `删除了运行 ${id}`],
+  'audit.run_files_deleted': [
+    ({ id, path }: Args<'id' | 'path'>) => `Deleted the files at ${id}/${path}`,
+    ({ id, path }) => `删除了 ${id}/${path} 下的文件`,
+  ],
+  'audit.deletion_override': [
+    ({ name, more, options }: Args<'name', 'more'> & { options: readonly string[] }) =>
+      `Requested the deletion of ${name}${more ? ` and ${more} more` : ''} with ${options.join(' and ')}`,
+    ({ name, more, options }) =>
+      `请求以 ${options.join(' 和 ')} 方式删除 ${name}${more ? ` 及另外 ${more} 项` : ''}`,
+  ],
   'audit.run_moved': [
     ({ id, from, to }: Args<'id' | 'from' | 'to'>) => `Moved run ${id} from project ${from} to ${to}`,
     ({ id, from, to }) => `将运行 ${id} 从项目 ${from} 移动到 ${to}`,

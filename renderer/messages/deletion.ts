@@ -18,6 +18,7 @@ export const t = texts({
   uses: [(target: string) => `Uses ${target}`, (target) => `正在使用 ${target}`],
   pinned: ['Pinned', '已固定'],
   active: ['Still active', '仍在运行'],
+  fallback: [(id: string) => `Will use the older experiment ${id}`, (id) => `将改用较早的实验 ${id}`],
   blocks: ['Blocks the deletion', '阻止删除'],
   force: ['Delete anyway. Work that needs it then fails.', '仍然删除。依赖它的工作将会失败。'],
   cannotForce: [

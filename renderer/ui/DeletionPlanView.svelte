@@ -53,6 +53,7 @@
 {#snippet effect({ action }: PlannedObject)}<Badge tone={tones[action]}>{effects[action]}</Badge>{/snippet}
 {#snippet reason(row: Dependant)}
   {row.reason === 'uses' ? t.uses(row.target) : t[row.reason]}
+  {#if row.fallback}<small>{t.fallback(row.fallback)}</small>{/if}
   {#if row.blocks}<Badge tone="warn">{t.blocks}</Badge>{/if}
 {/snippet}
 {#snippet until()}<Time at={plan.restorable_until} />{/snippet}

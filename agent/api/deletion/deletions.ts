@@ -9,6 +9,9 @@ import {
 } from '../../../contract/data/deletion.ts'
 import { type Actor, invalidField, limits, permits, ProblemError } from '../../../contract/index.ts'
 import { trashSeconds } from '../../state/rules/trash.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { AuditService } from '../cluster/audit.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'
 import { freedSpace, updateUsage } from './freed-space.ts'
@@ -26,10 +29,12 @@ export type DeletionPlanners = Readonly<Record<DeletionKind, DeletionPlanner>>
 export class DeletionService {
   readonly #deps: ServiceDeps
   readonly #planners: DeletionPlanners
+  readonly #audit: AuditService
   /** Measuring the freed space visits all stored items, and a dry run can be repeated at no cost. */
   readonly #dryRuns = new UserSlots(1, 'deletion plans in progress on one agent', limits.requestsPerUser)
 
-  constructor(deps: ServiceDeps, planners: DeletionPlanners) {
+  constructor(deps: ServiceDeps, planners: DeletionPlanners, audit: AuditService) {
+    this.#audit = audit
     this.#deps = deps
     this.#planners = planners
   }
@@ -50,7 +55,10 @@ export class DeletionService {
         },
       )
     const dependants = plans.flatMap((plan) => plan.dependants)
-    if (!request.dry_run) checkDependants(dependants, request)
+    if (!request.dry_run) {
+      checkDependants(dependants, request)
+      await this.#auditOverrides(actor, request, plans)
+    }
     const released: ReleasedData[] = []
     for (const plan of plans) released.push(await plan.released())
     const measure = () => this.#freed(actor, released)
@@ -86,6 +94,17 @@ export class DeletionService {
       await setImmediate()
     }
     return [...plans.values()]
+  }
+
+  /** The records of the single deletions have the same request ID. */
+  async #auditOverrides(actor: Actor, request: DeletionRequest, plans: readonly PlannedDeletion[]) {
+    const options = (['force', 'permanent'] as const).filter((option) => request[option])
+    const [first] = plans.flatMap(({ objects }) => objects.slice(0, 1))
+    if (!first || !options.length || !supportsLevel(this.#deps.cluster.state(), 3)) return
+    const { kind, id } = first
+    const name = (first.name ?? kind).slice(0, 200)
+    const text = message('audit.deletion_override', { name, more: plans.length - 1, options })
+    await this.#audit.note(actor, { action: 'deletion.override', object: { kind, id }, text })
   }
 
   async #freed(actor: Actor, released: readonly ReleasedData[]): Promise<DeletionPlan['freed']> {

@@ -98,6 +98,14 @@ export function checkDependants(dependants: readonly Dependant[], { force }: Del
   })
 }
 
+/** Like `checkDependants`, for pins only. The rules cannot check those of runs, which are in the run database. */
+export function checkPins(dependants: readonly Dependant[], options: DeletionOptions): void {
+  checkDependants(
+    dependants.filter(({ reason }) => reason === 'pinned'),
+    options,
+  )
+}
+
 function reasonOf({ reason, kind, name, owner }: Dependant): string {
   const what = name === null ? `a private ${kind} of ${owner ?? 'another user'}` : `${kind} ${name}`
   return { uses: `it is in use by ${what}`, pinned: `${what} is pinned`, active: `${what} is still active` }[

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import type { Dependant } from '../../../contract/data/deletion.ts'
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
@@ -8,7 +9,7 @@ import { deletedRunMs } from '../../tracking/maintenance.ts'
 import type { RunHeader } from '../../tracking/sqlite/runs.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
-import { applyPlan, type DeletionOptions, type PlannedDeletion } from '../deletion/plan.ts'
+import { applyPlan, checkPins, type DeletionOptions, type PlannedDeletion } from '../deletion/plan.ts'
 import { type Caller, spooledSender } from './caller.ts'
 import { checkPurge, dataOfRuns, managesProject, purgeNow } from './trash.ts'
 
@@ -30,7 +31,7 @@ export function applyDespiteRunning(
   return applyPlan({ ...plan, dependants: plan.dependants.filter((one) => !isWaived(one)) }, options)
 }
 
-/** Deletes single runs and logged models. */
+/** Deletes single runs, logged models and their files. */
 export class RunDeletion {
   readonly #deps: ServiceDeps
   readonly #audit: AuditService
@@ -43,7 +44,8 @@ export class RunDeletion {
   }
 
   /** Throws ProblemError `not_found` or `forbidden`. A run that is in the trash already stays as it is, unless `permanent` is set. */
-  async plan(caller: Caller, ref: string, { permanent }: DeletionOptions = {}): Promise<PlannedDeletion> {
+  async plan(caller: Caller, ref: string, options: DeletionOptions = {}): Promise<PlannedDeletion> {
+    const { permanent } = options
     if (permanent && caller.job)
       throw new ProblemError('forbidden', 'Permission denied: a task cannot permanently delete runs.')
     const run = await this.#runs.find(caller, ref, 'write')
@@ -60,6 +62,7 @@ export class RunDeletion {
       isIndependent: true,
       released: () => dataOfRuns(this.#deps, [id]),
       apply: async () => {
+        checkPins(await this.#dependants(caller, run), options)
         if (action === 'delete') await this.#purge(caller, id)
         if (action === 'trash') await this.#moveToTrash(caller, id)
         return action === 'trash' ? [id] : []
@@ -70,6 +73,24 @@ export class RunDeletion {
   /** Deletes a run without showing the plan. See `applyDespiteRunning`. */
   async delete(caller: Caller, ref: string, options?: DeletionOptions): Promise<void> {
     await applyDespiteRunning(await this.plan(caller, ref, options))
+  }
+
+  /** Moves a file or a directory to the trash. Throws ProblemError `conflict` if the run is pinned. */
+  async deleteFiles(caller: Caller, ref: string, path: string): Promise<void> {
+    const run = await this.#runs.find(caller, ref, 'write')
+    const { id } = run
+    // A job that rotates its own checkpoints must neither fail because of a pin nor flood the audit log.
+    const isOwnJob = !!caller.job && caller.job.workload.id === run.job?.experiment
+    if (!isOwnJob && (await this.#dependants(caller, run)).some(({ reason }) => reason === 'pinned'))
+      throw new ProblemError('conflict', `Cannot delete the files: run ${run.name} is pinned.`, {
+        hint: 'Unpin the run or its experiment first.',
+      })
+    const trash = { id: `f-${randomBytes(16).toString('hex')}`, by: caller.user.name }
+    const hasTrash = supportsLevel(this.#deps.cluster.state(), 3)
+    const text = message('audit.run_files_deleted', { id, path: path.slice(0, 200) })
+    if (hasTrash && !isOwnJob)
+      await this.#audit.note(caller.user, { action: 'run.delete_files', object: { kind: 'run', id }, text })
+    await this.#runs.write(caller, { type: 'delete_files', id, path, ...(hasTrash && { trash }) })
   }
 
   async #dependants({ user }: Caller, run: RunHeader): Promise<Dependant[]> {

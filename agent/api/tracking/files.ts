@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { Readable } from 'node:stream'
 import { z } from 'zod'
@@ -9,7 +8,6 @@ import type { VersionContent } from '../../state/models.ts'
 import { allProjects, projectByNumber } from '../../state/projects.ts'
 import { checkStorage, checkTeamStorage } from '../../state/rules/storage.ts'
 import { trackingOf } from '../../state/rules/tracking.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { StoredFile } from '../../state/state.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { every } from '../../time/every.ts'
@@ -124,11 +122,7 @@ export class RunFiles {
 
   /** Moves a file or a directory to the trash. "" is the top of the run. */
   async delete(actor: Actor, ref: string, path: string): Promise<void> {
-    const caller = this.#runs.writer(actor)
-    const { id } = await this.#runs.find(caller, ref, 'write')
-    const trash = { id: `f-${randomBytes(16).toString('hex')}`, by: caller.user.name }
-    const hasTrash = supportsLevel(this.#deps.cluster.state(), 3)
-    await this.#runs.write(caller, { type: 'delete_files', id, path, ...(hasTrash && { trash }) })
+    await this.#runs.deletion.deleteFiles(this.#runs.writer(actor), ref, path)
   }
 
   /**

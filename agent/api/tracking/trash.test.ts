@@ -97,6 +97,30 @@ describe('a deleted run', () => {
     expect((await remove(ana, 'run', id, { force: true })).trash).toEqual([id])
   })
 
+  it.each(['run', 'project'])('survives if it is pinned after the plan for its %s', async (kind) => {
+    const id = await finished(ana, 'a')
+    const options = { permanent: true }
+    const plan = await (kind === 'run'
+      ? api.runs.deletion.plan(api.runs.writer(ana), id, options)
+      : api.resources('project').planDeletion(ana, 'vision', options))
+    await api.runs.log(ana, id, { tags: { [pinnedTag]: '1' } })
+    await expect(plan.apply()).rejects.toThrow('run a is pinned')
+  })
+
+  it('protects the files of a pinned run, and audits deleted files and overrides', async () => {
+    const id = await finished(ana, 'a')
+    await api.runFiles.delete(ana, id, 'dir')
+    await api.runs.log(ana, id, { tags: { [pinnedTag]: '1' } })
+    await expect(api.runFiles.delete(ana, id, '')).rejects.toThrow('run a is pinned')
+    for (const dry_run of [true, false])
+      await remove(ana, 'run', id, { force: true, permanent: true, dry_run })
+    expect(world.log.audit.filter(({ object }) => object.id === id)).toMatchObject([
+      { action: 'run.delete_files', text: { args: { path: 'dir' } } },
+      { action: 'deletion.override', text: { args: { options: ['force', 'permanent'] } } },
+      { action: 'run.purge' },
+    ])
+  })
+
   it('survives a purge that was planned before its restore', async () => {
     await remove(ana, 'run', await finished(ana, 'a'))
     const plan = await api.trash.planPurge(ana, 'user:ana')
@@ -124,6 +148,12 @@ describe('a deleted run', () => {
       await expect(api.models.add(ana, 'net', () => Promise.resolve(one), {})).rejects.toThrow(
         'have just been',
       )
+    world.log.propose({ type: 'tracking.trim', index: Number.MAX_SAFE_INTEGER }, admin)
+    const late = { ...content, recheckRun: () => Promise.resolve(checked!) }
+    await refused(
+      api.models.add(ana, 'net', () => Promise.resolve(late), {}),
+      'conflict',
+    )
   })
 
   it('appears once in the pages of the trash', async () => {

@@ -162,7 +162,9 @@ describe('experiment deletion', () => {
     const experiment = { command: 'true', inputs: ['train/model.pt:/model'] }
     await services.templates.put(ana, 'evaluate', templateKind.input.parse({ experiment }))
     expect((await remove('exp-1', { dry_run: true })).dependants).toMatchObject([{ kind: 'experiment' }])
-    expect((await remove('exp-2', { dry_run: true })).dependants).toMatchObject([{ name: 'ana/evaluate' }])
+    expect((await remove('exp-2', { dry_run: true })).dependants).toMatchObject([
+      { name: 'ana/evaluate', fallback: 'exp-1' },
+    ])
   })
 
   it('trashes, restores and purges an archived sweep with all its trials in few commands', async () => {
@@ -179,7 +181,7 @@ describe('experiment deletion', () => {
     const { index } = world.log
     await expect(remove(parent)).rejects.toThrow('is pinned')
     expect((await remove(parent, { force: true })).objects).toHaveLength(121)
-    expect(world.log.index - index).toBe(3)
+    expect(world.log.index - index).toBe(4)
     expect(await listed(admin)).toEqual(['exp-1'])
     archiveAll()
     await services.trash.restore(ana, parent, {})

@@ -22,7 +22,7 @@ import {
   type ReleasedData,
   type TrashHandler,
 } from '../deletion/plan.ts'
-import { experimentDependants, flowsReading } from './dependants.ts'
+import { experimentDependants, flowsReading, withFallbacks } from './dependants.ts'
 
 /** A purge takes no further entries once it has this many tasks and workloads, so that applying it is quick. */
 const rowsPerPurge = 200
@@ -52,7 +52,12 @@ export async function planExperimentDeletion(
       ...(trash ? [] : outputs.map(plannedPurge)),
       ...(await retainedRuns(deps, root, family)),
     ],
-    dependants: await experimentDependants(cluster, actor, root, family),
+    dependants: await withFallbacks(
+      cluster,
+      actor,
+      root,
+      await experimentDependants(cluster, actor, root, family),
+    ),
     fingerprint: `${root.id} ${root.finished_at}`,
     released: () => releasedBy(records, outputs),
     async apply() {

@@ -35,6 +35,28 @@ export async function experimentDependants(
   ]
 }
 
+/** Marks the schedules and templates that would not fail without an experiment, because its name would mean an older one. */
+export async function withFallbacks(
+  cluster: Cluster,
+  actor: Actor,
+  root: WorkloadRow,
+  dependants: Dependant[],
+): Promise<Dependant[]> {
+  if (!dependants.length) return dependants
+  const { rows } = await experimentsNamed(cluster, system, root.name)
+  const others = rows.filter(({ id, owner }) => owner === root.owner && id !== root.id)
+  const older = others.find((row) => !row.session) ?? others[0]
+  if (!older || !mayRead(actor, older)) return dependants
+  const usersOfRef = (ref: string) =>
+    new Set(
+      futureUses(cluster.state(), 'inputs', (name) => name === ref).map(({ row }) => `${row.kind} ${row.id}`),
+    )
+  const byNameOnly = usersOfRef(root.name).difference(usersOfRef(root.id))
+  return dependants.map((one) =>
+    byNameOnly.has(`${one.kind} ${one.name}`) ? { ...one, fallback: older.id } : one,
+  )
+}
+
 /** Returns the IDs of the pipelines and sweeps that a forced deletion fails. Rules cannot resolve archived names. */
 export const flowsReading = async (
   cluster: Cluster,

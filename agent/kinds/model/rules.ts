@@ -27,7 +27,7 @@ import { recheckAccess } from '../../state/rules/sharing.ts'
 import { checkAddedStorage, checkTeamStorage, discount, nominalParts } from '../../state/rules/storage.ts'
 import { trashEntryOf } from '../../state/resource-content.ts'
 import { dependantsOfResource } from '../../state/dependants.ts'
-import { batchesAfter } from '../../state/rules/tracking.ts'
+import { batchesAfter, trackingOf } from '../../state/rules/tracking.ts'
 import { checkNoDependants, settleDependants } from '../../state/rules/dependants.ts'
 import { putInTrash, takeFromTrash, withCurrentHolders } from '../../state/rules/trash.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
@@ -93,6 +93,11 @@ function addVersion(tx: Transaction, row: ModelRow, command: CommandOf<'model.re
   const saved = task && withFiles(task).artifacts
   if (outputs && saved?.sha256 !== outputs.sha256 && saved?.previous?.sha256 !== outputs.sha256)
     throw new ProblemError('conflict', "The experiment's outputs have just been replaced or deleted.", {
+      hint: 'Try again.',
+    })
+  // The trimmed writes may include a purge.
+  if (command.run && trackingOf(tx.state).trimmed > command.run.index)
+    throw new ProblemError('conflict', "The run's files may have changed during the registration.", {
       hint: 'Try again.',
     })
   if (isSourceGone(tx.state, command))

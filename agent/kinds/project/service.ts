@@ -4,7 +4,12 @@ import type { Actor } from '../../../contract/index.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { mayForce } from '../../api/deletion/dependants.ts'
-import type { DeletionOptions, PlannedDeletion, TrashHandler } from '../../api/deletion/plan.ts'
+import {
+  checkPins,
+  type DeletionOptions,
+  type PlannedDeletion,
+  type TrashHandler,
+} from '../../api/deletion/plan.ts'
 import { planResourceDeletion, resourceTrash } from '../../api/deletion/resources.ts'
 import { ResourceService } from '../../api/resources.ts'
 import { applyDespiteRunning } from '../../api/tracking/deletion.ts'
@@ -69,7 +74,10 @@ export class ProjectService extends ResourceService<'project'> {
       objects: [...plan.objects, ...runs],
       dependants: [...(await this.#dependants(actor, row, owners)), ...plan.dependants],
       released: async () => dataOfRuns(this.#deps, await this.#runsToPurge(actor, row)),
-      apply: () => (isPermanent ? this.#destroy(actor, row, () => plan.apply()) : plan.apply()),
+      apply: async () => {
+        checkPins(await this.#dependants(actor, row, owners), options)
+        return isPermanent ? this.#destroy(actor, row, () => plan.apply()) : plan.apply()
+      },
     }
   }
 
