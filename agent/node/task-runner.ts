@@ -25,11 +25,12 @@ import { LogCollector } from './watch/log-collector.ts'
 import { appendNotes } from './attempt/notes.ts'
 import { noteOom, watchOom } from './watch/oom.ts'
 import { LeasePause } from './watch/pause.ts'
+import { attemptKey } from './attempt/key.ts'
 import { bootOf } from './attempt/records.ts'
 import { type StopOrder, stopWhenDue } from './watch/stopper.ts'
 import { keepSynced } from './outputs/sync.ts'
 import { droppedNotes } from './outputs/dropped-files.ts'
-import { locateLayer } from './outputs/outputs.ts'
+import { obtainLayer } from './outputs/layer.ts'
 import { cleanUp } from './outputs/unsaved/clean-up.ts'
 import { ActivityWatch } from './watch/activity.ts'
 import { keepUse } from './watch/use.ts'
@@ -103,10 +104,13 @@ export class TaskRunner {
 
   /** Returns when the attempt is over and cleaned up, or when it was left. Never throws. */
   async run(): Promise<void> {
-    const { transfers } = this.#context
-    const { task, transfer } = this.#attempt
+    const { transfers, blobs } = this.#context
+    const { task, transfer, record } = this.#attempt
+    const key = attemptKey(task.id, task.attempt)
+    if (record.report?.artifacts) blobs.unreported?.set(key, record.report.artifacts.sha256)
     transfers?.set(task.id, transfer)
     await this.#run()
+    blobs.unreported?.delete(key)
     transfer.end()
     await this.#watchingSave
     if (transfers?.get(task.id) === transfer) transfers.delete(task.id)
@@ -268,7 +272,7 @@ export class TaskRunner {
     if (record.startedAt && (await new Flushes(this.#context.folders.root).hasCrashed(bootOf(task, record))))
       notes.push(crashNote)
     await noteHubCommits(attempt, this.#context)
-    await locateLayer(attempt, this.#context)
+    await obtainLayer(attempt, this.#context, signal)
     notes.push(...(await droppedNotes(attempt, this.#context, signal)))
     const cause = await causeOf(attempt, this.#context, signal).catch((error: unknown) => {
       this.#log.warn({ err: error }, 'failed to find the cause of a failure')

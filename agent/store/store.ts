@@ -95,6 +95,11 @@ export interface Blobs {
   touchedAt?(sha256: string): number | undefined
   /** Turns a file that was fetched only for the cache into a replica, which an eviction does not delete. */
   retain?(sha256: string): void
+  /**
+   * The manifest that each attempt has saved and not reported yet. Garbage collection spares these trees, whose blobs may
+   * also belong to data that is deleted meanwhile.
+   */
+  readonly unreported?: Map<string, string>
   /** Deletes the file unless it was written or used after the given time. */
   sweep(sha256: string, untouchedSince: number): boolean
   /**

@@ -144,6 +144,10 @@ export const reasons = templates({
     ({ bytes }) =>
       `节点磁盘即将写满，而您的缓存（~/.cache）增长了 ${formatBytes(bytes)}，任务已被停止，缓存已清空。请减少下载量，或用 --mount 挂载数据。`,
   ],
+  'disk.deleted_layer': [
+    'Any files beside /code, such as ../results, were deleted with its container.',
+    '/code 之外的文件（如 ../results）已随容器一起删除。',
+  ],
   'disk.deleted_all': [
     'The files that it wrote while the disk filled up were deleted.',
     '磁盘写满期间写入的文件已被删除。',

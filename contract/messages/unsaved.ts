@@ -11,6 +11,11 @@ export const unsaved = templates({
     ({ outcome, cause, id }) =>
       `部分输出无法保存：${endedZh(cause)}${id ? `这些文件仍在节点上。请排除原因后运行 \`submarine experiment save ${id}\`。` : ''}${outcome}`,
   ],
+  'unsaved.layer': [
+    ({ cause }: Args<'cause'>) =>
+      `Some outputs could not be copied from the container: ${cause}. Write such files below /code or /output.`,
+    ({ cause }) => `部分输出无法从容器复制：${cause}。请将此类文件写入 /code 或 /output。`,
+  ],
   'unsaved.remote': [
     ({ cause }: Args<'cause'>) =>
       `Some outputs could not be copied from the compute cluster. ${ended(cause)}`,

@@ -8,6 +8,7 @@ import type {
 } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
+import type { Space } from '../../store/store.ts'
 import type { LogBatch } from './log/spool.ts'
 import type { Footprint } from '../host/disk/usage.ts'
 import type { TaskNetwork } from '../host/sockets.ts'
@@ -38,6 +39,8 @@ export interface Runtime {
   hasHostUsers?(): Promise<boolean>
   /** Returns an attempt's writable layer, if the agent has access to it. Throws if the engine does not respond. */
   layerOf?(found: Found): Promise<Layer | undefined>
+  /** Copies the results out of an ended attempt's layer, if `layerOf` has no access. Throws like `layerOf`. */
+  copyLayer?(found: Found, options: LayerCopyOptions): Promise<LayerCopy>
   /** The host directory that holds the containers' writable layers, if it is known. */
   layers?(): Promise<string | undefined>
   /** Whether an attempt with these requests gets a network of its own. Default: it shares the host's. */
@@ -252,6 +255,22 @@ export interface Layer {
   readonly caches?: readonly string[]
   /** The host directories of the image's volumes, by their paths in the container. */
   readonly volumes?: Readonly<Record<string, string>>
+}
+
+export interface LayerCopyOptions {
+  /** The host directory for the copy. Its content is replaced. */
+  readonly directory: string
+  readonly space: Pick<Space, 'check'>
+  readonly signal: AbortSignal
+}
+
+export interface LayerCopy {
+  /** Absent if nothing was to be copied. */
+  readonly layer?: Layer
+  /** The results that the copy lacks in whole or in part, as `PATH (cause)`. */
+  readonly missing: readonly string[]
+  /** Why it is unknown whether the layer has results. */
+  readonly unlisted?: string
 }
 
 export interface Exit {

@@ -9,7 +9,7 @@ import type { TreeRef } from '../../store/trees/manifest.ts'
 import { BadGitRecord, createRepository } from './git/repository.ts'
 import { StartFailure } from '../attempt/runtime.ts'
 import { noRoom } from './restore.ts'
-import { BadArchive, unpack } from './unpack.ts'
+import { BadArchive, unpack } from '../host/unpack.ts'
 import { type TreeSource, fetchTree, isHopeless, isDiskLow } from '../host/cache/fetch-tree.ts'
 
 export interface CodeSource extends TreeSource {

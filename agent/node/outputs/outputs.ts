@@ -10,13 +10,15 @@ import { type ReplicateOptions, replicateTree } from '../../store/trees/replicat
 import { rollBack } from '../../store/trees/roll-back.ts'
 import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
 import { adoptStaged, hasStagedFiles, resetStaging } from '../../store/trees/staging.ts'
+import { attemptKey } from '../attempt/key.ts'
 import { linkablePaths } from '../attempt/exposure.ts'
 import { readJson, writeJson } from '../host/files.ts'
 import { Flushes } from '../host/flushes.ts'
 import { breaksKernel, KernelSaver, type KernelSaveOptions } from './kernel.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
-import { hasUserFiles, outputSource, preparedAt } from './output-source.ts'
+import { locateLayer } from './layer.ts'
+import { outputSource, preparedAt } from './output-source.ts'
 import { taskPath, unsyncedPrefix, quotaOverdraft } from '../attempt/output-rules.ts'
 import { bootOf } from '../attempt/records.ts'
 import { estimateUnsaved } from './unsaved/survey.ts'
@@ -29,13 +31,6 @@ export interface SavedOutputs extends Pick<
   readonly notes: readonly string[]
   /** Whether the host crashed, and newer files than those of the last sync were set aside. */
   readonly isRolledBack?: boolean
-}
-
-/** Records where an attempt's container has its files. Throws if the engine does not respond. */
-export async function locateLayer(attempt: Attempt, { runtime }: RunnerContext): Promise<void> {
-  if (attempt.record.layer || !attempt.found || !hasUserFiles(attempt.workload)) return
-  const layer = await runtime.layerOf?.(attempt.found)
-  if (layer) await attempt.remember({ layer })
 }
 
 /** Saves and replicates the outputs of a running attempt. */
@@ -90,6 +85,7 @@ export async function collectOutputs(
     (await (kernel ? kernel.save(stageWith) : stageWith({})))
   if (kernel || (await hasStagedFiles(staging))) await writeJson(result, saved)
   await adoptStaged(staging, blobs, signal)
+  blobs.unreported?.set(attemptKey(attempt.task.id, attempt.task.attempt), saved.tree.sha256)
   attempt.transfer.begin('replicating', () => saved.tree.stored)
   const publishing = kernel ? kernel.publish(saved) : replicated(saved, attempt, context, signal)
   const published = await publishing.catch(async (error: unknown) => {

@@ -10,7 +10,7 @@ import { absent } from '../host/files.ts'
 import { flush } from '../host/flushes.ts'
 import { bootId } from '../host/proc.ts'
 import { outputSource } from './output-source.ts'
-import { locateLayer } from './outputs.ts'
+import { locateLayer } from './layer.ts'
 
 /** Runs from an attempt's exit until `signal` aborts. It never rejects, because the save does not depend on it. */
 export async function watchSave(

@@ -122,7 +122,7 @@ export class AttemptWriter implements Writer, CacheTask {
     const { code, own, output } = this.#directory
     const layer = await runtime.layerOf?.(this.#found).catch(() => undefined)
     await this.#deleteTemporary(layer)
-    const sentences: Message[] = []
+    const sentences: Message[] = !layer && runtime.layerOf ? [message('disk.deleted_layer')] : []
     const places = [code, output, personFiles(own).home, ...(layer ? [layer.directory] : [])]
     const since = this.baseline()?.at
     // Below this level, the node could not save the next result.

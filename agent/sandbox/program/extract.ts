@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises'
 import yauzl from 'yauzl'
 import { limits } from '../../../contract/api/limits.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
-import { type ArchiveEntry, BadArchive, EntryWriter, unpack } from '../../node/inputs/unpack.ts'
+import { type ArchiveEntry, BadArchive, EntryWriter, unpack } from '../../node/host/unpack.ts'
 import { contentName, type InputOf, type OutputOf, workPath } from '../protocol.ts'
 import { counted, openSource } from './files.ts'
 

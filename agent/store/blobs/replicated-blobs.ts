@@ -62,6 +62,7 @@ export class ReplicatedBlobs implements Blobs {
   readonly transfers: Transfers
   readonly downloads: Downloads
   readonly files: LocalBlobFiles
+  readonly unreported = new Map<string, string>()
   readonly putFile: LocalBlobs['putFile'] = (...args) => this.local.putFile(...args)
   readonly #group: ReplicatedBlobsOptions
   readonly #idleMs: number

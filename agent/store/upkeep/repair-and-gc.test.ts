@@ -596,6 +596,22 @@ describe('emptying the trash', () => {
     await expect(replicateTree(output, options)).rejects.toMatchObject({ code: 'not_found' })
   })
 
+  test('a purge spares the same bytes in a save that is not reported yet', async () => {
+    rig = await Rig.start('a')
+    const { blobs } = rig.agent('a')
+    const purged = await collected('a', 'shared', 'other')
+    const saved = await collected('a', 'shared')
+    blobs.unreported.set('t.1', saved.output.sha256)
+    const collector = repairAndGcOf('a')
+    setTrash(purged.output)
+    await collector.collect()
+    setTrash()
+    now = Date.now() + grace.released
+    await collector.collect()
+    await collector.stop()
+    expect(await Array.fromAsync(purged.files, (file) => blobs.size(file))).toEqual([6, undefined])
+  })
+
   test('a long replication sends a blob again that was collected meanwhile', async () => {
     rig = await Rig.start('a', 'b')
     const { output } = await collected('a', 'x')

@@ -277,7 +277,7 @@ export class RepairAndGc {
     released: Map<string, number>,
     needed: NeededFiles,
   ): Promise<() => Promise<void>> {
-    const { cluster } = this.#options
+    const { cluster, blobs } = this.#options
     const read = new Set<string>()
     const name = (sha256: string) => {
       const held = unnamed.get(sha256)
@@ -290,9 +290,10 @@ export class RepairAndGc {
       if (needed.isNeeded([sha256, holders]) && !name(sha256)) needed.checkBlob([sha256, holders])
     }
     const next = () =>
-      [...manifestsOf(liveItems(cluster.state(), 'tree', uploadedOutputs(cluster.state().blobs)))].filter(
-        (tree) => !read.has(tree[0]) && needed.isNeeded(tree),
-      )
+      [
+        ...manifestsOf(liveItems(cluster.state(), 'tree', uploadedOutputs(cluster.state().blobs))),
+        ...blobs.unreported.values().map((sha256) => [sha256, [this.#self]] as const),
+      ].filter((tree) => !read.has(tree[0]) && needed.isNeeded(tree))
     // The loop ends at a moment when both are up to date, so no workload is missed as it moves between them.
     const readNew = async () => {
       for (let todo = next(); todo.length > 0 || !this.#archived.isCurrent; todo = next()) {

@@ -59,6 +59,8 @@ export async function saveAgain(
   // The disk guard or an admin may have deleted files, and the job must not succeed without them.
   const isIntact = (await unsaved.measure(key, signal)).files >= files
   await adoptStaged(staging, blobs, signal)
+  blobs.unreported?.set(key, tree.sha256)
+  using _ = { [Symbol.dispose]: () => blobs.unreported?.delete(key) }
   const holders = await replicateTree(tree, {
     blobs,
     key: workload.id,

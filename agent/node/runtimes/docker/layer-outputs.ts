@@ -33,7 +33,11 @@ export async function describeLayer(
 ): Promise<Layer | undefined> {
   const info = await container.inspect().catch(gone)
   const directory = info && (await upperOf(info, facts))
-  if (!info || !directory) return undefined
+  return info && directory ? layerAt(directory, info) : undefined
+}
+
+/** Describes a container's layer, or a copy of it, in a host directory. */
+export function layerAt(directory: string, info: Docker.ContainerInspectInfo): Layer {
   const env = new Map(info.Config.Env.map((line) => line.split(/=(.*)/s, 2) as [string, string]))
   const home = path.resolve('/', env.get('HOME') ?? '')
   const mounts = info.Mounts.map(({ Destination }) => Destination)
@@ -63,7 +67,8 @@ export async function describeLayer(
   }
 }
 
-const inLayer = (at: string) => encodeName(path.resolve(at).slice(1))
+/** Turns an absolute path of a container into a path of a `Layer`. */
+export const inLayer = (at: string) => encodeName(path.resolve(at).slice(1))
 
 /**
  * Copies the restored results of an earlier attempt into a new container. Returns a note for the log if the layer is not

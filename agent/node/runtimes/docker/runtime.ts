@@ -20,6 +20,8 @@ import {
   type Found,
   type Launch,
   type Layer,
+  type LayerCopy,
+  type LayerCopyOptions,
   type Runtime,
   StartFailure,
   type TaskCounters,
@@ -61,6 +63,7 @@ import { caBundleMount, containerName, containerSpec, type Host, labelFilter, mo
 import type { Owner } from './owner.ts'
 import { giveDirectoriesTo, giveTo, openUp } from '../../host/ownership.ts'
 import { sandboxImageId } from './sandbox.ts'
+import { copyLayer } from './layer-copy.ts'
 import { describeLayer, restoreToLayer } from './layer-outputs.ts'
 import { restoredRoots } from '../../attempt/folders.ts'
 import type { Footprint } from '../../host/disk/usage.ts'
@@ -278,6 +281,10 @@ export class DockerRuntime implements Runtime {
   async layerOf(found: Found): Promise<Layer | undefined> {
     const { engine } = this.#options
     return describeLayer((await engine.client()).getContainer(found.handle), await engine.facts())
+  }
+
+  async copyLayer(found: Found, options: LayerCopyOptions): Promise<LayerCopy> {
+    return copyLayer((await this.#options.engine.client()).getContainer(found.handle), options)
   }
 
   async layers(): Promise<string | undefined> {

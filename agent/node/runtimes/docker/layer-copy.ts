@@ -1,0 +1,112 @@
+// An agent cannot read a container's layer if it is not root, or if Docker uses Btrfs or ZFS. It then asks the engine.
+import { mkdir } from 'node:fs/promises'
+import path from 'node:path'
+import type { Readable } from 'node:stream'
+import type Docker from 'dockerode'
+import { isBelow, parentOf } from '../../../../contract/trees/path.ts'
+import { spareFloors } from '../../../store/space.ts'
+import { readTar } from '../../../store/tar.ts'
+import { timeLimited } from '../../../time/time-limit.ts'
+import { isSavedPath } from '../../attempt/output-rules.ts'
+import type { Layer, LayerCopy, LayerCopyOptions } from '../../attempt/runtime.ts'
+import { gone, messageOf } from '../../host/docker-engine.ts'
+import { removeTree } from '../../host/files.ts'
+import { BadArchive, defaultUnpackLimits, EntryWriter } from '../../host/unpack.ts'
+import { inLayer, layerAt } from './layer-outputs.ts'
+
+/** An entry of `docker diff`. */
+interface Change {
+  readonly Path: string
+  readonly Kind: number
+}
+const kinds = { modified: 0, added: 1, deleted: 2 }
+const maxListBytes = 8 * 1024 ** 2
+const maxPathLength = 4096
+const listMs = 5 * 60_000
+
+/** Copies the results in an ended container's layer. Throws if the engine does not respond at first. */
+export async function copyLayer(container: Docker.Container, options: LayerCopyOptions): Promise<LayerCopy> {
+  const { directory, space, signal } = options
+  const info = await container.inspect().catch(gone)
+  if (!info) return { missing: [] }
+  const layer = { ...layerAt(directory, info), volumes: {} }
+  const causeOf = (error: unknown) => {
+    signal.throwIfAborted()
+    return messageOf(error).trim().slice(0, 200)
+  }
+  const changes = await listChanges(container, timeLimited(signal, listMs)).catch(causeOf)
+  if (typeof changes === 'string') return { missing: [], unlisted: changes }
+  const results = topmostResults(changes, layer)
+  if (!results.length) return { missing: [] }
+  await removeTree(directory)
+  await mkdir(directory)
+  const limits = { ...defaultUnpackLimits, bytes: Infinity }
+  const writer = new EntryWriter(directory, limits, { check: () => space.check(spareFloors) })
+  const missing: string[] = []
+  for (const change of results)
+    await copyChange(container, change, writer, options).catch((error: unknown) =>
+      missing.push(`${change.Path.slice(0, 200)} (${causeOf(error)})`),
+    )
+  return { layer, missing }
+}
+
+/** dockerode's `changes` would read a list of any size. */
+async function listChanges({ id, modem }: Docker.Container, abortSignal: AbortSignal): Promise<Change[]> {
+  const request = { path: `/containers/${id}/changes`, method: 'GET', statusCodes: { 200: true } }
+  const body = await new Promise<Readable>((resolve, reject) =>
+    (modem as Docker['modem']).dial({ ...request, isStream: true, abortSignal }, (error, stream) =>
+      error ? reject(error) : resolve(stream as Readable),
+    ),
+  )
+  let text = ''
+  for await (const chunk of body.setEncoding('utf8') as AsyncIterable<string>)
+    if ((text += chunk).length > maxListBytes) throw new Error('the task changed too many files')
+  return (JSON.parse(text) as Change[] | null) ?? []
+}
+
+/** Returns the changes that can be copied as a whole: they contain no mount, and no unchanged file of the image. */
+function topmostResults(changes: readonly Change[], { home, excluded }: Layer): Change[] {
+  const parents = new Set(changes.map(({ Path }) => path.dirname(Path)))
+  const skipped = new Set(excluded)
+  const aboveSkipped = new Set(excluded.filter((one) => one.length < maxPathLength))
+  for (const one of aboveSkipped) aboveSkipped.add(parentOf(one))
+  const parentsFirst = changes.toSorted((a, b) => a.Path.length - b.Path.length)
+  const whole = parentsFirst.filter(({ Path, Kind }) => {
+    const at = inLayer(Path)
+    if (skipped.has(parentOf(at))) skipped.add(at)
+    if (Kind === kinds.deleted || (Kind === kinds.modified && parents.has(Path))) return false
+    const isResult = home && isBelow(at, home) ? !at.startsWith(`${home}/.`) : isSavedPath(Path)
+    return isResult && !skipped.has(at) && !aboveSkipped.has(at)
+  })
+  const paths = new Set(whole.map(({ Path }) => Path))
+  return whole.filter(({ Path }) => !paths.has(path.dirname(Path)))
+}
+
+async function copyChange(
+  container: Docker.Container,
+  { Path, Kind }: Change,
+  writer: EntryWriter,
+  { space, signal }: LayerCopyOptions,
+): Promise<void> {
+  const request = { path: Path, abortSignal: signal }
+  const archive = (await container.getArchive(request)) as Readable
+  const placed = (name = '') => `.${path.dirname(Path)}/${name}`
+  let problem: Error | undefined
+  await readTar(archive, async (entry) => {
+    const { type, size, mode, mtime } = entry
+    const linkpath = type === 'Link' ? placed(entry.linkpath) : entry.linkpath
+    try {
+      // Only the times or the mode of such a directory have changed.
+      if (Kind === kinds.modified && entry.path.includes('/')) return
+      space.check(spareFloors, size)
+      await writer.write({ type, size, mode, mtime, linkpath, path: placed(entry.path) }, entry)
+    } catch (error) {
+      // A pipe or an absolute symlink has no content to lose. After other errors, smaller files may still fit.
+      if (size || !(error instanceof BadArchive)) problem ??= error as Error
+      if (entry.destroyed) throw error
+    } finally {
+      entry.resume()
+    }
+  }).finally(() => archive.destroy())
+  if (problem) throw problem
+}
