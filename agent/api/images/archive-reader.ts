@@ -47,7 +47,7 @@ export const Config = z.object({
   os: nameOr('linux'),
   variant: z.string().max(100).optional(),
   created: z.string().max(100).nullish(),
-  config: z.object({ Env: z.array(z.string()).nullish() }).nullish(),
+  config: z.looseObject({ Env: z.array(z.string()).nullish() }).nullish(),
   rootfs: z.object({ diff_ids: z.array(Digest).max(1000).nullish() }),
 })
 

@@ -56,7 +56,6 @@ async function layerOf(archive: Archive, at: string, diffId: string | undefined)
 const Repositories = z.record(z.string().max(512), z.record(z.string().max(128), Path))
 const V1Layer = Config.omit({ rootfs: true }).extend({
   parent: Path.nullish(),
-  config: z.unknown().optional(),
 })
 
 /** Returns the images of the first format, in which each layer names its parent and `repositories` has the tags. */
