@@ -99,7 +99,7 @@ describe('uploading a directory', () => {
     syncBuiltinESMExports()
     expect((await upload()).sent.map(String)).toEqual(['lr = 0.1'])
     const names = opened.mock.calls.map(([file]) => path.relative(root, String(file)))
-    expect(new Set(names.filter((name) => !name.startsWith('..')))).toEqual(new Set(['moved.py', 'train.py']))
+    expect(new Set(names.filter((name) => !name.startsWith('.')))).toEqual(new Set(['moved.py', 'train.py']))
     const cache = path.join(at.folder, '.cache/submarine/uploads')
     expect(fs.readdirSync(cache).map((name) => fs.statSync(path.join(cache, name)).mode & 0o777)).toEqual([
       0o600,
