@@ -8,6 +8,8 @@ import type { Space, StreamKey } from '../store.ts'
 
 /** Running work may use up to this much of the free-space floor; the rest belongs to the cluster's own log. */
 const runningShare = 0.25
+/** Beyond that, each log may grow by `bytes` while `share` of the floor is free. Its end says why a job failed. */
+const logAllowance = { bytes: 1024 ** 2, share: 1 / 32 }
 const remembered = 1_000
 
 /** A stream stored on this node. */
@@ -46,6 +48,8 @@ export class LocalStreams {
   readonly #directory: string
   readonly #space: Space
   readonly #files = new Map<string, StreamFile>()
+  /** The bytes of its allowance that each log has used since the disk became full. */
+  readonly #allowanceUsed = new Map<string, number>()
   #closed = false
   /** Called when a sealed stream is found to be corrupt. */
   onDamaged: (key: StreamKey, sha256: string) => void = () => undefined
@@ -90,7 +94,7 @@ export class LocalStreams {
 
   /** Appends complete lines and returns the new size. The write is durable if `sync` is true. */
   async append(key: StreamKey, lines: Buffer, sync: boolean): Promise<number> {
-    this.checkSpace('running')
+    this.admitAppend(key, lines.length)
     return (await this.file(key)).append(lines, sync)
   }
 
@@ -123,6 +127,19 @@ export class LocalStreams {
    */
   checkSpace(use: 'copies' | 'running'): void {
     this.#space.check(use === 'running' ? runningShare : 1)
+  }
+
+  /** Throws ProblemError `disk_low` if a running task may not append this many bytes. */
+  admitAppend(key: StreamKey, bytes: number): void {
+    try {
+      this.checkSpace('running')
+      this.#allowanceUsed.clear()
+    } catch (error) {
+      const used = (this.#allowanceUsed.get(streamName(key)) ?? 0) + bytes
+      if (key.kind !== 'log' || used > logAllowance.bytes) throw error
+      this.#space.check(logAllowance.share)
+      this.#allowanceUsed.set(streamName(key), used)
+    }
   }
 
   /** Delete one stream of a task. */

@@ -1,6 +1,7 @@
 import { appendFile, readFile, truncate, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
+import { ProblemError } from '../../../contract/index.ts'
 import { ranked } from '../peer-io.ts'
 import type { StreamKey, StreamRecord } from '../store.ts'
 import { type Agent, Rig, until } from '../testing/rig.ts'
@@ -118,6 +119,20 @@ describe('synchronous stream replication', () => {
     await rig.agent('a').streams.append(metrics, numbers(0, 1), 2)
     expect(await contentOf(second!, metrics)).toBe(lines(0, 1))
   })
+})
+
+test('stores another mebibyte of a log on a nearly full disk, but no metrics', async () => {
+  rig = await Rig.start('a')
+  const { streams, space } = rig.agent('a')
+  space.check = (share = 1) => {
+    if (share > 0.1) throw new ProblemError('disk_low')
+  }
+  const long = [{ l: 'x'.repeat(600_000) }]
+  await streams.append(log, long, 1)
+  await expect(streams.append(log, long, 1)).rejects.toMatchObject({ code: 'disk_low' })
+  await expect(streams.append(metrics, numbers(0, 1), 1)).rejects.toMatchObject({ code: 'disk_low' })
+  await streams.append(log, [{ l: 'Traceback' }], 1)
+  expect(await contentOf(rig.agent('a'), log)).toContain('Traceback')
 })
 
 describe('diverged stream replicas', () => {

@@ -44,9 +44,9 @@ export class ReplicatedStreams implements Streams {
   }
 
   async append(key: StreamKey, records: readonly object[], copies: 1 | 2) {
-    this.local.checkSpace('running')
-    if (records.length === 0) return { size: (await this.local.file(key)).size, copies: 1 }
     const lines = Buffer.from(records.map((record) => JSON.stringify(record) + '\n').join(''))
+    this.local.admitAppend(key, lines.length)
+    if (records.length === 0) return { size: (await this.local.file(key)).size, copies: 1 }
     return (await this.#writer(key)).append(lines, copies)
   }
 

@@ -130,8 +130,7 @@ describe('a semester on two servers and a tie-breaker', { ...requirements, timeo
   it('retains the results of a job that ends on a full disk', async () => {
     const { admin, ben, gpu1 } = site
     const filler = `${gpu1.raid}/videos.tar`
-    // Below 1 GiB, this node stores no outputs. Below 256 MiB, it would store no log lines either.
-    await gpu1.run('fallocate', '--length', String((await gpu1.freeBytes()) - 400e6), filler)
+    await gpu1.run('fallocate', '--length', String((await gpu1.freeBytes()) - 100e6), filler)
     await expect
       .poll(() => admin.json('cluster status'), slow)
       .toMatchObject({
