@@ -166,10 +166,10 @@ export function copied(
 }
 
 /** The parts of an upload go to the same second node. A manifest ends an upload, so each large tree starts a new key. */
-function uploadKey({ cluster, now }: ServiceDeps, actor: Actor): string {
+function uploadKey({ cluster, now = Date.now }: ServiceDeps, actor: Actor): string {
   const name = actorName(actor)
   let newest = ''
-  for (const { created_at, uploaders, tree } of recentOrLargeUploads(cluster.state(), now?.()).values())
+  for (const { created_at, uploaders, tree } of recentOrLargeUploads(cluster.state(), now()).values())
     if (tree && tree.bytes >= 1024 ** 2 && uploaders?.[0] === name && created_at > newest) newest = created_at
   return `${name} ${newest}`
 }

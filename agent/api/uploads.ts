@@ -115,7 +115,7 @@ export class ResumableUploads {
   #mayHave(actor: Actor, { bytes, fingerprint }: UploadRequest): boolean {
     if (!fingerprint) return false
     const state = this.#deps.cluster.state()
-    return recentOrLargeUploads(state, this.#deps.now?.()).some(
+    return recentOrLargeUploads(state, this.#deps.now?.() ?? Date.now()).some(
       (row, sha256) =>
         row.bytes === bytes &&
         (row.fingerprint ?? fingerprint) === fingerprint &&

@@ -13,7 +13,7 @@ const isRecentOrLarge = ({ used_at, bytes, tree }: BlobRow, since: string) =>
  * Returns the uploads that were used in the 15 days before `now` (ms), have at least 1 MiB, or were made from outputs. The
  * others are the code of old jobs, and too many to read for each request. They are read once a day.
  */
-export function recentOrLargeUploads({ blobs }: Pick<State, 'blobs'>, now = Date.now()): Uploads {
+export function recentOrLargeUploads({ blobs }: Pick<State, 'blobs'>, now: number): Uploads {
   const since = new Date(now - recentMs).toISOString().slice(0, 'YYYY-MM-DD'.length)
   const known = subsets.get(blobs)
   if (known?.since === since) return known.rows

@@ -149,7 +149,7 @@ function uploadsToMeasure(state: State, trashedCode: readonly UploadUse[]): Set<
     ...refs.map((ref) => ({ sha256: ref.replace(/^blob:/, '') })),
     ...trees,
   ])
-  const digests = new Set(recentOrLargeUploads(state).keys())
+  const digests = new Set(recentOrLargeUploads(state, Date.now()).keys())
   for (const { sha256 } of [
     ...trashedCode,
     ...inTrash,

@@ -32,7 +32,7 @@ const fullMsPerRecord = 2000
 
 /** Returns the only uploads that are stored as trees. */
 const uploadedOutputs = memoize((blobs: State['blobs']) => [
-  ...recentOrLargeUploads({ blobs })
+  ...recentOrLargeUploads({ blobs }, Date.now())
     .toSeq()
     .filter(({ tree }) => !!tree?.from_outputs)
     .keys(),
