@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { shippedFiles } from '../daemon/shipped-files.ts'
 import { levelOf } from '../state/rules/upgrade.ts'
-import { raiseFormat } from '../store/data-directory/data-folder.ts'
+import { formatAtLevel, raiseFormat } from '../store/data-directory/data-folder.ts'
 import { NodeUpgrade } from '../upgrade/node.ts'
 import { agentVersion } from '../daemon/version.ts'
 import type { AgentContext } from './context.ts'
@@ -26,12 +26,15 @@ export async function openUpgrade(
     )
     .start()
   // The package of the old version stays installed, and its commands for recovery open the data directory.
-  let raising: Promise<void> | undefined
+  let raising = Promise.resolve()
+  let marked = 1
   const refuseOldVersions = () => {
-    if (levelOf(cluster.state()) < 2) return
-    raising ??= raiseFormat(folder).catch((err: unknown) =>
-      log.warn({ err }, 'cannot mark the data directory'),
-    )
+    const format = formatAtLevel(levelOf(cluster.state()))
+    if (format <= marked) return
+    marked = format
+    raising = raising
+      .then(() => raiseFormat(folder, format))
+      .catch((err: unknown) => log.warn({ err }, 'cannot mark the data directory'))
   }
   started.add(cluster.onApplied(refuseOldVersions), (stop) => {
     stop()

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createCa, createKeyAndRequest, type Pair, signNode } from '../../pki/crypto/ca.ts'
 import {
   checkUnused,
+  formatAtLevel,
   initFolder,
   initStore,
   type NewFolder,
@@ -108,8 +109,10 @@ test('writes the format that version 0.2 opens, until the format is raised', asy
   const stored = async () => JSON.parse(await readFile(join(data, 'identity.json'), 'utf8')) as unknown
   await initFolder(data, await contents())
   expect(await stored()).toEqual({ version: 1, ...identity })
-  await raiseFormat({ path: data, identity })
+  await raiseFormat({ path: data, identity }, formatAtLevel(2))
   expect(await stored()).toEqual({ version: 2, ...identity })
+  await raiseFormat({ path: data, identity }, formatAtLevel(3))
+  expect(await stored()).toEqual({ version: 3, ...identity })
   await (await openFolder(data)).close()
 })
 

@@ -13,6 +13,9 @@ export const separateStoreFormat = 3
 /** The newest format. A directory has format 1 for as long as version 0.2 may have to open it again. */
 const formatVersion = separateStoreFormat
 
+/** Returns the oldest format that all versions without this state level refuse. */
+export const formatAtLevel = (level: number): number => Math.min(level, formatVersion)
+
 const Identity = z.object({
   version: z.int(),
   cluster: z.string().min(1),
@@ -150,7 +153,7 @@ export async function writeIdentity(data: string, identity: Identity, version = 
 /** Makes older versions refuse an open directory, whose state they would misread. */
 export async function raiseFormat(
   { path, identity }: Pick<DataFolder, 'path' | 'identity'>,
-  format = 2,
+  format: number,
 ): Promise<void> {
   const { version } = Identity.parse(JSON.parse(await readFile(join(path, identityFile), 'utf8')))
   if (version < format) await writeIdentity(path, identity, format)
