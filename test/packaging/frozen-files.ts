@@ -20,7 +20,8 @@ export interface Access {
 const contentOf = (name: string) =>
   Array.from({ length: 165 }, (_, at) => `${name} ${at}\n`.padStart(210_001)).join('')
 
-async function submarine({ url, token, directory }: Access, ...args: string[]): Promise<string> {
+/** Runs a CLI command, and returns its stdout. Throws if the command fails. */
+export async function submarine({ url, token, directory }: Access, ...args: string[]): Promise<string> {
   const env = { HOME: directory, SUBMARINE_ADDRESS: url, SUBMARINE_TOKEN: token }
   const { code, stdout, stderr } = await runCli(args, { env, cwd: directory })
   expect(code, stdout + stderr).toBe(0)

@@ -7,11 +7,14 @@ import { upgradesFrom } from '../../resources/agent-package/release.ts'
 import { Agent, endTasksIn, freePorts, patientClient } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { verifyLargeFiles } from './frozen-files.ts'
+import { verifyRecords } from './frozen-records.ts'
 import { extractFrozen, type Frozen, frozenClock, verifyFrozen } from './frozen-release.ts'
 
-// The version comes from the changelog, so that a release without an archive fails here.
+// The versions come from the changelog, so that a release without an archive fails here.
 const changelog = await readFile(path.join(import.meta.dirname, '../../CHANGELOG.md'), 'utf8')
-const lastRelease = /^## \[(\d[^\]]*)\]/m.exec(changelog)?.[1] ?? 'unknown'
+const versions: string[] = changelog.match(/(?<=^## \[)\d[^\]]*/gm) ?? []
+const releases = [...versions.slice(0, versions.indexOf(upgradesFrom)), upgradesFrom]
+const withLargeFiles = releases.filter((version) => version !== '0.2.0')
 const args = ['--no-docker', '--process-runtime', '--share-cpu', '2', '--share-memory', '1Gi']
 
 /** Starts an agent on an archive twice, because the second start reads the data that the first one has converted. */
@@ -34,23 +37,25 @@ async function startTwice(archive: string, verify: (agent: Agent, frozen: Frozen
   await verify(agent, frozen)
 }
 
-it.for([...new Set([lastRelease, upgradesFrom])])(
-  'starts and restarts on the data of release %s',
-  needs.faketime,
-  (version) =>
-    startTwice(version, (agent, frozen) => {
-      const client = patientClient([agent], () => frozen.token)
-      return verifyFrozen(client, agent.url, frozen)
-    }),
+it.for(releases)('starts and restarts on the data of release %s', needs.faketime, (version) =>
+  startTwice(version, async (agent, frozen) => {
+    const client = patientClient([agent], () => frozen.token)
+    await verifyFrozen(client, agent.url, frozen)
+    if (frozen.hasRecords)
+      await verifyRecords({ url: agent.url, token: frozen.token, directory: path.dirname(agent.data) })
+  }),
 )
 
-it(`reads the large outputs, models, datasets and volumes of release ${lastRelease}`, needs.faketime, () =>
-  startTwice(`${lastRelease}-large-files`, async (agent, { token }) => {
-    // This waits for the election.
-    await patientClient([agent], () => token).call('nodes.list', {})
-    await verifyLargeFiles({ url: agent.url, token, directory: path.dirname(agent.data) })
-    // Cached inputs would hide a store that can no longer be read, so the second start gets none.
-    await agent.kill()
-    await rm(path.join(agent.data, 'trees'), { recursive: true, force: true, maxRetries: 10 })
-  }),
+it.for(withLargeFiles)(
+  'reads the large outputs, models, datasets and volumes of release %s',
+  needs.faketime,
+  (version) =>
+    startTwice(`${version}-large-files`, async (agent, { token }) => {
+      // This waits for the election.
+      await patientClient([agent], () => token).call('nodes.list', {})
+      await verifyLargeFiles({ url: agent.url, token, directory: path.dirname(agent.data) })
+      // Cached inputs would hide a store that can no longer be read, so the second start gets none.
+      await agent.kill()
+      await rm(path.join(agent.data, 'trees'), { recursive: true, force: true, maxRetries: 10 })
+    }),
 )

@@ -11,6 +11,7 @@ import { eventually, Lab, password } from '../cluster/lab.ts'
 import { seedData, type Seeded, verifyData } from '../cluster/stored-data.ts'
 import { faketime } from '../setup/needs.ts'
 import { storeLargeFiles, verifyLargeFiles } from './frozen-files.ts'
+import { storeRecords, verifyRecords } from './frozen-records.ts'
 
 export interface Frozen {
   /** When the agent stopped, in milliseconds since the epoch. */
@@ -20,6 +21,8 @@ export interface Frozen {
   readonly seeded: Seeded[]
   /** The API's replies at that time, by path. */
   readonly replies: Record<string, object>
+  /** Whether the data includes that of `storeRecords`. Absent up to 0.3. */
+  readonly hasRecords?: boolean
 }
 
 const archiveOf = (version: string) => path.join(import.meta.dirname, `releases/${version}.tar.gz`)
@@ -38,7 +41,6 @@ async function send(url: string, token: string, route: string, body?: object): P
 /** Stores one of everything, and returns the API paths of the objects that do not change by themselves. */
 async function fill(lab: Lab, url: string, { name, experiment, run }: Seeded): Promise<string[]> {
   const client = lab.client()
-  await client.call('users.create', { body: { name: 'ana', password } })
   await client.call('teams.put', { params: { team: 'bio' }, body: {} })
   await client.call('teams.set_member', { params: { team: 'bio', user: 'ana' }, body: { role: 'member' } })
   await client.call('secrets.put', { params: { secret: 'word' }, body: { value: 'sesame', kind: 'generic' } })
@@ -76,10 +78,15 @@ async function freeze(lab: Lab): Promise<void> {
   const agent = await lab.leader()
   const { token } = await lab.client().call('tokens.create', { body: { name: 'frozen' } })
   const frozen: Frozen = { time: 0, token, seeded: await seedData(lab), replies: {} }
+  await lab.client().call('users.create', { body: { name: 'ana', password } })
+  const access = { url: agent.url, token, directory: lab.folder }
+  // This comes first, because its failed job would trigger the example notification.
+  await storeRecords(access)
   for (const route of await fill(lab, agent.url, frozen.seeded[0] as Seeded))
     frozen.replies[route] = await send(agent.url, token, route)
   await verifyFrozen(lab.client(), agent.url, frozen)
-  await archive(lab, agentVersion, frozen)
+  await verifyRecords(access)
+  await archive(lab, agentVersion, { ...frozen, hasRecords: true })
 }
 
 /** The large files have their own archive, so that the other one stays quick to replicate in upgrade tests. */
