@@ -19,6 +19,20 @@ const [ana, ben] = ['ana', 'ben'].map((name) => ({ kind: 'user', name, role: 'me
 const latest = { model: 'ana/net', version: 'latest' }
 const snapshot = `models--org--net/snapshots/${'a'.repeat(40)}`
 
+/** Stores the endpoint as version 0.3 did. */
+function forgetAliasEditor({ world: { log } }: Served): void {
+  const row = endpointOf(log.state, 'ana/chat') ?? expect.unreachable()
+  const revisions = row.status.revisions.map(({ template: { alias_by: _, ...template }, ...rest }) => ({
+    ...rest,
+    template,
+  }))
+  const resources = log.state.resources.set('endpoint:ana/chat', {
+    ...row,
+    status: { ...row.status, revisions },
+  })
+  log.state = { ...log.state, resources }
+}
+
 describe('a model on a host path', { timeout: 60_000 }, () => {
   let served: Served
   let root: string
@@ -136,7 +150,7 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
     await expect(deploy(ben, 'ana/net')).rejects.toThrow('Only ana can add a model on a host path')
   })
 
-  test("is not deployed by an alias that an endpoint's editor has chosen", async () => {
+  test.each(['0.3', '0.4'])('is not deployed by an alias that an editor chose in %s', async (version) => {
     const { models } = served.services
     const tree = { sha256: 'a', files: 1, bytes: 1, stored: 1, holders: ['node-1'], as_of: '' }
     const content = { tree, digest: 'a', format: 'other', file: null, source: { kind: 'upload' } } as const
@@ -149,6 +163,7 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
     await share('endpoint', 'chat')
     await deploy(ben, 'ana/net@best')
     await deploy(ben, 'ana/net@best', { command: ['cat', '{model}'] })
+    if (version === '0.3') forgetAliasEditor(served)
     const moveTo = async (name: string) => {
       sh(`put ${name}`)
       await models.register(ana, 'net', { from: { url: `${root}/${name}` }, aliases: ['best'] })
@@ -160,6 +175,21 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
     await deploy(ana, 'net@best')
     await deploy(ben, 'ana/net@best', { command: ['other'] })
     expect(await moveTo('b')).toBeUndefined()
+  })
+
+  test('is deployed by an alias of version 0.3 once the owner has repeated it, which restarts nothing', async () => {
+    const { log } = served.world
+    const moveTo = (name: string) =>
+      served.services.models.register(ana, 'net', { from: { url: `${root}/${name}` }, aliases: ['best'] })
+    sh('put a b')
+    await moveTo('a')
+    await deploy(ana, 'net@best')
+    forgetAliasEditor(served)
+    await deploy(ana, 'net@best')
+    await moveTo('b')
+    log.propose({ type: 'endpoint.follow', id: 'ana/chat' }, { kind: 'system' })
+    const revisions = endpointOf(log.state, 'ana/chat')?.status.revisions
+    expect(revisions?.map(({ refused, model }) => refused ?? model?.version)).toEqual([1, 2])
   })
 
   test("does not delay a node's report of other paths while its files are compared", async () => {

@@ -1,7 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { endpointOf, type EndpointRow, movedModel, revisionOf } from '../../state/endpoints.ts'
-import { readableVersion } from '../../state/models.ts'
+import { readableVersion, versionOf } from '../../state/models.ts'
 import type { Revision, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { findModel } from './find-model.ts'
@@ -25,12 +25,18 @@ async function currentFingerprint(
 }
 
 /** An adapter names its own base model, which is then found with the owner's access. */
-function checkEditor(state: State, row: EndpointRow, { template }: Revision, { base }: ServedModel): void {
-  const { alias_by: editor = row.owner } = template
-  if (!base || editor === row.owner) return
+function checkEditor(
+  state: State,
+  row: EndpointRow,
+  { template }: Revision,
+  { id, version, base }: ServedModel,
+): void {
+  if (!base || template.alias_by === row.owner) return
   checkDelegatedModels(state, row, [base.ref])
+  // If it is unknown who chose the alias, the user who registered the adapter has named its base.
+  const editor = template.alias_by ?? versionOf(state, `${id}@${version}`)?.created_by ?? ''
   if (base.ref !== template.base?.ref && !readableVersion(state, editor, base.ref))
-    throw new ProblemError('forbidden', `${editor} chose this alias, but cannot read the new base model.`, {
+    throw new ProblemError('forbidden', `${editor} chose this model, but cannot read its new base model.`, {
       hint: `Ask ${row.owner} to deploy it.`,
     })
 }

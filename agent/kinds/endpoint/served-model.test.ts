@@ -268,6 +268,15 @@ describe('PEFT adapters', () => {
 })
 
 describe('moving the alias of an inspected model', () => {
+  test("gives another user's adapter no private base model, if it is unknown who chose the alias", async () => {
+    await register('base', modelWith(llama), hub)
+    await register('m', modelWith(llama), undefined, ben)
+    await deploy({ model: 'ben/m@best' })
+    await register('m', adapter(), undefined, ben)
+    await sim.service.follow('admin/chat')
+    expect(sim.row('chat').status.revisions.at(-1)?.refused).toContain('cannot read its new base model')
+  })
+
   async function moveTo(files: Files) {
     await register('m', files)
     await sim.service.follow('admin/chat')

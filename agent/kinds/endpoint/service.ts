@@ -21,6 +21,8 @@ import { inspectModel } from './served-model.ts'
 import { templateOf } from './template.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { notAdopted } from '../../state/rules/resources.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { State } from '../../state/state.ts'
 
 /** A command that a user sends, without the endpoint's ID. */
 type Change<C = EndpointCommand> = C extends { type: `endpoint.${'edit' | 'rollback' | 'restart'}` }
@@ -79,7 +81,12 @@ export class EndpointService extends ResourceService<'endpoint'> {
       ...(requested.base_model && model?.base && { base_model: model.base.ref }),
     }
     const template = await templateOf(this.#deps, actor, { id, owner, team, source, model })
-    const alias_by = before && aliasEditor(before as EndpointRow, userOf(actor), source)
+    const alias_by = aliasEditor(
+      this.#deps.cluster.state(),
+      before as EndpointRow | undefined,
+      userOf(actor),
+      source,
+    )
     const data: Release = {
       template: { ...template, ...(alias_by && { alias_by }) },
       model: model ? { id: model.id, version: model.version, file: model.file } : null,
@@ -88,9 +95,16 @@ export class EndpointService extends ResourceService<'endpoint'> {
   }
 }
 
-/** Returns the user other than the owner who has chosen the alias that a deployment follows. */
-function aliasEditor(row: EndpointRow, user: string, { model }: Deployment): string | undefined {
-  if (user === row.owner || !model || /@\d+$/.test(model)) return undefined
+/** Returns the user who has chosen the alias that a deployment follows. */
+function aliasEditor(
+  state: State,
+  row: EndpointRow | undefined,
+  user: string,
+  { model }: Deployment,
+): string | undefined {
+  if (!model || /@\d+$/.test(model)) return undefined
+  // An agent of version 0.3 would take the new field for a new revision.
+  if (!row || user === row.owner) return supportsLevel(state, 3) ? user : undefined
   return model === row.spec.model ? revisionOf(row, row.status.target)?.template.alias_by : user
 }
 

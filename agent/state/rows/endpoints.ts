@@ -11,7 +11,10 @@ export interface Template {
   readonly source: Deployment
   /** The former owner who deployed it. Its replicas have that user's UID, and none of the current owner's access. */
   readonly runs_as?: PolicySubject
-  /** The editor who chose the model's alias, unless the owner did. Following it gives them no more than an edit would. */
+  /**
+   * The user who chose the model's alias. Following it gives them no more than an edit would. Version 0.3 did not
+   * record it, so an alias without it may be any editor's.
+   */
   readonly alias_by?: string
   readonly runtime: string
   readonly protocols: readonly ServingProtocol[]

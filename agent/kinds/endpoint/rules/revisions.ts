@@ -49,13 +49,15 @@ export const withRevision = ({ status }: EndpointRow, next: Revision): Revision[
 export function deploy(tx: Transaction, row: EndpointRow, release: Release): void {
   const same = [row.status.target, row.status.stable]
     .map((number) => revisionOf(row, number))
-    .find((one) => one && !one.refused && isSame(one, release))
+    .find((one) => one && !one.refused && isSame(one, release, row.owner))
   rollOut(tx, row, same ? { ...same, template: release.template } : newRevision(tx, row, release))
 }
 
-/** How the request was worded does not matter. */
-function isSame(a: Release, b: Release): boolean {
-  const [x, y] = [a, b].map(({ template, model }) => JSON.stringify([{ ...template, source: null }, model]))
+/** How the request was worded does not matter, nor whether the owner has confirmed its alias. */
+function isSame(a: Release, b: Release, owner: string): boolean {
+  const [x, y] = [a, b].map(({ template: { alias_by = owner, ...template }, model }) =>
+    JSON.stringify([{ ...template, source: null }, alias_by, model]),
+  )
   return x === y
 }
 
@@ -107,7 +109,7 @@ export function follow(tx: Transaction, { id, inspected }: CommandOf<'endpoint.f
     return rollOut(tx, row, newRevision(tx, row, { template, model, refused }))
   }
   const ref = `${model.id}@${model.version}`
-  if ((template.alias_by ?? row.owner) !== row.owner && addsHostModel(tx.state, row, [ref])) {
+  if (template.alias_by !== row.owner && addsHostModel(tx.state, row, [ref])) {
     const refused = `${onlyOwner(row)} Ask ${row.owner} to deploy it.`
     return rollOut(tx, row, newRevision(tx, row, { template, model, refused }))
   }
