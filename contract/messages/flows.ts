@@ -21,6 +21,11 @@ export const flows = templates({
     ({ step, cause }: Args<'step' | 'cause'>) => `Step ${step} did not succeed: ${cause}`,
     ({ step, cause }) => `步骤 ${step} 未成功：${cause}`,
   ],
+  'pipeline.restarted': [
+    ({ field, earlier }: Args<'field' | 'earlier'>) =>
+      `Restarted from the beginning, because its ${field} changed. The earlier results are in ${earlier}.`,
+    ({ field, earlier }) => `由于 ${field} 已更改，已从头重新开始。之前的结果在 ${earlier} 中。`,
+  ],
   'pipeline.output_missing': [
     ({ path }: Args<'path'>) =>
       `The declared output ${path} was not saved. Write it to /output or the working directory.`,

@@ -134,8 +134,12 @@ async function start(
     const next = await driver.start(flow, child, actor)
     if ('document' in next) {
       const document = withJobScriptDefault({ ...next.document, name }, flow.row.flow)
-      if (!(await resumeStep(deps, actor, flow, child.name, document)))
-        await submitPrepared(deps, actor, document, { dryRun: false, lineage: { parent, child } })
+      const outcome = await resumeStep(deps, actor, flow, child.name, document)
+      if (outcome !== 'resumed')
+        await submitPrepared(deps, actor, document, {
+          dryRun: false,
+          lineage: { parent, child: { ...child, ...outcome } },
+        })
     } else
       await record(
         next.type,

@@ -386,9 +386,9 @@ describe('sweeps', () => {
     })
 
     describe('inside a pipeline', () => {
-      const pipeline = (fields = {}, command = 'train {{x}}') => {
+      const pipeline = (fields = {}, command = 'train {{x}}', input = 'prepare:/prepared') => {
         const sweep = { algorithm: 'grid', parameters: { x: 'int:1:2' }, minimize: 'loss', ...fields }
-        const tune = step('tune', { command, sweep, inputs: ['prepare:/prepared'] })
+        const tune = step('tune', { command, sweep, inputs: [input] })
         return {
           name: 'job',
           steps: [step('split'), { name: 'a', needs: ['split'], steps: [step('prepare'), tune] }],
@@ -413,9 +413,17 @@ describe('sweeps', () => {
         expect(await children()).toMatchObject([{}, { earlier: [] }])
       })
 
-      it('starts a new sweep for another search space', async () => {
-        await retry(pipeline({ parameters: { x: 'int:3:4' } }))
-        expect((await get(await start('a.tune.0'))).parent).not.toBe((await get(finished)).parent)
+      it.each([
+        ['parameters', pipeline({ parameters: { x: 'int:3:4' } })],
+        ['inputs', pipeline({}, undefined, 'prepare:/other')],
+      ])('starts a new sweep for other %s, and says so', async (field, corrected) => {
+        await retry(corrected)
+        const { parent } = await get(finished)
+        expect((await get(await start('a.tune.0'))).parent).not.toBe(parent)
+        const { items } = await services.flows.children(ana, 'job.a', 'strong')
+        expect(items[1]?.reason?.message).toBe(
+          `Restarted from the beginning, because its ${field} changed. The earlier results are in ${parent}.`,
+        )
       })
 
       it('retains the finished trials after a correction that is refused', async () => {

@@ -5,7 +5,7 @@ import type { Sweep } from '../../../contract/flows/sweep.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { childrenOf, isFlow, replacedChildrenOf } from '../../state/flows.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
-import type { State } from '../../state/state.ts'
+import type { ChildOf, State } from '../../state/state.ts'
 import { invalidSpec } from '../template/expand.ts'
 import type { Flow } from './driver.ts'
 import { flowOf, flowToStore } from './submit.ts'
@@ -41,8 +41,8 @@ export function checkResumable(state: State, id: string, next: Sweep, now: numbe
 }
 
 /**
- * Reopens the sweep or pipeline that was the step `name` before a retry. Returns false if there is none, or if
- * `document` has another search or other inputs. Throws ProblemError.
+ * Reopens the sweep or pipeline that was the step `name` before a retry. If there is none, or if `document` has
+ * another search or other inputs, it returns the fields for a new step instead. Throws ProblemError.
  */
 export async function resumeStep(
   { cluster, now = Date.now }: ServiceDeps,
@@ -50,23 +50,25 @@ export async function resumeStep(
   { state, row }: Flow,
   name: string,
   document: Document,
-): Promise<boolean> {
-  if (formOf(document) === 'spec' || !supportsLevel(state, 3)) return false
+): Promise<'resumed' | Pick<ChildOf, 'restarted'>> {
+  if (formOf(document) === 'spec' || !supportsLevel(state, 3)) return {}
   const earlier = replacedChildrenOf(state, row.id)
     .filter(({ child, flow }) => flow && child.name === name)
     .sort((a, b) => Date.parse(a.created_at) - Date.parse(b.created_at))
     .at(-1)
-  if (!earlier || earlier.state === 'Succeeded') return false
+  if (!earlier || earlier.state === 'Succeeded') return {}
   const { flow, spec } = flowOf(actor, document)
   const { code, sweep } = spec
-  if (changedField(earlier.spec.sweep, sweep)) return false
   // A stored document has no undefined fields.
-  if (!isDeepStrictEqual(earlier.flow?.document.inputs, JSON.parse(JSON.stringify(document.inputs))))
-    return false
+  const inputs: unknown = JSON.parse(JSON.stringify(document.inputs))
+  const field = isDeepStrictEqual(earlier.flow?.document.inputs, inputs)
+    ? changedField(earlier.spec.sweep, sweep)
+    : 'inputs'
+  if (field) return { restarted: { earlier: earlier.id, field } }
   if (sweep) checkResumable(state, earlier.id, sweep, now())
   await cluster.propose(
     { type: 'workload.retry', id: earlier.id, flow: flowToStore(state, flow), code, ...(sweep && { sweep }) },
     actor,
   )
-  return true
+  return 'resumed'
 }

@@ -28,6 +28,7 @@ import { retryJob, type RetryRequest } from '../../api/workloads/retry.ts'
 import { viewOf } from '../../api/workloads/submit.ts'
 import { stepsOf } from './documents.ts'
 import { Preparation } from './prepare.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { checkResumable } from './resume.ts'
 import { isInSpace } from './search.ts'
 import { flowOf, flowToStore, prepare } from './submit.ts'
@@ -219,7 +220,12 @@ const notSubmitted = { id: null, state: null, reason: null, started_at: null, fi
 function childView(row: ChildRow): Child {
   const { id, started_at, finished_at, child } = row
   const { name, parameters, value, run } = child
-  const [state, reason] = [childState(row), reasonView(child.failure ?? row.reason)]
+  const restart = child.restarted && {
+    code: 'restarted',
+    text: message('pipeline.restarted', child.restarted),
+  }
+  const state = childState(row)
+  const reason = reasonView(child.failure ?? row.reason ?? restart ?? null)
   const pruned = child.pruned && state !== 'Succeeded'
   return {
     name,

@@ -39,6 +39,8 @@ export interface ChildOf {
   readonly rungs?: readonly (number | null)[]
   readonly pruned?: true
   readonly replaced?: true
+  /** The sweep or pipeline that a retry could not resume, and its field that had changed. */
+  readonly restarted?: { readonly earlier: string; readonly field: string }
   /** The version that a step has registered, as OWNER/NAME@VERSION. */
   readonly model?: string
 }
