@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { json } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { newSigningKey } from '../../../contract/kinds/notification.ts'
 import { message } from '../../../contract/messages/cluster.ts'
@@ -68,6 +69,37 @@ it("hides a webhook's secret URL, and tries delivery five times without followin
   expect(await service.get(ana, 'x', { consistency: 'strong' })).toMatchObject({ pending: 0, dropped: 1 })
   await service.setSettings(admin, { webhook_hosts: [], smtp: null })
   expect((await service.test(ana, 'x')).error).toContain('not allowed')
+})
+
+it('names the kind and the subject of open and new warnings in a webhook', async () => {
+  const bodies: unknown[] = []
+  const server = createServer((request, response) => {
+    void json(request).then((body) => {
+      bodies.push(body)
+      response.end()
+    })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const subjects = [
+    { kind: 'disk_filling', id: 'node-1', path: '/data' },
+    { kind: 'backup', id: 'backup-1' },
+  ] as const
+  const warnings = subjects.map((one) => ({ ...one, text: message('end.evicted') }))
+  world.report('node-1', { state_level: 3 })
+  world.log.propose({ type: 'cluster.warnings', warnings: warnings.slice(0, 1) }, { kind: 'system' })
+  await service.setSettings(admin, { webhook_hosts: [host], smtp: null })
+  await service.put(admin, 'x', {
+    type: 'webhook',
+    events: ['cluster'],
+    url: `http://${host}`,
+    signing_key: newSigningKey(),
+  })
+  world.log.propose({ type: 'cluster.warnings', warnings }, { kind: 'system' })
+  for (const _ of warnings)
+    await notificationController(service).reconcile(world.cluster.state(), 'admin/x', Infinity).effect?.()
+  expect(bodies).toMatchObject(subjects.map((data) => ({ type: 'cluster', data })))
 })
 
 it('queues at most 100 notifications, and sends none for jobs nested in another job', async () => {

@@ -39,7 +39,7 @@ export async function sendWebhook(
     text,
     type: notice.event,
     timestamp: notice.at,
-    data: notice.experiment ?? {},
+    data: notice.experiment ?? notice.warning ?? {},
   })
   const seconds = Math.floor(Date.now() / 1000)
   const key = Buffer.from(signing_key.replace('whsec_', ''), 'base64')

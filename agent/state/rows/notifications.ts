@@ -4,6 +4,7 @@ import type {
   NotificationSettings,
 } from '../../../contract/kinds/notification.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
+import type { Warning } from './cluster.ts'
 import type { Versioned } from './versioned.ts'
 
 /** The only row of its table, with the key `theCluster`. */
@@ -20,6 +21,7 @@ export interface Notice {
   readonly event: NotificationEvent | 'time_limit' | 'stalled' | 'test' | 'alert'
   readonly text: Message
   readonly experiment?: Readonly<Record<'id' | 'name' | 'owner' | 'state', string>>
+  readonly warning?: Omit<Warning, 'text'>
 }
 
 export interface NotificationStatus {

@@ -37,18 +37,18 @@ export function setWarnings(tx: Transaction, { warnings }: CommandOf<'cluster.wa
 export function sendOpenWarnings(tx: Transaction, notification: string): void {
   const groups = Map.groupBy(openWarnings(tx.state), (warning) => stalledOwner(tx, warning) || warning)
   const warnings = [...groups.values()].flatMap((group) => group.slice(0, maxStalledPerOwner))
-  for (const [at, { text }] of warnings.entries()) {
+  for (const [at, { text, ...warning }] of warnings.entries()) {
     const row = clusterNotifications(tx.state).find(({ id }) => id === notification)
-    if (row) enqueue(tx, row, { id: `cluster-${tx.index}-${at}`, at: tx.at, event: 'cluster', text })
+    if (row) enqueue(tx, row, { id: `cluster-${tx.index}-${at}`, at: tx.at, event: 'cluster', text, warning })
   }
 }
 
 const stalledOwner = (tx: Transaction, { kind, id }: Warning) =>
   kind === 'stalled' && tx.get('workloads', id)?.owner
 
-function notifyAdmins(tx: Transaction, { kind, id, text }: Warning, notice: string): void {
+function notifyAdmins(tx: Transaction, { text, ...warning }: Warning, notice: string): void {
   for (const row of clusterNotifications(tx.state))
     // An admin may have just been told as the owner of the job.
-    if (statusOf(row).queue.at(-1)?.id !== `${id}-${kind}-${tx.index}`)
-      enqueue(tx, row, { id: notice, at: tx.at, event: 'cluster', text })
+    if (statusOf(row).queue.at(-1)?.id !== `${warning.id}-${warning.kind}-${tx.index}`)
+      enqueue(tx, row, { id: notice, at: tx.at, event: 'cluster', text, warning })
 }
