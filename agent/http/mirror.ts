@@ -10,6 +10,7 @@ import type { CoreServices } from '../api/index.ts'
 import { HubExchange } from '../compat/mirror/hub-api.ts'
 import { projectHtml, projectJson, repodata, simpleJson, targetOf } from '../compat/mirror/package-index.ts'
 import type { MirrorService } from '../kinds/mirror/service.ts'
+import { endWithLogin } from './events.ts'
 import { sendFile } from './files.ts'
 import { basicPasswordOf, credentialOf } from './login-cookie.ts'
 import { toProblem } from './problems.ts'
@@ -23,8 +24,8 @@ type Handle = (
 ) => Promise<unknown>
 
 /** Serves the offline mirror as the Hugging Face Hub, a Python package index and a conda channel. */
-export function mountMirror(app: FastifyInstance, services: MirrorServices): void {
-  admit(app, services)
+export function mountMirror(app: FastifyInstance, services: MirrorServices, recheckMs: number): void {
+  admit(app, services, recheckMs)
   app.addContentTypeParser('application/x-www-form-urlencoded', { parseAs: 'string' }, (_, body, done) =>
     done(null, body),
   )
@@ -50,8 +51,8 @@ export function mountMirror(app: FastifyInstance, services: MirrorServices): voi
   })
 }
 
-/** Identifies the caller, and holds the request to its user's limit until the response has closed. */
-function admit(app: FastifyInstance, services: MirrorServices): void {
+/** Identifies the caller, again every `recheckMs`, and holds the request to its user's limit until the response has closed. */
+function admit(app: FastifyInstance, services: MirrorServices, recheckMs: number): void {
   const downloads = new UserSlots(limits.mirrorDownloadsPerUser, 'mirror downloads on one agent', 1000)
   app.addHook('onRequest', async (request, reply) => {
     void reply.headers({ 'cache-control': 'no-store', 'content-security-policy': attachmentCsp })
@@ -67,6 +68,11 @@ function admit(app: FastifyInstance, services: MirrorServices): void {
     if (!secret) throw new ProblemError('unauthenticated')
     const isKey = key !== undefined || isMirrorKey(secret)
     const actor = (request.actor = await (isKey ? account.actorOfMirrorKey(secret) : account.actorOf(secret)))
+    endWithLogin(
+      reply,
+      () => (isKey ? account.isValidMirrorKey(secret) : !!account.stillThere(secret)),
+      recheckMs,
+    )
     const release = await downloads.wait(mirror.userOf(actor, 'mirror:read').name, closed.signal)
     if (closed.signal.aborted || reply.raw.destroyed) release()
     else closed.signal.addEventListener('abort', release, { once: true })

@@ -91,7 +91,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   await app.register(async (api) => mount(api, services, options), { prefix: '/api/v2' })
   await app.register(async (api) => mountMlflow(api, services, admit), { prefix: '/mlflow' })
   await app.register(async (api) => mountWandb(api, services, admit), { prefix: '/wandb' })
-  await app.register(async (api) => mountMirror(api, services), { prefix: '/mirror' })
+  await app.register(async (api) => mountMirror(api, services, heartbeatMs), { prefix: '/mirror' })
   await app.register(async (api) => mountSubmarine(api, services, options), { prefix: '/api' })
   serveMetrics(app, deps.services)
   await serveConsole(app, deps)

@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { wandbClient } from '../compat/wandb/testing/client.ts'
+import { mirrorKeyOf } from '../pki/crypto/mirror-key.ts'
 import { serve, type Served } from './testing/served.ts'
 
 let served: Served
@@ -75,4 +76,29 @@ it('aborts the download of a file when its token is revoked', async () => {
   const failure = once(download, 'error')
   await account.logOut(ana, leaked)
   expect(await failure).toMatchObject([{ code: 'ERR_HTTP2_STREAM_ERROR' }])
+})
+
+it('aborts a download from the mirror when its token is revoked, or its task has ended', async () => {
+  const ana = { kind: 'user', name: 'ana', role: 'member' } as const
+  const { world, services } = served
+  const wheel = 'numpy-2.3.0-py3-none-any.whl'
+  const upload = world.uploadTree({ [`wheels/${wheel}`]: 'x'.repeat(500_000) }, 'user:ana')
+  await services.mirror.import(ana, { upload, requested: [] })
+  const download = async (secret: string) => {
+    const stream = session.request({
+      ':path': `/mirror/pypi/files/${wheel}`,
+      authorization: `Bearer ${secret}`,
+    })
+    expect(await once(stream, 'response')).toMatchObject({ 0: { ':status': 200 } })
+    return stream
+  }
+  const [task = ''] = world.submit('train', { owner: 'ana' })
+  const ofTask = await download(mirrorKeyOf(world.run('train')[0] ?? ''))
+  const leaked = world.logIn('ana')
+  const failure = once(await download(leaked), 'error')
+  await services.account.logOut(ana, leaked)
+  expect(await failure).toMatchObject([{ code: 'ERR_HTTP2_STREAM_ERROR' }])
+  expect(ofTask.destroyed).toBe(false)
+  world.finish(task)
+  expect(await once(ofTask, 'error')).toMatchObject([{ code: 'ERR_HTTP2_STREAM_ERROR' }])
 })

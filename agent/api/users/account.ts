@@ -120,6 +120,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
             new ProblemError('unauthenticated', 'The mirror key is invalid, or its task has ended.'),
           )
     },
+    isValidMirrorKey: (key: string): boolean => !!readMirrorKey(cluster.state(), key),
     /**
      * Returns the token's actor from the local state, or undefined if it is no longer valid. Long streams call this
      * periodically.
