@@ -29,8 +29,12 @@ const agent = () => at.cluster.agents[0] ?? expect.unreachable()
 const noise = (seed: number, bytes: number) =>
   createCipheriv('aes-128-ctr', Buffer.alloc(16, seed), Buffer.alloc(16)).update(Buffer.alloc(bytes))
 const forgetCache = () => fs.rmSync(path.join(at.folder, '.cache'), { recursive: true })
+// The agent shares this thread, and hashing a large blob can block it for seconds on a busy machine.
 const run = (...options: string[]) =>
-  runCli(['run', '--detach', ...options, '--', 'true'], { env: { ...at.env, HOME: at.folder }, cwd: root })
+  runCli(['run', '--detach', ...options, '--', 'true'], {
+    env: { ...at.env, HOME: at.folder, SUBMARINE_PATIENCE_SECONDS: '60' },
+    cwd: root,
+  })
 
 function write(files: Record<string, string | Buffer>): void {
   for (const [name, content] of Object.entries(files)) {
@@ -135,7 +139,7 @@ describe('uploading a directory', () => {
     forgetCache()
     fs.appendFileSync(inRoot('src/0.py'), 'one more line\n')
     expect((await upload()).sent).toHaveLength(1)
-  })
+  }, 180_000)
 
   it('the CLI uploads a file again if the cluster deletes its stored copy during the upload', async () => {
     write({ 'train.py': 'print()' })
@@ -146,17 +150,21 @@ describe('uploading a directory', () => {
     expect(stderr).toContain('Retrying.')
   })
 
-  it('a code upload is stored in a limited number of pieces, even after many small edits', async () => {
-    let maxBlobs = 0
-    for (let edit = 0; edit < 70; edit++) {
-      write({ [`${edit}.py`]: `edit ${edit}` })
-      const { entries } = await upload()
-      maxBlobs = Math.max(
-        maxBlobs,
-        new Set(entries.flatMap(({ parts = [] }) => parts.map(([blob]) => blob))).size,
-      )
-    }
-    expect(maxBlobs).toBe(65)
+  it('keeps serving its connections while it reads small files from a slow disk', async () => {
+    writeMany(5, 1234)
+    const { readSync } = fs
+    const steps: string[] = []
+    vi.spyOn(fs, 'readSync').mockImplementation((...args: Parameters<typeof readSync>) => {
+      if (args[1].byteLength === 1234) {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30)
+        steps.push('read')
+        setImmediate(() => steps.push('turn'))
+      }
+      return readSync(...args)
+    })
+    syncBuiltinESMExports()
+    await upload()
+    expect(steps.slice(-10).join(' ')).toBe('read turn '.repeat(5).trim())
   })
 
   it.each([

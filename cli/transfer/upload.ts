@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib'
 import { createClient } from '../../contract/api/client.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
-import { largestPackedFile, type Tree } from '../../contract/trees/entry.ts'
+import type { Tree } from '../../contract/trees/entry.ts'
 import type { OpenFile } from '../../contract/trees/large-files.ts'
 import { FileChanged } from '../../contract/trees/packer.ts'
 import { uploadTree } from '../../contract/trees/upload.ts'
@@ -19,6 +19,7 @@ import { type LocalEntry, metadataOf, reading, stampOf } from './scan.ts'
 import { unchanged, type UploadCache } from './upload-cache.ts'
 
 const sliceBytes = 1024 ** 2
+const maxBlockingMs = 20
 /** A file that was replaced by a symlink must not be followed, and one replaced by a FIFO must not block. */
 const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
 const stageLabels = { sending: 'Uploading', verifying: 'Verifying', replicating: 'Storing a second copy' }
@@ -34,6 +35,7 @@ export async function uploadEntries(
   const cached = await cache.load(account)
   for (const entry of entries) entry.sha256 = unchanged(cached, entry)?.sha256
   const progress = new StageProgress(terminal)
+  const pause = pauses()
   const upload = (signal: AbortSignal) =>
     uploadTree({
       client,
@@ -41,7 +43,7 @@ export async function uploadEntries(
       signal,
       previous: [...cached.values()],
       createHash: () => createHash('sha256'),
-      read: (file, pieceBytes) => readPieces(file, pieceBytes, signal),
+      read: (file, pieceBytes) => readPieces(file, pieceBytes, pause, signal),
       agents: () =>
         [...new Set([transport.answering ?? '', ...transport.addresses])].map((origin) =>
           createClient(transport.sendTo(origin, 0, { quiet: true })),
@@ -72,10 +74,24 @@ export async function uploadEntries(
   return tree
 }
 
+/**
+ * Returns a function to await between synchronous reads. On a slow disk, small files would otherwise block Ctrl-C and
+ * the requests in flight, until those time out.
+ */
+function pauses(): () => Promise<void> {
+  let pausedAt = performance.now()
+  return async () => {
+    if (performance.now() - pausedAt < maxBlockingMs) return
+    await nextTurn()
+    pausedAt = performance.now()
+  }
+}
+
 /** Reads the file as it is now, which may differ from the scan, and updates its entry. */
 async function* readPieces(
   file: LocalEntry,
   pieceBytes: number,
+  pause: () => Promise<void>,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer<ArrayBuffer>, void, void> {
   if (file.content) return yield file.content
@@ -90,8 +106,7 @@ async function* readPieces(
       const isWhole = reading(file.path, () => fill(fd, piece, (file.offset ?? 0) + at))
       if (!isWhole || stampOf(fstatSync(fd)) !== stampOf(before)) throw changed(file)
       yield piece
-      // Lets the requests in flight and Ctrl-C proceed.
-      if (piece.length > largestPackedFile) await nextTurn()
+      await pause()
     }
   } finally {
     closeSync(fd)
