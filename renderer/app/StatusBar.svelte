@@ -12,6 +12,9 @@
   const withheld = $derived(
     cluster.nodes.flatMap((node) => node.inventory?.gpus.filter((gpu) => gpuFault(node, gpu)) ?? []).length,
   )
+  const hasBackupWarning = $derived(
+    cluster.info?.warning_texts?.some((text) => text?.key.startsWith('warning.backup')),
+  )
 </script>
 
 <footer>
@@ -30,6 +33,7 @@
   {#if cluster.info?.leader && cluster.loaded && cluster.connection === 'live'}
     <span class="wide">
       {#if withheld}<a href={href('overview')}>{t.gpusUnavailable(withheld)}</a>
+      {:else if hasBackupWarning}<a href={href('overview')}>{t.backupWarning}</a>
       {:else if login.isAdmin && cluster.info.voters > 1}
         {cluster.info.may_fail === 0 ? t.noFaultTolerance : t.faultTolerance(cluster.info.may_fail)}
       {:else}{ready === cluster.nodes.length ? t.healthy : t.degraded}{/if}
