@@ -44,7 +44,7 @@ afterEach(async () => {
 })
 
 /** Starts an agent with empty memory. Only the host, the store and the cluster survive a restart. */
-async function agent(slowSave = 60_000, startPatience = 200): Promise<NodeReconciler> {
+async function agent(slowSave = 60_000, startPatience = 200, drain = 60_000): Promise<NodeReconciler> {
   const reconciler = new NodeReconciler({
     cluster,
     blobs,
@@ -69,6 +69,7 @@ async function agent(slowSave = 60_000, startPatience = 200): Promise<NodeReconc
       disk: 5,
       room: 5,
       slowSave,
+      drain,
     },
   })
   running.add(reconciler)
@@ -728,6 +729,28 @@ test('neither loses nor duplicates log lines after transient write errors', asyn
   runtime.get().end()
   await isFinished()
   expect(streams.lines()).toEqual(['one', 'two', 'three'])
+})
+
+test('saves the last lines of a log although the disk stays full', async () => {
+  streams.isFull = true
+  await agent(undefined, undefined, 200)
+  await isRunning()
+  const lines = Array.from({ length: 130 }, (_, at) => `line ${at}`)
+  runtime.get().print(...lines)
+  runtime.get().end()
+  await isFinished()
+  expect(streams.lines()).toEqual([expect.stringContaining('30 lines were dropped'), ...lines.slice(30)])
+  expect(cluster.applied.at(-1)).not.toHaveProperty('log_truncated')
+})
+
+test('reports a truncated log if not even its last lines can be written', async () => {
+  streams.fail = Infinity
+  await agent(undefined, undefined, 200)
+  await isRunning()
+  runtime.get().print('Traceback')
+  runtime.get().end()
+  await isFinished()
+  expect(cluster.applied.at(-1)).toMatchObject({ state: 'Succeeded', log_truncated: true })
 })
 
 test('task outputs that cannot be saved to storage stay on the node until the task is deleted', async () => {

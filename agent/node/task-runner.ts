@@ -22,7 +22,6 @@ import { launched, Unwanted } from './launch/launch.ts'
 import { deviceVariables } from './environment/gpus.ts'
 import { consoleAddress, withConsoleLinks } from './environment/tracking.ts'
 import { LogCollector } from './watch/log-collector.ts'
-import { appendNotes } from './attempt/notes.ts'
 import { noteOom, watchOom } from './watch/oom.ts'
 import { LeasePause } from './watch/pause.ts'
 import { attemptKey } from './attempt/key.ts'
@@ -59,7 +58,7 @@ export class TaskRunner {
   readonly #activity: ActivityWatch
   readonly #saved = new AbortController()
   #watchingSave: Promise<void> | undefined
-  #following: Promise<void> | undefined
+  #following: Promise<boolean> | undefined
   /** Resolves when the attempt has exited. */
   readonly #exited = Promise.withResolvers<void>()
 
@@ -258,7 +257,7 @@ export class TaskRunner {
     if (attempt.record.bootId !== bootId()) await this.#context.cluster.barrier()
     const early = attempt.earlyReport()
     if (early) this.#context.reports.send(early, signal).catch(() => undefined)
-    if (attempt.found) await (this.#following ??= this.#followLog(attempt.found, signal))
+    if (attempt.found) await this.#finishLog(attempt.found, signal)
     signal.throwIfAborted()
     if (attempt.record.exit?.oomKilled) await noteOom(attempt, this.#context)
     // After a disk violation, each try would fill the disk again with copies of what was too much already.
@@ -288,8 +287,7 @@ export class TaskRunner {
     await attempt.save({ phase: 'collected', hasUnsavedFiles, report: attempt.finalReport(finished, cause) })
   }
 
-  /** Resolves when the whole log is stored, or when no more of it could be read for a while after the task ended. */
-  async #followLog(found: Found, signal: AbortSignal): Promise<void> {
+  #collector(onRead?: () => void): LogCollector {
     const { timing, api, cluster, node } = this.#context
     const address = consoleAddress(cluster.state(), node)
     // A remote task reaches the API through a loopback port that its helper chose.
@@ -297,12 +295,18 @@ export class TaskRunner {
       this.#attempt.task.runtime === 'remote' ? /https:\/\/127\.0\.0\.1:\d+/.exec(line)?.[0] : undefined
     const rewrite = (line: string) =>
       withConsoleLinks(withoutMirrorKeys(line), relayIn(line) ?? api.url, address)
-    let progressed = false
     const onProgress = (writtenAt: number) => {
-      progressed = true
+      onRead?.()
       this.#activity.wrote(writtenAt)
     }
-    const collector = new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress, rewrite })
+    return new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress, rewrite })
+  }
+
+  /** Resolves to true when the whole log is stored, or to false when it made no progress for a while after the exit. */
+  async #followLog(found: Found, signal: AbortSignal): Promise<boolean> {
+    const { timing } = this.#context
+    let progressed = false
+    const collector = this.#collector(() => (progressed = true))
     const over = new AbortController()
     const either = AbortSignal.any([signal, over.signal])
     const tooLate = async () => {
@@ -311,14 +315,29 @@ export class TaskRunner {
         progressed = false
         await delay(timing.drain, undefined, { signal: either })
       } while (progressed)
-      this.#log.warn('failed to read the end of the log of a finished attempt')
-      await appendNotes(this.#context, found.task, found.attempt, ['The end of this log could not be saved.'])
     }
     const following = collector.follow(found, either)
     // Abort errors are expected here.
     await Promise.race([following, tooLate().catch(() => following)]).catch(() => undefined)
     over.abort()
-    await following.catch(() => undefined)
+    return following.then(
+      () => true,
+      () => false,
+    )
+  }
+
+  /** Runs after the exit has been recorded, so even a disk that was completely full accepts small writes again. */
+  async #finishLog(found: Found, signal: AbortSignal): Promise<void> {
+    if (await (this.#following ??= this.#followLog(found, signal))) return
+    signal.throwIfAborted()
+    this.#following = Promise.resolve(true)
+    try {
+      await this.#collector().saveEnd(found, this.#context.timing.drain / 4, signal)
+    } catch (error) {
+      signal.throwIfAborted()
+      this.#log.warn({ err: error }, 'failed to save the end of the log')
+      await this.#attempt.remember({ isLogTruncated: true })
+    }
   }
 
   /** The reconciler's sweep repeats any step that fails here. */

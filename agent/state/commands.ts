@@ -259,6 +259,8 @@ export interface TaskReport {
   readonly finished_at?: string
   readonly artifacts?: StoredOutput | null
   readonly log?: StoredOutput | null
+  /** The end of the log could not be written. Ignored below state level 3. */
+  readonly log_truncated?: true
   readonly metrics?: StoredOutput | null
   readonly results?: Readonly<Record<string, number>>
   /** The files that `artifacts` lacks, and that stay on the node. */

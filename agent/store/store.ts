@@ -155,9 +155,15 @@ export interface Streams {
   /**
    * Appends records on the attempt's node. With `copies: 1`, it resolves after the local write and replicates in the
    * background. With `copies: 2`, it also waits for a second node (unless the cluster has only one), and throws
-   * ProblemError `node_unreachable` if none is available.
+   * ProblemError `node_unreachable` if none is available. It throws `disk_low` on a nearly full disk, except with
+   * `ignoreFloor`, which is for one small write at the end of an attempt.
    */
-  append(key: StreamKey, records: readonly object[], copies: 1 | 2): Promise<{ size: number; copies: number }>
+  append(
+    key: StreamKey,
+    records: readonly object[],
+    copies: 1 | 2,
+    options?: { readonly ignoreFloor?: boolean },
+  ): Promise<{ size: number; copies: number }>
   /**
    * Replaces the rows of a log that can still change, such as progress bars. They exist only in the memory of the
    * attempt's node, and reach the readers that ask for `live`.

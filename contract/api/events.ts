@@ -168,7 +168,7 @@ export const eventCodes = {
   'task.evicted': { subject: 'task', meaning: 'The task is being evicted from its node.' },
   'task.idle': { subject: 'task', meaning: 'The GPUs of the task are idle, or its CPUs if it has no GPUs.' },
   'session.idle': { subject: 'session', meaning: 'An idle session is about to be stopped.' },
-  'task.troubled': { subject: 'task', meaning: 'The task is running with a warning, such as a Kerberos ticket that cannot be renewed. See the reason.' },
+  'task.troubled': { subject: 'task', meaning: 'The task has a warning, such as a truncated log or a Kerberos ticket that cannot be renewed.' },
   'task.adopted': { subject: 'task', meaning: 'Another node took over the supervision of a task on a compute cluster.' },
   'task.unsaved': { subject: 'task', meaning: 'Unsaved files of an attempt were found on its node, saved or deleted.' },
   'task.lost': { subject: 'task', meaning: 'The attempt was lost with its node.' },

@@ -79,6 +79,11 @@ export const reasons = templates({
     ({ bytes }) =>
       `内存不足（OOM）：超过 ${formatBytes(bytes)} 的限制而被终止。请申请更多内存，或减少用量（更小的批次、更少的数据加载进程）。`,
   ],
+  'task.log_truncated': [
+    ({ id }: Args<'id'>) =>
+      `${id}: The end of the log could not be saved. Ask an admin to check the node's disk, which may be full.`,
+    ({ id }) => `${id}：日志的末尾未能保存。节点的磁盘可能已满，请联系管理员检查。`,
+  ],
   'task.oom': [
     ({ bytes }: { bytes: number }) =>
       `Out of memory (OOM): a process was killed for exceeding the limit of ${formatBytes(bytes)}. The results may be incomplete. Request more memory with --memory.`,

@@ -330,6 +330,7 @@ export class World {
     outputs: {
       state?: 'Stopped'
       log?: StoredOutput
+      log_truncated?: true
       metrics?: StoredOutput
       artifacts?: StoredOutput
       finished_at?: string

@@ -53,6 +53,18 @@ describe('log reading', () => {
     expect(lines[3]).toMatchObject({ task: a, attempt: 1, stream: 'stderr', time: '2026-03-01T08:00:04.5Z' })
   })
 
+  it('records an event for a log whose end could not be saved', async () => {
+    for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 3 })
+    const [task = ''] = world.submit('exp-1')
+    world.run('exp-1')
+    world.finish(task, { log_truncated: true })
+    const events = await services.events.ofExperiment(admin, 'exp-1', {
+      consistency: 'strong',
+      page_size: 100,
+    })
+    expect(JSON.stringify(events)).toContain('The end of the log could not be saved')
+  })
+
   it('filters a log by tail, since and search', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')

@@ -200,6 +200,7 @@ export class Attempt {
       finished_at: milliseconds(exit.finishedAt),
       artifacts,
       log,
+      ...(this.#record.isLogTruncated && { log_truncated: true }),
       metrics,
       ...(results && { results }),
       ...(unsaved?.listed && { unsaved: { ...unsaved.listed, outcome: { reason: null, ...outcome } } }),

@@ -86,6 +86,8 @@ export interface AttemptRecord {
   readonly hasStartNotes?: true
   /** One of its processes was killed for lack of memory, and the log says so. */
   readonly oomKilled?: true
+  /** The end of its log is missing, and the log could not say so. */
+  readonly isLogTruncated?: true
   /** The port of its server. */
   readonly port?: number
   readonly volumes?: readonly MountedVolume[]

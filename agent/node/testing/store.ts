@@ -71,6 +71,8 @@ export class DoubleStreams implements Streams {
   readonly sealed = new Set<string>()
   /** The number of further `append` calls that fail. */
   fail = 0
+  /** Whether the free space is below its floor. */
+  isFull = false
 
   records(kind: StreamKey['kind'] = 'log', task = 'exp-1-worker-0', attempt = 1): object[] {
     return this.held.get(name({ task, attempt, kind })) ?? []
@@ -80,7 +82,13 @@ export class DoubleStreams implements Streams {
     return this.records('log', task, attempt).map((record) => (record as LogRecord).l)
   }
 
-  async append(key: StreamKey, records: readonly object[]): Promise<{ size: number; copies: number }> {
+  async append(
+    key: StreamKey,
+    records: readonly object[],
+    _copies?: number,
+    { ignoreFloor = false } = {},
+  ): Promise<{ size: number; copies: number }> {
+    if (this.isFull && !ignoreFloor) throw new ProblemError('disk_low')
     if (this.fail > 0) {
       this.fail--
       throw new ProblemError('disk_low')

@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
-import { limits } from '../../../contract/index.ts'
+import { jsonBytes, limits } from '../../../contract/index.ts'
 import type { LogRecord, StreamKey, Streams } from '../../store/store.ts'
+import { timeLimited } from '../../time/time-limit.ts'
 import type { Found, Runtime } from '../attempt/runtime.ts'
 import { noteRecord } from '../attempt/notes.ts'
 
@@ -22,6 +23,8 @@ export interface LogCollectorOptions {
 
 /** The lines at the end that are saved even beyond the limit, because they say why a task failed. */
 const lastLines = 100
+/** Their size on a full disk, where they take space that is reserved for the cluster's own log. */
+const maxTailBytes = 128 * 1024
 
 /** Copies an attempt's log from its runtime to the cluster's store. Each line is stored once, despite interruptions. */
 export class LogCollector {
@@ -46,6 +49,45 @@ export class LogCollector {
       }
   }
 
+  /**
+   * Ends a log that `follow` could not complete. Tries once more, and otherwise stores only the last lines, even below the
+   * free-space floor. Each of the two reads can take `timeoutMs`. Throws if nothing could be written.
+   */
+  async saveEnd(found: Found, timeoutMs: number, signal: AbortSignal): Promise<void> {
+    const { streams, log } = this.#options
+    try {
+      await this.#copy(found, timeLimited(signal, timeoutMs))
+    } catch (error) {
+      signal.throwIfAborted()
+      log.warn({ err: error, task: found.task }, 'failed to save the log; saving only its last lines')
+      const key: StreamKey = { task: found.task, attempt: found.attempt, kind: 'log' }
+      const tail = await this.#readTail(found, await this.#lastStored(key), timeLimited(signal, timeoutMs))
+      signal.throwIfAborted()
+      await streams.append(key, tail, 1, { ignoreFloor: true })
+    }
+  }
+
+  /** Returns the last lines after number `stored`, with notes about the missing ones. */
+  async #readTail(found: Found, stored: number, signal: AbortSignal): Promise<LogRecord[]> {
+    const { runtime, log, rewrite = (line) => line } = this.#options
+    const notes: LogRecord[] = []
+    let last: LogRecord[] = []
+    let count = stored
+    try {
+      for await (const batch of runtime.log(found, stored, signal)) {
+        count = batch.count
+        last = [...last, ...batch.records].slice(-lastLines)
+      }
+    } catch (error) {
+      log.warn({ err: error, task: found.task }, 'failed to read the end of the log of a finished attempt')
+      notes.push(noteRecord('The end of this log could not be saved.'))
+    }
+    let bytes = 0
+    const first = last.findLastIndex((one) => (bytes += jsonBytes(one)) > maxTailBytes) + 1
+    const tail = last.slice(first).map((one) => ({ ...one, l: rewrite(one.l) }))
+    return [...withGapsUpTo(count, tail, stored, backlog), ...notes]
+  }
+
   async #copy(found: Found, signal: AbortSignal): Promise<void> {
     const { runtime, streams, onProgress, rewrite, maxBytes = limits.logBytes } = this.#options
     const key: StreamKey = { task: found.task, attempt: found.attempt, kind: 'log' }
@@ -67,9 +109,7 @@ export class LogCollector {
       await streams.setLive(key, batch.live)
       onProgress?.(Math.max(0, ...[...records.slice(-1), ...batch.live].map(({ t }) => Date.parse(t))))
     }
-    const cause = size >= maxBytes ? limit : backlog
-    const missing = count - (last.at(-1)?.n ?? stored)
-    const rest = [...withGaps(last, stored, cause), ...(missing > 0 ? [gapNote(missing, cause, count)] : [])]
+    const rest = withGapsUpTo(count, last, stored, size >= maxBytes ? limit : backlog)
     if (rest.length > 0) await streams.append(key, rest, 1)
   }
 
@@ -101,6 +141,17 @@ function withGaps(records: readonly LogRecord[], after: number, cause: string): 
     previous = n
   }
   return all
+}
+
+/** Like `withGaps`, for the end of a log of `count` lines. */
+function withGapsUpTo(
+  count: number,
+  records: readonly LogRecord[],
+  after: number,
+  cause: string,
+): LogRecord[] {
+  const missing = count - (records.at(-1)?.n ?? after)
+  return [...withGaps(records, after, cause), ...(missing > 0 ? [gapNote(missing, cause, count)] : [])]
 }
 
 /** The note has the number of the last dropped line, so that it is not written again after a restart. */

@@ -47,6 +47,8 @@ export function report(tx: Transaction, command: TaskReport): void {
       finished_at,
       ...(results && { results }),
     }
+    if (command.log_truncated && supportsLevel(tx.state, 3))
+      tx.event('task.troubled', { kind: 'task', id: task.id }, message('task.log_truncated', { id: task.id }))
     if (command.unsaved) return failUnsaved(tx, ended, command, command.unsaved)
     if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
     if (reason?.code === 'rank_port_taken' || reason?.code === 'remote_not_submitted')

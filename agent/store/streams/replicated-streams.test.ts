@@ -135,6 +135,17 @@ test('stores another mebibyte of a log on a nearly full disk, but no metrics', a
   expect(await contentOf(rig.agent('a'), log)).toContain('Traceback')
 })
 
+test('stores and seals the last lines of a log below the free-space floor', async () => {
+  rig = await Rig.start('a')
+  const { streams, space } = rig.agent('a')
+  space.check = () => {
+    throw new ProblemError('disk_low')
+  }
+  await streams.append(log, [{ l: 'Traceback' }], 1, { ignoreFloor: true })
+  expect(await streams.seal(log, AbortSignal.timeout(30_000))).toMatchObject({ holders: ['a'] })
+  expect(await contentOf(rig.agent('a'), log)).toContain('Traceback')
+})
+
 describe('diverged stream replicas', () => {
   test("sends only the missing records to a truncated replica of a task's metrics", async () => {
     rig = await Rig.start('a', 'b')

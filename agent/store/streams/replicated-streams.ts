@@ -43,9 +43,9 @@ export class ReplicatedStreams implements Streams {
     options.peers.serve('/streams/', streamHandler(options.local, this.#timing.beatMs))
   }
 
-  async append(key: StreamKey, records: readonly object[], copies: 1 | 2) {
+  async append(key: StreamKey, records: readonly object[], copies: 1 | 2, { ignoreFloor = false } = {}) {
     const lines = Buffer.from(records.map((record) => JSON.stringify(record) + '\n').join(''))
-    this.local.admitAppend(key, lines.length)
+    if (!ignoreFloor) this.local.admitAppend(key, lines.length)
     if (records.length === 0) return { size: (await this.local.file(key)).size, copies: 1 }
     return (await this.#writer(key)).append(lines, copies)
   }
