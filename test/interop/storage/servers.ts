@@ -36,7 +36,9 @@ export async function startS3(host: Host) {
   const options = `-dir=. -ip=${host.address} -s3.config=s3.json -s3.port.https=8443 -s3.key.file=key.pem
     -s3.cert.file=cert.pem -master.telemetry=false -webdav=false -admin.ui=false -s3.port.iceberg=0`
   // SeaweedFS creates sockets with fixed names in /tmp, so it gets its own directory there.
-  const privateTmp = ['unshare', '--mount', 'sh', '-c', 'mount --bind . /tmp && cd /tmp && exec "$@"', 'sh']
+  // The program is opened first, because it may be in /tmp itself.
+  const script = 'exec 3<"$0" && mount --bind . /tmp && cd /tmp && exec /proc/self/fd/3 "$@"'
+  const privateTmp = ['unshare', '--mount', 'sh', '-c', script]
   daemons.start([...privateTmp, path.join(prefix, 'bin/weed'), 'mini', ...options.split(/\s+/)])
   const url = `http://${host.address}:8333`
   const client = new S3({
