@@ -3,6 +3,7 @@
   import { gpuFault } from '../../contract/cluster/gpu-use.ts'
   import { connections, t } from '../messages/app.ts'
   import { t as ui } from '../messages/ui.ts'
+  import { clusterProblems } from '../pages/overview/problems.ts'
   import { getConsole } from './context.ts'
   import { href } from './routes.ts'
   import ProgressItem from './ProgressItem.svelte'
@@ -14,6 +15,10 @@
   )
   const hasBackupWarning = $derived(
     cluster.info?.warning_texts?.some((text) => text?.key.startsWith('warning.backup')),
+  )
+  const reader = $derived({ isAdmin: login.isAdmin, demo: login.version?.demo ?? false })
+  const warnings = $derived(
+    clusterProblems(cluster.nodes, cluster.info, reader).filter(({ tone }) => tone !== 'info').length,
   )
 </script>
 
@@ -31,13 +36,13 @@
     </span>
   {/if}
   {#if cluster.info?.leader && cluster.loaded && cluster.connection === 'live'}
-    <span class="wide">
-      {#if withheld}<a href={href('overview')}>{t.gpusUnavailable(withheld)}</a>
-      {:else if hasBackupWarning}<a href={href('overview')}>{t.backupWarning}</a>
-      {:else if login.isAdmin && cluster.info.voters > 1}
-        {cluster.info.may_fail === 0 ? t.noFaultTolerance : t.faultTolerance(cluster.info.may_fail)}
-      {:else}{ready === cluster.nodes.length ? t.healthy : t.degraded}{/if}
-    </span>
+    {@const mayFail = login.isAdmin && cluster.info.voters > 1 ? cluster.info.may_fail : undefined}
+    {#if withheld}<a class="wide" href={href('overview')}>{t.gpusUnavailable(withheld)}</a>
+    {:else if hasBackupWarning}<a class="wide" href={href('overview')}>{t.backupWarning}</a>
+    {:else if mayFail === 0}<span class="wide">{t.noFaultTolerance}</span>
+    {:else if ready < cluster.nodes.length}<span class="wide">{t.degraded}</span>
+    {:else if !warnings}<span class="wide">{mayFail ? t.faultTolerance(mayFail) : t.healthy}</span>{/if}
+    {#if warnings}<a class="wide warnings" href={href('overview')}>{t.warnings(warnings)}</a>{/if}
   {/if}
   <span class="space"></span>
   {#each uploads.items as { name, sent, size, wait, stop } (stop)}
@@ -112,6 +117,7 @@
     background: var(--bad-fill);
   }
   .old,
+  .warnings,
   .demo {
     padding: 0 0.4rem;
     border-radius: 3px;

@@ -64,6 +64,10 @@ export const t = texts({
   healthy: ['Healthy', '健康'],
   degraded: ['Degraded', '部分节点异常'],
   backupWarning: ['Backup failed or overdue', '备份失败或已逾期'],
+  warnings: [
+    (count: number) => `${count} ${count === 1 ? 'warning' : 'warnings'}`,
+    (count) => `${count} 条警告`,
+  ],
   gpusUnavailable: [
     (gpus: number) => `${gpus} ${gpus === 1 ? 'GPU' : 'GPUs'} unavailable`,
     (gpus) => `${gpus} 个 GPU 不可用`,

@@ -33,7 +33,7 @@ describe('the console of a member', needs.chromium, () => {
     return { visit, page: visit.page, shell: new ExperimentsPage(visit.page) }
   }
 
-  it("the web console shows a failed job's details and still reports the cluster as Healthy", async () => {
+  it("the web console shows a failed job's details and does not count it as a cluster warning", async () => {
     const { visit, page, shell } = await open(memberToken)
     visit.expect(/status of 404.*demo\.json/)
     await visit.goto('/experiments')
@@ -54,10 +54,11 @@ describe('the console of a member', needs.chromium, () => {
     await shell.go('Experiments')
     await expect
       .poll(() => shell.main.locator('tbody').innerText(), soon)
-      .toMatch(/pyhton train\.py.*pyhton: not found/s)
+      .toMatch(/pyhton train\.py.*pyhton: (command )?not found/s)
     await shell.go('Overview')
     expect(await page.getByRole('region', { name: 'Cluster health' }).innerText()).not.toContain('typo')
-    await shell.foot.getByText('Healthy', { exact: true }).waitFor()
+    // The only warning is that tasks run without isolation.
+    await shell.foot.getByRole('link', { name: '1 warning' }).waitFor()
     await page.getByRole('group', { name: 'Work' }).getByRole('link', { name: 'Projects' }).waitFor()
     expect(await page.getByRole('link', { name: 'Secrets' }).count()).toBe(0)
     await page.getByRole('button', { name: 'Job setup' }).click()

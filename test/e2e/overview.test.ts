@@ -2,9 +2,12 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { submission } from '../../agent/cluster/testing/replica.ts'
 import { serve } from '../../agent/http/testing/served.ts'
+import { system } from '../../agent/state/commands.ts'
+import type { BackupRow } from '../../agent/state/rows/backups.ts'
 import { needs } from '../setup/needs.ts'
 import { axe } from './accessible.ts'
 import { launch, Visit } from './browser.ts'
+import { Shell } from './pages/shell.ts'
 
 describe('the overview', needs.chromium, () => {
   it('shows a member their own work, the free GPUs, and who has the others until when', async () => {
@@ -55,5 +58,41 @@ describe('the overview', needs.chromium, () => {
     expect(main).not.toMatch(/secret-plan|exp-\d|ses-lab/)
     expect(await axe(page, 'overview')).toEqual([])
     expect(visit.faults).toEqual([])
+  })
+
+  it('replaces "Healthy" in the status bar of an admin while backups fail', async () => {
+    const served = await serve({
+      nodes: 3,
+      http: { consoleFolder: `${import.meta.dirname}/../../renderer/dist` },
+    })
+    onTestFinished(() => served.close())
+    const browser = await launch()
+    onTestFinished(() => browser.close())
+    const { world } = served
+    world.addUser('ana')
+    for (const node of world.log.state.nodes.keys()) {
+      world.report(node, { state_level: 3 })
+      world.log.liveness.set(node, { liveness: 'ready', silent_ms: 0, usage: null })
+    }
+    async function open(user: string) {
+      const visit = await Visit.open(browser, served.origin, { token: world.logIn(user) })
+      await visit.goto('/experiments')
+      return new Shell(visit.page)
+    }
+    const admin = await open('admin')
+    await admin.foot.getByText('Healthy').waitFor()
+
+    const id = 'scheduled'
+    const target = { url: 's3://backups' } as BackupRow['target']
+    world.log.propose(
+      { type: 'backup.start', id, target, sealed: null, retain: 7, cron: '0 2 * * *', time_zone: 'UTC' },
+      system,
+    )
+    const due = world.log.state.backups.get(id)?.next_run ?? ''
+    world.log.propose({ type: 'backup.end', id, due, next_run: due, result: { error: 'No space' } }, system)
+    await admin.foot.getByRole('link', { name: '1 warning' }).click()
+    await admin.main.getByRole('region', { name: 'Cluster health' }).getByText('No space').waitFor()
+    expect(await admin.foot.innerText()).not.toContain('Healthy')
+    await (await open('ana')).foot.getByText('Healthy').waitFor()
   })
 })
