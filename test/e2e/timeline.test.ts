@@ -109,6 +109,17 @@ describe('the GPU timeline of 20 nodes with 8 GPUs', needs.chromium, () => {
     await page.waitForURL(/experiments\/exp-/)
   })
 
+  // Short jobs are hairlines in a long period: https://github.com/marcusolsson/grafana-gantt-panel/issues/16
+  it('starts the default view at the creation of a cluster that is younger than a day', async () => {
+    const page = await open('admin')
+    const cluster = await served.services.cluster.get(admin, { consistency: 'strong' })
+    const json = { ...cluster, created_at: '2026-03-31T14:16:00Z' }
+    await page.route('**/api/v2/cluster', (route) => route.fulfill({ json }))
+    await page.reload()
+    await expect.poll(() => page.locator('.axis span').allTextContents()).toEqual(['16:17', '16:18', '16:19'])
+    await loaded(page)
+  })
+
   it('marks no time limit at the edge of the view', async () => {
     const page = await open('admin', '?span=600')
     const style = `getComputedStyle(document.querySelector('.track .limit.continues')).boxShadow`

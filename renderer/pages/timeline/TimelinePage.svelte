@@ -24,16 +24,19 @@
   import { timeText } from './describe.ts'
   import TimelineChart from './TimelineChart.svelte'
   import TimelineSummary from './TimelineSummary.svelte'
-  import { panned, presets, spanOf, type View, viewOf, zoomed } from './view.ts'
+  import { defaultSpan, panned, presets, spanOf, type View, viewOf, zoomed } from './view.ts'
   import './timeline.css'
 
-  const { api, router } = getConsole()
+  const { api, cluster, router } = getConsole()
   const periods = (['hours', 'day', 'week', 'month'] as const).map((key) => ({
     key: String(presets[key]),
     title: t[key],
   }))
   let now = $state(Date.now() / 1000)
-  const span = $derived(Number(router.query('span')) || presets.day)
+  const createdAt = $derived(cluster.info?.created_at)
+  const chosenSpan = $derived(Number(router.query('span')))
+  const span = $derived(chosenSpan || defaultSpan(createdAt, now))
+  const isYoung = $derived(defaultSpan(createdAt, now) < presets.day)
   const from = $derived(Number(router.query('from')) || undefined)
   /** The view during a gesture. The address and the data follow when it pauses. */
   let draft = $state.raw<View>()
@@ -59,7 +62,7 @@
   const timeline = $derived(reading.value)
   const isLoading = $derived(!reading.problem && (timeline?.from !== view.from || timeline.to !== view.to))
   $effect(() => {
-    void [span, from]
+    void [chosenSpan, from, isYoung]
     // A long period costs more to read, and changes less on the screen.
     return poll(reading, Math.max(15_000, untrack(() => spanOf(view)) / 5))
   })

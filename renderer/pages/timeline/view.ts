@@ -20,7 +20,11 @@ export const presets = {
 
 export const spanOf = ({ from, to }: View): number => to - from
 const clamp = (value: number, min: number, max: number) => Math.round(Math.min(max, Math.max(min, value)))
-const validSpan = (span: number) => clamp(span, 600, maxTimelineDays * day)
+const validSpan = (span: number) => clamp(span, 120, maxTimelineDays * day)
+
+/** Returns the span of a day, or of the life of a younger cluster, whose first jobs would be too thin to read. */
+export const defaultSpan = (createdAt: string | undefined, now: number): number =>
+  validSpan(Math.min(day, createdAt ? now - Date.parse(createdAt) / 1000 : day) / pastPart)
 
 /** Returns the nearest view that the API accepts. Without `from`, the view follows the clock. */
 export function viewOf(span: number, from: number | undefined, now: number): View {
@@ -51,7 +55,7 @@ export function placed(view: View, start: number, end: number): string {
   return `left:${offset(view, from)};width:${(Math.max(0, Math.min(end, view.to) - from) / spanOf(view)) * 100}%`
 }
 
-const tickMinutes = [5, 15, 30, 60, 120, 180, 360, 720, 1440, 2880, 5760, 10_080]
+const tickMinutes = [1, 2, 5, 15, 30, 60, 120, 180, 360, 720, 1440, 2880, 5760, 10_080]
 
 /** Returns about `count` round local times. Each one is checked, because a day can have 23 or 25 hours. */
 export function ticksOf(view: View, count: number): { at: number; isDay: boolean }[] {
