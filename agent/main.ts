@@ -195,7 +195,7 @@ function fromEnvironment(options: AgentOptions): AgentOptions {
   return {
     ...options,
     ...(options.create && adminPassword ? { create: { adminPassword, ...options.create } } : {}),
-    ...(demoFile ? { demoFile } : {}),
+    ...(demoFile ? { demoFile, demoGpus: Number(process.env['SUBMARINE_DEMO_GPUS'] ?? 0) } : {}),
   }
 }
 

@@ -17,6 +17,7 @@ import { latestDisks, sampleDisks } from '../node/host/disk/samples.ts'
 import { layersFolder } from '../node/watch/disk-recovery.ts'
 import { defaultThreshold, ProcessOwners } from '../node/host/detect/processes.ts'
 import { NodeReporter } from '../node/host/detect/reporter.ts'
+import { simulatedGpus } from '../node/host/detect/simulated-gpus.ts'
 import { UsageReader } from '../node/host/detect/usage.ts'
 import { defaultDockerSocket, DockerEngine } from '../node/host/docker-engine.ts'
 import { GpuAttachment } from '../node/runtimes/docker/gpu-attachment.ts'
@@ -65,7 +66,7 @@ export async function openHost(
   { cluster, sealer, submitters, tracking, certificates }: Core,
   { blobs, incoming }: BlobStores,
 ) {
-  const { docker, dockerSocket, processRuntime, defaultImage = null, share } = options
+  const { docker, dockerSocket, processRuntime, defaultImage = null, share, demoGpus } = options
   const engine = docker ? new DockerEngine(dockerSocket) : null
   const { path: dataDir, store: storeDir } = folder
   const images =
@@ -82,10 +83,11 @@ export async function openHost(
   const syncRequests: SyncRequests = new Map()
   const owner = { cluster: folder.identity.cluster, node: cluster.self.node }
   const report = () => void reporter.check()
-  const attachment = engine
-    ? new GpuAttachment({ engine, probe: new GpuProbe(owner), log, onRecovery: report })
-    : undefined
-  const gpus = gpuWatch(options, runtimes, attachment, report)
+  const attachment =
+    engine && !demoGpus
+      ? new GpuAttachment({ engine, probe: new GpuProbe(owner), log, onRecovery: report })
+      : undefined
+  const gpus = gpuWatch(options, owner.node, runtimes, attachment, report)
   const detect = () =>
     detectInventory({
       dataDir: storeDir,
@@ -198,7 +200,8 @@ export async function openHost(
   const network = isLoopback(address.host) ? 'host' : 'auto'
   let sandbox: DockerSandbox | undefined
   if (engine && images) {
-    const devices = () => gpus.state
+    // A simulated GPU has no device that a container could get.
+    const devices = () => (demoGpus ? { ...gpus.state, gpus: [] } : gpus.state)
     const tools = await installTools(join(dataDir, 'node', 'tools'), (program, error) =>
       log.info(
         { cause: String(error) },
@@ -275,7 +278,8 @@ export async function openHost(
 }
 
 function gpuWatch(
-  { sharedGpus, foreignGpuMemory }: AgentOptions,
+  { sharedGpus, foreignGpuMemory, demoGpus }: AgentOptions,
+  node: string,
   runtimes: readonly Runtime[],
   attachment: GpuAttachment | undefined,
   onChange: () => void,
@@ -286,7 +290,7 @@ function gpuWatch(
   })
   const kernel = new KernelLog()
   return new GpuWatch({
-    vendors: { nvidia: nvidia(), amd: amd() },
+    vendors: demoGpus ? { nvidia: simulatedGpus(node, demoGpus) } : { nvidia: nvidia(), amd: amd() },
     attached: attachedGpus,
     attachment,
     owners: (devices) => owners.of(devices),

@@ -38,6 +38,8 @@ export interface AgentOptions {
   readonly httpLoopback?: number
   /** File with the demo experiment, served at /demo.json. */
   readonly demoFile?: string
+  /** The number of simulated GPUs that a demo node reports instead of the host's GPUs. */
+  readonly demoGpus?: number
   /** New work is rejected below this many free bytes. The default is 5% of the disk, between 1 GiB and 10 GiB. */
   readonly diskFloor?: number
   /** How long a voter must be unreachable before a learner replaces it, in ms. The default is 10 minutes. */

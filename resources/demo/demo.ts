@@ -1,7 +1,7 @@
 // Three agents on this machine as one cluster, which trains, tunes and serves a penguin classifier.
 //
 //   npm run demo             runs until Ctrl-C
-//   npm run demo -- --once   does the same, then stops everything and prints one line of JSON
+//   npm run demo -- --once   leaves out the members' jobs, then stops everything and prints one line of JSON
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -11,6 +11,7 @@ import { callModel } from './endpoint.ts'
 import { findEngine, removeContainersOf } from './engine.ts'
 import { demoSpec, follow, outcomeOf } from './experiment.ts'
 import { type Fleet, startFleet } from './fleet.ts'
+import { createMembers, firstJobs, laterJobs } from './members.ts'
 import { runPipeline } from './pipeline.ts'
 import { claim, type Running } from './running.ts'
 
@@ -68,6 +69,10 @@ async function run(
     const spec = await demoSpec(fleet.client, engine)
     await writeFile(fleet.demoFile, JSON.stringify({ spec }))
     printLine(loginOf(fleet))
+    const submitAsMembers = once ? undefined : await createMembers(fleet, engine)
+    await submitAsMembers?.(firstJobs)
+    if (!once)
+      printLine('  Members   ana, bo and chen run jobs in the background. Two of them are meant to fail.')
     const { client } = fleet
 
     printLine('\n[2/4] Training a baseline that classifies penguins')
@@ -82,6 +87,7 @@ async function run(
       return 1
     }
 
+    await submitAsMembers?.(laterJobs)
     printLine('\n[3/4] Running a pipeline: sweep the parameters, register the best model, deploy it')
     const tuned = await runPipeline(client, engine, stop.signal, (line) => printLine(`  ${line}`))
 
@@ -124,6 +130,7 @@ Try these commands in another terminal:
 The cluster is running. Press Ctrl-C to stop it. See the results in the console:
 
 ${loginOf(fleet)}
+  Timeline  ${fleet.address}/timeline
   Runs      ${fleet.address}/projects?project=admin/penguins
   Sweep     ${fleet.address}/experiments/${ids.sweep}
   Pipeline  ${fleet.address}/experiments/${ids.pipeline}

@@ -6,6 +6,7 @@ import { createServer } from 'node:net'
 import os from 'node:os'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { amd, nvidia } from '../../agent/node/host/detect/gpus.ts'
 import { type Client, createClient, ProblemError } from '../../contract/index.ts'
 import type { Engine } from './engine.ts'
 
@@ -22,6 +23,7 @@ export interface Fleet {
   readonly password: string
   readonly client: Client
   readonly demoFile: string
+  logIn(user: string, password: string): Promise<Client>
   /** Stops the endpoints and experiments, then the agents; resolves when they are gone. */
   stop(): Promise<void>
 }
@@ -46,6 +48,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
   await mkdir(data, { recursive: true })
   const demoFile = path.join(data, 'demo.json')
   const password = randomBytes(9).toString('base64url')
+  const simulatedGpus = (await hasGpuDriver()) ? 0 : 2
   const agents: Agent[] = []
   const stopAgents = () => Promise.all(agents.map(({ process }) => endProcess(process)))
   /** Restarts the agents that have exited. Their tasks keep running, and only they can stop them. */
@@ -75,7 +78,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
     const start = async (index: number, how: string[]) => {
       const [tls = 0, , http = 0] = ports.slice(index * portsPerAgent)
       const name = names[index] ?? ''
-      const agent = spawnAgent({ data, engine, name, tls, http, how, demoFile, password })
+      const agent = spawnAgent({ data, engine, name, tls, http, how, demoFile, password, simulatedGpus })
       agents.push(agent)
       await isUp(agent, signal)
       return agent
@@ -90,8 +93,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
       return found()
     })
     const send = failover(agents)
-    const token = await logIn(send, password, signal)
-    const client = createClient((url, init) => send(url, authorized(init, token)))
+    const client = await logIn(send, { user: 'admin', password }, signal)
     for (const index of [1, 2]) {
       const join = await client.call('joinTokens.create', {})
       await start(index, ['--join', join.token])
@@ -99,6 +101,8 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
     await allReady(client, signal)
     for (const at of agents.keys()) restartOnExit(at)
     say(`  Nodes     ${names.join(', ')}`)
+    if (simulatedGpus)
+      say(`  GPUs      ${simulatedGpus} simulated on each node. Jobs queue for them, but compute on the CPU.`)
     const address = `http://localhost:${first.http}`
     return {
       address,
@@ -106,6 +110,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
       password,
       client,
       demoFile,
+      logIn: (user, secret) => logIn(send, { user, password: secret }, signal),
       stop: async () => {
         stopping = true
         await revive().catch(() => undefined)
@@ -119,6 +124,12 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
   }
 }
 
+/** A driver that fails also counts, so that the console shows its error. */
+async function hasGpuDriver(): Promise<boolean> {
+  const results = await Promise.allSettled([nvidia()(), amd()()])
+  return results.some((one) => one.status === 'rejected' || one.value !== undefined)
+}
+
 interface AgentStart {
   data: string
   engine: Engine | undefined
@@ -128,13 +139,15 @@ interface AgentStart {
   how: string[]
   demoFile: string
   password: string
+  simulatedGpus: number
 }
 
 function spawnAgent(options: AgentStart): Agent {
   const { data, engine, name, tls, http, how, demoFile, password } = options
   const share = (total: number, reserve: number, unit: number) =>
     Math.floor((total - reserve) / names.length / unit) * unit
-  const cpu = Math.max(1, share(os.availableParallelism(), 0.5, 0.1)).toFixed(1)
+  // A job with the default of 1 CPU fits beside the members' jobs.
+  const cpu = Math.max(1.2, share(os.availableParallelism(), 0.5, 0.1)).toFixed(1)
   const memory = share(os.totalmem(), Math.max(2 * 1024 ** 3, os.totalmem() / 20), 1024 ** 2)
   const args = [
     'cli/index.ts',
@@ -162,7 +175,12 @@ function spawnAgent(options: AgentStart): Agent {
     'info',
   ]
   const log = createWriteStream(path.join(data, `${name}.log`), { flags: 'a' })
-  const env = { ...process.env, SUBMARINE_ADMIN_PASSWORD: password, SUBMARINE_DEMO_FILE: demoFile }
+  const env = {
+    ...process.env,
+    SUBMARINE_ADMIN_PASSWORD: password,
+    SUBMARINE_DEMO_FILE: demoFile,
+    SUBMARINE_DEMO_GPUS: String(options.simulatedGpus),
+  }
   // Its own process group: Ctrl-C reaches the demo alone, which then stops the agents in order.
   const child = spawn(process.execPath, args, {
     cwd: root,
@@ -229,12 +247,16 @@ async function isUp({ name, process }: Agent, signal: AbortSignal): Promise<void
   process.stdout?.off('data', listen)
 }
 
-async function logIn(send: Send, password: string, signal: AbortSignal): Promise<string> {
+async function logIn(
+  send: Send,
+  body: { user: string; password: string },
+  signal: AbortSignal,
+): Promise<Client> {
   const client = createClient(send)
   let token = ''
   await eventually(signal, 'the cluster to be created', async () => {
     try {
-      token = (await client.call('login.create', { body: { user: 'admin', password } })).token
+      token = (await client.call('login.create', { body })).token
     } catch (error) {
       // The cluster may not exist yet, or may have no leader yet.
       if (
@@ -246,7 +268,7 @@ async function logIn(send: Send, password: string, signal: AbortSignal): Promise
     }
     return true
   })
-  return token
+  return createClient((url, init) => send(url, authorized(init, token)))
 }
 
 async function allReady(client: Client, signal: AbortSignal): Promise<void> {

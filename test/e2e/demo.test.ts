@@ -6,6 +6,7 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { findNode } from '../../cli/node24.js'
+import { createClient } from '../../contract/index.ts'
 import { eventually } from '../cluster/lab.ts'
 import { type Engine, startEngine } from '../docker/engine.ts'
 import { needs } from '../setup/needs.ts'
@@ -32,6 +33,11 @@ class Demo {
     this.#child = child
     // "close" fires only after all processes that share the output pipes have exited.
     this.#gone = once(child, 'close')
+    // A demo that a failed test left running would fail all later tests.
+    onTestFinished(async () => {
+      this.interrupt()
+      await this.#gone
+    })
   }
 
   async says(what: RegExp): Promise<string> {
@@ -78,11 +84,12 @@ async function killUnderTask(address: string, token: string): Promise<void> {
     headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
     body: JSON.stringify({ name: 'long', command: 'sleep 1000', resources: 'cpu=0.1, memory=64Mi' }),
   })
-  expect(submitted.ok, await submitted.text()).toBe(true)
+  expect(submitted.ok, await submitted.clone().text()).toBe(true)
+  const { id } = (await submitted.json()) as { id: string }
   let agent: number | undefined
   await eventually('the task runs', async () => {
     const all = await processes()
-    const name = all.map(({ line }) => /(sub-\d)\/processes\/exp-/.exec(line)?.[1]).find(Boolean)
+    const name = all.map(({ line }) => new RegExp(`(sub-\\d)/processes/${id}`).exec(line)?.[1]).find(Boolean)
     agent = all.find(({ line }) => line.includes(` --name ${name} `))?.pid
     return agent !== undefined && all.some(({ line }) => line.includes('sleep 1000'))
   })
@@ -95,6 +102,31 @@ async function killUnderTask(address: string, token: string): Promise<void> {
       () => true,
     ),
   )
+}
+
+/** Waits until the timeline has ended jobs of every member, with different outcomes, and bars on every node. */
+async function expectTimeline(demo: Demo): Promise<void> {
+  const address = await demo.says(/Console +(\S+)/)
+  const body = { user: 'admin', password: await demo.says(/Login +admin \/ (\S+)/) }
+  const { token } = await createClient((url, init) => fetch(address + url, init)).call('login.create', {
+    body,
+  })
+  const client = createClient((url) =>
+    fetch(address + url, { headers: { authorization: `Bearer ${token}` } }),
+  )
+  const outcomes = async () => {
+    const { items } = await client.call('experiments.list', {})
+    return Object.fromEntries(items.map(({ name, state }) => [name, state]))
+  }
+  await expect.poll(outcomes, { timeout: 120_000, interval: 500 }).toMatchObject({
+    'warm-up': 'Succeeded',
+    'seed-check': 'Succeeded',
+    typo: 'Failed',
+    'too-slow': 'Failed',
+  })
+  const { users, nodes } = await client.call('usage.timeline', {})
+  expect(new Set(users.map(({ user }) => user))).toEqual(new Set(['ana', 'bo', 'chen']))
+  expect(nodes.filter(({ gpus }) => gpus.some(({ bars }) => bars.length))).toHaveLength(3)
 }
 
 const outcomeOf = ({ stdout }: Demo) => JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as object
@@ -113,7 +145,7 @@ const expectedOutcome = (runtime: string) => ({
   seconds: expect.toSatisfy((seconds: number) => seconds > 0 && seconds < 180),
 })
 
-describe('the demo', () => {
+describe('the demo', { timeout: 360_000 }, () => {
   beforeEach(async () => {
     expect(await leftovers(), 'no demo may run in this folder meanwhile').toEqual([])
   })
@@ -161,6 +193,7 @@ describe('the demo', () => {
       const answer = execSync(curl, { encoding: 'utf8', stdio: 'pipe', env: { PATH: process.env.PATH } })
       expect(JSON.parse(answer)).toEqual({ predictions: ['Adelie', 'Gentoo'] })
       const { token } = (await session.json()) as { token: string }
+      await expectTimeline(first)
       await killUnderTask(address, token)
       first.interrupt()
       expect(await first.ended(), first.stderr).toBe(0)
@@ -205,10 +238,10 @@ describe('the demo', () => {
       expect(outcomeOf(demo)).toEqual(expectedOutcome('docker'))
     })
 
-    it('stops the demo container on Ctrl-C', async () => {
+    it("runs the members' jobs in containers, and stops them on Ctrl-C", async () => {
       const demo = new Demo([], `unix://${engine.socket}`)
-      await demo.says(/(epoch)/)
-      expect(await engine.docker.listContainers()).toHaveLength(1)
+      await expectTimeline(demo)
+      expect(await engine.docker.listContainers()).not.toEqual([])
       demo.interrupt()
       await demo.ended()
     })

@@ -20,7 +20,7 @@ export interface AttachmentReport {
 }
 
 export interface GpuWatchOptions {
-  readonly vendors: Readonly<Record<Gpu['vendor'], Vendor>>
+  readonly vendors: Readonly<Partial<Record<Gpu['vendor'], Vendor>>>
   /** Counts the GPUs on the PCI bus. Called once per vendor. */
   readonly attached?: (vendor: Gpu['vendor']) => Promise<number>
   /** Finds the owners of each device's processes. */
