@@ -15,9 +15,10 @@ import { ExperimentPage } from './pages/experiment.ts'
 import { Shell } from './pages/shell.ts'
 import { doubleGpus, settle, submitAs } from './screens-lab.ts'
 import { takeServing } from './screens-serving.ts'
+import { takeTimeline } from './screens-timeline.ts'
 
 const out = fileURLToPath(new URL('../../docs/screens', import.meta.url))
-const size = { width: 1280, height: 800 }
+const size = { width: 1440, height: 920 }
 /** Returns a job that holds its resources until the cluster stops. */
 const longJob = (name: string, team: string, resources: string) => ({
   name,
@@ -31,7 +32,7 @@ const script = path.join(import.meta.dirname, 'screens-notebook.py')
 const notebook = execFileSync(path.join(mlflowBin()!, 'python'), [script], { encoding: 'utf8' })
 const directory = await mkdtemp(path.join(tmpdir(), 'submarine-screens-'))
 const env = { PATH: `${await doubleGpus(directory)}:${process.env['PATH']}` }
-const { lab, spec } = await startDemoLab({ cpu: 4, memory: 16 * 1024 ** 3, env })
+const { lab, spec } = await startDemoLab({ cpu: 4, memory: 16 * 1024 ** 3, env }, '1.2')
 const browser = await launch()
 try {
   await mkdir(out, { recursive: true })
@@ -72,6 +73,8 @@ try {
   await takeNotebook(visit)
   await takeServing(lab, visit, take)
   if (visit.faults.length) throw new Error(visit.faults.join('\n'))
+  await visit.close()
+  await takeTimeline(browser, path.join(directory, 'demo'), take)
 } finally {
   await browser.close()
   await lab.stop()

@@ -63,7 +63,7 @@ async function createRun(
 }
 
 /** Checks accessibility and the width on a phone, and takes the screenshot. */
-async function inspect(name: string, height: number): Promise<void> {
+async function inspect(name: string, height: number, shownHeight = height): Promise<void> {
   await page.setViewportSize({ width: 400, height })
   await expect.poll(() => tooWide(page)).toEqual([])
   await page.setViewportSize({ width, height })
@@ -71,6 +71,7 @@ async function inspect(name: string, height: number): Promise<void> {
   expect(await axe(page, name)).toEqual([])
   if (process.env['SCREENSHOTS'])
     await page.screenshot({
+      clip: { x: 0, y: 0, width, height: shownHeight },
       path: path.join(import.meta.dirname, `../../../docs/screens/tracking-${name}.png`),
     })
 }
@@ -192,6 +193,19 @@ describe('tracking in the console', needs.chromium, () => {
     await expect.poll(() => parallel.locator('.toolbar a').count()).toBe(10)
     await page.getByRole('group', { name: 'Scatter plot' }).getByRole('link').last().click()
     await page.getByRole('heading', { level: 1, name: 'sgd-1' }).waitFor()
+  })
+
+  it("shows the charts and images of a project's runs", async () => {
+    const viewport = page.viewportSize()!
+    await visit.goto('/projects?project=admin/digits')
+    await chart('val_loss').getByText('50 curves').waitFor()
+    await inspect('project', 900)
+    await page.getByLabel('Filter runs').fill("params.hidden = '64'")
+    await chart('val_loss').getByText('50 curves').waitFor({ state: 'hidden' })
+    await page.getByText(/^Media \d/).click()
+    await expect.poll(() => page.getByAltText('layer1/weights').count()).toBeGreaterThan(1)
+    await inspect('media', 900, 536)
+    await page.setViewportSize(viewport)
   })
 
   it('a metric chart zooms into a long series, marks NaN values and can be exported', async () => {

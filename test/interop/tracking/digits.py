@@ -30,7 +30,7 @@ def train(lr, hidden, with_files):
         val_loss = log_loss(val_y, model.predict_proba(val_x))
         metrics = {"train_loss": model.loss_, "val_loss": val_loss, "val_accuracy": model.score(val_x, val_y)}
         mlflow.log_metrics(metrics, step=epoch)
-        if with_files and epoch % 10 == 0:
+        if hidden == 64 and epoch % 10 == 0:
             mlflow.log_image(weights_image(model), key="layer1/weights", step=epoch)
     if with_files:
         mlflow.log_text("<script>alert(1)</script>", "report.html")
