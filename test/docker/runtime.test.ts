@@ -662,40 +662,40 @@ print('x' * 300000)`
     }
   })
 
-  test.for([['saves the results beside the code', ':', { state: 'Succeeded' }]] as const)(
-    '%s without access to the layer',
-    async ([, more, outcome]) => {
-      // moby/moby#35987: `docker cp` fails on a read-only directory.
-      const script = `mkdir -p ../results/best ../results/hub; cd ../results; echo x > hub/blob; echo x > /tmp/x; cd best
+  test.for([
+    ['saves the results beside the code', ':', { state: 'Succeeded' }],
+    ['fails a job whose result does not fit', 'echo 123456 > a', { state: 'Failed', exit_code: 0 }],
+  ] as const)('%s without access to the layer', async ([, more, outcome]) => {
+    // moby/moby#35987: `docker cp` fails on a read-only directory.
+    const script = `mkdir -p ../results/best ../results/hub; cd ../results; echo x > hub/blob; echo x > /tmp/x; cd best
       ${more}; echo weights > model; ln model same; ln -s /etc link; mkfifo pipe; chmod 555 .`
-      const experiment = workloadRow({ command: ['sh', '-ec', script] })
-      Object.assign(experiment.spec.roles['worker']!.env, { HF_HOME: '/results' })
-      const cluster = new DoubleCluster(experiment, taskRow({ runtime: 'docker' }))
-      const blobs = new DoubleBlobs()
-      const check = (_?: number, bytes = 0) => {
-        if (bytes === 7) throw new Error('no space')
-      }
-      const reconciler = new NodeReconciler({
-        cluster,
-        blobs,
-        streams: new DoubleStreams(),
-        space: { check, low: () => false },
-        runtimes: [Object.assign(newRuntime(), { layerOf: async () => undefined })],
-        dataDir: path.join(directory, 'data'),
-        api: { url: () => `http://${taskHost}:1` },
-        nodeId: owner.node,
-        log: pino({ level: 'silent' }),
-      })
-      await reconciler.start()
-      await cluster.untilTask((row) => isFinal(row.state)).finally(() => reconciler.stop())
-      expect(cluster.task()).toMatchObject(outcome)
-      const entries = await Array.fromAsync(readManifest(blobs, cluster.task()!.artifacts!))
-      expect(entries.filter(({ type }) => type !== 'directory')).toMatchObject([
-        { path: 'parent/results/best/model', bytes: 8 },
-        { path: 'parent/results/best/same', bytes: 8 },
-      ])
-    },
-  )
+    const experiment = workloadRow({ command: ['sh', '-ec', script] })
+    Object.assign(experiment.spec.roles['worker']!.env, { HF_HOME: '/results' })
+    const cluster = new DoubleCluster(experiment, taskRow({ runtime: 'docker' }))
+    const blobs = new DoubleBlobs()
+    const check = (_?: number, bytes = 0) => {
+      if (bytes === 7) throw new Error('no space')
+    }
+    const reconciler = new NodeReconciler({
+      cluster,
+      blobs,
+      streams: new DoubleStreams(),
+      space: { check, low: () => false },
+      runtimes: [Object.assign(newRuntime(), { layerOf: async () => undefined })],
+      dataDir: path.join(directory, 'data'),
+      api: { url: () => `http://${taskHost}:1` },
+      nodeId: owner.node,
+      log: pino({ level: 'silent' }),
+    })
+    await reconciler.start()
+    await cluster.untilTask((row) => isFinal(row.state)).finally(() => reconciler.stop())
+    expect(cluster.task()).toMatchObject(outcome)
+    const entries = await Array.fromAsync(readManifest(blobs, cluster.task()!.artifacts!))
+    expect(entries.filter(({ type }) => type !== 'directory')).toMatchObject([
+      { path: 'parent/results/best/model', bytes: 8 },
+      { path: 'parent/results/best/same', bytes: 8 },
+    ])
+  })
 
   test('reattaches to a container after agent restarts, and reports its log and exit code once', async () => {
     const dataDir = path.join(directory, 'data')
