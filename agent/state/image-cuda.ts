@@ -1,6 +1,7 @@
 // The GPU driver that an image needs (docs/decisions/0123-cuda-requirements.md). The syntax is that of NVIDIA_REQUIRE_CUDA:
 // https://docs.nvidia.com/datacenter/cloud-native/container-toolkit/latest/docker-specialized.html#constraints
 import type { Constraint, Gpu, RoleSpec } from '../../contract/index.ts'
+import { memoize } from './memoize.ts'
 import type { NodeRow } from './state.ts'
 
 const maxInputLength = 16_384
@@ -33,11 +34,31 @@ const knownTerms = (alternative: string): string =>
     .flatMap((term) => (term.startsWith('brand=') ? brandOf(term) : versionTerm.test(term) ? term : []))
     .join()
 
+/** Returns one GPU for each combination of the properties that a requirement can name. */
+const driversOf = memoize((gpus: readonly Gpu[]) => [
+  ...new Map(
+    gpus
+      .filter(({ vendor }) => vendor === 'nvidia')
+      .map((gpu) => [`${brandOf(gpu.model)} ${gpu.cuda} ${gpu.driver}`, gpu]),
+  ),
+])
+
+/** Results by requirement and driver. The scheduler checks every role's requirement for every role and node. */
+const results = new Map<string, Map<string, boolean>>()
+const maxResults = 4096
+
 /** Returns whether a node's driver meets a result of `cudaOf`. A node without NVIDIA GPUs has no driver to check. */
 export function meetsCuda({ inventory }: NodeRow, requirement: string): boolean {
-  const gpus = inventory?.gpus.filter(({ vendor }) => vendor === 'nvidia') ?? []
-  const isMet = (terms: string) => gpus.some((gpu) => terms.split(',').every((term) => holds(gpu, term)))
-  return !gpus.length || requirement.split(' ').some(isMet)
+  const drivers = inventory ? driversOf(inventory.gpus) : []
+  if (!drivers.length) return true
+  if (results.size > maxResults) results.clear()
+  const known = results.get(requirement) ?? new Map<string, boolean>()
+  results.set(requirement, known)
+  return drivers.some(([driver, gpu]) => {
+    const isMet = (terms: string) => terms.split(',').every((term) => holds(gpu, term))
+    if (!known.has(driver)) known.set(driver, requirement.split(' ').some(isMet))
+    return known.get(driver)
+  })
 }
 
 function holds(gpu: Gpu, term: string): boolean {
