@@ -5,6 +5,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import http from 'node:http'
 import net, { type AddressInfo } from 'node:net'
 import path from 'node:path'
+import { Readable } from 'node:stream'
 import pino from 'pino'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { claimFile } from '../../agent/node/runtimes/docker/copier-process.ts'
@@ -23,7 +24,8 @@ import { pauseMarkOf } from '../../agent/node/watch/lease/pause-marks.ts'
 import { logRecords } from '../../agent/node/testing/log.ts'
 import { NodeReconciler } from '../../agent/node/reconcile.ts'
 import type { Exit, Found, Launch } from '../../agent/node/attempt/runtime.ts'
-import type { LogRecord } from '../../agent/store/store.ts'
+import type { LogRecord, Space } from '../../agent/store/store.ts'
+import { entriesOf, manifestOf } from '../../agent/store/testing/trees.ts'
 import { readManifest } from '../../agent/store/trees/manifest.ts'
 import { isFinal } from '../../contract/index.ts'
 import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
@@ -62,9 +64,9 @@ describe('containers on a real engine', needs.engine, () => {
   })
 
   /** Creates a runtime as a starting agent does. Runtimes share no state. */
-  function newRuntime(of = owner) {
+  function newRuntime(of = owner, client = new DockerEngine(engine.socket)) {
     const runtime = new DockerRuntime({
-      engine: new DockerEngine(engine.socket),
+      engine: client,
       owner: of,
       defaultImage: baseImageTag,
     })
@@ -662,39 +664,107 @@ print('x' * 300000)`
     }
   })
 
-  test.for([
-    ['saves the results beside the code', ':', { state: 'Succeeded' }],
-    ['fails a job whose result does not fit', 'echo 123456 > a', { state: 'Failed', exit_code: 0 }],
-  ] as const)('%s without access to the layer', async ([, more, outcome]) => {
-    // moby/moby#35987: `docker cp` fails on a read-only directory.
-    const script = `mkdir -p ../results/best ../results/hub; cd ../results; echo x > hub/blob; echo x > /tmp/x; cd best
-      ${more}; echo weights > model; ln model same; ln -s /etc link; mkfifo pipe; chmod 555 .`
-    const experiment = workloadRow({ command: ['sh', '-ec', script] })
-    Object.assign(experiment.spec.roles['worker']!.env, { HF_HOME: '/results' })
-    const cluster = new DoubleCluster(experiment, taskRow({ runtime: 'docker' }))
-    const blobs = new DoubleBlobs()
-    const check = (_?: number, bytes = 0) => {
-      if (bytes === 7) throw new Error('no space')
+  describe('without access to the layer', () => {
+    /** Runs a second attempt. Returns its task, and the size or the target of each of its outputs. */
+    async function run(
+      script: string,
+      earlier: Record<string, string> = {},
+      check: Space['check'] = () => undefined,
+    ) {
+      const experiment = workloadRow({ command: ['sh', '-ec', script] })
+      Object.assign(experiment.spec.roles['worker']!.env, { HF_HOME: '/results', HOME: '/users/ana' })
+      const blobs = new DoubleBlobs()
+      const file = await blobs.put(Readable.from(['old']))
+      const manifest = await blobs.put(Readable.from([manifestOf(entriesOf(earlier, '', () => file))]))
+      const before = {
+        attempt: 1,
+        node: owner.node,
+        gpus: [],
+        reason: null,
+        exit_code: null,
+        log: null,
+        artifacts: { ...manifest, files: 1, holders: [owner.node] },
+        started_at: '2026-01-01T00:00:00Z',
+        finished_at: '2026-01-02T00:00:00Z',
+      }
+      const cluster = new DoubleCluster(
+        experiment,
+        taskRow({ runtime: 'docker', attempt: 2, past: [before] }),
+      )
+      const remote = new DockerEngine(engine.socket)
+      const facts = await remote.facts()
+      remote.facts = async () => ({
+        ...facts,
+        Containerd: { ...facts.Containerd, Address: path.join(root, 'no.sock') },
+        DriverStatus: [['driver-type', 'io.containerd.snapshotter.v1']],
+      })
+      // On newer engines, only root can then create a directory in /.
+      const runtime = newRuntime(owner, remote)
+      const start = runtime.start.bind(runtime)
+      runtime.start = (one, signal) => start({ ...one, asks: { user: 'root' } }, signal)
+      const reconciler = new NodeReconciler({
+        cluster,
+        blobs,
+        streams: new DoubleStreams(),
+        space: { check, low: () => false },
+        runtimes: [runtime],
+        dataDir: path.join(directory, 'data'),
+        api: { url: () => `http://${taskHost}:1` },
+        nodeId: owner.node,
+        log: pino({ level: 'silent' }),
+      })
+      await reconciler.start()
+      await cluster.untilTask((row) => isFinal(row.state)).finally(() => reconciler.stop())
+      const task = cluster.task()!
+      const entries = await Array.fromAsync(readManifest(blobs, task.artifacts!))
+      const files = entries.filter(({ type }) => type !== 'directory')
+      return { task, files: Object.fromEntries(files.map((one) => [one.path, one.target ?? one.bytes])) }
     }
-    const reconciler = new NodeReconciler({
-      cluster,
-      blobs,
-      streams: new DoubleStreams(),
-      space: { check, low: () => false },
-      runtimes: [Object.assign(newRuntime(), { layerOf: async () => undefined })],
-      dataDir: path.join(directory, 'data'),
-      api: { url: () => `http://${taskHost}:1` },
-      nodeId: owner.node,
-      log: pino({ level: 'silent' }),
+
+    test.for([
+      ['saves the results beside the code on a low disk', ':', { state: 'Succeeded' }],
+      ['fails a job whose result does not fit', 'echo 123456 > a', { state: 'Failed', exit_code: 0 }],
+    ] as const)('%s', async ([, more, outcome]) => {
+      // moby/moby#35987: `docker cp` fails on a read-only directory.
+      const script = `mkdir -p ../results/best ../results/hub; cd ../results; echo x > hub/blob; echo x > /tmp/x; cd best
+      ${more}; echo weights > model; ln model same; ln -s /etc link; mkfifo pipe; chmod 555 .`
+      const { task, files } = await run(script, { 'output/a': '' }, (floors = 1, bytes = 0) => {
+        if (bytes === 7 || floors > 1) throw new Error('no space')
+      })
+      expect(task).toMatchObject(outcome)
+      expect(files).toEqual({ 'output/a': 3, 'parent/results/best/model': 8, 'parent/results/best/same': 8 })
     })
-    await reconciler.start()
-    await cluster.untilTask((row) => isFinal(row.state)).finally(() => reconciler.stop())
-    expect(cluster.task()).toMatchObject(outcome)
-    const entries = await Array.fromAsync(readManifest(blobs, cluster.task()!.artifacts!))
-    expect(entries.filter(({ type }) => type !== 'directory')).toMatchObject([
-      { path: 'parent/results/best/model', bytes: 8 },
-      { path: 'parent/results/best/same', bytes: 8 },
-    ])
+
+    test('retains the earlier results if a retry writes none', async () => {
+      const { files } = await run(':', { 'home/a': '', 'parent/results/b': '' })
+      expect(files).toEqual({ 'home/a': 3, 'parent/results/b': 3 })
+    })
+
+    test('merges the results of a retry with the earlier ones, and follows no symlink', async () => {
+      // moby/moby#13157: `docker cp` stops at a dangling symlink.
+      const script = `mkdir -p /results/out ~; cd /results; ln -s new last; ln -s -- -1 failed; ln -s out moved
+      for name in new best out/a ~/b; do echo weights > $name; done`
+      const { task, files } = await run(script, {
+        'home/a': '',
+        'parent/results/best': '',
+        'parent/results/last': '-> old',
+        'parent/results/moved/b': '',
+        'parent/results/old': '',
+        'parent/results/out': `-> ${directory}`,
+      })
+      expect(task.state).toBe('Succeeded')
+      expect(files).toEqual({
+        'home/a': 3,
+        'home/b': 8,
+        'parent/results/best': 8,
+        'parent/results/failed': '-1',
+        'parent/results/last': 'new',
+        'parent/results/moved': 'out',
+        'parent/results/new': 8,
+        'parent/results/old': 3,
+        'parent/results/out/a': 8,
+      })
+    })
   })
 
   test('reattaches to a container after agent restarts, and reports its log and exit code once', async () => {

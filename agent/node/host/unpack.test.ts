@@ -9,7 +9,7 @@ import fc from 'fast-check'
 import { Header } from 'tar'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ProblemError } from '../../../contract/index.ts'
-import { EntryChecker, unpack } from './unpack.ts'
+import { defaultUnpackLimits, EntryChecker, EntryWriter, unpack } from './unpack.ts'
 
 interface Crafted {
   path: string
@@ -270,4 +270,14 @@ test('applies the file and byte limits to the total of all archive entries', () 
   expect(checker.check({ path: 'a', type: 'File', size: 5 })).toBeUndefined()
   expect(checker.check({ path: 'b', type: 'File', size: 6 })).toMatch('more than 10 bytes')
   expect(checker.check({ path: 'c', type: 'File', size: 0 })).toMatch('more than 2 files')
+})
+
+test('leaves no truncated file when the disk fills up during an entry', async () => {
+  const check = () => {
+    if (lstatSync(path.join(code, 'model'), { throwIfNoEntry: false })?.size) throw new Error('no space')
+  }
+  const writer = new EntryWriter(code, defaultUnpackLimits, { check })
+  const content = Readable.from([Buffer.from('a'), Buffer.from('b')])
+  await expect(writer.write({ path: 'model', type: 'File', size: 2 }, content)).rejects.toThrow('no space')
+  expect(await readdir(code)).toEqual([])
 })

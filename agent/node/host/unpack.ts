@@ -103,9 +103,15 @@ async function writeFile(
 ): Promise<void> {
   // Drop the set-user-ID bit and the archive's owner, and make the file readable by any container user.
   await using file = await open(at, 'wx', ((entry.mode ?? 0) & 0o777) | 0o644)
-  for await (const chunk of content) {
-    space.check()
-    await writeAll(file, chunk, null)
+  try {
+    for await (const chunk of content) {
+      space.check()
+      await writeAll(file, chunk, null)
+    }
+  } catch (error) {
+    // A caller that goes on with other entries must not take a truncated file for the real one.
+    await rm(at)
+    throw error
   }
   if (entry.mtime) await file.utimes(entry.mtime, entry.mtime)
 }

@@ -1,13 +1,15 @@
-import { cp } from 'node:fs/promises'
+import { lstat, mkdir, rename } from 'node:fs/promises'
 import path from 'node:path'
 import { message } from '../../../contract/messages/cluster.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { appendNotes } from '../attempt/notes.ts'
-import { decodeName } from '../../../contract/trees/path.ts'
-import { restoredRoots } from '../attempt/folders.ts'
+import { Directory } from '../../store/trees/directory.ts'
+import { type AttemptFolder, restoredRoots } from '../attempt/folders.ts'
 import type { Layer } from '../attempt/runtime.ts'
+import { personFiles } from '../environment/task-user.ts'
+import { absent } from '../host/files.ts'
 import { flush } from '../host/flushes.ts'
 import { hasUserFiles } from './output-source.ts'
 
@@ -25,39 +27,69 @@ export async function obtainLayer(
   signal: AbortSignal,
 ): Promise<void> {
   await locateLayer(attempt, context)
-  const { runtime, folders, space, cluster } = context
-  const { found, record, workload } = attempt
-  if (record.layer || !found || !runtime.copyLayer || !hasUserFiles(workload) || !attempt.savesOutputs) return
-  const { root, code: codeFolder } = folders.of(found.task, found.attempt)
-  const directory = path.join(root, 'layer')
-  const { layer, missing, unlisted } = await runtime.copyLayer(found, { directory, space, signal })
-  const names = unlisted ? [`any files beside /code (${unlisted})`] : missing.slice(0, 10)
-  if (layer)
-    await addEarlierResults(layer, codeFolder).catch((error: NodeJS.ErrnoException) =>
-      names.push(`some results of the earlier attempt (${error.code})`),
+  const { runtime, folders, space } = context
+  const { found, workload, task } = attempt
+  if (!runtime.copyLayer || !hasUserFiles(workload) || !attempt.savesOutputs) return
+  const folder = folders.of(task.id, task.attempt)
+  const directory = path.join(folder.root, 'layer')
+  if (found && !attempt.record.layer) {
+    const { layer, missing, unlisted } = await runtime.copyLayer(found, { directory, space, signal })
+    if (unlisted)
+      await appendNotes(context, task.id, task.attempt, [`Not saved: any files beside /code (${unlisted})`])
+    await reportMissing(attempt, context, missing)
+    if (!layer) return
+    await flush(directory, signal)
+    await attempt.remember({ layer })
+  }
+  // The copy is recorded first, because a repeated copy would delete the files that were moved into it.
+  if (attempt.record.layer?.directory === directory)
+    await addEarlierResults(attempt.record.layer, folder).catch((error: NodeJS.ErrnoException) =>
+      reportMissing(attempt, context, [`some results of the earlier attempt (${error.code})`]),
     )
-  await appendNotes(
-    context,
-    found.task,
-    found.attempt,
-    names.map((name) => `Not saved: ${name}`),
-  )
+}
+
+async function reportMissing(attempt: Attempt, context: RunnerContext, missing: readonly string[]) {
+  const { task, record } = attempt
   const [cause] = missing
+  if (!cause) return
+  const notes = missing.slice(0, 10).map((name) => `Not saved: ${name}`)
+  await appendNotes(context, task.id, task.attempt, notes)
   const hasSucceeded = record.exit?.exitCode === 0 && !record.exit.failure && !record.violation
-  const code = supportsLevel(cluster.state(), 3) ? 'outputs_lost' : 'output_not_kept'
-  if (cause && hasSucceeded)
-    await attempt.remember({ violation: { code, text: message('unsaved.layer', { cause }) } })
-  if (!layer) return
-  await flush(directory, signal)
-  await attempt.remember({ layer })
+  const code = supportsLevel(context.cluster.state(), 3) ? 'outputs_lost' : 'output_not_kept'
+  if (hasSucceeded) await attempt.remember({ violation: { code, text: message('unsaved.layer', { cause }) } })
 }
 
 /** The container never got the results of the earlier attempt. They stay in the outputs unless they were written again. */
-async function addEarlierResults({ directory, home }: Layer, codeFolder: string): Promise<void> {
-  const earlier = await restoredRoots({ codeFolder })
-  const options = { recursive: true, force: false, preserveTimestamps: true, verbatimSymlinks: true }
-  // The home comes first, so that its path cannot lead through a restored symlink.
-  if (earlier.home && home)
-    await cp(earlier.home, path.join(directory, Buffer.from(decodeName(home)).toString()), options)
-  if (earlier.parent) await cp(earlier.parent, directory, options)
+async function addEarlierResults({ directory, home }: Layer, { code, own }: AttemptFolder): Promise<void> {
+  await using root = await Directory.open(directory)
+  const { parent } = await restoredRoots({ codeFolder: code })
+  if (parent) await moveMissing(parent, root)
+  if (home) await moveHome(personFiles(own).home, root, home.split('/'))
+}
+
+/** `names` lead from `into` to the home. A home behind a symlink is not saved. */
+async function moveHome(source: string, into: Directory, [name, ...rest]: readonly string[]): Promise<void> {
+  if (!name) return moveMissing(source, into, (one) => !one.startsWith('.'))
+  if (!(await lstat(into.at(name)).catch(absent))) await mkdir(into.at(name))
+  await using next = await Directory.open(into.at(name)).catch(absent)
+  if (next) await moveHome(source, next, rest)
+}
+
+/** Moves the entries that `into` lacks. This needs no disk space, follows no symlink, and can be repeated. */
+async function moveMissing(
+  source: Buffer | string,
+  into: Directory,
+  accepts = (_name: string) => true,
+): Promise<void> {
+  await using from = await Directory.open(source).catch(absent)
+  if (!from) return
+  const names: string[] = []
+  await from.list((name) => names.push(name) > 0)
+  for (const name of names.filter(accepts)) {
+    const existing = await lstat(into.at(name)).catch(absent)
+    if (!existing) await rename(from.at(name), into.at(name))
+    if (!existing?.isDirectory()) continue
+    await using child = await Directory.open(into.at(name))
+    await moveMissing(from.at(name), child)
+  }
 }

@@ -4,7 +4,6 @@ import path from 'node:path'
 import type { Readable } from 'node:stream'
 import type Docker from 'dockerode'
 import { isBelow, parentOf } from '../../../../contract/trees/path.ts'
-import { spareFloors } from '../../../store/space.ts'
 import { readTar } from '../../../store/tar.ts'
 import { timeLimited } from '../../../time/time-limit.ts'
 import { isSavedPath } from '../../attempt/output-rules.ts'
@@ -23,6 +22,8 @@ const kinds = { modified: 0, added: 1, deleted: 2 }
 const maxListBytes = 8 * 1024 ** 2
 const maxPathLength = 4096
 const listMs = 5 * 60_000
+/** Results that are not copied are lost with the container, so the copy may go almost to the disk guard's limit. */
+const minFloors = 0.75
 
 /** Copies the results in an ended container's layer. Throws if the engine does not respond at first. */
 export async function copyLayer(container: Docker.Container, options: LayerCopyOptions): Promise<LayerCopy> {
@@ -41,7 +42,7 @@ export async function copyLayer(container: Docker.Container, options: LayerCopyO
   await removeTree(directory)
   await mkdir(directory)
   const limits = { ...defaultUnpackLimits, bytes: Infinity }
-  const writer = new EntryWriter(directory, limits, { check: () => space.check(spareFloors) })
+  const writer = new EntryWriter(directory, limits, { check: () => space.check(minFloors) })
   const missing: string[] = []
   for (const change of results)
     await copyChange(container, change, writer, options).catch((error: unknown) =>
@@ -98,7 +99,7 @@ async function copyChange(
     try {
       // Only the times or the mode of such a directory have changed.
       if (Kind === kinds.modified && entry.path.includes('/')) return
-      space.check(spareFloors, size)
+      space.check(minFloors, size)
       await writer.write({ type, size, mode, mtime, linkpath, path: placed(entry.path) }, entry)
     } catch (error) {
       // A pipe or an absolute symlink has no content to lose. After other errors, smaller files may still fit.

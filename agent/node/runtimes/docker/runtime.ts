@@ -187,7 +187,10 @@ export class DockerRuntime implements Runtime {
       return this.#start(launch, signal, repeats + 1)
     const found = foundOf(await docker.getContainer(id).inspect())
     if (!found) throw new Error(`container ${id} not found after it was created`)
-    for (const copied of Object.values(await restoredRoots(launch))) await removeTree(copied)
+    const { home, parent } = await restoredRoots(launch)
+    if (home) await removeTree(home)
+    // Without access to the layer, these files were not copied, and are saved from where they are.
+    if (parent && (await this.layerOf(found))) await removeTree(parent)
     void this.#ready?.fill(docker, networkName(this.#options.owner, undefined))
     return found
   }
