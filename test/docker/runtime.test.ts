@@ -735,6 +735,16 @@ print('x' * 300000)`
       expect(files).toEqual({ 'output/a': 3, 'parent/results/best/model': 8, 'parent/results/best/same': 8 })
     })
 
+    test('saves the results of a job that has unpacked a large dataset into /tmp', async () => {
+      // Long paths make the engine's list of changes exceed 8 MiB.
+      const data = `/tmp${`/${'d'.repeat(200)}`.repeat(15)}`
+      const script = `mkdir -p ${data} /work; echo weights > '/work/"}'; cd ${data}
+      i=0; while [ $i -lt 3000 ]; do : > $i; i=$((i + 1)); done`
+      const { task, files } = await run(script, { 'output/a': '' })
+      expect(task.state).toBe('Succeeded')
+      expect(files).toEqual({ 'output/a': 3, 'parent/work/"}': 8 })
+    })
+
     test('retains the earlier results if a retry writes none', async () => {
       const { files } = await run(':', { 'home/a': '', 'parent/results/b': '' })
       expect(files).toEqual({ 'home/a': 3, 'parent/results/b': 3 })

@@ -19,6 +19,8 @@ interface Change {
   readonly Kind: number
 }
 const kinds = { modified: 0, added: 1, deleted: 2 }
+/** The next object in a JSON array of flat objects. */
+const listEntry = /[[,\s]*(\{(?:"(?:[^"\\]|\\[^])*"|[^"}])*\})/gy
 const maxListBytes = 8 * 1024 ** 2
 const maxPathLength = 4096
 const listMs = 5 * 60_000
@@ -35,8 +37,9 @@ export async function copyLayer(container: Docker.Container, options: LayerCopyO
     signal.throwIfAborted()
     return messageOf(error).trim().slice(0, 200)
   }
-  const changes = await listChanges(container, timeLimited(signal, listMs)).catch(causeOf)
+  const changes = await listChanges(container, layer, timeLimited(signal, listMs)).catch(causeOf)
   if (typeof changes === 'string') return { missing: [], unlisted: changes }
+  if (!changes) return { missing: ['files beside /code (the task changed too many of them)'] }
   const results = topmostResults(changes, layer)
   if (!results.length) return { missing: [] }
   await removeTree(directory)
@@ -51,8 +54,35 @@ export async function copyLayer(container: Docker.Container, options: LayerCopyO
   return { layer, missing }
 }
 
-/** dockerode's `changes` would read a list of any size. */
-async function listChanges({ id, modem }: Docker.Container, abortSignal: AbortSignal): Promise<Change[]> {
+/** Omits the content of directories that are copied or skipped as a whole. Returns undefined if too much remains. */
+async function listChanges(
+  container: Docker.Container,
+  layer: Layer,
+  signal: AbortSignal,
+): Promise<Change[] | undefined> {
+  const aboveHome = withParents(layer.home ? [layer.home] : [])
+  const aboveSkipped = withParents(layer.excluded)
+  const changes: Change[] = []
+  let whole: string | undefined
+  let bytes = 0
+  // The engine lists a directory just before its content.
+  for await (const entry of readChanges(container, signal)) {
+    const change = JSON.parse(entry) as Change
+    const at = inLayer(change.Path)
+    if (whole && at.startsWith(whole)) continue
+    if ((bytes += entry.length) > maxListBytes) return undefined
+    changes.push(change)
+    const isNew = change.Kind === kinds.added && !aboveSkipped.has(at)
+    if (!aboveHome.has(at) && (isNew || !isResult(change, layer))) whole = `${at}/`
+  }
+  return changes
+}
+
+/** Yields the JSON of each change. dockerode's `changes` would read a list of any size into memory. */
+async function* readChanges(
+  { id, modem }: Docker.Container,
+  abortSignal: AbortSignal,
+): AsyncGenerator<string> {
   const request = { path: `/containers/${id}/changes`, method: 'GET', statusCodes: { 200: true } }
   const body = await new Promise<Readable>((resolve, reject) =>
     (modem as Docker['modem']).dial({ ...request, isStream: true, abortSignal }, (error, stream) =>
@@ -60,24 +90,38 @@ async function listChanges({ id, modem }: Docker.Container, abortSignal: AbortSi
     ),
   )
   let text = ''
-  for await (const chunk of body.setEncoding('utf8') as AsyncIterable<string>)
-    if ((text += chunk).length > maxListBytes) throw new Error('the task changed too many files')
-  return (JSON.parse(text) as Change[] | null) ?? []
+  for await (const chunk of body.setEncoding('utf8') as AsyncIterable<string>) {
+    text += chunk
+    for (const [match, entry = ''] of text.matchAll(listEntry)) {
+      text = text.slice(match.length)
+      yield entry
+    }
+    if (text.length > 16 * maxPathLength) throw new Error('a path is too long')
+  }
+}
+
+function withParents(paths: readonly string[]): Set<string> {
+  const all = new Set(paths.filter((one) => one.length < maxPathLength))
+  for (const one of all) all.add(parentOf(one))
+  return all
+}
+
+function isResult({ Path }: Change, { home }: Layer): boolean {
+  const at = inLayer(Path)
+  return home && isBelow(at, home) ? !at.startsWith(`${home}/.`) : isSavedPath(Path)
 }
 
 /** Returns the changes that can be copied as a whole: they contain no mount, and no unchanged file of the image. */
-function topmostResults(changes: readonly Change[], { home, excluded }: Layer): Change[] {
+function topmostResults(changes: readonly Change[], layer: Layer): Change[] {
   const parents = new Set(changes.map(({ Path }) => path.dirname(Path)))
-  const skipped = new Set(excluded)
-  const aboveSkipped = new Set(excluded.filter((one) => one.length < maxPathLength))
-  for (const one of aboveSkipped) aboveSkipped.add(parentOf(one))
+  const skipped = new Set(layer.excluded)
+  const aboveSkipped = withParents(layer.excluded)
   const parentsFirst = changes.toSorted((a, b) => a.Path.length - b.Path.length)
   const whole = parentsFirst.filter(({ Path, Kind }) => {
     const at = inLayer(Path)
     if (skipped.has(parentOf(at))) skipped.add(at)
     if (Kind === kinds.deleted || (Kind === kinds.modified && parents.has(Path))) return false
-    const isResult = home && isBelow(at, home) ? !at.startsWith(`${home}/.`) : isSavedPath(Path)
-    return isResult && !skipped.has(at) && !aboveSkipped.has(at)
+    return isResult({ Path, Kind }, layer) && !skipped.has(at) && !aboveSkipped.has(at)
   })
   const paths = new Set(whole.map(({ Path }) => Path))
   return whole.filter(({ Path }) => !paths.has(path.dirname(Path)))
