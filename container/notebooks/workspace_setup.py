@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from upload_history import History, read_json
-from upload_merge import Merge, is_directory
+from upload_merge import Merge, is_directory, versions_in
 
 MAX_NOTES = 10
 # A session that is stopping has 30 seconds. One on a lost node may hold its lock on shared storage for longer.
@@ -101,6 +101,14 @@ class WorkspaceSetup:
             Merge(earlier, self.root, self.draft, self._note).run({})
             self._save(has_earlier_files=not self._has_failed())
 
+    def _base(self, upload):
+        """The first merge leaves out the files that only the earlier session has changed."""
+        changes = self.setup.get("changes")
+        if "files" in self.state or not changes:
+            return self.state.get("files", {})
+        settled = {path for path, how in changes if how == "deleted" or os.path.lexists(self.root / path)}
+        return {path: version for path, version in versions_in(upload).items() if path in settled}
+
     def _apply_upload(self):
         upload, head = Path(self.setup["upload"]), self.state.get("head")
         history = History(upload, self.root, self.setup["directory"], self.draft)
@@ -111,7 +119,7 @@ class WorkspaceSetup:
                 superseded = history.add_objects(was_interrupted)
         merge = Merge(upload, self.root, self.draft, self._note)
         excluded = read_json(upload / ".submarine/excluded.json").get("paths", ())
-        files = merge.run(self.state.get("files", {}), superseded or (), excluded)
+        files = merge.run(self._base(upload), superseded or (), excluded)
         self.deleted = merge.deleted
         if superseded is not None:
             with self._step("the git history"):

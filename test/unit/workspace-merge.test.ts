@@ -131,6 +131,15 @@ describe('applying an upload to a workspace', { ...commands('python3', 'git'), t
     expect(await files()).toEqual(['a.py:later', 'data/own:old'])
   })
 
+  test('does not undo the edits and deletions of an earlier session', async () => {
+    await laptop('mkdir ../earlier; echo old | tee a b c >d; echo edit >../earlier/a')
+    await upload()
+    const changes = Object.entries({ a: 'edited', b: 'deleted', c: 'edited' })
+    expect(await start({ changes })).toEqual([])
+    expect(await change('echo new >d')).toEqual([])
+    expect(await files()).toEqual(['a:edit', 'c:old', 'd:new'])
+  })
+
   const repository = `git init -qb main; git config user.name Ana; git config user.email ana@example.org
     git config http.extraHeader secret-token; echo 1 | tee a b >.env; git add .; git commit -qm one; git commit -qm two --allow-empty`
 
