@@ -14,7 +14,7 @@ import { buildPythonImage, pythonImage } from '../serving/programs.ts'
 const exec = promisify(execFile)
 
 export const project = path.join(import.meta.dirname, 'project')
-export const previous = { version: '0.2.0', commit: '6b61d5ab7f5cede3a6ac81389dda2f012f741885' }
+export const previous = { version: '0.3.0', commit: '459e78f8cb7afa0e2d28db36bf1b1468eb08cfcf' }
 
 const cache = path.join(root, 'node_modules/.cache/releases', previous.commit)
 /** A cluster accepts only releases that have the signature of its own package. */

@@ -30,7 +30,10 @@ const requirements = allOf(
 const slow = { timeout: 300_000, interval: 2000 }
 const request = '{"inputs": [[1, 1, 1], [0, 0, 2]]}'
 const reply = { predictions: [6, 6] }
+const codeSession = 'submarine notebook start work --cpu 0.3 --memory 1Gi'
 
+/** Returns the lines that sha256sum has printed. */
+const digestsIn = (text: string) => (text.match(/^[\da-f]{64} .*/gm) ?? []).toSorted()
 const json = async <T>(shell: Shell, line: string) => JSON.parse(await shell(`${line} -o json`)) as T
 const list = async <T>(shell: Shell, line: string) => (await json<{ items: T[] }>(shell, line)).items
 
@@ -45,6 +48,8 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
   let consoleVisit: Visit
   let token: string
   let containersBefore: string[]
+  let largeFiles: string[]
+  let workspaceBefore: string
   let endStream: ReturnType<typeof streamRequests> | undefined
   let isUpgraded = false
 
@@ -52,6 +57,14 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
   const predict = async () =>
     JSON.parse(await ana(`submarine endpoint call linear --data '${request}'`)) as unknown
   const stepsInLog = async () => (await ana('submarine logs count')).match(/^step \d+$/gm) ?? []
+  const inWorkspace = (script: string) => ana(`submarine exec work -- sh -ec 'cd /code/src; ${script}'`)
+  const workspace = () =>
+    inWorkspace('for f in *; do sha256sum $f; readlink $f || test ! -x $f || echo executable; done')
+
+  async function stopSession(name: string): Promise<void> {
+    await ana(`submarine notebook stop ${name}`)
+    await expect.poll(() => ana('submarine notebook sessions'), slow).not.toContain('stopping')
+  }
 
   async function installCli(shell: Shell): Promise<void> {
     const { unix } = JSON.parse(await shell(`curl -k ${cluster.origin}/api/v2/cli`)) as CliInstallCommands
@@ -113,6 +126,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
     const ready = { liveness: 'ready', inventory: { agent_version: previous.version } }
     await expect.poll(nodes, slow).toMatchObject(Array(3).fill(ready))
     await admin(`
+      submarine environment settings --offline on
       submarine image import python.tar --name ${pythonImage}
       submarine environment import jupyterlab.pack.tar
       submarine environment settings --jupyterlab admin/jupyterlab
@@ -123,15 +137,44 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
     await ana(`echo '${password}' | submarine login --user ana --password-stdin`)
   })
 
+  it('stores large files as a dataset, an output, a model and in a volume', async () => {
+    const script = `
+      cd /output; head -c 70M /dev/urandom > weights.bin; sha256sum weights.bin
+      cd /corpus; head -c 40M /dev/urandom > corpus.bin; sha256sum corpus.bin`
+    const printed = await ana(`
+      cd $(mktemp -dp ~); head -c 100M /dev/urandom > data.bin; sha256sum data.bin
+      submarine dataset set large --upload .
+      submarine volume set corpus --size 1Gi
+      submarine run --no-upload --name large --volume corpus:/corpus -- sh -ec '${script}'
+      submarine model register large --from large/weights.bin`)
+    largeFiles = digestsIn(printed)
+    expect(largeFiles).toHaveLength(3)
+  })
+
+  it('starts a session with --code, and changes its files', async () => {
+    await ana(`
+      mkdir -p ~/work/src; cd ~/work
+      for name in edited deleted renamed same; do echo "# $name" > src/$name.py; done
+      git init -q; git add .; git -c user.name=Ana -c user.email=ana@example.com commit -qm start
+      ${codeSession} --code .`)
+    await inWorkspace(`
+      echo "rate = 1" >> edited.py; rm deleted.py; mv renamed.py moved.py
+      echo true > new.sh; chmod +x new.sh; head -c 40M /dev/urandom > new.bin; ln -s new.bin latest`)
+    workspaceBefore = await workspace()
+    expect(digestsIn(workspaceBefore)).toHaveLength(6)
+  })
+
   it('starts an endpoint, a notebook and a job, and imports the new release', async () => {
     const [link] = await Promise.all([
       ana('submarine notebook start'),
-      ana('submarine run --detach --name count --project steps --retries 2 -- python count.py'),
+      ana(
+        'submarine run --detach --name count --project steps --retries 2 --dataset large -- python count.py',
+      ),
       ana(`
         submarine run --name first --cpu 0.4 -- python train.py
         submarine model register linear --from first/linear.json --alias champion
         submarine serve linear@champion --script serve.py`),
-      admin(`submarine upgrade import next/submarine-release-${agentVersion}.tar`),
+      admin(`submarine cluster upgrade import next/submarine-release-${agentVersion}.tar`),
     ])
     token = await ana('submarine token create script')
 
@@ -139,10 +182,10 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
     await lab.newNotebook()
     await lab.run(
       [
-        'import pathlib, site',
+        'import pathlib, sysconfig',
         'pathlib.Path("notes.txt").write_text("my notes")',
-        // Version 0.2 let `%pip install` write to this directory.
-        'pathlib.Path(site.getusersitepackages(), "mine.py").write_text("origin = \'my package\'")',
+        // `%pip install` writes to this directory.
+        'pathlib.Path(sysconfig.get_path("purelib"), "mine.py").write_text("origin = \'my package\'")',
         'answer = 6 * 7; print("before", answer)',
       ].join('; '),
     )
@@ -158,16 +201,16 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
 
     await expect.poll(stepsInLog, slow).toContain('step 3')
     containersBefore = await containers()
-    expect(containersBefore).toHaveLength(3)
+    expect(containersBefore).toHaveLength(4)
   })
 
   it('answers every request to the endpoint while the previous CLI upgrades the nodes', async () => {
     const urls = site.hosts.map(({ address }) => `https://${address}:7461/endpoints/ana/linear/invocations`)
     endStream = streamRequests(urls, await ana('submarine api-key create client'), request)
-    await admin(`submarine upgrade start ${agentVersion} --wait`)
+    await admin(`submarine cluster upgrade start ${agentVersion} --wait`)
     const ready = { liveness: 'ready', inventory: { agent_version: agentVersion } }
     await expect.poll(nodes, slow).toMatchObject(Array(3).fill(ready))
-    const status = () => json<Upgrade>(admin, 'submarine upgrade status')
+    const status = () => json<Upgrade>(admin, 'submarine cluster upgrade status')
     await expect.poll(status, slow).toMatchObject({ state: 'done', state_level: stateLevel })
     isUpgraded = true
     const { replies, retries, slowestMs } = await endStream()
@@ -198,7 +241,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
       await expect.poll(stored, slow).toMatch(/before 42.*after 42/s)
     })
 
-    it('runs the job, the notebook and the endpoint in the same containers', async () => {
+    it('runs the job, the sessions and the endpoint in the same containers', async () => {
       expect(await containers()).toEqual(containersBefore)
     })
 
@@ -226,6 +269,16 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
       }
     })
 
+    it('has the checkpoints that the job wrote before and after the upgrade', async () => {
+      const written = digestsIn(await ana('submarine logs count'))
+      expect(written).toHaveLength(4)
+      expect(largeFiles).toContain(
+        written.find((line) => line.endsWith('read.ckpt'))?.replace('read.ckpt', 'data.bin'),
+      )
+      const download = 'cd $(mktemp -dp ~); submarine experiment download count --to . >&2; sha256sum *.ckpt'
+      expect(digestsIn(await ana(download))).toEqual(written)
+    })
+
     it('runs a job that the previous CLI submits', async () => {
       expect(await ana('submarine run -- python train.py')).toContain('trained')
     })
@@ -235,6 +288,34 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
       for (const shell of [admin, ana]) await installCli(shell)
       expect(await ana('submarine --version')).toBe(agentVersion)
       expect(await ana('submarine account whoami')).toContain('ana')
+    })
+
+    it('downloads the large files, and mounts them on each node', async () => {
+      const downloaded = await ana(`
+        cd $(mktemp -dp ~)
+        submarine dataset download large data.bin
+        submarine cp large:weights.bin .
+        submarine volume download corpus corpus.bin
+        sha256sum *`)
+      expect(digestsIn(downloaded)).toEqual(largeFiles)
+      const options = '--no-upload --cpu 0.1 --dataset large:/in/a --model large:/in/b --volume corpus:/in/c'
+      const script = 'for one in /in/*; do cd $one; sha256sum *; done'
+      for (const { name } of await nodes()) {
+        const log = await ana(`submarine run ${options} --constraint 'node = ${name}' -- sh -ec '${script}'`)
+        expect(digestsIn(log), name).toEqual(largeFiles)
+      }
+    })
+
+    it('retains the changes in /code, also when the session starts again with and without --code', async () => {
+      expect(await workspace()).toBe(workspaceBefore)
+      for (const options of ['--code ~/work', '']) {
+        await inWorkspace('date >> later.txt')
+        const files = await workspace()
+        await stopSession('work')
+        await ana(`${codeSession} ${options}`)
+        expect(await workspace()).toBe(files)
+      }
+      await stopSession('work')
     })
 
     it('reruns an experiment of the previous release', async () => {
@@ -276,7 +357,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
       await host.run('systemctl stop submarine')
       const recover =
         'PATH=/usr/local/bin:$PATH submarine cluster recover --from-data /var/lib/submarine --yes'
-      await expect(host.run(recover)).rejects.toThrow('The data directory has format 2')
+      await expect(host.run(recover)).rejects.toThrow('The data directory has format 3')
       const bundle = `next/submarine-agent-${agentVersion}-linux-${process.arch}.tar.gz`
       await host.put(path.join(media, bundle), '/root/agent.tar.gz')
       await host.run('cd /root && tar -xzf agent.tar.gz && sh submarine-agent-*/install.sh')
