@@ -10,8 +10,8 @@ export interface StreamResult {
 }
 
 /**
- * Sends a request five times a second. If a connection fails, the request goes to the next URL, because the gateway of
- * version 0.2 closes while its agent restarts. The returned function ends the stream.
+ * Sends a request five times a second. If a connection fails, the request goes to the next URL, because a gateway
+ * can drop connections while its agent restarts. The returned function ends the stream.
  */
 export function streamRequests(
   urls: readonly string[],

@@ -176,7 +176,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
         submarine serve linear@champion --script serve.py`),
       admin(`submarine cluster upgrade import next/submarine-release-${agentVersion}.tar`),
     ])
-    token = await ana('submarine token create script')
+    token = await ana('submarine account token create script')
 
     lab = new LabPage((await visit(link)).page)
     await lab.newNotebook()
@@ -206,7 +206,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
 
   it('answers every request to the endpoint while the previous CLI upgrades the nodes', async () => {
     const urls = site.hosts.map(({ address }) => `https://${address}:7461/endpoints/ana/linear/invocations`)
-    endStream = streamRequests(urls, await ana('submarine api-key create client'), request)
+    endStream = streamRequests(urls, await ana('submarine endpoint api-key create client'), request)
     await admin(`submarine cluster upgrade start ${agentVersion} --wait`)
     const ready = { liveness: 'ready', inventory: { agent_version: agentVersion } }
     await expect.poll(nodes, slow).toMatchObject(Array(3).fill(ready))
@@ -245,7 +245,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
       expect(await containers()).toEqual(containersBefore)
     })
 
-    it("ends the job in its first attempt, with each step in its log, its output and both trackers' runs", async () => {
+    it("ends the job in its first attempt, with each step in its log, its output and both trackers' metrics", async () => {
       await ana('submarine exec count -- touch /tmp/end')
       const job = () => json<Experiment>(ana, 'submarine experiment get count')
       await expect.poll(job, slow).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
@@ -256,17 +256,14 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
       expect(await download('submarine cp count:steps.txt .')).toBe(logged.join('\n'))
 
       const runs = await list<Run>(ana, 'submarine runs list --project steps')
-      expect(runs.map(({ name, status }) => `${name} ${status}`).sort()).toEqual([
-        'by-mlflow FINISHED',
-        'by-sdk FINISHED',
-      ])
-      for (const { id, name } of runs) {
-        const csv = await ana(`submarine runs export ${id} ${name.replace('-', '_')}`)
+      expect(runs).toMatchObject([{ status: 'FINISHED' }])
+      const { id } = runs[0] as Run
+      for (const metric of ['by_mlflow', 'by_sdk']) {
+        const csv = await ana(`submarine runs export ${id} ${metric}`)
         const [head = [], ...rows] = csv.split('\n').map((line) => line.split(','))
         expect(rows.map((row) => Number(row[head.indexOf('step')]))).toEqual(steps)
-        if (name === 'by-mlflow')
-          expect(await download(`submarine runs download ${id} --to .`)).toBe(logged.join('\n'))
       }
+      expect(await download(`submarine runs download ${id} --to .`)).toBe(logged.join('\n'))
     })
 
     it('has the checkpoints that the job wrote before and after the upgrade', async () => {
@@ -298,7 +295,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
         submarine volume download corpus corpus.bin
         sha256sum *`)
       expect(digestsIn(downloaded)).toEqual(largeFiles)
-      const options = '--no-upload --cpu 0.1 --dataset large:/in/a --model large:/in/b --volume corpus:/in/c'
+      const options = '--no-upload --cpu 0.4 --dataset large:/in/a --model large:/in/b --volume corpus:/in/c'
       const script = 'for one in /in/*; do cd $one; sha256sum *; done'
       for (const { name } of await nodes()) {
         const log = await ana(`submarine run ${options} --constraint 'node = ${name}' -- sh -ec '${script}'`)
