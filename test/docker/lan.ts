@@ -104,12 +104,13 @@ export async function cutOff({ bridge, hosts }: Lan): Promise<() => Promise<numb
 async function addHost(bridge: Bridge, number: number) {
   const name = `${bridge.name}-${number}`
   const veth = `${bridge.name}h${number}`
+  // We own the bridge's name, so an existing namespace or link with these names is a leftover of a killed run.
+  if (existsSync(`/run/netns/${name}`)) await ip('netns', 'del', name)
   await ip('netns', 'add', name)
   const removeOnExit = () => execFileSync('ip', ['netns', 'del', name], { stdio: 'ignore' })
   process.once('exit', removeOnExit)
   const inside = (...args: string[]) => ip('-n', name, ...args)
 
-  // We own the bridge's name, so an existing link with this name is a leftover of a killed run.
   if (existsSync(`/sys/class/net/${veth}`)) await ip('link', 'del', veth).catch(() => undefined)
   await ip('link', 'add', veth, 'master', bridge.name, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name)
   await ip('link', 'set', veth, 'up')

@@ -295,7 +295,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
         submarine volume download corpus corpus.bin
         sha256sum *`)
       expect(digestsIn(downloaded)).toEqual(largeFiles)
-      const options = '--no-upload --cpu 0.4 --dataset large:/in/a --model large:/in/b --volume corpus:/in/c'
+      const options = '--no-upload --cpu 0.1 --dataset large:/in/a --model large:/in/b --volume corpus:/in/c'
       const script = 'for one in /in/*; do cd $one; sha256sum *; done'
       for (const { name } of await nodes()) {
         const log = await ana(`submarine run ${options} --constraint 'node = ${name}' -- sh -ec '${script}'`)
