@@ -69,6 +69,12 @@ test('the default image is one that an admin imported, and a slim one only witho
   expect(await imageOf({}, online)).toBe('python:3.11-bookworm')
 })
 
+test('an offline cluster does not ask Docker Hub for a better default image', async () => {
+  importImage(admin, 'python:3.12-slim')
+  world.log.propose({ type: 'environment.settings', settings: { offline: true } }, admin)
+  expect(await imageOf({}, { digestNow: async () => expect.unreachable() })).toBe('python:3.12-slim')
+})
+
 test('the default image is an approved one', async () => {
   importImage(admin, 'python:3.12')
   const settings = { approved_images: ['debian:12', 'registry.lab/python:3.11'] }

@@ -87,7 +87,8 @@ async function chooseImage(
     trustedImages(state, nodes).filter((name) => isApproved(state, name, owner)),
     python,
   )
-  if (stored?.isIdeal) return stored.name
+  const hasNoHub = environmentSettingsOf(state).offline && !state.registries.has('docker.io')
+  if (stored && (stored.isIdeal || hasNoHub)) return stored.name
   if (isApproved(state, official, owner))
     return !stored || (await digestNow?.(official)) ? official : stored.name
   const approved = environmentSettingsOf(state).approved_images ?? []

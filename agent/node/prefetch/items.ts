@@ -2,6 +2,7 @@
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { permits } from '../../../contract/index.ts'
+import { sandboxImage } from '../../../contract/data/sql.ts'
 import type { DatasetMount } from '../../../contract/kinds/dataset.ts'
 import { partsOf } from '../../../contract/trees/entry.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
@@ -213,6 +214,8 @@ async function linkBlobs(tree: StoredTree, directory: string, source: TreeSource
 
 async function imageItem(search: Search, name: string): Promise<Item | undefined> {
   const { cluster, images, node } = search
+  // The node creates this image itself, and a pull would ask Docker Hub for it.
+  if (name === sandboxImage) return undefined
   if (!images || hasImage(cluster.state(), node, name.replace(/^.*@/, ''))) return undefined
   const imageDirectory = await search.imageDirectory()
   if (!imageDirectory) throw new Error('The free space of the Docker Engine is unknown.')

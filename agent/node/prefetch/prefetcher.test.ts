@@ -7,6 +7,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { pino } from 'pino'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { sandboxImage } from '../../../contract/data/sql.ts'
 import type { Prefetch } from '../../../contract/index.ts'
 import { cluster, type Replica } from '../../cluster/testing/replica.ts'
 import { Rig } from '../../store/testing/rig.ts'
@@ -53,6 +54,11 @@ async function setUp(owner = 'admin', names = ['model']) {
   const prefetches = new Map<string, Prefetch>()
   const view = await TreeView.ofOutputs(agent.blobs, artifacts)
   const cached = trees.pathOf(view, '')
+  const pulled: string[] = []
+  async function prefetch(image: string) {
+    pulled.push(image)
+    return { isUnused: () => true, drop: async () => undefined }
+  }
   async function start() {
     const prefetcher = new Prefetcher({
       ...agent,
@@ -62,7 +68,8 @@ async function setUp(owner = 'admin', names = ['model']) {
       folders: new AttemptFolders(agent.data),
       log: pino({ level: 'silent' }),
       diskOf: () => disk,
-      imageDirectory: async () => undefined,
+      images: { engine: { prefetch } },
+      imageDirectory: async () => agent.data,
     })
     onTestFinished(() => prefetcher.stop())
     await prefetcher.start()
@@ -77,6 +84,7 @@ async function setUp(owner = 'admin', names = ['model']) {
     cached,
     artifacts,
     prefetches,
+    pulled,
     start,
     reaches: (state: string | undefined, id = task) =>
       expect.poll(() => prefetches.get(id)?.state, patiently).toBe(state),
@@ -107,6 +115,24 @@ function usePackages(replica: Replica, id: string, build: string, awaits: string
   const spec = { ...row.spec, inputs: [], roles: { worker } }
   replica.state = { ...replica.state, workloads: replica.state.workloads.set(id, { ...row, spec, awaits }) }
 }
+
+test.for([
+  ["pulls a pending job's image", 'python:3.12', ['python:3.12']],
+  ["asks no registry for the image of the doctor's jobs", sandboxImage, []],
+] as const)('%s', async ([, image, expected]) => {
+  const { start, reaches, replica, pulled } = await setUp()
+  const { workloads, nodes } = replica.state
+  const [row, node] = [workloads.get('next')!, nodes.get('node-2')!]
+  const spec = { ...row.spec, roles: { worker: { ...row.spec.roles['worker']!, image } } }
+  replica.state = {
+    ...replica.state,
+    workloads: workloads.set('next', { ...row, spec }),
+    nodes: nodes.set('node-2', { ...node, inventory: { ...node.inventory!, runtimes: ['docker'] } }),
+  }
+  await start()
+  await reaches('ready')
+  expect(pulled).toEqual(expected)
+})
 
 test('prefetches packages once they are built, and drops them while they are unused', async () => {
   const { start, reaches, replica, artifacts, trees, disk, storedBlobs } = await setUp()
