@@ -110,7 +110,7 @@ describe(
         '--call-endpoints',
       )
       expect(log).toContain('failed: []')
-      expect(log).toMatch(/The hook for wandb failed and was skipped \(.*SUBMARINE_NO_HOOKS=1/)
+      expect(log).toMatch(/The hook for SSLContext.wrap_bio failed and was skipped \(.*SUBMARINE_NO_HOOKS=1/)
     })
 
     it('turns off the hooks with SUBMARINE_NO_HOOKS, and still tracks runs', needs.fullRun, async () => {
