@@ -155,8 +155,10 @@ describe("Kubeflow's training operator", { ...needsKubernetes, timeout: 600_000 
       await Promise.all(nodes.map((node) => cluster.hosts.killAgent(node)))
       await kubectl('cordon kube-1')
       onTestFinished(async () => void (await kubectl('uncordon kube-1')))
-      // Without --force, the operator may see the pod fail first, and then replaces nothing.
+      // If the operator sees the pod terminate, it fails the job and replaces nothing.
+      await operator.stop()
       await kubectl(`delete ${await lastPod()} --force`)
+      await operator.start()
       await expect.poll(() => kubectl('get pods'), slow).toContain('Pending')
       for (const node of nodes) cluster.hosts.restartAgent(node)
       await expect

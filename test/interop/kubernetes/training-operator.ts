@@ -32,6 +32,8 @@ export class TrainingOperator {
       tar --create manifest.json config.json layer.tar | ctr --namespace k8s.io images import -
       kubectl apply --server-side --force-conflicts -k ${this.#manifests}/overlays/standalone
       kubectl scale ${deployment} --replicas 0
+      # The operator must also start on a cordoned node.
+      kubectl patch ${deployment} --patch '{"spec": {"template": {"spec": {"tolerations": [{"operator": "Exists"}]}}}}'
       kubectl set image ${deployment} training-operator=operator:1
       kubectl set env ${deployment} KUBERNETES_SERVICE_HOST=10.99.0.1 KUBERNETES_SERVICE_PORT=6443`)
     await this.start()
