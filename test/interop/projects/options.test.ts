@@ -27,7 +27,7 @@ describe('options for older code', suite, () => {
   it.each([
     ['a new commit on old code', `${oldCommit}; echo >> train.py; ${commit}`],
     ['old files without git', 'touch -d 2022-12-01T12:00:00Z *'],
-    ['a failed build', `echo 'packaging==0.0.0' > requirements.txt; ${oldCommit}`],
+    ['a failed build', `cp train.py setup.py; echo . > requirements.txt; ${oldCommit}`],
   ])('offers the date for %s', async (_, prepare) =>
     expect(await failureOf(await site.debian.create({ files, prepare }))).toContain('--as-of 2022-12-01'),
   )
