@@ -191,3 +191,11 @@ export const SweepInput = SweepFields.transform(
 /** The parameters of one trial. */
 export const TrialValues = z.record(z.string(), Scalar)
 export type TrialValues = z.output<typeof TrialValues>
+
+/** A sampler's parameters. They are counted first, because errors about thousands of them would stall the agent. */
+export const SuggestedValues = z.preprocess((values, ctx) => {
+  // Each parameter takes more than 4 bytes of the search space.
+  if (typeof values === 'object' && Object.keys(values ?? {}).length > limits.searchSpaceBytes / 4)
+    ctx.addIssue('expected only the parameters of the search space')
+  return values
+}, TrialValues)

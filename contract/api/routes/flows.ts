@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { Child, SamplerState } from '../../flows/children.ts'
 import { Document } from '../../flows/document.ts'
 import { Steps } from '../../flows/pipeline.ts'
-import { SweepFields, TrialValues } from '../../flows/sweep.ts'
+import { SuggestedValues, SweepFields } from '../../flows/sweep.ts'
 import { BuiltinTemplate } from '../../kinds/template.ts'
 import { JobChanges } from '../../workload/changes.ts'
 import { ExperimentInput } from '../../workload/spec.ts'
@@ -34,7 +34,7 @@ const Retry = JobChanges.extend({
   ),
 })
 const Suggestion = z.strictObject({
-  trial: z.strictObject({ number: z.int(), parameters: TrialValues }).optional(),
+  trial: z.strictObject({ number: z.int(), parameters: SuggestedValues }).optional(),
 })
 
 /** The routes for pipelines and sweeps, and those that templates have besides the routes of every kind. */
