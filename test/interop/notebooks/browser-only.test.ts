@@ -61,6 +61,7 @@ describe('a member with only a browser', { ...programs, timeout: 900_000 }, () =
     await dialog().getByLabel('Name', { exact: true }).fill('study')
     await dialog().getByLabel('Mounts').fill(appPackages)
     await dialog().getByLabel('Inputs').fill(inputs)
+    await dialog().getByLabel('Unset fields').selectOption('Use the defaults')
     if (code) {
       await dialog()
         .getByRole('checkbox', { name: /directory/ })
