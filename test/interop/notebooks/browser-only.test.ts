@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { allOf, commands, needs } from '../../setup/needs.ts'
 import { appImage, appPackages, type AppSite, installEditor, startAppSite } from './app-site.ts'
 import { LabPage } from './lab-page.ts'
+import { runInTerminal } from './vscode-terminal.ts'
 
 const programs = allOf(needs.engine, needs.chromium, commands('micromamba', 'debootstrap'))
 const project = path.join(import.meta.dirname, 'app-project')
@@ -182,9 +183,7 @@ loss = numpy.loadtxt("results/loss.txt"); plt.plot(loss); print("total", loss.su
     const editor = await site.context.newPage()
     await editor.goto(await site.hosts.cli(['notebook', 'start', 'code', ...options]))
     await editor.locator('.explorer-folders-view').getByText('train.py').waitFor()
-    await editor.keyboard.press('Control+Shift+Backquote')
-    await editor.locator('.xterm-rows').getByText('$').waitFor()
-    await editor.keyboard.type('python gradio_app.py & streamlit run streamlit_app.py\n')
+    await runInTerminal(editor, 'python gradio_app.py & streamlit run streamlit_app.py')
     const app = await site.context.newPage()
     await app.goto(await site.hosts.cli(['notebook', 'open', 'code', '--port', '7860']))
     await useGradio(app)

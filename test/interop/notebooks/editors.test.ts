@@ -16,6 +16,7 @@ import { addMember } from '../projects/site.ts'
 import { buildPythonImage } from '../serving/programs.ts'
 import { brokenExtensions, extensionFiles } from './broken-extensions.ts'
 import { LabPage } from './lab-page.ts'
+import { runInTerminal } from './vscode-terminal.ts'
 
 const programs = allOf(needs.engine, needs.chromium, commands('micromamba', 'debootstrap'))
 const project = ['--code', path.join(import.meta.dirname, 'project')]
@@ -169,9 +170,7 @@ for name, text in json.loads(sys.argv[1]).items():
       await page.keyboard.insertText('print("edi" + "ted")\n')
       await page.keyboard.press('Control+s')
       await expect.poll(() => site.shell('code', 'cat train.py'), slow).toContain('"ted"')
-      await page.keyboard.press('Control+Shift+Backquote')
-      await page.locator('.xterm-rows').getByText('$').waitFor()
-      await page.keyboard.type('python train.py\n')
+      await runInTerminal(page, 'python train.py')
       await page.locator('.xterm-rows').getByText('six 1.16.0').waitFor()
       await page.locator('.xterm-rows').getByText('edited').waitFor()
 

@@ -41,6 +41,7 @@ describe('notebooks in an outage', allOf(needs.engine, needs.chromium, commands(
     await cli('environment settings --jupyterlab admin/jupyterlab')
     browser = await launch()
     context = await browser.newContext({ ignoreHTTPSErrors: true, viewport: { width: 1280, height: 800 } })
+    context.setDefaultTimeout(slow.timeout)
     for (const node of hosts.names)
       await context.request.post(`${origin(node)}/api/v2/login`, { data: { user: 'admin', password } })
     await cli(`notebook start --image ${pythonImage}`)
