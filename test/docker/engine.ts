@@ -3,6 +3,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, openSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -88,6 +89,9 @@ export async function startEngine(options: {
   const containerd = start('containerd', ['--config', at('containerd.toml')], at('containerd.log'), programs)
   const startDockerd = () =>
     start('dockerd', ['--config-file', at('daemon.json')], at('dockerd.log'), programs)
+  // After a refused connection to containerd, dockerd answers pings but fails other requests for a while.
+  // If containerd has not started, the check of the engine below reports that.
+  await waitUntilReady({ ping: () => connectTo(containerdSocket) }, [containerd]).catch(() => undefined)
   let dockerd = startDockerd()
   const docker = new Docker({ socketPath: socket })
 
@@ -210,10 +214,16 @@ function start(
   return child
 }
 
-async function waitUntilReady(docker: Docker, daemons: ChildProcess[]) {
+async function connectTo(socket: string) {
+  const connection = connect(socket)
+  await once(connection, 'connect')
+  connection.destroy()
+}
+
+async function waitUntilReady(server: { ping(): Promise<unknown> }, daemons: ChildProcess[]) {
   const deadline = Date.now() + 60_000
   for (;;) {
-    const pingError = await docker.ping().then(
+    const pingError = await server.ping().then(
       () => undefined,
       (error: Error) => error,
     )
