@@ -44,8 +44,10 @@ describe("NVIDIA's container toolkit on current Docker", allOf(needs.engine, com
 
   /** Starts a task that runs until it is stopped, and returns it with its container's options. */
   async function startTraining() {
-    const { id } = await submit('trap "exit 0" TERM; sleep 600 & wait')
+    const { id } = await submit('trap "exit 0" TERM; sleep 600 & echo training; wait')
     const { tasks } = await server.lab.until(id, ({ state }) => state === 'Running')
+    // A command that is stopped while it starts can miss the signal, and then uses up its grace period.
+    await expect.poll(() => server.lab.logOf(id), { timeout: 60_000, interval: 200 }).toContain('training')
     const filters = { label: [`submarine.task=${tasks[0]?.id}`] }
     const [container] = await server.engine.docker.listContainers({ filters })
     const { HostConfig } = await server.engine.docker.getContainer(container?.Id ?? '').inspect()
