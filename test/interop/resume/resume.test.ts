@@ -77,6 +77,10 @@ describe('continuing after a time limit', { ...required, timeout: 900_000 }, () 
       const { reason, tasks } = await ended(name)
       expect(await site.cli('logs', name)).toContain('saved and waiting')
       expect(reason?.code).toBe('timeout')
+      // A run learns why its task has ended a moment after the job does.
+      await expect
+        .poll(() => site.runsOf(name), { timeout: 60_000 })
+        .toMatchObject([{ reason: { code: 'timeout' } }])
       firstNode = tasks[0]?.node_name ?? ''
       await site.cli('node', 'cordon', firstNode)
       return () => site.cli('node', 'uncordon', firstNode)
