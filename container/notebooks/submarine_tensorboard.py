@@ -37,6 +37,17 @@ ACTIVITY_SCRIPT = b"""{
 }
 """
 
+# A page that opens before the first events are loaded would stay empty, because TensorBoard does not refresh by default.
+FIRST_DATA_SCRIPT = b"""{
+  const hasData = () =>
+    fetch('data/plugins_listing')
+      .then((response) => response.json())
+      .then((plugins) => Object.values(plugins).some((plugin) => plugin.enabled))
+  const wait = () => setTimeout(() => hasData().then((found) => (found ? location.reload() : wait())), 3000)
+  hasData().then((found) => found || wait())
+}
+"""
+
 
 def warn(text):
     if text not in warned and len(warned) < 100:
@@ -62,7 +73,7 @@ def guarded(tensorboard):
         if path == "/index.js":
             # The gateway does not ask for compression.
             script = Response.from_app(tensorboard, incoming.environ)
-            script.set_data(script.get_data() + b"\n;" + ACTIVITY_SCRIPT)
+            script.set_data(script.get_data() + b"\n;" + ACTIVITY_SCRIPT + FIRST_DATA_SCRIPT)
             return script
         return tensorboard
 

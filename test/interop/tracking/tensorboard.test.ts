@@ -147,5 +147,15 @@ exit(server.getresponse().status - 400)`
         .toContainEqual(expect.objectContaining({ id, state: 'stopped' }))
       expect((await sessions()).find((one) => one.id === id)?.reason?.code).toBe('idle')
     })
+
+    it('shows the first events in a page that was opened before them', async () => {
+      await train('slow-start', 10_000, '--detach', '--env', 'WAIT_FOR_GO=1')
+      const { url } = await hosts.json<{ url: string }>('experiment', 'tensorboard', 'slow-start')
+      const board = await context.newPage()
+      await board.goto(url)
+      await board.getByText('No dashboards are active').waitFor()
+      await hosts.cli(['exec', 'slow-start', '--', 'sh', '-c', ': > /output/go'])
+      await board.locator('scalar-card', { hasText: 'loss' }).waitFor()
+    })
   },
 )

@@ -6,6 +6,8 @@ import time
 
 from tensorboard.summary import Writer
 
+while "WAIT_FOR_GO" in os.environ and not os.path.exists("/output/go"):
+    time.sleep(0.2)
 writer = Writer(f"runs/{time.strftime('%b%d_%H-%M-%S')}")
 for step in range(int(sys.argv[1])):
     time.sleep(0.2)
