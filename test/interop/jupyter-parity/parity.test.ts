@@ -21,6 +21,10 @@ describe('sessions and plain JupyterLab', { ...programs, timeout: 300_000 }, () 
       private: await Side.open(browser, await site.startSession('private', '--code', project)),
       shared: await Side.open(browser, await site.startSession('shared', '--code', project, '--shared')),
     }
+    // With jupyter-collaboration, a save can see the file of an autosave before the page has heard of it. That must stay rare.
+    const { lab } = sessions['shared']!
+    const conflict = lab.page.locator('.jp-Dialog', { hasText: 'File Changed' })
+    await lab.page.addLocatorHandler(conflict, () => lab.confirm('Overwrite'), { times: 3 })
   }, 1_800_000)
   afterAll(() => cleanup.disposeAsync())
 
