@@ -5,10 +5,13 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import { commands } from '../../../test/setup/needs.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
 import { signalGroup } from '../host/proc.ts'
 import { trainer } from '../testing/saver.ts'
 import { supervisorArguments } from './grace.ts'
+
+const python = { ...commands('python3'), timeout: 30_000 }
 
 /** Runs a command, and signals it once it has printed "up" `count` times. Returns its other output. */
 async function run(command: string[], count = 1, signal: NodeJS.Signals = 'SIGTERM') {
@@ -67,7 +70,7 @@ test.concurrent.for<[string, string[]]>([
     `trap 'kill $! 2>&-; wait' TERM; trap 'echo cleanup' EXIT; python3 t.py handles-all & wait`,
     ['saved', 'cleanup'],
   ],
-])('stopping the script %j prints %j', { timeout: 30_000 }, async ([script, expected], { expect }) => {
+])('stopping the script %j prints %j', python, async ([script, expected], { expect }) => {
   const { code, lines, stderr } = await run(['bash', '-c', script], script.match(/t\.py/g)?.length)
   expect(lines, stderr).toEqual(expected)
   expect([0, 143]).toContain(code)
@@ -91,7 +94,7 @@ test.each(['TERM', 'USR1', 'INT'] as const)(
   },
 )
 
-test('names the background programs that it kills, without their workers and arguments', async () => {
+test('names the background programs that it kills, without their workers and arguments', python, async () => {
   const { code, stderr } = await run(['bash', '-c', '(cd . && python3 -u t.py --key secret; true) >log &'])
   expect([code, stderr]).toEqual([0, expect.stringMatching(/^\[submarine\] .* ended: python3 t\.py\. .*\n$/)])
 })
