@@ -43,7 +43,7 @@ FIRST_DATA_SCRIPT = b"""{
     fetch('data/plugins_listing')
       .then((response) => response.json())
       .then((plugins) => Object.values(plugins).some((plugin) => plugin.enabled))
-  const wait = () => setTimeout(() => hasData().then((found) => (found ? location.reload() : wait())), 3000)
+  const wait = () => setTimeout(() => hasData().then((found) => (found ? location.reload() : wait()), wait), 3000)
   hasData().then((found) => found || wait())
 }
 """
