@@ -94,7 +94,7 @@ test.each(['TERM', 'USR1', 'INT'] as const)(
   },
 )
 
-test('names the background programs that it kills, without their workers and arguments', python, async () => {
+test('the supervisor names the programs that it kills, without workers and arguments', python, async () => {
   const { code, stderr } = await run(['bash', '-c', '(cd . && python3 -u t.py --key secret; true) >log &'])
   expect([code, stderr]).toEqual([0, expect.stringMatching(/^\[submarine\] .* ended: python3 t\.py\. .*\n$/)])
 })
