@@ -60,8 +60,9 @@ export class SimDisk {
     return this.world.rng.disk
   }
 
+  /** Most slow reads outlast a stalled snapshot stream, so that the transfer is abandoned during the read. */
   readMs(): number {
-    return this.slowReadsUntil > this.world.now ? this.rng.float() * 2000 : 0.05
+    return this.slowReadsUntil > this.world.now ? this.rng.float() * 5000 : 0.05
   }
 
   mount(life: Life): Disk {
