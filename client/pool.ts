@@ -7,8 +7,6 @@ import tls, { type ConnectionOptions, getCACertificates } from 'node:tls'
 import { callbackify } from 'node:util'
 import { tlsThrough } from './ssh-tunnel.ts'
 
-const connectTimeoutMs = 4000
-
 export const systemCas = () => [...getCACertificates('default'), ...getCACertificates('system')]
 
 /**
@@ -28,6 +26,8 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | null | undefined
   /** How long an upload may stall, and then how long the response's headers may take. Default: no limit. */
   readonly timeoutMs?: number
+  /** How long a new connection may take, with its TLS handshake. Default: 4 s, so that another agent is tried soon. */
+  readonly connectTimeoutMs?: number
 }
 
 /** Reusable HTTP connections, direct or through SSH. It neither retries nor follows redirects. */
@@ -69,7 +69,10 @@ export class ConnectionPool {
       init.signal?.throwIfAborted()
       const url = new URL(origin)
       const headers = { ...init.headers, host: url.host }
-      const request = http.request({ agent: this.#agentFor(url), method: init.method, path, headers })
+      const { method, connectTimeoutMs } = init
+      // Node passes unknown options on to `createConnection`.
+      const options = { agent: this.#agentFor(url), method, path, headers, connectTimeoutMs }
+      const request = http.request(options)
       let active: ClientRequest | IncomingMessage = request
       const fail = (error: Error) => {
         clearTimeout(timer)
@@ -103,8 +106,11 @@ export class ConnectionPool {
     if (known) return known
     // The timeout closes only unused connections.
     const agent = new http.Agent({ keepAlive: true, keepAliveMsecs: 60_000, timeout: 30_000 })
-    agent.createConnection = (_, done) => {
-      if (done) callbackify(() => this.#connect(url))(done)
+    agent.createConnection = (
+      options: http.ClientRequestArgs & Pick<HttpRequest, 'connectTimeoutMs'>,
+      done,
+    ) => {
+      if (done) callbackify(() => this.#connect(url, options.connectTimeoutMs))(done)
       return undefined
     }
     this.#agents.set(url.origin, agent)
@@ -112,14 +118,14 @@ export class ConnectionPool {
   }
 
   /** Resolves once the server is verified, so that no other server receives a byte of a request. */
-  async #connect(url: URL): Promise<net.Socket> {
+  async #connect(url: URL, timeoutMs = 4000): Promise<net.Socket> {
     if (this.#isClosed) throw new Error('the connection was closed')
     const socket = openSocket(url, this.#trust(url.origin), this.#ssh)
     this.#sockets.add(socket)
     const forget = () => this.#sockets.delete(socket)
     socket.on('error', forget).once('close', forget)
     // An SSH route has its own, longer timeout.
-    const timer = startTimeout(this.#ssh ? undefined : connectTimeoutMs, (error) => socket.destroy(error))
+    const timer = startTimeout(this.#ssh ? undefined : timeoutMs, (error) => socket.destroy(error))
     await once(socket, socket instanceof tls.TLSSocket ? 'secureConnect' : 'connect').finally(() =>
       clearTimeout(timer),
     )

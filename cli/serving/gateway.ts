@@ -15,6 +15,8 @@ import { Exit, exitCode } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 
 const probeMs = 3000
+/** A gateway that is busy, or is starting its thread, is slow to complete the TLS handshake. */
+const connectTimeoutMs = 30_000
 /** A larger example input would not fit on a command line. */
 const mostExampleValues = 100
 const firewallHint = "Check that no firewall blocks the gateway's port."
@@ -74,7 +76,7 @@ export async function saveBundle(terminal: Terminal, trusted: string): Promise<s
 /** Sends a request with the user's login token. There is no deadline, because a model may have to start first. */
 async function request({ transport }: Connection, url: string, init: HttpRequest): Promise<Response> {
   const headers = { authorization: `Bearer ${transport.token ?? ''}`, ...init.headers }
-  return transport.pool.fetch(url, { ...init, headers }).catch((error: unknown) => {
+  return transport.pool.fetch(url, { ...init, headers, connectTimeoutMs }).catch((error: unknown) => {
     throw new Exit(
       exitCode.unreachable,
       `error: The request to ${url} failed (${reasonOf(error)}).\nhint: ${firewallHint}`,
