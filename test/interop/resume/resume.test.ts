@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cp, mkdtemp, readdir } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { type Artifact, type Experiment, isFinal } from '../../../contract/index.ts'
 import { eventually } from '../../cluster/lab.ts'
 import { allOf, needs, outside } from '../../setup/needs.ts'
@@ -78,9 +78,10 @@ describe('continuing after a time limit', { ...required, timeout: 900_000 }, () 
       expect(await site.cli('logs', name)).toContain('saved and waiting')
       expect(reason?.code).toBe('timeout')
       // A run learns why its task has ended a moment after the job does.
-      await expect
-        .poll(() => site.runsOf(name), { timeout: 60_000 })
-        .toMatchObject([{ reason: { code: 'timeout' } }])
+      await vi.waitFor(
+        async () => expect(await site.runsOf(name)).toMatchObject([{ reason: { code: 'timeout' } }]),
+        60_000,
+      )
       firstNode = tasks[0]?.node_name ?? ''
       await site.cli('node', 'cordon', firstNode)
       return () => site.cli('node', 'uncordon', firstNode)
