@@ -206,10 +206,15 @@ const kernel: Record<string, Behaviour> = {
   'stops at a breakpoint of the debugger': {
     cells: ['secret = 6 * 7\nprint("after", secret)'],
     async act(lab) {
-      await lab.notebook.locator('.jp-DebuggerBugButton:not([disabled])').click()
-      await lab.notebook.locator('.cm-gutter.cm-breakpoint-gutter').waitFor()
+      const breakpoints = lab.notebook.locator('.cm-gutter.cm-breakpoint-gutter')
+      // Plain JupyterLab also drops a click that comes while it still asks a new kernel for the debugger's state.
+      await vi.waitFor(async () => {
+        if (!(await breakpoints.isVisible()))
+          await lab.notebook.locator('.jp-DebuggerBugButton:not([disabled])').click()
+        await breakpoints.waitFor({ timeout: 15_000 })
+      }, 60_000)
       const line = await lab.notebook.locator('.cm-line').nth(1).boundingBox()
-      const gutter = await lab.notebook.locator('.cm-gutter.cm-breakpoint-gutter').boundingBox()
+      const gutter = await breakpoints.boundingBox()
       await lab.page.mouse.click((gutter?.x ?? 0) + 5, (line?.y ?? 0) + 8)
       await lab.page.locator('.jp-DebuggerBreakpoint').waitFor()
       await lab.runCell(0)
