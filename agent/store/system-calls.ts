@@ -1,6 +1,6 @@
 // Linux system calls that Node lacks. Without Koffi's binding, the callers copy files in JavaScript.
 import { readFileSync } from 'node:fs'
-import type { FileHandle } from 'node:fs/promises'
+import { type FileHandle, readdir } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { getSystemErrorName, promisify } from 'node:util'
@@ -8,8 +8,11 @@ import type * as Koffi from 'koffi'
 import { shippedFiles } from '../daemon/shipped-files.ts'
 
 /** From fcntl.h. They are the same on x64 and arm64. */
-const command = { setSignal: 10, setLease: 1024 }
+const command = { setFlags: 2, setSignal: 10, setLease: 1024 }
+const closeOnExecFlag = 1
 const lease = { read: 0, none: 2 }
+/** From unistd.h and close_range.h. */
+const closeRange = { call: 436, onExec: 4, last: 0xffffffff }
 /** From mman.h. Only pages that are used get locked, so the process does not grow. */
 const lockOnFault = 1
 
@@ -58,6 +61,24 @@ export function takeLease({ fd }: FileHandle): 'granted' | 'busy' | 'unsupported
 export function releaseLease({ fd }: FileHandle): boolean {
   const calls = libc()
   return calls && calls.fcntl(fd, command.setLease, 'int', lease.none) === 0
+}
+
+let marking: NodeJS.Timeout | undefined
+
+/**
+ * Keeps child processes from inheriting any descriptor after stderr (close_range(2)). Before Linux 5.11, each needs a
+ * call of its own, so that happens within 100 ms. Not for worker threads: ending one while it loads Koffi aborts Node.
+ */
+export function closeAllOnExec(): void {
+  const calls = process.platform === 'linux' && libc()
+  const { call, last, onExec } = closeRange
+  if (!calls || calls.syscall(call, 'uint', 3, 'uint', last, 'uint', onExec) === 0) return
+  const markEach = async () => {
+    marking = undefined
+    for (const fd of (await readdir('/proc/self/fd').catch(() => [])).map(Number))
+      if (fd > 2) calls.fcntl(fd, command.setFlags, 'int', closeOnExecFlag)
+  }
+  marking ??= setTimeout(() => void markEach(), 100).unref()
 }
 
 /** Whether a file has an ACL or attributes of a user, which every link to it would share. */

@@ -1,5 +1,6 @@
 import { Socket } from 'node:net'
-import { MessagePort, type Transferable } from 'node:worker_threads'
+import { MessagePort } from 'node:worker_threads'
+import { postWithSockets } from '../../store/socket-transfer.ts'
 import { GatewayError, type Refusal, refusalOf } from '../errors.ts'
 
 type Methods<T> = { [Name in keyof T]: (...args: never[]) => unknown }
@@ -55,7 +56,7 @@ export class Channel<Other extends Methods<Other>> {
     if (!this.#room) return void this.#queue.push(message)
     const args = 'args' in message ? message.args : []
     const moved = args.filter((one) => one instanceof Socket || one instanceof MessagePort)
-    this.#port.postMessage(message, moved as Transferable[])
+    postWithSockets(this.#port, message, moved)
     this.#room--
   }
 

@@ -1,5 +1,7 @@
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { MessageChannel, type Worker } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
@@ -7,6 +9,10 @@ import { closed } from '../../peers/testing/agent.ts'
 import { Rig } from '../testing/rig.ts'
 import { Channel } from './channel.ts'
 import { startWorker } from './gateway-thread.ts'
+import { borrow, lend } from './lending.ts'
+
+const socketsOfNewChild = () =>
+  execFileSync('find', ['/proc/self/fd/', '-lname', 'socket:*', '!', '-name', '[012]'], { encoding: 'utf8' })
 
 test('the gateway replaces a thread that has died, and charges the streams that a shutdown cuts off', async () => {
   const workers: Worker[] = []
@@ -30,6 +36,28 @@ test('the gateway replaces a thread that has died, and charges the streams that 
   await Promise.all([secondBreaks(), rig.listener.close(0)])
   expect(rig.metered).toMatchObject([{ status: 502 }, { status: 499, tokens: { completion: 1 } }])
   expect(workers.map(({ threadId }) => threadId)).toEqual([-1, -1])
+})
+
+test('a program that the agent starts during a response inherits none of its connections', async () => {
+  const rig = await Rig.start(undefined, startWorker)
+  rig.endpoint('ana/chat')
+  await rig.replica('ana/chat', (_, response) => response.write('first'))
+  const { body } = await rig.fetch('/endpoints/ana/chat')
+  expect(socketsOfNewChild()).toBe('')
+  await body?.cancel()
+})
+
+test('a program does not inherit a connection that is on its way to another thread', async () => {
+  await using server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const [socket] = (await once(server, 'connection')) as [Socket]
+  const { port1, port2 } = new MessageChannel()
+  lend(socket, port1)
+  const inherited = socketsOfNewChild()
+  borrow(port2).destroy()
+  client.destroy()
+  expect(inherited).toBe('')
 })
 
 test('the gateway disconnects a refused client that goes on sending one-byte chunks', async () => {

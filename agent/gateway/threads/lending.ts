@@ -1,7 +1,8 @@
 // Gives a connection to another thread. The lender still learns when it closes, and can close it.
 import { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { type MessagePort, receiveMessageOnPort, type Transferable } from 'node:worker_threads'
+import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+import { postWithSockets } from '../../store/socket-transfer.ts'
 import { splice } from '../../peers/tunnel.ts'
 import { PortStream } from './port-stream.ts'
 
@@ -13,7 +14,7 @@ class LentSocket extends Duplex {
 
   constructor(socket: Socket, port: MessagePort) {
     super({ destroy: (_, done) => done(void port.close()) })
-    port.postMessage({ socket, count: this.#count }, [socket as unknown as Transferable])
+    postWithSockets(port, { socket, count: this.#count }, [socket])
     port.once('close', () => this.destroy())
   }
 

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import { getPriority, setPriority } from 'node:os'
 import { parentPort, type Transferable, Worker } from 'node:worker_threads'
+import { postWithSockets } from '../socket-transfer.ts'
 
 type Methods<T> = { [Name in keyof T]: (argument: never) => unknown }
 
@@ -85,7 +86,7 @@ class Thread {
       if (this.failure || !this.objects.has(object))
         throw this.failure ?? new Error('The work was cancelled.')
       const [id, answer] = [++this.#lastId, Promise.withResolvers()]
-      this.#worker.postMessage({ id, object, method, argument } satisfies Call, transfer)
+      postWithSockets(this.#worker, { id, object, method, argument } satisfies Call, transfer)
       this.#worker.ref()
       this.#calls.set(id, answer)
       return answer.promise
