@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -6,13 +5,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { MessageChannel, type Worker } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
 import { closed } from '../../peers/testing/agent.ts'
+import { socketsOfNewChild } from '../../store/testing/inherited-sockets.ts'
 import { Rig } from '../testing/rig.ts'
 import { Channel } from './channel.ts'
 import { startWorker } from './gateway-thread.ts'
 import { borrow, lend } from './lending.ts'
-
-const socketsOfNewChild = () =>
-  execFileSync('find', ['/proc/self/fd/', '-lname', 'socket:*', '!', '-name', '[012]'], { encoding: 'utf8' })
 
 test('the gateway replaces a thread that has died, and charges the streams that a shutdown cuts off', async () => {
   const workers: Worker[] = []

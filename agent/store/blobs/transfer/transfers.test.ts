@@ -10,6 +10,7 @@ import { connect, type ConnectionOptions } from 'node:tls'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ProblemError } from '../../../../contract/index.ts'
 import { Provisional } from '../provisional.ts'
+import { socketsOfNewChild } from '../../testing/inherited-sockets.ts'
 import { Rig, until } from '../../testing/rig.ts'
 import { replicateTree } from '../../trees/replicate.ts'
 
@@ -58,6 +59,16 @@ test('a large file bypasses the connections of the main thread', async () => {
   expect(await isIntactOn('b')).toBe(true)
   expect(requests.map(({ socket }) => socket.bytesWritten < 1000)).toEqual([true])
   expect(await readdir(blobsOf('b').local.incoming)).toEqual([])
+})
+
+test('a program that the agent starts during a transfer does not inherit its connection', async () => {
+  const { reached, release, onProgress } = holdHalfway()
+  const fetching = blobsOf('b').fetch(sha256, ['a'], { onProgress })
+  await reached
+  // Before Linux 5.11, the connection is marked a moment later.
+  await expect.poll(socketsOfNewChild).toBe('')
+  release()
+  await fetching
 })
 
 test.each([
