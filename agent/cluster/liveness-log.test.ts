@@ -83,3 +83,13 @@ it('logs a leader change once, after the new leader has been stable for 2 s', as
   expect(messages()).toEqual(['host-2 is the new leader (previously host-1)'])
   other.stop()
 })
+
+it('logs the replacement of a first leader that led for less than 2 s', async () => {
+  await after(0)
+  log.stop()
+  log = startLivenessLog(world.agents[1] ?? expect.unreachable(), { warn: () => undefined }, () => now)
+  world.log.setLeader('node-2')
+  await after(0)
+  await after(2_000)
+  expect(messages()).toEqual(['host-2 is the new leader (previously host-1)'])
+})

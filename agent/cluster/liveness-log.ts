@@ -5,7 +5,7 @@ import { theCluster } from '../state/state.ts'
 import { judgement } from '../peers/liveness.ts'
 import { type Chore, startChore } from './leader-chore.ts'
 
-/** A leader is recorded only after this long, so that a series of failed elections adds no events. */
+/** Any leader but the first is recorded only after this long, so that a series of failed elections adds no events. */
 const steadyMs = 2_000
 /** A new leader assumes that all nodes are alive, and needs this long to detect unreachable ones. */
 const hearingMs = judgement.unreachableMs + 2_000
@@ -35,7 +35,7 @@ export function startLivenessLog(cluster: Cluster, log: Log, clock = () => perfo
     const self = cluster.self.node
     const row = state.cluster.get(theCluster)
     const leads =
-      row && row.leader !== self && now - leadsSince >= steadyMs
+      row && row.leader !== self && (!row.leader || now - leadsSince >= steadyMs)
         ? [{ type: 'cluster.lead' as const, node: self }]
         : []
     const table = cluster.peers.liveness()
