@@ -95,7 +95,8 @@ describe('searching', () => {
     ['{"created_at":{"$gt":"yesterday"}}', 'expected a time'],
     ['{"name":{"$regex":"[[:alpha:]]"}}', 'Invalid regular expression'],
     ['{"notes":{"$regex":"(a+)+b"}}', 'takes too long'],
-    [JSON.stringify({ name: { $regex: String.raw`\p{L}`.repeat(20) } }), 'too complex'],
+    // Compiling this takes over 15 s, so even a fast CPU exceeds the limit of one second.
+    [JSON.stringify({ name: { $regex: String.raw`(\p{L}|\P{L})`.repeat(8) } }), 'too complex'],
   ])('refuses %s in a form that old clients show', async (filter, message) => {
     await expect(list(filter)).rejects.toThrow(new RegExp(`^200 .*${message}`))
   })
