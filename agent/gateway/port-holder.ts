@@ -2,17 +2,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { rename, rm } from 'node:fs/promises'
-import { connect, createServer, type Server, type Socket } from 'node:net'
+import { connect, createServer, type Server } from 'node:net'
 import pLimit from 'p-limit'
 import type { Log } from '../daemon/log.ts'
 import { shippedFiles } from '../daemon/shipped-files.ts'
-
-/** Node's handle of a socket. Unlike a Server, it accepts no connections by itself. */
-export interface Handle {
-  readonly fd: number
-  close(): void
-}
-export const handleOf = (owner: Server | Socket): Handle => (owner as unknown as { _handle: Handle })._handle
+import { type Handle, handleOf } from '../store/socket-transfer.ts'
 
 /** Until its input ends with the agent, the holder is only a shell, which needs almost no memory. */
 const script = 'read -r _; exec "$@"'

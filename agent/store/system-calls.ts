@@ -1,6 +1,7 @@
 // Linux system calls that Node lacks. Without Koffi's binding, the callers copy files in JavaScript.
-import { readFileSync } from 'node:fs'
-import { type FileHandle, readdir } from 'node:fs/promises'
+import { channel } from 'node:diagnostics_channel'
+import { readdirSync, readFileSync } from 'node:fs'
+import type { FileHandle } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { getSystemErrorName, promisify } from 'node:util'
@@ -63,22 +64,31 @@ export function releaseLease({ fd }: FileHandle): boolean {
   return calls && calls.fcntl(fd, command.setLease, 'int', lease.none) === 0
 }
 
-let marking: NodeJS.Timeout | undefined
-
 /**
  * Keeps child processes from inheriting any descriptor after stderr (close_range(2)). Before Linux 5.11, each needs a
- * call of its own, so that happens within 100 ms. Not for worker threads: ending one while it loads Koffi aborts Node.
+ * call of its own, so that happens just before this thread's next asynchronous spawn. Not for worker threads: ending one
+ * while it loads Koffi aborts Node.
  */
 export function closeAllOnExec(): void {
   const calls = process.platform === 'linux' && libc()
   const { call, last, onExec } = closeRange
   if (!calls || calls.syscall(call, 'uint', 3, 'uint', last, 'uint', onExec) === 0) return
-  const markEach = async () => {
-    marking = undefined
-    for (const fd of (await readdir('/proc/self/fd').catch(() => [])).map(Number))
-      if (fd > 2) calls.fcntl(fd, command.setFlags, 'int', closeOnExecFlag)
+  spawning.unsubscribe(markEach)
+  spawning.subscribe(markEach)
+}
+
+/** Node publishes here when it creates a ChildProcess, before the fork. */
+const spawning = channel('child_process')
+
+function markEach(): void {
+  const calls = libc()
+  try {
+    for (const fd of readdirSync('/proc/self/fd').map(Number))
+      if (calls && fd > 2) calls.fcntl(fd, command.setFlags, 'int', closeOnExecFlag)
+    spawning.unsubscribe(markEach)
+  } catch {
+    // Without a free descriptor, the spawn fails too. The next one tries again.
   }
-  marking ??= setTimeout(() => void markEach(), 100).unref()
 }
 
 /** Whether a file has an ACL or attributes of a user, which every link to it would share. */

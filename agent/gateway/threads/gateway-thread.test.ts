@@ -1,7 +1,10 @@
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import path from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { MessageChannel, type Worker } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
 import { closed } from '../../peers/testing/agent.ts'
@@ -40,7 +43,7 @@ test('a program that the agent starts during a response inherits none of its con
   rig.endpoint('ana/chat')
   await rig.replica('ana/chat', (_, response) => response.write('first'))
   const { body } = await rig.fetch('/endpoints/ana/chat')
-  expect(socketsOfNewChild()).toBe('')
+  expect(await socketsOfNewChild()).toBe('')
   await body?.cancel()
 })
 
@@ -51,11 +54,18 @@ test('a program does not inherit a connection that is on its way to another thre
   const [socket] = (await once(server, 'connection')) as [Socket]
   const { port1, port2 } = new MessageChannel()
   lend(socket, port1)
-  const inherited = socketsOfNewChild()
+  const inherited = await socketsOfNewChild()
   borrow(port2).destroy()
   client.destroy()
   expect(inherited).toBe('')
 })
+
+test('the gateway closes connections for which it has no descriptor, and keeps running', async () => {
+  const program = path.join(import.meta.dirname, '../testing/out-of-descriptors.ts')
+  const words = ['-c', 'ulimit -n 256 && exec "$@"', 'sh', process.execPath, program]
+  const { stdout } = await promisify(execFile)('sh', words, { timeout: 25_000 })
+  expect(stdout).toContain('too many open files')
+}, 30_000)
 
 test('the gateway disconnects a refused client that goes on sending one-byte chunks', async () => {
   const { socket, received } = (await Rig.start()).open('POST /', 'transfer-encoding: chunked')

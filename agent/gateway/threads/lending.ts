@@ -14,8 +14,14 @@ class LentSocket extends Duplex {
 
   constructor(socket: Socket, port: MessagePort) {
     super({ destroy: (_, done) => done(void port.close()) })
-    postWithSockets(port, { socket, count: this.#count }, [socket])
-    port.once('close', () => this.destroy())
+    try {
+      postWithSockets(port, { socket, count: this.#count }, [socket])
+      port.once('close', () => this.destroy())
+    } catch {
+      // Both threads then see a connection that was closed.
+      socket.destroy()
+      this.destroy()
+    }
   }
 
   /** Health checks use it to tell a busy server from a stuck one. */

@@ -62,8 +62,14 @@ export function acceptTunnel(main: Main, port: MessagePort, key: string, target:
     tunnel.write('null')
     splice(tunnel, local)
   }
+  let socket: Duplex
+  try {
+    socket = borrow(port)
+  } catch {
+    return port.close()
+  }
   createServer({ ...tlsOptions, handshakeTimeout: 30_000, pskCallback: () => Buffer.from(key, 'hex') })
     .on('secureConnection', (secure) => void serve(secure).catch(() => secure.destroy()))
     .on('tlsClientError', (_, secure) => secure.destroy())
-    .emit('connection', borrow(port))
+    .emit('connection', socket)
 }

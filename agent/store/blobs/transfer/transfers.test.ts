@@ -65,8 +65,7 @@ test('a program that the agent starts during a transfer does not inherit its con
   const { reached, release, onProgress } = holdHalfway()
   const fetching = blobsOf('b').fetch(sha256, ['a'], { onProgress })
   await reached
-  // Before Linux 5.11, the connection is marked a moment later.
-  await expect.poll(socketsOfNewChild).toBe('')
+  expect(await socketsOfNewChild()).toBe('')
   release()
   await fetching
 })
