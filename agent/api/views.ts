@@ -140,6 +140,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     ...scriptNotes(row.spec),
     ...(row.model_notes && { model_notes: row.model_notes.map(noteView) }),
     ...(row.resume_notes && { resume_notes: row.resume_notes.map(noteView) }),
+    ...warningsOf(tasks),
     ...(row.parent && { parent: row.parent }),
     ...(row.flow && { progress: row.flow.progress }),
     state: row.state,
@@ -158,6 +159,22 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
 }
 
 export const noteView = (text: Message) => reasonView({ code: text.key, text })
+
+/** The tasks of an array can each have their own variant of a warning. */
+const maxWarningsOfKind = 3
+
+/** Returns the warnings of a job's tasks, each only once. */
+function warningsOf(tasks: readonly TaskRow[]): Pick<Experiment, 'warnings'> {
+  const byKind = Map.groupBy(
+    tasks.flatMap(({ warnings = [] }) => warnings),
+    ({ key }) => key,
+  )
+  const warnings = [...byKind.values()].flatMap((all) => {
+    const distinct = new Map(all.map((one) => [JSON.stringify(one), one]))
+    return [...distinct.values()].slice(0, maxWarningsOfKind).map(noteView)
+  })
+  return warnings.length ? { warnings } : {}
+}
 
 /** Returns the notes about the job scripts of a spec. Several roles can run the same script. */
 export function scriptNotes({ roles }: Experiment['spec']): Pick<Experiment, 'script_notes'> {

@@ -7,4 +7,4 @@ export const agentVersion: string = manifest.version
  * The latest state format that this version supports. Raise it when adding commands that the previous version does not
  * know.
  */
-export const stateLevel: number = 3
+export const stateLevel: number = 4

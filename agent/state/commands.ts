@@ -261,6 +261,8 @@ export interface TaskReport {
   readonly log?: StoredOutput | null
   /** The end of the log could not be written. Ignored below state level 3. */
   readonly log_truncated?: true
+  /** All warnings about the attempt so far. Ignored below state level 4. */
+  readonly warnings?: readonly Message[]
   readonly metrics?: StoredOutput | null
   readonly results?: Readonly<Record<string, number>>
   /** The files that `artifacts` lacks, and that stay on the node. */

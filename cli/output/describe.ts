@@ -27,7 +27,7 @@ import { categoryLabel, formatAmount } from '../../contract/cluster/data.ts'
 import { unsavedIn, unsavedSummary } from './unsaved.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
-export function oomWarning({ tasks }: Experiment): string | undefined {
+function oomWarning({ tasks }: Experiment): string | undefined {
   const killed = tasks.filter(({ oom_killed, reason }) => oom_killed && reason?.code !== 'oom_killed')
   if (!killed.length) return undefined
   const names =
@@ -36,7 +36,7 @@ export function oomWarning({ tasks }: Experiment): string | undefined {
 }
 
 /** Returns a warning if an experiment will soon reach its time limit. */
-export const limitWarning = ({ id, time_limit_at }: Experiment): string | undefined =>
+const limitWarning = ({ id, time_limit_at }: Experiment): string | undefined =>
   time_limit_at &&
   `The time limit is reached at ${localTime(time_limit_at)}. For more time, run \`submarine experiment extend ${id} DURATION\`.`
 
@@ -118,8 +118,13 @@ function savingRows(e: Experiment): [string, string][] {
   return rows
 }
 
+/** Returns all warnings about an experiment, as sentences. */
+export function warningsOf(e: Experiment): string[] {
+  const stored = (e.warnings ?? []).map(({ message }) => message)
+  return [oomWarning(e), limitWarning(e), ...stored].filter((text) => text !== undefined)
+}
+
 export function experimentDetails(terminal: Terminal, e: Experiment): string {
-  const warning = [oomWarning(e), limitWarning(e)].filter(Boolean).join(' ')
   const head = properties([
     ['id', e.id],
     ['name', e.name],
@@ -132,7 +137,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ],
     ['reason', reasonOf(e)],
     ...savingRows(e),
-    ...(warning ? [['warning', terminal.paint('yellow', warning)] as [string, string]] : []),
+    ...warningsOf(e).map((text): [string, string] => ['warning', terminal.paint('yellow', plain(text))]),
     ...(unsavedIn(e).length
       ? [['unsaved', terminal.paint('yellow', unsavedSummary(unsavedIn(e)))] as const]
       : []),

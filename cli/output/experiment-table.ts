@@ -24,13 +24,15 @@ export const stateOf = (
     state,
     saving,
     oom_killed,
+    warnings,
     time_limit_at,
-  }: Pick<ExperimentSummary, 'state' | 'saving' | 'oom_killed' | 'time_limit_at'>,
+  }: Pick<ExperimentSummary, 'state' | 'saving' | 'oom_killed' | 'warnings' | 'time_limit_at'>,
 ): string =>
   terminal.paint(stateStyle[state], state) +
   (saving ? ' (saving)' : '') +
   (time_limit_at ? terminal.paint('yellow', ' (near time limit)') : '') +
-  (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
+  (oom_killed ? terminal.paint('yellow', ' (OOM)') : '') +
+  (warnings ? terminal.paint('yellow', ' (warning)') : '')
 
 /** Returns the task's runtime, marked if it provides no isolation. */
 export function runtimeOf(task: Pick<Task, 'runtime' | 'isolation'>): string {

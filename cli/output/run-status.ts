@@ -5,7 +5,7 @@ import { counted } from '../../contract/grammar/counted.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import type { Terminal } from '../terminal.ts'
-import { limitWarning, oomWarning } from './describe.ts'
+import { warningsOf } from './describe.ts'
 import { runtimeOf } from './experiment-table.ts'
 import { ProgressLine } from './progress.ts'
 import { plain } from './table.ts'
@@ -163,9 +163,7 @@ export function savedOutputsText(experiment: Experiment): string {
 export function stateLine(e: Experiment): string {
   const where = e.tasks.flatMap((t) => (t.node ? [`${t.cluster ?? t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
-  const texts = [e.reason && (failedTasksText(e) ?? e.reason.message), oomWarning(e), limitWarning(e)].filter(
-    Boolean,
-  )
+  const texts = [e.reason && (failedTasksText(e) ?? e.reason.message), ...warningsOf(e)].filter(Boolean)
   return plain(`${e.id}: ${e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`)
 }
 

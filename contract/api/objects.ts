@@ -391,6 +391,10 @@ export const ExperimentSummary = z
     transfer: Transfer.optional().describe(
       'The transfer of its tasks that has the most time left. Watch streams have it in `usage` instead.',
     ),
+    warnings: z
+      .array(Reason)
+      .optional()
+      .describe('Where the result may differ from what you expect, even if the job has succeeded.'),
     gpus: z.number().describe('GPUs requested by all tasks together.'),
     nodes: z
       .array(z.object({ id: z.string(), name: z.string(), unreachable: z.boolean() }))

@@ -149,6 +149,7 @@ export class Attempt {
       node: this.task.node ?? '',
       state,
       ...(this.#record.oomKilled ? { oom_killed: true } : {}),
+      ...(this.#record.warnings && { warnings: this.#record.warnings }),
       ...(this.found?.isolation && { isolation: this.found.isolation }),
       ...(startedAt ? { started_at: milliseconds(startedAt) } : {}),
     }

@@ -1,5 +1,8 @@
 import type { Logger } from 'pino'
+import { type Message, sameMessage } from '../../../contract/messages/catalog.ts'
+import { render } from '../../../contract/messages/cluster.ts'
 import type { LogRecord, Streams } from '../../store/store.ts'
+import type { Attempt } from './attempt.ts'
 import { rfc3339 } from './log/time.ts'
 
 /**
@@ -16,6 +19,26 @@ export async function appendNotes(
   await streams
     .append({ task, attempt, kind: 'log' }, notes.map(noteRecord), 1)
     .catch((error: unknown) => log.warn({ err: error, task }, "failed to add a note to the task's log"))
+}
+
+/** Each warning is stored with its task in every agent's memory. */
+const maxWarnings = 8
+
+/**
+ * Adds warnings to an attempt's log, and to its job with the attempt's next report. There they stay, and appear in the
+ * job's final line. A repeated warning is ignored. Never throws.
+ */
+export async function addWarnings(
+  attempt: Attempt,
+  context: Parameters<typeof appendNotes>[0],
+  warnings: readonly Message[],
+): Promise<void> {
+  const { warnings: known = [] } = attempt.record
+  const added = warnings.filter((warning) => !known.some((one) => sameMessage(one, warning)))
+  if (!added.length) return
+  await attempt.remember({ warnings: [...known, ...added].slice(0, maxWarnings) })
+  const lines = added.map((warning) => render(warning))
+  await appendNotes(context, attempt.task.id, attempt.task.attempt, lines)
 }
 
 /** Returns a `[submarine] …` line with the current time. */

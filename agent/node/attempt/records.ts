@@ -74,6 +74,8 @@ export interface AttemptRecord {
   readonly inputs?: readonly Bind[]
   /** The notes about its Hugging Face models that have been reported. */
   readonly modelNotes?: readonly Message[]
+  /** Its reports carry these, so that they stay on the job. */
+  readonly warnings?: readonly Message[]
   /** The IDs of the cache entries in `inputs` and `base` at its start, by their sources. */
   readonly cacheEntries?: Readonly<Record<string, string>>
   /** The processes that could hold descriptors of its files when it had exited. */

@@ -235,6 +235,8 @@ export interface TaskRow extends Versioned {
   readonly idle_since?: string | null
   /** A process of the newest attempt was killed for lack of memory. */
   readonly oom_killed?: boolean
+  /** Says where the result of the newest attempt may differ from what its owner expects, even if it succeeds. */
+  readonly warnings?: readonly Message[]
   /** The isolation that an external engine gave the attempt. */
   readonly isolation?: 'container' | 'none'
   /** The only container that may run the attempt, if its external engine replaces containers. */

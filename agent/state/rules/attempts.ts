@@ -82,6 +82,7 @@ function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past?: 
     evict: null,
     ...(task.saving && { saving: null }),
     ...(task.server ? { server: null } : {}),
+    ...(task.warnings && { warnings: [] }),
     ...(past && { past: remembered([...(task.past ?? []), past]) }),
   })
   taskEvent(tx, task, 'Queued', reason)

@@ -31,7 +31,7 @@ export function report(tx: Transaction, command: TaskReport): void {
   if (task.saving && !isFinal(command.state)) return
   const forward = command.state === task.state || isLegal(task.state, command.state)
   if (!forward) return
-  const seen = merge(task, { ...command, ...beginOf(tx, task, command) })
+  const seen = merge(tx, task, command)
   if (command.image_id !== undefined && command.image_id !== task.image_id) noteUse(tx, command.image_id)
   const { state, results } = command
   const isLoading = command.reason?.code === loadingCode
@@ -74,7 +74,7 @@ function exited(tx: Transaction, task: TaskRow, command: TaskReport): void {
   if (!lossOf(tx, command) && (!isSaving || task.rank !== undefined)) rankExited(tx, task, command)
   if (!isSaving) return
   if (command.image_id !== undefined && command.image_id !== task.image_id) noteUse(tx, command.image_id)
-  beginSaving(tx, merge(task, { ...command, ...beginOf(tx, task, command) }), command)
+  beginSaving(tx, merge(tx, task, command), command)
 }
 
 function checkCurrent(task: TaskRow, command: TaskReport): void {
@@ -138,7 +138,11 @@ function beginOf(
   return started_at && created && started_at < created ? { started_at: created } : {}
 }
 
-function merge(task: TaskRow, command: TaskReport): TaskRow {
+function merge(tx: Transaction, task: TaskRow, reported: TaskReport): TaskRow {
+  const command = { ...reported, ...beginOf(tx, task, reported) }
+  // The list only grows, so a shorter one comes from a late report.
+  const { warnings = [] } = command
+  const hasNewWarnings = warnings.length > (task.warnings?.length ?? 0) && supportsLevel(tx.state, 4)
   return {
     ...task,
     token_sha256: command.token_sha256 ?? task.token_sha256,
@@ -150,6 +154,7 @@ function merge(task: TaskRow, command: TaskReport): TaskRow {
     ...(command.isolation && { isolation: command.isolation }),
     ...(command.instance && { instance: task.instance ?? command.instance }),
     ...(command.oom_killed ? { oom_killed: true } : {}),
+    ...(hasNewWarnings && { warnings }),
     started_at: command.started_at ?? task.started_at,
     log: command.log ?? task.log,
     metrics: command.metrics ?? task.metrics,
