@@ -308,6 +308,9 @@ const isLarge = (body: HttpRequest['body']) => body instanceof Blob && body.size
 /** A read is abandoned at the deadline. The result of a write is worth waiting for. */
 function timeoutOf(path: string, { method, body }: HttpRequest, deadline: number): number {
   if (body instanceof Blob) return isLarge(body) ? timeoutsMs.largeUpload : timeoutsMs.upload
+  // The agent may first copy the outputs of several tasks to the same two nodes.
+  if (/^(POST .*\/models\/[^/]+\/versions|PUT .*\/datasets\/[^/]+)$/.test(`${method} ${path}`))
+    return timeoutsMs.largeUpload
   if (/\/(archive|download|v2\/deletions|trash\/[^/]+\/restore)(\?|$)/.test(path)) return timeoutsMs.archive
   if (/\/(artifacts|files)(\?|$)/.test(path)) return timeoutsMs.listing
   return method === 'GET'

@@ -196,7 +196,7 @@ export async function copiedTogether(
 }
 
 /** Whether no other node can take a replica. A node that is low on disk may still accept a small file, so it gets one try. */
-const isAlone = (cluster: ServiceDeps['cluster'], { hasTried = true } = {}): boolean =>
+export const isAlone = (cluster: ServiceDeps['cluster'], { hasTried = true } = {}): boolean =>
   serversOf(cluster.state()).every(({ id }) => {
     const { liveness, usage } = livenessOf(cluster, id)
     return id === cluster.self.node || liveness === 'unreachable' || (hasTried && !!usage?.disk_low)

@@ -20,7 +20,7 @@ export interface Download {
 }
 
 /** An entry as the API shows it. Where its content is stored stays private. */
-export type ShownEntry = Omit<TreeEntry, 'type' | 'parts' | 'missing_since' | 'outdated'> & {
+export type ShownEntry = Omit<TreeEntry, 'type' | 'parts' | 'missing_since' | 'outdated' | 'written_us'> & {
   type: 'file' | 'directory' | 'symlink'
 }
 
@@ -39,7 +39,7 @@ export async function pageOfTree(
   const entries: ShownEntry[] = []
   let size = 0
   for await (const { entry, position } of view.list(path, { childrenOnly: list === 'children', from })) {
-    const { type, parts: _, missing_since: __, outdated: ___, ...shown } = entry
+    const { type, parts: _, missing_since: __, outdated: ___, written_us: ____, ...shown } = entry
     if (type === 'deleted' || (list === 'files' && type !== 'file')) continue
     if (entries.length >= most || size > limits.pageBytes) return { entries, next: position }
     entries.push({ ...shown, type })

@@ -280,7 +280,8 @@ export class TaskRunner {
     const pending = attempt.record.startedAt
       ? this.#eventFiles?.finish(AbortSignal.any([signal, this.#killed.signal]))
       : undefined
-    const finished = await finish(attempt, this.#context, { isUrgent, notes, pending }, signal)
+    const killed = this.#killed.signal
+    const finished = await finish(attempt, this.#context, { isUrgent, killed, notes, pending }, signal)
     attempt.transfer.end()
     await confirmInputs(attempt, this.#context, signal)
     const hasUnsavedFiles = !!finished.unsaved || record.exit?.failure?.code === 'outputs_lost'

@@ -1,3 +1,4 @@
+import type { SourceOutputs } from './rows/workloads.ts'
 import type {
   Actor,
   ExperimentPatch,
@@ -189,7 +190,7 @@ export type Command =
       /** The bytes of a tree with `from_outputs` that the user already pays for. */
       paid?: number
       /** The outputs that a tree with `from_outputs` was taken from. */
-      outputs?: { task: string; sha256: string }
+      outputs?: SourceOutputs
     }
   /** Deletes the uploads that are unreferenced and were not used since `unused_since`. */
   | { type: 'blobs.forget'; sha256s: readonly string[]; unused_since: string }

@@ -1,3 +1,4 @@
+import type { SourceOutputs } from './rows/workloads.ts'
 import { permits, ProblemError, type WorkloadSpec } from '../../contract/index.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
 import { type ModelSource, type ModelVersion, splitModelRef } from '../../contract/kinds/model.ts'
@@ -145,7 +146,7 @@ export interface VersionContent {
   readonly source: ModelSource
   readonly is_ungated?: boolean
   readonly hub?: StoredVersion['hub']
-  readonly outputs?: { readonly task: string; readonly sha256: string }
+  readonly outputs?: SourceOutputs
   /** The tree is that of an upload or of another version. */
   readonly reuses_tree?: boolean
   /** For the files of a run. Throws ProblemError `conflict` if it no longer has them. */

@@ -8,6 +8,9 @@ import { withFiles } from './rules/attempts.ts'
 import type { State, StoredOutput, TaskRow } from './state.ts'
 import type { Transaction } from './transaction.ts'
 
+/** Each placement of a reader adds up the outputs of this many tasks. */
+const maxTasksCounted = 32
+
 export const isPending = ({ state }: TaskRow): boolean => state === 'Accepted' || state === 'Queued'
 
 /** Whether the leader expects a pending task to start on a node, which may therefore fetch its inputs. */
@@ -43,10 +46,10 @@ export function storedInputsOf(state: State, id: string): Pick<StoredOutput, 'by
     const row = state.blobs.get(sha256)
     return row && { bytes: row.tree?.bytes ?? row.bytes, holders: row.holders }
   })
-  const outputs = (spec.inputs ?? []).map(({ experiment, path = '' }) => {
+  const outputs = (spec.inputs ?? []).flatMap(({ experiment, path = '' }) => {
     const named = state.tasks.get(`${experiment}-${path.split('/', 1)[0]}`)
-    const task = named ?? state.tasks.get(state.workloads.get(experiment)?.tasks[0] ?? '')
-    return task && withFiles(task).artifacts
+    const ids = named ? [named.id] : (state.workloads.get(experiment)?.tasks.slice(0, maxTasksCounted) ?? [])
+    return ids.flatMap((task) => state.tasks.get(task) ?? []).map((task) => withFiles(task).artifacts)
   })
   return [...models, ...uploads, ...outputs].filter((one) => !!one)
 }

@@ -10,6 +10,7 @@ import { runtimeOf } from './experiment-table.ts'
 import { ProgressLine } from './progress.ts'
 import { plain } from './table.ts'
 import { unsavedText } from './unsaved.ts'
+import { retryAdvice } from '../../contract/messages/retry-advice.ts'
 import { transferText } from '../../contract/messages/transfers.ts'
 
 /** Each request for the queue position costs the agent a scheduling pass. */
@@ -175,6 +176,6 @@ function failedTasksText({ tasks, state, reason }: Experiment): string | undefin
   const why = (state === 'Failed' ? failed[0]?.reason : null) ?? reason
   const more = failed.length > 3 ? ` and ${failed.length - 3} more` : ''
   const command = reason?.text?.key === 'end.retry_hint' && reason.text.args?.['command']
-  const hint = typeof command === 'string' ? ` To continue, run \`${command}\`.` : ''
+  const hint = typeof command === 'string' ? ` ${retryAdvice(command)}` : ''
   return `${failed.slice(0, 3).map(taskName).join(', ')}${more} failed. ${why?.message ?? ''}${hint}`
 }

@@ -430,6 +430,9 @@ export const Experiment = ExperimentSummary.omit({ command: true })
       .describe(
         'The options that come from the #SBATCH lines of its script, and warnings about that script.',
       ),
+    resume_source: Reason.optional().describe(
+      'In the response to a submission with `resume`: the job that it continues, its command and its number of files.',
+    ),
     resume_notes: z
       .array(Reason)
       .optional()

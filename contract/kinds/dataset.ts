@@ -6,6 +6,7 @@ import { ArtifactPath, line, Name, Sha256, Time } from '../grammar/text.ts'
 import type { Invalid } from '../messages/validation.ts'
 import { parsedBy } from '../workload/scheduling-input.ts'
 import { runStates } from '../workload/states.ts'
+import { OutputWarnings } from '../workload/inputs.ts'
 import { defineKind, refPattern, versionedRefPattern } from './define.ts'
 
 const Tags = z.array(line(64).min(1, 'expected at least one character')).max(32, 'expected at most 32 tags')
@@ -23,7 +24,12 @@ export const datasetKind = defineKind({
     upload,
     bytes: z.int().optional().describe('The size of an upload.'),
     source: z
-      .object({ experiment: z.string(), name: z.string(), path: z.string().nullable() })
+      .object({
+        experiment: z.string(),
+        name: z.string(),
+        path: z.string().nullable(),
+        warnings: OutputWarnings,
+      })
       .optional()
       .describe('The experiment whose outputs the upload was copied from.'),
     tags: Tags,

@@ -5,6 +5,7 @@ import { DataUrl } from '../data/url.ts'
 import { ArtifactPath, line, Name, Sha256, text, Time } from '../grammar/text.ts'
 import type { Invalid } from '../messages/validation.ts'
 import { parsedBy } from '../workload/scheduling-input.ts'
+import { OutputWarnings } from '../workload/inputs.ts'
 import { defineKind } from './define.ts'
 
 /** The formats that are recognized from a model's files. `transformers` is a Hugging Face directory with config.json. */
@@ -75,6 +76,7 @@ export const ModelSource = z
       models: z.array(z.string()).describe('The models that it mounted, as OWNER/NAME@VERSION.'),
       datasets: Datasets,
       system_packages: SystemPackages,
+      warnings: OutputWarnings,
     }),
     z.object({
       kind: z.literal('run'),

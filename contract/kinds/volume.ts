@@ -72,6 +72,10 @@ export const volumeKind = defineKind({
       .nullable()
       .describe('Its directory, if it is on shared storage and not on a node.'),
     synced_at: Time.nullable(),
+    has_newer_files: z
+      .boolean()
+      .optional()
+      .describe('A task could write to it since its last complete sync, which is what downloads get.'),
     replicas: z.int().describe('Number of nodes that store the last sync.'),
     warning: Reason.nullable().describe('Why the last sync was incomplete.'),
     conflicts: z.array(ConflictCopy).describe('Files that a lost node had not synced when the volume moved.'),

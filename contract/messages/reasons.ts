@@ -3,6 +3,7 @@ import { counted } from '../grammar/counted.ts'
 import { formatDuration } from '../grammar/duration.ts'
 import { templates } from './catalog.ts'
 import { type Args, detail, detailZh, durationZh, ended, endedZh } from './format.ts'
+import { retryAdvice } from './retry-advice.ts'
 
 type Cause = Args<'cause'>
 type Principal = Args<'principal'>
@@ -70,8 +71,9 @@ export const reasons = templates({
     ({ seconds }) => `超过了 ${durationZh(seconds)}的时限。`,
   ],
   'end.retry_hint': [
-    ({ cause, command }: Args<'cause' | 'command'>) => `${ended(cause)} To continue, run \`${command}\`.`,
-    ({ cause, command }) => `${endedZh(cause)}如需继续，请运行 \`${command}\`。`,
+    ({ cause, command }: Args<'cause' | 'command'>) => `${ended(cause)} ${retryAdvice(command)}`,
+    ({ cause, command }) =>
+      `${endedZh(cause)}如需继续，请运行 \`${command}\`。脚本必须加载其检查点，否则会从头开始并可能覆盖检查点。`,
   ],
   'end.oom': [
     ({ bytes }: { bytes: number }) =>

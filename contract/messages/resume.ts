@@ -9,11 +9,21 @@ const sample = ({ names, count }: Sample) =>
 const sampleZh = ({ names, count }: Sample) =>
   names.join('、') + (count > names.length ? ` 等 ${count} 个` : '')
 
-/** Failures and warnings of a job that resumes another. */
+/** Failures and warnings of a job that resumes another, or reads its outputs. */
 export const resume = templates({
   'resume.failed': [
     ({ id, cause }: Args<'id' | 'cause'>) => `Cannot resume ${id}: ${ended(cause)}`,
     ({ id, cause }) => `无法接续 ${id}：${endedZh(cause)}`,
+  ],
+  'resume.source': [
+    ({ id, command, files, isFinal }: Args<'id' | 'command'> & { files: number; isFinal: boolean }) =>
+      isFinal
+        ? `Resuming ${id}, which ran \`${command}\` and saved ${counted(files, 'file')}.`
+        : `Resuming ${id} when it has ended. It runs \`${command}\`, and has saved ${counted(files, 'file')} so far.`,
+    ({ id, command, files, isFinal }) =>
+      isFinal
+        ? `接续 ${id}：该作业运行了 \`${command}\`，保存了 ${files} 个文件。`
+        : `将在 ${id} 结束后接续：该作业运行 \`${command}\`，目前已保存 ${files} 个文件。`,
   ],
   'resume.unavailable': [
     'it was deleted, or you may no longer read its outputs',
@@ -72,6 +82,26 @@ export const resume = templates({
       `The upload adds these files to the earlier job's checkpoints, and your script may load them: ${sample(paths)}. To leave them out, list them in .submarineignore.`,
     (paths) =>
       `上传的以下文件混入了先前作业的检查点，脚本可能会加载它们：${sampleZh(paths)}。如需排除，请将其写入 .submarineignore。`,
+  ],
+  'gang.overwritten': [
+    (paths: Sample) =>
+      `Several ranks wrote different content to ${sample(paths)}. All ranks continue with the latest version.`,
+    (paths) => `多个 rank 向 ${sampleZh(paths)} 写入了不同的内容。所有 rank 都从最新的版本继续。`,
+  ],
+  'input.overwritten': [
+    (paths: Sample & Args<'job'>) =>
+      `Several ranks of ${paths.job} wrote different content to ${sample(paths)}. The latest version is used.`,
+    (paths) => `${paths.job} 的多个 rank 向 ${sampleZh(paths)} 写入了不同的内容。已使用最新的版本。`,
+  ],
+  'input.run_again': [
+    ({ input }: Args<'input'>) =>
+      `The input ${input} may have changed: its job has run again since this one was submitted.`,
+    ({ input }) => `输入 ${input} 可能已改变：本作业提交后，其作业又运行过。`,
+  ],
+  'input.outside_links': [
+    (links: Sample) =>
+      `These symlinks point outside the saved files, and their targets are not included: ${sample(links)}.`,
+    (links) => `以下符号链接指向已保存文件之外，其目标未包含在内：${sampleZh(links)}。`,
   ],
   'hint.read_only_input': [
     ({ id }: Args<'id'>) =>

@@ -48,8 +48,8 @@ export const transfers = templates({
     ({ node }) => `${node} 未能预取全部输入，原因见其代理日志。作业将在启动时获取其余部分。`,
   ],
   'saving.exited': [
-    'The command has exited, and its outputs are being saved. Its GPUs, CPUs and memory are free.',
-    '命令已退出，正在保存其输出。它的 GPU、CPU 和内存已释放。',
+    'The command has exited, and its outputs and volumes are being saved. Its GPUs, CPUs and memory are free.',
+    '命令已退出，正在保存其输出和卷。它的 GPU、CPU 和内存已释放。',
   ],
   'fit.saving_backlog': [
     'still saving the outputs of too many earlier jobs of this user',

@@ -1,7 +1,7 @@
 import { formatBytes } from '../grammar/bytes.ts'
 import { counted } from '../grammar/counted.ts'
 import { templates } from './catalog.ts'
-import { type Args, trashAdvice, trashAdviceZh } from './format.ts'
+import { type Args, ended, endedZh, trashAdvice, trashAdviceZh } from './format.ts'
 
 type Named = Args<'name'>
 type Since = { at: string | null }
@@ -49,6 +49,18 @@ export const volumes = templates({
     ({ count, files }: { count: number; files: readonly string[] }) =>
       `${counted(count, 'file')} could not be saved: ${files.join(', ')}.`,
     ({ count, files }) => `有 ${count} 个文件无法保存：${files.join('、')}。`,
+  ],
+  'volume.not_synced': [
+    ({ name, cause }: Args<'name' | 'cause'>) =>
+      `Volume ${name} is not completely synced, so its newest files have no second copy, and downloads lack them: ${ended(cause)}`,
+    ({ name, cause }) =>
+      `卷 ${name} 未完全同步，其最新的文件没有第二份副本，下载时也不包含：${endedZh(cause)}`,
+  ],
+  'volume.sync_skipped': ['the job was killed before the sync had finished', '作业在同步完成前被强制终止'],
+  'volume.sync_lost': ['its directory is missing on the node', '节点上缺少其目录'],
+  'volume.sync_moved': [
+    'it has moved to another node, and these files become a conflict copy',
+    '该卷已迁移到其他节点，这些文件将成为冲突副本',
   ],
   'volume.storage_set': [
     ({ who, path }: Args<'who'> & { path: string | null }) =>

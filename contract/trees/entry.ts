@@ -40,7 +40,7 @@ export const UploadedEntry = z.strictObject({
 
 /** One line of a manifest. */
 export interface TreeEntry extends Omit<z.infer<typeof UploadedEntry>, 'type' | 'parts'> {
-  /** `deleted` occurs only in a task's outputs, for a part of the uploaded code that the task removed. */
+  /** `deleted` occurs only in a task's outputs, for uploaded code or a file of an earlier attempt that the task removed. */
   type: 'file' | 'directory' | 'symlink' | 'deleted'
   /** The content of a file, in order. Without it, a file that is not empty is the whole blob `sha256`. */
   parts?: Part[] | undefined
@@ -48,6 +48,13 @@ export interface TreeEntry extends Omit<z.infer<typeof UploadedEntry>, 'type' | 
   missing_since?: number | undefined
   /** Set if this is an earlier version, because the current one could not be saved. */
   outdated?: true
+  /**
+   * Set in the outputs of a rank with peers: when it was written or renamed to this path, in microseconds since 1970. A
+   * `deleted` entry there has the latest time of the versions that it deletes as its `mtime_us`.
+   */
+  written_us?: number | undefined
+  /** Set in a tree that combines others, and never saved: the holders of this entry's content. */
+  holders?: readonly string[] | undefined
 }
 
 /** Returns the blob ranges that make up a file. */

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { limits } from '../api/limits.ts'
+import { Reason } from '../api/reason.ts'
 import { isWithin, parseMount } from '../cluster/policy.ts'
 import { ArtifactPath, line, Name } from '../grammar/text.ts'
 import type { Invalid } from '../messages/validation.ts'
@@ -8,16 +9,25 @@ import { parsedBy, seconds } from './scheduling-input.ts'
 /** How often a running task's outputs are synced to a second node, unless its spec says otherwise. */
 export const defaultSyncSeconds = 600
 
+/** In place of a task's name in a path, this gives one directory per task. */
+export const everyTask = '*'
+
 /** The outputs of an earlier experiment, or a part of them, and where a task sees them. */
 const Input = z.strictObject({
   experiment: Name.describe('A name is replaced by the ID at submission.'),
   path: ArtifactPath.optional().describe(
-    'With several tasks, it may start with a task name such as worker-1.',
+    'The files of several tasks appear together. Start with a task name such as worker-1 to get only its files, or with * to get one directory per task.',
   ),
   target: z.string(),
   named: Name.optional().describe('The name that was given, until the awaited experiment has ended.'),
 })
 export type Input = z.infer<typeof Input>
+
+/** A field of a model or dataset that was made from outputs. */
+export const OutputWarnings = z
+  .array(Reason)
+  .optional()
+  .describe('Files that several ranks wrote, and symlinks whose targets are not included.')
 
 const expected = 'expected EXPERIMENT[/PATH]:TARGET, such as my-run/checkpoints:/model'
 

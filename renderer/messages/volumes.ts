@@ -34,6 +34,7 @@ export const t = texts({
   browse: ['Browse', '浏览'],
   browseOne: [(id: string) => `Browse ${id}`, (id) => `浏览 ${id}`],
   syncedAt: ['These are the files of the last sync, {time}.', '以下是上次同步（{time}）时的文件。'],
+  hasNewerFiles: ['The volume may have newer ones.', '卷中可能已有更新的文件。'],
   noFiles: ['No files have been synced', '尚未同步任何文件'],
   sharedFiles: [
     (path: string) =>

@@ -8,6 +8,7 @@ import {
 } from '../../../contract/index.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
 import { expiredOf } from '../../state/rules/retention.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { locateInput } from '../../store/trees/inputs.ts'
 import { experimentsNamed, findExperiment, isOthersName, tasksOf } from '../access/authorize.ts'
@@ -28,7 +29,7 @@ export async function withInputs(
     const job = spec.after && (await findNamed(deps, actor, 'artifact:read', input.experiment, refuse)).row
     if (job && spec.after?.includes(job.id) && !isFinal(job.state))
       inputs.push({ ...input, experiment: job.id, ...(job.id !== input.experiment && { named: job.name }) })
-    else inputs.push({ ...input, experiment: (await findOutput(deps, actor, input, refuse)).row.id })
+    else inputs.push({ ...input, experiment: await mountable(deps, actor, input, refuse) })
   }
   return { ...spec, inputs }
 }
@@ -45,10 +46,21 @@ export async function finalInputs(
     // The readers of the waiting job may not know the other job's name.
     const refuse = () =>
       new ProblemError('conflict', `${id} has saved no ${path}. See \`submarine experiment files ${id}\`.`)
-    const found = after.includes(id) && (await findOutput(deps, actor, { ...input, named }, refuse))
-    final.push(found ? { ...input, experiment: found.row.id } : input)
+    const experiment = after.includes(id) ? await mountable(deps, actor, { ...input, named }, refuse) : id
+    final.push({ ...input, experiment })
   }
   return final
+}
+
+/** Returns the ID of the experiment that has an input. Throws like `findOutput`. */
+async function mountable(...args: Parameters<typeof findOutput>): Promise<string> {
+  const { row, isCombined } = await findOutput(...args)
+  // A node with version 0.4 would mount the files of only one task.
+  if (isCombined && !supportsLevel(args[0].cluster.state(), 4))
+    throw new ProblemError('conflict', `Reading all tasks of ${row.id} needs version 0.5 on all nodes.`, {
+      hint: `Try again when the upgrade has finished, or name one task, as in ${row.id}/worker-0/PATH.`,
+    })
+  return row.id
 }
 
 export const outputsHint =

@@ -21,7 +21,7 @@ import { checkSessionJob } from '../../state/session-jobs.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { checkSubmission } from '../../state/rules/storage.ts'
 import { waitForSpace } from '../../store/space.ts'
-import { resumeNotes, withResume } from './resume/checks.ts'
+import { resumeNotes, resumeSource, withResume } from './resume/checks.ts'
 import { sessionLimitsOf, userOf } from '../access/actors.ts'
 import { mayUseUpload } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
@@ -108,6 +108,7 @@ async function submit(
   const { cluster, space } = deps
   const owner = userOf(actor)
   const spec = await withResume(deps, actor, await resolveSpec(deps, actor, requested))
+  const source = await resumeSource(deps, actor, spec)
   if (options.dryRun) {
     // Require a leader. Without one, the plan would wrongly report all nodes as unreachable.
     await cluster.barrier()
@@ -118,6 +119,7 @@ async function submit(
     checkRunnable(cluster.state(), spec, owner)
     return {
       ...preview(spec, owner, deps),
+      ...source,
       ...(spec.resume && { resume_notes: (await resumeNotes(deps, actor, spec)).map(noteView) }),
       plan: await explainSpec(deps, actor, { id: 'dry-run', spec, owner }),
     }
@@ -139,7 +141,7 @@ async function submit(
     },
     actor,
   )
-  return viewOf(cluster.state(), created.id)
+  return { ...viewOf(cluster.state(), created.id), ...source }
 }
 
 /** Authorizes what a spec names, and pins it to its current version. Throws ProblemError `invalid_spec` or `forbidden`. */

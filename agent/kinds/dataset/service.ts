@@ -179,8 +179,9 @@ export class DatasetService extends ResourceService<'dataset'> {
     const output = await findOutput(this.#deps, actor, from, refuse)
     const { row } = output
     authorize(actor, 'experiment:read', workloadTarget(row))
-    const { sha256, bytes } = await treeFromOutputs(this.#deps, actor, output)
-    return { upload: sha256, bytes, source: { experiment: row.id, name: row.name, path: from.path ?? null } }
+    const { sha256, bytes, warnings } = await treeFromOutputs(this.#deps, actor, output)
+    const source = { experiment: row.id, name: row.name, path: from.path ?? null }
+    return { upload: sha256, bytes, source: { ...source, ...(warnings && { warnings }) } }
   }
 
   async #find(actor: Actor, ref: string, consistency: Consistency = 'strong') {

@@ -8,7 +8,7 @@ import type { ChildChange } from './commands.ts'
 import { type ChildRow, childState } from '../../state/flows.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import type { ChildOf, State, TaskRow, WorkloadRow } from '../../state/state.ts'
-import { locateInput } from '../../store/trees/inputs.ts'
+import { locateInput, PathConflict } from '../../store/trees/inputs.ts'
 import { tasksOf } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { graphFields, inheritedBy, stepsOf } from './documents.ts'
@@ -22,6 +22,12 @@ const hasSucceeded = (row: ChildRow | undefined) => !!row?.child.checked && chil
 function outputTasks(state: State, row: WorkloadRow | undefined): TaskRow[] {
   if (row?.flow) return outputTasks(state, state.workloads.get(row.flow.progress.result ?? ''))
   return row ? tasksOf(state, row) : []
+}
+
+/** The output exists. A step that reads it fails, unless it takes the tasks' files apart. */
+function ifConflict(error: unknown): true {
+  if (error instanceof PathConflict) return true
+  throw error
 }
 
 /** Starts each step when those that it needs have succeeded. After a failure, the steps that do not need it continue. */
@@ -47,7 +53,7 @@ export class PipelineDriver implements Driver {
   async #checkOutputs(flow: Flow, row: ChildRow): Promise<ChildChange> {
     const declared = row.state === 'Succeeded' ? stepOf(flow, row.child.name)?.outputs : []
     for (const path of declared ?? [])
-      if (!(await locateInput(this.#deps.blobs, outputTasks(flow.state, row), { path })))
+      if (!(await locateInput(this.#deps.blobs, outputTasks(flow.state, row), { path }).catch(ifConflict)))
         return {
           id: row.id,
           checked: true,

@@ -1,3 +1,4 @@
+import type { SourceOutputs } from '../../state/rows/workloads.ts'
 import type { ModelVersionFields, ModelVersionPatch } from '../../../contract/kinds/model.ts'
 import type { RunCheck, StoredVersion } from '../../state/models.ts'
 import type { Idempotency } from '../../state/commands/resources.ts'
@@ -12,7 +13,7 @@ export type ModelCommand =
       /** Becomes the card of a model that has none. */
       readme?: string | undefined
       /** The task outputs that the content is part of. They keep it from being collected until the version exists. */
-      outputs?: { readonly task: string; readonly sha256: string } | undefined
+      outputs?: SourceOutputs | undefined
       /** These do the same for the other sources of `VersionContent`. They need state level 3. */
       reuses_tree?: boolean | undefined
       run?: RunCheck | undefined

@@ -17,11 +17,9 @@ import type {
   ModelVersion,
   ModelVersionFields,
 } from '../../../contract/kinds/model.ts'
-import { partsOf } from '../../../contract/trees/entry.ts'
-import { nameOf } from '../../../contract/trees/path.ts'
 import { authorize, mayUseUpload, workloadTarget } from '../../api/access/authorize.ts'
-import { copied } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
+import { manifestLine, OutputsCopy } from '../../api/data/job-files.ts'
 import { authorizePut, findResource } from '../../api/resources.ts'
 import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster/recall.ts'
@@ -30,11 +28,9 @@ import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
-import type { TreeView } from '../../store/trees/view.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { detectFormat, type ModelView } from './format.ts'
 import { contentOnHost, openVersion } from './host-path.ts'
-import { isStorageHolder } from '../../state/output-storage.ts'
 import { existing } from './state.ts'
 import { paidBytes } from '../../store/quota/measure.ts'
 
@@ -105,7 +101,7 @@ export async function addVersion(
   return versionView(row, existing(row, version))
 }
 
-/** Returns the files of an upload, a host path or an experiment's outputs, if the actor may read them. No content is copied. */
+/** Returns the files of an upload, a host path or an experiment's outputs, if the actor may read them. */
 export const contentOf = (deps: ServiceDeps, actor: Actor, from: From): Promise<VersionContent> =>
   'upload' in from
     ? uploaded(deps, actor, from.upload)
@@ -142,44 +138,19 @@ export function storageOf(cluster: ServiceDeps['cluster'], blobs: Iterable<strin
 async function fromExperiment(deps: ServiceDeps, actor: Actor, from: Extract<From, { experiment: string }>) {
   const refuse = (text: string) =>
     new ProblemError('not_found', `${text.replace(/^e/, 'E').slice(0, 400)}.`, { hint: outputsHint })
-  const { row, task, view, path } = await findOutput(deps, actor, from, refuse)
+  const { row, ...files } = await findOutput(deps, actor, from, refuse)
   authorize(actor, 'experiment:read', workloadTarget(row))
-  const sizes = new Map<string, number>()
-  const lines: string[] = []
-  for await (const entry of bounded(subtree(view, path))) {
-    lines.push(`${JSON.stringify(entry)}\n`)
-    // A pack counts in full, also if the model uses only a part of it.
-    for (const [blob] of partsOf(entry)) if (!sizes.has(blob)) sizes.set(blob, await sizeOf(deps, blob, view))
-  }
-  const { sha256, bytes } = await deps.blobs.put(Readable.from([Buffer.from(lines.join(''))]))
-  await copied(deps, sha256, bytes)
-  await deps.blobs.copyTo?.(sha256, view.tree.holders)
-  const holder = view.tree.holders.find(isStorageHolder)
-  if (holder) await deps.outputStorage.put(holder, sha256, deps.blobs.read(sha256))
+  const copy = new OutputsCopy(deps, files)
+  const lines = await Array.fromAsync(bounded(copy.entries()), manifestLine)
+  const manifest = await deps.blobs.put(Readable.from([Buffer.from(lines.join(''))]))
+  const stored = manifest.bytes + (await copy.storedBytes())
+  const holders = await copy.place(manifest)
   await recall(deps.cluster, row.id)
-  const stored = sizes.values().reduce((sum, one) => sum + one, bytes)
   return {
-    // The content stays where the outputs are.
-    tree: { sha256, holders: view.tree.holders, stored },
-    source: lineageOf(row, task, from.path),
-    outputs: { task: task.id, sha256: view.tree.sha256 },
+    tree: { sha256: manifest.sha256, holders, stored },
+    source: { ...lineageOf(row, files.sources[0].task, from.path), ...copy.warnings() },
+    outputs: copy.sourceOutputs(),
   }
-}
-
-/** Yields a part of a tree as a tree of its own. A symlink to a file becomes that file, because it may point outside. */
-export async function* subtree(view: TreeView, path: string): AsyncGenerator<TreeEntry> {
-  for await (const { entry } of view.list(path)) {
-    const target = entry.type === 'symlink' ? await view.find(entry.path) : entry
-    const { missing_since: _, outdated: __, ...found } = target?.type === 'file' ? target : entry
-    yield { ...found, path: entry.path.slice(path ? path.length + 1 : 0) || nameOf(path) }
-  }
-}
-
-/** Returns the size of one of a tree's blobs, in bytes. */
-export async function sizeOf({ blobs }: ServiceDeps, blob: string, { tree }: TreeView): Promise<number> {
-  const { bytes, body } = await blobs.open(blob, tree.holders, { start: 0, end: 0 })
-  await buffer(body)
-  return bytes
 }
 
 function lineageOf({ id, name, spec }: WorkloadRow, task: TaskRow, path: string | undefined): ModelSource {

@@ -20,7 +20,7 @@ import { resourceKey, resourceTarget, trashRefs } from '../../state/references.t
 import { isReserved, reservedId, resolveId } from '../../state/ownership.ts'
 import type { State, TrashRow } from '../../state/state.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
-import { withFiles } from '../../state/rules/attempts.ts'
+import { hasOutputs } from '../../state/rules/outputs.ts'
 import { replayOf } from '../../state/rules/idempotency.ts'
 import { put, putBack, remove } from '../../state/rules/resources.ts'
 import { recheckAccess } from '../../state/rules/sharing.ts'
@@ -89,9 +89,7 @@ function addVersion(tx: Transaction, row: ModelRow, command: CommandOf<'model.re
   const { content, fields, outputs, paid = 0 } = command
   const { versions, last_version } = row.status
   checkVersionCount(row)
-  const task = outputs && tx.get('tasks', outputs.task)
-  const saved = task && withFiles(task).artifacts
-  if (outputs && saved?.sha256 !== outputs.sha256 && saved?.previous?.sha256 !== outputs.sha256)
+  if (outputs && !hasOutputs(tx.state, outputs))
     throw new ProblemError('conflict', "The experiment's outputs have just been replaced or deleted.", {
       hint: 'Try again.',
     })

@@ -126,6 +126,7 @@ function statusView(state: State, row: VolumeRow) {
     node: state.nodes.get(node ?? '')?.name ?? null,
     shared_path: sharedPathOf(row),
     synced_at: tree?.as_of ?? null,
+    ...(isDirty(row.status) && { has_newer_files: true }),
     replicas: tree ? replicaCount(state, tree) : 0,
     warning: warningView(warning),
     conflicts: conflicts.map((one) => ({

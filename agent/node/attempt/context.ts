@@ -1,4 +1,5 @@
 import type { Stats } from 'node:fs'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { FileHandle } from 'node:fs/promises'
 import type { InlineEntry } from '../../tracking/media.ts'
 import type { Logger } from 'pino'
@@ -182,6 +183,15 @@ export interface AttemptVolumes {
   ): Promise<Launch>
   /** Enforces the sizes of an attempt's volumes until `signal` aborts. Returns a function that checks them now. */
   watch(attempt: VolumeAttempt, found: Found, runtime: Runtime, signal: AbortSignal): () => Promise<unknown>
+  /** Waits for a sync of each volume that an ended attempt could write to, except on shared storage. `signal` ends the wait. */
+  syncAfter(attempt: VolumeAttempt, signal: AbortSignal): Promise<SyncedVolumes>
+}
+
+export interface SyncedVolumes {
+  /** One for each volume whose sync is incomplete. */
+  readonly warnings: readonly Message[]
+  /** The host has crashed, and a volume has lost writes of the attempt. */
+  readonly isRolledBack: boolean
 }
 
 export interface Leases {

@@ -68,6 +68,8 @@ export interface AttemptRecord {
   readonly layer?: Layer | undefined
   /** The outputs of an earlier attempt that it started with. */
   readonly restored?: (StoredTree & Pick<TreeRef, 'without'>) | undefined
+  /** Set for a rank with peers. See `attemptBoundary`. */
+  readonly boundary?: number | undefined
   /** The directory whose event files go to the task's own run. */
   readonly eventsDirectory?: string
   /** The mounts of its inputs, which stay cached while the record exists. */

@@ -153,6 +153,8 @@ export interface Launch {
   /** No code was uploaded, so the image's WORKDIR applies. */
   readonly withoutCode?: boolean
   /** Called before the command starts, with warnings for the beginning of its log. */
+  /** Its directories may have the outputs of an earlier attempt or job. */
+  readonly continues?: boolean
   readonly onNotes?: (notes: readonly string[]) => Promise<void>
   /** The variables of the spec and of the launch steps. `taskVariables` adds those that depend on the runtime. */
   readonly env: Readonly<Record<string, string>>

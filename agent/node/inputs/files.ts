@@ -1,18 +1,18 @@
 import { formatBytes } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { inheritanceOfPeers, withoutEventFiles } from './gang-outputs.ts'
+import { inheritanceOfPeers, splitUnion } from './gang-outputs.ts'
 import { linkBase } from './kernels/cache.ts'
 import { StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
-import { provideInputs, provideModels, provideKernels } from './inputs.ts'
-import { appendNotes } from '../attempt/notes.ts'
+import { patiently, provideInputs, provideModels, provideKernels } from './inputs.ts'
+import { addWarnings, appendNotes } from '../attempt/notes.ts'
 import { writeBaseline } from '../attempt/baseline.ts'
 import { sparingCode } from './resume.ts'
 import { restoreBuiltFiles } from './built-files.ts'
 import { fetchCode, fetchNotebook } from './code.ts'
-import { type Inheritance, inheritanceOf, restoreOutputs, withMovedLinks } from './restore.ts'
+import { type Inheritance, inheritanceOf, outputMissing, restoreOutputs, withMovedLinks } from './restore.ts'
 import { provideData } from './datasets.ts'
 
 /** Milliseconds between reports of a slow download. */
@@ -72,14 +72,18 @@ async function fill(
   await fetchNotebook(attempt.workload, directory.code, source)
   await restoreBuiltFiles(attempt, context, source, signal)
   const all = await sparingCode(ofPeers.concat(outputs ?? []), attempt, context, signal)
-  const own = all[ofPeers.length]
   for (const { tree } of all)
     await context.prefetcher?.join(context.trees.blobsPath(tree), signal, attempt.transfer)
+  const { peers, own } = await parts(
+    all.slice(0, ofPeers.length),
+    all[ofPeers.length],
+    attempt,
+    context,
+    signal,
+  )
   const moved = (one: Inheritance) =>
     context.runtime.name === 'process' ? withMovedLinks(one, directory.root, source) : one
-  // These are part of the baseline, so that they do not become this task's outputs.
-  for (const one of all.slice(0, ofPeers.length))
-    await restoreOutputs(moved(withoutEventFiles(one, blobs)), directory.root, source, signal)
+  if (peers) await restoreOutputs(moved(peers), directory.root, source, signal)
   if (attempt.savesOutputs || attempt.workload.build) await writeBaseline(directory, signal)
   if (own) await restoreOutputs(moved(own), directory.root, source, signal)
   else await linkBase(attempt, context, source, signal)
@@ -88,4 +92,22 @@ async function fill(
   await provideData({ attempt, context, source, signal }, reportProgress)
   await provideKernels(attempt, context, source, reportProgress, signal)
   return own?.tree
+}
+
+/** Returns what to restore before the baseline is taken, and what after it. Throws StartFailure. */
+async function parts(
+  [first, ...others]: readonly Inheritance[],
+  own: Inheritance | undefined,
+  attempt: Attempt,
+  context: RunnerContext,
+  signal: AbortSignal,
+): Promise<{ peers?: Inheritance; own: Inheritance | undefined }> {
+  if (!first) return { own }
+  const split = () => splitUnion([first, ...others], own, context.blobs)
+  const { warning, ...found } = await patiently(split, context, signal).catch((error: unknown) => {
+    signal.throwIfAborted()
+    throw outputMissing(first.attempt, error)
+  })
+  if (warning) await addWarnings(attempt, context, [warning])
+  return found
 }

@@ -1,14 +1,15 @@
 import { stat } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import { isWithin, formatBytes } from '../../../contract/index.ts'
+import { failedWith, formatBytes, isWithin, ProblemError } from '../../../contract/index.ts'
 import { kernelPath } from '../../../contract/kernels/kernel.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { formatInput } from '../../../contract/workload/inputs.ts'
+import { formatInput, type Input } from '../../../contract/workload/inputs.ts'
 import { kernelTreeOf } from '../../state/kernels.ts'
 import { readableVersion } from '../../state/models.ts'
-import type { TaskRow } from '../../state/state.ts'
-import { hasRunAgain, locateInput } from '../../store/trees/inputs.ts'
+import { mayReadOutputs } from '../../state/rules/resume.ts'
+import type { Archived, TaskRow, WorkloadRow } from '../../state/state.ts'
+import { hasRunAgain, type JobFiles, locateInput, PathConflict } from '../../store/trees/inputs.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { cacheKernel } from './kernels/cache.ts'
 import { makeMountPoint } from './mount-points.ts'
@@ -16,7 +17,7 @@ import { StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import type { TreeSource } from '../host/cache/fetch-tree.ts'
-import { appendNotes } from '../attempt/notes.ts'
+import { addWarnings } from '../attempt/notes.ts'
 import { linkTarget } from '../attempt/folders.ts'
 
 /** Caches the inputs of an attempt and records their mounts. Throws StartFailure. */
@@ -26,16 +27,16 @@ export async function provideInputs(
   source: TreeSource,
   signal: AbortSignal,
 ) {
-  const { cluster, blobs } = context
   for (const input of attempt.workload.spec.inputs ?? [])
     try {
-      const locate = async () => locateInput(blobs, await tasksOf(cluster, input.experiment), input)
-      const found = await patiently(locate, context, signal)
-      if (!found) throw new Error('The experiment or these outputs were deleted.')
-      if (hasRunAgain(found.task, attempt.workload))
-        await appendNotes(context, attempt.task.id, attempt.task.attempt, [
-          `The input ${formatInput(input)} may have changed: its job has run again since this one was submitted.`,
-        ])
+      const found = await patiently(() => readableInput(context, attempt.workload, input), context, signal)
+      const hasChanged = found.sources.some(({ task }) => hasRunAgain(task, attempt.workload))
+      const changed = hasChanged ? message('input.run_again', { input: formatInput(input) }) : undefined
+      await addWarnings(
+        attempt,
+        context,
+        [changed, found.warning].filter((one) => !!one),
+      )
       const target = context.runtime.name !== 'process' ? input.target : linkTarget(input.target)
       await mount(attempt, context, { ...found, target }, source, signal)
     } catch (error) {
@@ -43,6 +44,23 @@ export async function provideInputs(
       const text = message('start.input', { input: formatInput(input), cause: (error as Error).message })
       throw new StartFailure('input_missing', text, error)
     }
+}
+
+/**
+ * Finds an input, if the workload's owner may still read it. A share can end while a job waits or is retried. Throws
+ * ProblemError `forbidden` if the files are deleted or unreadable, or like `locateInput`.
+ */
+export async function readableInput(
+  { cluster, blobs }: Pick<RunnerContext, 'cluster' | 'blobs'>,
+  { owner }: WorkloadRow,
+  input: Input,
+): Promise<JobFiles> {
+  const job = await jobOf(cluster, input.experiment)
+  if (job && !mayReadOutputs(cluster.state(), owner, job.workload))
+    throw new ProblemError('forbidden', `${owner} can no longer read the outputs of ${input.experiment}.`)
+  const found = await locateInput(blobs, job?.tasks ?? [], input)
+  if (!found) throw new ProblemError('forbidden', 'The experiment or these outputs were deleted.')
+  return found
 }
 
 /** Like `provideInputs`, for stored models. `reportProgress` receives the progress of a download. */
@@ -109,7 +127,8 @@ export function mount(
     path: inside,
     target,
     dataset,
-  }: { view: TreeView; path: string; target: string; dataset?: string | undefined },
+    sources,
+  }: Pick<JobFiles, 'view' | 'path'> & Partial<JobFiles> & { target: string; dataset?: string | undefined },
   source: TreeSource,
   signal: AbortSignal,
 ): Promise<void> {
@@ -118,7 +137,9 @@ export function mount(
   const cached = dataset
     ? trees.datasetPath(dataset, view.tree.sha256, isCopy)
     : trees.pathOf(view, inside, isCopy)
-  return mountCached(attempt, context, cached, target, () => trees.fill(view, inside, source, signal, cached))
+  return mountCached(attempt, context, cached, target, () =>
+    trees.fill(view, inside, source, signal, cached, sources?.[0].tree),
+  )
 }
 
 /** Records the mount of a cache entry, which protects the entry, and then calls `fill`. */
@@ -143,6 +164,9 @@ export async function mountCached(
   )
 }
 
+const isFinalError = (error: unknown) =>
+  error instanceof PathConflict || failedWith(error, 'forbidden', 'too_large')
+
 /** Repeats a read while the nodes that store a tree are unreachable. */
 export async function patiently<T>(
   read: () => Promise<T>,
@@ -157,14 +181,20 @@ export async function patiently<T>(
     try {
       return await read()
     } catch (error) {
-      if (performance.now() > deadline) throw error
+      if (performance.now() > deadline || isFinalError(error)) throw error
     }
 }
 
-export async function tasksOf(cluster: RunnerContext['cluster'], id: string): Promise<readonly TaskRow[]> {
+/** Returns a job from the state or the archive, unless it is deleted. */
+async function jobOf(cluster: RunnerContext['cluster'], id: string): Promise<Archived | undefined> {
   const { workloads, tasks } = cluster.state()
-  const live = workloads.get(id)
-  if (live) return live.trashed ? [] : live.tasks.flatMap((task) => tasks.get(task) ?? [])
-  const [archived] = (await cluster.archive?.().find('id', id)) ?? []
-  return archived && !archived.workload.trashed ? archived.tasks : []
+  const workload = workloads.get(id)
+  const job = workload
+    ? { workload, tasks: workload.tasks.flatMap((task) => tasks.get(task) ?? []) }
+    : (await cluster.archive?.().find('id', id))?.[0]
+  return job?.workload.trashed ? undefined : job
+}
+
+export async function tasksOf(cluster: RunnerContext['cluster'], id: string): Promise<readonly TaskRow[]> {
+  return (await jobOf(cluster, id))?.tasks ?? []
 }

@@ -20,7 +20,7 @@ export interface Inheritance {
 }
 
 /** Returns the outputs to restore, best first: the newest ones, then the sync before them. */
-export function inheritanceOf({ past }: TaskRow): Inheritance[] {
+export function inheritanceOf({ past }: Pick<TaskRow, 'past'>): Inheritance[] {
   const before = continuedFrom(past)
   return [before?.artifacts, before?.artifacts?.previous].flatMap((tree) =>
     before && tree
@@ -58,8 +58,13 @@ export async function restoreOutputs(
 ): Promise<void> {
   await fetchTree(tree, root, source, signal).catch((error: unknown) => {
     signal.throwIfAborted()
-    if (isDiskLow(error)) throw noRoom(attempt, error)
-    const text = message('start.output_missing', { attempt, cause: (error as Error).message })
-    throw new StartFailure('output_missing', text, error)
+    throw isDiskLow(error) ? noRoom(attempt, error) : outputMissing(attempt, error)
   })
 }
+
+export const outputMissing = (attempt: number, error: unknown): StartFailure =>
+  new StartFailure(
+    'output_missing',
+    message('start.output_missing', { attempt, cause: (error as Error).message }),
+    error,
+  )

@@ -73,6 +73,7 @@ export function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     entrypoint: role?.entrypoint,
     workdir: role?.workdir ?? workload.spec.code?.directory,
     withoutCode: !(workload.spec.code ?? workload.spec.notebook_content ?? workload.session),
+    continues: !!task.past?.length && attempt.savesOutputs,
     onNotes: (notes) => noteOnce(attempt, context, notes),
     env: specVariables(attempt, context),
     graceSeconds: graceOf(workload, context.timing),

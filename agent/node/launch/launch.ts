@@ -18,6 +18,7 @@ import { type Found, type Launch, type Runtime, StartFailure } from '../attempt/
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { prepareFiles } from '../inputs/files.ts'
+import { attemptBoundary } from '../inputs/gang-outputs.ts'
 import { pullProgressReporter } from './pull-progress.ts'
 import { launchOf } from './from-spec.ts'
 import { launchSteps, retriedSteps } from './steps.ts'
@@ -79,6 +80,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
     cacheEntries: await context.trees.entries.idsOf(attempt.record.inputs ?? []),
     diskBaseline,
     restored,
+    boundary: attemptBoundary(attempt, context.cluster.state()),
     ...(attempt.task.runtime === 'remote' && { preparedAt: new Date().toISOString() }),
   })
 }

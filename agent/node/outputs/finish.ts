@@ -5,7 +5,7 @@ import { timeLimited } from '../../time/time-limit.ts'
 import { breaksKernel } from './kernel.ts'
 import type { Attempt, Finished } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
-import { appendNotes } from '../attempt/notes.ts'
+import { addWarnings, appendNotes } from '../attempt/notes.ts'
 import { collectOutputs, lastSync, type SavedOutputs } from './outputs.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { Flushes } from '../host/flushes.ts'
@@ -18,17 +18,19 @@ import { bootOf } from '../attempt/records.ts'
 export interface FinishOptions {
   /** Shortens the retries to a thirtieth when it returns true. */
   readonly isUrgent: () => boolean
+  /** Aborts when the task is killed, which ends the wait for its volumes. */
+  readonly killed: AbortSignal
   /** Further lines for the end of the log. */
   readonly notes: readonly string[]
   /** Other work that may still add lines to the log. */
   readonly pending?: Promise<void> | undefined
 }
 
-/** Saves the files, log and metrics of an ended attempt, on two nodes if possible. */
+/** Saves the files, volumes, log and metrics of an ended attempt, on two nodes if possible. */
 export async function finish(
   attempt: Attempt,
   context: RunnerContext,
-  { isUrgent, notes, pending }: FinishOptions,
+  { isUrgent, notes, pending, killed }: FinishOptions,
   signal: AbortSignal,
 ): Promise<Finished> {
   const key = { task: attempt.task.id, attempt: attempt.task.attempt }
@@ -39,6 +41,7 @@ export async function finish(
     pending,
   ])
   signal.throwIfAborted()
+  await syncVolumes(attempt, context, killed, signal)
   if (outputs.artifacts && !outputs.unsaved && !attempt.record.stopped)
     await appendNotes(
       context,
@@ -48,6 +51,23 @@ export async function finish(
     )
   const results = await context.resultsOf?.(attempt.task)
   return { ...outputs, metrics, results, log: await seal({ ...key, kind: 'log' }, context, signal) }
+}
+
+/** A job must not succeed while a later one could find its volumes as they were before. A session has no such result. */
+async function syncVolumes(
+  attempt: Attempt,
+  context: RunnerContext,
+  killed: AbortSignal,
+  signal: AbortSignal,
+) {
+  if (attempt.workload.kind !== 'experiment' || attempt.record.startedAt === null) return
+  const { warnings, isRolledBack } = await context.volumes.syncAfter(
+    attempt,
+    AbortSignal.any([signal, killed]),
+  )
+  signal.throwIfAborted()
+  if (isRolledBack) await attempt.revokeSuccess()
+  await addWarnings(attempt, context, warnings)
 }
 
 async function saveOutputs(

@@ -168,6 +168,7 @@ async function save(
       scratch,
       previous: lastSync(attempt, { cluster }),
       baseline,
+      boundary: attempt.record.boundary,
       sharesPacks: !!attempt.record.restored,
       trash,
       budget: quotaOverdraft * limit - used + (withFiles(row ?? task).artifacts?.bytes ?? 0),

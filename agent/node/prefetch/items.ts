@@ -1,7 +1,6 @@
 // Finds what a pending task will need. The cache entries are those that `prepareFiles` asks for at the start.
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
-import { permits } from '../../../contract/index.ts'
 import { sandboxImage } from '../../../contract/data/sql.ts'
 import type { DatasetMount } from '../../../contract/kinds/dataset.ts'
 import { partsOf } from '../../../contract/trees/entry.ts'
@@ -14,17 +13,14 @@ import { readableVersion } from '../../state/models.ts'
 import { upcomingImage } from '../../state/prefetch.ts'
 import type { StoredTree, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { uploadedTree } from '../../state/uploads.ts'
-import { userActorOf } from '../../state/user-ids.ts'
-import { sharingOf } from '../../state/visibility.ts'
-import { locateInput } from '../../store/trees/inputs.ts'
 import { wholeFile } from '../../store/trees/large-files.ts'
-import { readManifest } from '../../store/trees/manifest.ts'
+import { readManifest, type TreeRef } from '../../store/trees/manifest.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import type { TreeSource } from '../host/cache/fetch-tree.ts'
 import { checkDataset, scanDataset } from '../inputs/datasets.ts'
 import { inheritanceOfPeers } from '../inputs/gang-outputs.ts'
-import { tasksOf } from '../inputs/inputs.ts'
+import { readableInput } from '../inputs/inputs.ts'
 import { cacheKernel } from '../inputs/kernels/cache.ts'
 import { inheritanceOf } from '../inputs/restore.ts'
 import type { EngineImages } from '../runtimes/docker/image.ts'
@@ -112,20 +108,8 @@ export function itemFinders(
 }
 
 async function inputItem(search: Search, input: Input): Promise<Item> {
-  const { cluster, blobs, workload } = search
-  const source =
-    cluster.state().workloads.get(input.experiment) ??
-    (await cluster.archive?.().find('id', input.experiment))?.[0]?.workload
-  const actor = userActorOf(cluster.state(), workload.owner)
-  const target = source && { owner: source.owner, team: source.spec.team ?? null, sharing: sharingOf(source) }
-  const found =
-    actor &&
-    target &&
-    permits(actor, 'artifact:read', target) &&
-    (await locateInput(blobs, await tasksOf(cluster, input.experiment), input))
-  if (!found)
-    throw new Error(`The outputs of ${input.experiment} were deleted, or ${workload.owner} cannot read them.`)
-  return treeItem(search, found.view, found.path)
+  const { view, path, sources } = await readableInput(search, search.workload, input)
+  return treeItem(search, view, path, { outputs: sources[0].tree })
 }
 
 async function modelItem(search: Search, model: string): Promise<Item> {
@@ -145,15 +129,20 @@ async function datasetItem(search: Search, dataset: DatasetMount): Promise<Item 
 
 async function uploadItem(search: Search, upload: string, inside: string, dataset?: string): Promise<Item> {
   const view = await TreeView.open(search.blobs, uploadedTree(search.cluster.state(), upload))
-  return treeItem(search, view, inside, dataset)
+  return treeItem(search, view, inside, { dataset })
 }
 
-async function treeItem(search: Search, view: TreeView, inside: string, dataset?: string): Promise<Item> {
+async function treeItem(
+  search: Search,
+  view: TreeView,
+  inside: string,
+  { dataset, outputs }: { dataset?: string | undefined; outputs?: TreeRef } = {},
+): Promise<Item> {
   const { trees, blobs, isCopy } = search
   const key = dataset
     ? trees.datasetPath(dataset, view.tree.sha256, isCopy)
     : trees.pathOf(view, inside, isCopy)
-  const fetch: Item['fetch'] = (source, signal) => trees.fill(view, inside, source, signal, key)
+  const fetch: Item['fetch'] = (source, signal) => trees.fill(view, inside, source, signal, key, outputs)
   const item = { key, bytes: 0, diskBytes: 0, fetch }
   const seen = new Set<string>()
   for await (const { entry } of view.list(inside, { selfContained: true })) {

@@ -4,6 +4,7 @@ import { render } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { usersOf } from '../../state/rules/volume-use.ts'
 import { volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
+import { TreeReader } from '../../store/trees/reader.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { rollBack } from '../../store/trees/roll-back.ts'
 import { copyName, type VolumeDirectories } from './directories.ts'
@@ -17,6 +18,17 @@ export interface RecoveryContext extends SaveContext {
 
 const explanation =
   'The host crashed, so the volume was reset to its last sync. Newer files may be incomplete, and are in'
+
+const asideOf = (boot: string) => `unsynced-${boot.slice(0, 8)}`
+
+/** Whether a volume was reset to its last sync because the host crashed at the end of this boot. Throws like `Blobs.open`. */
+export async function wasRolledBack(
+  blobs: SaveContext['blobs'],
+  { status }: VolumeRow,
+  boot: string,
+): Promise<boolean> {
+  return !!status.tree && !!(await (await TreeReader.open(blobs, status.tree)).get(asideOf(boot)))
+}
 
 /** Returns lines for a task's log, until the user has deleted the files that were set aside. */
 export async function crashNotes(directory: string, volume: string): Promise<string[]> {
@@ -53,7 +65,7 @@ export async function recoverVolume(
     budget: 2 * row.spec.size,
     signal,
   })
-  const aside = `unsynced-${boot.slice(0, 8)}`
+  const aside = asideOf(boot)
   const rescued = found.warning && directories.rescuePath(`${copy}-${aside}`)
   const more = found.warning
     ? `\n${render(found.warning)}\nAn admin can find all files in ${rescued} on ${node}.`

@@ -28,6 +28,11 @@ export class VolumeDirectories {
     return path.join(this.#root, copy, 'data')
   }
 
+  /** Reverses `data`. */
+  copyAt(directory: string): string {
+    return path.basename(path.dirname(directory))
+  }
+
   async all(): Promise<string[]> {
     return (await readdir(this.#root).catch(absent)) ?? []
   }

@@ -11,6 +11,7 @@ import { readManifest } from '../../store/trees/manifest.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { type SaveOptions, saveTree } from '../../store/trees/save.ts'
 import type { RunnerTiming } from '../attempt/context.ts'
+import type { SyncProgress } from './sync-waits.ts'
 
 export interface SaveContext {
   readonly cluster: { state(): State }
@@ -27,6 +28,8 @@ export interface SaveRequest {
   /** Set while tasks can write to the volume. */
   readonly live?: Pick<SaveOptions, 'stableMs' | 'fillMs' | 'retainMs' | 'history' | 'mayWatch'> | undefined
   readonly budget: number
+  /** Set if a job waits for the sync, which then does not yield to other transfers. */
+  readonly progress?: SyncProgress | undefined
   readonly signal: AbortSignal
 }
 
@@ -52,7 +55,7 @@ export async function saveVolume(
 async function saveInto(
   blobs: Provisional,
   { space, scratch, timing }: SaveContext,
-  { row, directory, previous, live, budget, signal }: SaveRequest,
+  { row, directory, previous, live, budget, progress, signal }: SaveRequest,
 ): Promise<{ tree: StoredTree; warning: Message | null }> {
   // A socket that a shell left behind must not keep the volume on its node.
   const options = {
@@ -63,8 +66,10 @@ async function saveInto(
     budget,
     stableMs: 0,
     skipSpecial: true,
+    ...(progress && { onProgress: progress.add }),
     ...live,
   }
+  progress?.begin('saving', NaN)
   const saved = await saveTree(directory, { ...options, previous: previous ?? undefined }).catch(
     (error: unknown) => {
       // The earlier tree only saves work, and its nodes may be gone.
@@ -72,9 +77,11 @@ async function saveInto(
       return saveTree(directory, options)
     },
   )
+  progress?.begin('replicating', saved.tree.stored)
   const holders = await replicateTree(saved.tree, {
     blobs,
-    priority: live && 'sync',
+    priority: live && !progress ? 'sync' : undefined,
+    onProgress: progress?.add,
     key: volumeKey(row),
     preferred: previous?.holders,
     patienceMs: timing.copyPatience,

@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { formatBytes, isWithin, ProblemError } from '../../../contract/index.ts'
 import { namesTeamVolume, type VolumeUse, volumeUses } from '../../../contract/kinds/volume.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import { storageKey, whyUnavailable } from '../../state/host-paths.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
@@ -11,14 +12,16 @@ import type { Streams } from '../../store/store.ts'
 import { cacheTarget } from '../host/cache/task-view.ts'
 import { type Baseline, baselineOf } from '../host/disk/usage.ts'
 import { homeOf } from '../environment/task-user.ts'
+import { orderChangeTimes } from '../host/change-times.ts'
 import { openUp } from '../host/ownership.ts'
+import { bootId } from '../host/proc.ts'
 import { makeMountPoint } from '../inputs/mount-points.ts'
 import { newPin } from '../host/mounts/pins.ts'
 import { type Bind, type Found, type Launch, type Runtime, StartFailure } from '../attempt/runtime.ts'
-import type { AttemptVolumes, RunnerTiming, VolumeAttempt } from '../attempt/context.ts'
+import type { AttemptVolumes, RunnerTiming, SyncedVolumes, VolumeAttempt } from '../attempt/context.ts'
 import { appendNotes } from '../attempt/notes.ts'
 import type { MountedVolume } from '../attempt/records.ts'
-import { crashNotes } from './crash-recovery.ts'
+import { crashNotes, wasRolledBack } from './crash-recovery.ts'
 import { copyName, VolumeDirectories } from './directories.ts'
 import { SharedVolume, type VolumeSteps } from './shared-volume.ts'
 import { type SizeContext, SizeWatch, type VolumeTask } from './size-watch.ts'
@@ -154,6 +157,28 @@ export class Volumes implements AttemptVolumes {
       return [watch]
     })
     return () => Promise.all(watches.map((watch) => watch.check()))
+  }
+
+  async syncAfter({ task, record, transfer }: VolumeAttempt, signal: AbortSignal): Promise<SyncedVolumes> {
+    const { cluster, blobs } = this.#options
+    const wait = {
+      task: task.id,
+      exitedAt: Date.parse(record.exit?.finishedAt ?? '') || Date.now(),
+      transfer,
+    }
+    const warnings: Message[] = []
+    let isRolledBack = false
+    for (const { id, name, source, readOnly } of record.volumes ?? []) {
+      if (readOnly || this.#isShared(source)) continue
+      const copy = this.#directories.copyAt(source)
+      const cause = await this.#sync.syncAfter(copy, wait, signal).catch(() => message('volume.sync_skipped'))
+      const row = volumeOf(cluster.state(), id)
+      if (!row) continue
+      const why = copyName(row) === copy ? cause : message('volume.sync_moved')
+      if (why) warnings.push(message('volume.not_synced', { name, cause: why }))
+      if (record.bootId !== bootId()) isRolledBack ||= await wasRolledBack(blobs, row, record.bootId)
+    }
+    return { warnings, isRolledBack }
   }
 
   async #bind(
@@ -295,6 +320,7 @@ export class Volumes implements AttemptVolumes {
     if (uid === null && isNew) await openUp(directory, 'a+rwX')
     if (uid !== null && (isNew || (needsOwner && !(await isMounted(this.#options.records, directory, true)))))
       await directories.giveTo(copy, uid)
+    if (isNew) await orderChangeTimes(directory, opening.signal)
     if ((uid === null || attempt.workload.spec.user === 'root') && !use.read_only)
       await directories.forgetOwner(copy)
     if (!use.read_only) await directories.beginWriting(copy)

@@ -178,6 +178,14 @@ export interface StoredOutput {
 /** A tree that a node has saved. */
 export type StoredTree = Required<Omit<StoredOutput, 'previous' | 'blobs' | 'original'>>
 
+interface TaskTree {
+  readonly task: string
+  readonly sha256: string
+}
+
+/** The outputs that a new tree shares its blobs with. `others` is ignored below state level 4. */
+export type SourceOutputs = TaskTree & { readonly others?: readonly TaskTree[] }
+
 export interface TaskRow extends Versioned {
   readonly id: string
   /** ID of the workload that the task belongs to. */

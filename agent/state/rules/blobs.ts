@@ -2,9 +2,10 @@ import { invalidSpecField, ProblemError } from '../../../contract/index.ts'
 import type { CommandOf } from '../commands.ts'
 import { isOnStorage } from '../output-storage.ts'
 import { isReferenced } from '../references.ts'
+import type { SourceOutputs } from '../rows/workloads.ts'
 import type { BlobRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { withFiles } from './attempts.ts'
+import { hasOutputs } from './outputs.ts'
 import { checkStorage, discount, isCheapCopy } from './storage.ts'
 import { manifestOf } from './upgrade.ts'
 
@@ -41,10 +42,8 @@ export function create(
   })
 }
 
-function checkOnNodes(tx: Transaction, outputs: { task: string; sha256: string }): void {
-  const task = tx.get('tasks', outputs.task)
-  const saved = task && withFiles(task).artifacts
-  if (![saved, saved?.previous].some((tree) => tree?.sha256 === outputs.sha256 && !isOnStorage(tree)))
+function checkOnNodes(tx: Transaction, outputs: SourceOutputs): void {
+  if (!hasOutputs(tx.state, outputs, (tree) => !isOnStorage(tree)))
     throw new ProblemError(
       'conflict',
       "The experiment's outputs have just been replaced, moved or deleted.",

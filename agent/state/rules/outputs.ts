@@ -1,8 +1,10 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { CommandOf } from '../commands.ts'
-import type { StoredOutput, TaskRow } from '../state.ts'
+import type { SourceOutputs } from '../rows/workloads.ts'
+import type { State, StoredOutput, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { withFiles } from './attempts.ts'
+import { supportsLevel } from './upgrade.ts'
 
 /** Publishes a sync of a running attempt's outputs. */
 export function synced(
@@ -36,3 +38,17 @@ export function withOutputs(task: TaskRow, outputs: StoredOutput, keepsPrevious:
 }
 
 export const withoutPrevious = ({ previous: _, ...tree }: StoredOutput): StoredOutput => tree
+
+/** Whether each of these tasks still has its outputs, as a tree for which `accepts` is true. */
+export function hasOutputs(
+  state: State,
+  outputs: SourceOutputs,
+  accepts: (tree: StoredOutput) => boolean = () => true,
+): boolean {
+  const others = supportsLevel(state, 4) ? (outputs.others ?? []) : []
+  return [outputs, ...others].every(({ task, sha256 }) => {
+    const row = state.tasks.get(task)
+    const saved = row && withFiles(row).artifacts
+    return [saved, saved?.previous].some((tree) => tree?.sha256 === sha256 && accepts(tree))
+  })
+}

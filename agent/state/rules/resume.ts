@@ -68,7 +68,7 @@ const writablePlaces = (spec: Spec) =>
 /** Records the outputs of the ended job `id` in the tasks of `row`. Returns the reason if that is impossible. */
 export function pinOutputs(tx: Transaction, row: WorkloadRow, id: string): StoredReason | undefined {
   const earlier = tx.getOrThrow('workloads', id, 'experiment')
-  const cause = mayRead(tx.state, row.owner, earlier)
+  const cause = mayReadOutputs(tx.state, row.owner, earlier)
     ? obstacleToResume(tx.state, earlier, row.spec)
     : message('resume.unavailable')
   if (cause) return { code: 'output_missing', text: message('resume.failed', { id, cause }) }
@@ -83,7 +83,8 @@ export function pinOutputs(tx: Transaction, row: WorkloadRow, id: string): Store
   return undefined
 }
 
-function mayRead(state: State, user: string, row: WorkloadRow): boolean {
+/** Whether a user may read the outputs of a workload now. */
+export function mayReadOutputs(state: State, user: string, row: WorkloadRow): boolean {
   const actor = userActorOf(state, user)
   const target = { owner: row.owner, team: row.spec.team ?? null, sharing: sharingOf(row) }
   return !row.trashed && (row.owner === user || (!!actor && permits(actor, 'artifact:read', target)))

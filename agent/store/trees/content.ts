@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import { failedWith } from '../../../contract/index.ts'
-import { largestPackedFile, type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
+import { largestPackedFile, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { proven, type Range } from '../blobs/local-blobs.ts'
 import { Damaged } from '../blobs/block-sums.ts'
 import { blockBytes } from '../blobs/block-hash.ts'
@@ -32,10 +32,15 @@ export class TreeContent {
     this.#holders = holders
   }
 
+  /** Returns the nodes to ask first for the content of a file. */
+  holdersOf(entry: TreeEntry): readonly string[] {
+    return entry.holders ?? this.#holders
+  }
+
   /** Yields a file, or an inclusive range of it. Throws Damaged if no replica has it intact. */
   async *read(entry: TreeEntry, range?: Range): AsyncGenerator<Buffer> {
     const { start, end } = range ?? { start: 0, end: entry.bytes - 1 }
-    const chunks = this.#chunks(partsOf(entry), start, end + 1)
+    const chunks = this.#chunks(entry, start, end + 1)
     // The blob store verifies each part. The file's own digest also shows that they are the right parts.
     const digest = entry.parts && start === 0 && end >= entry.bytes - 1 && entry.sha256
     let at = start
@@ -54,23 +59,23 @@ export class TreeContent {
   async readSmall(entry: TreeEntry): Promise<Buffer | undefined> {
     const [part, more] = partsOf(entry)
     if (more || entry.bytes > largestPackedFile) return undefined
-    return part ? this.#packed(part[0], part[1], part[1] + part[2]) : Buffer.alloc(0)
+    return part ? this.#packed(entry, part[0], part[1], part[1] + part[2]) : Buffer.alloc(0)
   }
 
-  async *#chunks(parts: readonly Part[], from: number, to: number): AsyncGenerator<Buffer, void> {
+  async *#chunks(entry: TreeEntry, from: number, to: number): AsyncGenerator<Buffer, void> {
     let at = 0
-    for (const [blob, offset, length] of parts) {
+    for (const [blob, offset, length] of partsOf(entry)) {
       const [start, end] = [offset + Math.max(0, from - at), offset + Math.min(length, to - at)]
       at += length
       if (start >= end) continue
-      if (length <= largestPackedFile) yield await this.#packed(blob, start, end)
-      else yield* (await this.#blobs.open(blob, this.#holders, { start, end: end - 1 })).body
+      if (length <= largestPackedFile) yield await this.#packed(entry, blob, start, end)
+      else yield* (await this.#blobs.open(blob, this.holdersOf(entry), { start, end: end - 1 })).body
     }
   }
 
-  async #packed(blob: string, start: number, end: number): Promise<Buffer> {
+  async #packed(entry: TreeEntry, blob: string, start: number, end: number): Promise<Buffer> {
     const known = this.#windows.find((one) => one.blob === blob && one.start <= start && end <= one.end)
-    const window = known ?? this.#load(blob, start, end)
+    const window = known ?? this.#load(entry, blob, start, end)
     if (window !== this.#windows[0]) {
       let bytes = 0
       const fits = (one: Window) => (bytes += Math.max(blockBytes / 2, one.end - one.start)) <= maxWindowBytes
@@ -79,22 +84,23 @@ export class TreeContent {
     return (await window.data).subarray(start - window.start, end - window.start)
   }
 
-  #load(blob: string, start: number, needed: number): Window {
+  #load(entry: TreeEntry, blob: string, start: number, needed: number): Window {
     const at = this.#windows.findIndex((one) => one.blob === blob && one.start <= start && start <= one.end)
     if (at >= 0) this.#windows.splice(at, 1)
     const isSequential = at === 0 || this.#windows.length < 2
     const end = Math.ceil((isSequential ? start + readAhead : needed) / blockBytes) * blockBytes
     const data = this.#blobs
-      .open(blob, this.#holders, { start, end: end - 1 })
+      .open(blob, this.holdersOf(entry), { start, end: end - 1 })
       .then(async ({ body }) => Buffer.concat(await body.toArray()))
     return { blob, start, end, data }
   }
 
   /** The damage may have hit only another file in the same pack. */
-  async #fromDamagedPack({ path, bytes, sha256, parts = [] }: TreeEntry): Promise<Buffer> {
+  async #fromDamagedPack(entry: TreeEntry): Promise<Buffer> {
+    const { path, bytes, sha256, parts = [] } = entry
     if (parts[0] && parts.length === 1 && bytes <= largestShared) {
       const [blob, start] = parts[0]
-      const { body } = await this.#blobs.open(blob, this.#holders, {
+      const { body } = await this.#blobs.open(blob, this.holdersOf(entry), {
         start,
         end: start + bytes - 1,
         unverified: true,

@@ -1,7 +1,7 @@
 // A symlink is saved with the target that its task gave it, such as /code/ckpt/7. Users get the outputs in other
 // places, so targets are translated when a tree is read. Only the manifest is consulted, never a file system.
 import { posix } from 'node:path'
-import type { TreeEntry } from '../../../contract/trees/entry.ts'
+import { ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import { isBelow, parentOf } from '../../../contract/trees/path.ts'
 import { type OutputRoot, type RootOf, shownName } from './output-names.ts'
 import type { TreeReader } from './reader.ts'
@@ -17,7 +17,7 @@ const maxDepth = 40
 const maxRepeats = 4
 
 const tooManyLinks = () =>
-  new Error('Too many symlinks lead out of this directory. Use all outputs as the input.')
+  new ProblemError('too_large', 'Too many symlinks lead out of this directory. Use all outputs as the input.')
 
 /** Returns the target of a symlink as a path from the root of its task's tree. It may still contain symlinks and "..". */
 export function targetInTree({ path, target = '' }: TreeEntry): string {

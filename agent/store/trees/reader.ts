@@ -19,6 +19,9 @@ interface Block {
 /** Addresses an entry for paging: its block and its line in that block. */
 export type Position = readonly [block: number, line: number]
 
+/** Sees each entry that a reader finds or lists, also the symlinks that it follows. */
+export type OnRead = (entry: TreeEntry) => void
+
 const blockBytes = 64 * 1024
 const cachedIndexes = 32
 /** The most names that are looked up to resolve one path with symlinks. */
@@ -67,22 +70,26 @@ export class TreeReader {
   readonly #blobs: Source
   readonly #index: readonly Block[]
   readonly #parsed = new Map<Block, readonly TreeEntry[]>()
+  readonly #onRead: OnRead | undefined
 
-  private constructor(blobs: Source, tree: TreeRef, index: readonly Block[]) {
+  private constructor(blobs: Source, tree: TreeRef, index: readonly Block[], onRead?: OnRead) {
+    this.#onRead = onRead
     this.tree = tree
     this.#blobs = blobs
     this.#index = index
   }
 
   /** Throws ProblemError `not_found` or `node_unreachable`. */
-  static async open(blobs: Source, tree: TreeRef): Promise<TreeReader> {
-    return new TreeReader(blobs, tree, await indexOf(blobs, tree))
+  static async open(blobs: Source, tree: TreeRef, onRead?: OnRead): Promise<TreeReader> {
+    return new TreeReader(blobs, tree, await indexOf(blobs, tree), onRead)
   }
 
   /** Returns the entry at exactly this path. Symlinks are not followed. */
   async get(path: string): Promise<TreeEntry | undefined> {
     const entry = (await this.#at(await this.#seek(path)))?.entry
-    return entry?.path === path && entry.type !== 'deleted' ? entry : undefined
+    if (entry?.path !== path || entry.type === 'deleted') return undefined
+    this.#onRead?.(entry)
+    return entry
   }
 
   /** Returns the entry at this path, following symlinks that stay in the tree. An absolute target starts at its root. */
@@ -120,6 +127,7 @@ export class TreeReader {
     const isLater = from && (from[0] - first[0] || from[1] - first[1]) > 0
     for (let next = await this.#at(isLater ? from : first); next && isBelow(next.entry.path, directory);) {
       const { entry, position } = next
+      this.#onRead?.(entry)
       if (entry.type !== 'deleted') yield next
       // No name contains U+0001, so this is the first path after the directory's contents.
       const skips = childrenOnly && entry.type === 'directory'

@@ -174,14 +174,13 @@ class Restorer {
     const {
       blobs: { files, device },
       links,
-      holders,
       signal,
       onProgress,
     } = this.#options
     const file = links && linkableFile(entry)
     if (!file || !files || (await this.#root.handle.stat()).dev !== device) return false
     await this.#remove(at)
-    return files.link(file, at, holders, { signal, onProgress })
+    return files.link(file, at, this.#content.holdersOf(entry), { signal, onProgress })
   }
 
   async #writeContent(entry: TreeEntry, file: FileHandle): Promise<void> {
@@ -192,7 +191,8 @@ class Restorer {
       this.#options.onProgress?.(bytes)
     }
     const whole = wholeFile(entry)
-    if (whole && (await blobs.files?.copy(whole, file, { signal, onProgress }, this.#options.holders))) return
+    const holders = this.#content.holdersOf(entry)
+    if (whole && (await blobs.files?.copy(whole, file, { signal, onProgress }, holders))) return
     if (whole) await file.truncate()
     const writer = new SparseWriter(file)
     for await (const chunk of this.#content.read(entry)) {

@@ -54,6 +54,11 @@ export interface SaveOptions extends CaptureOptions, WalkOptions, LiveOptions {
   readonly sharesPacks?: boolean
   /** The directory holds only additions to `previous`, whose other entries stay. */
   readonly isAddition?: boolean
+  /**
+   * Set for a rank with peers: the time between the gang's earlier attempts and this one, in microseconds since 1970. The
+   * tree then says when each entry was written, and which files of earlier attempts were deleted, for `unionOfRanks`.
+   */
+  readonly boundary?: number | undefined
   /** Returns true for a directory that gets an entry only if something inside it does. */
   readonly isImplied?: (path: string) => boolean
   /** Returns true to leave out a small file because of its content. */
@@ -205,13 +210,25 @@ class Pass {
       if (!isBelow(path, this.#closed.path)) this.#closed = { path, keeps: true, isOutdated: true }
       return this.#queue.add(this.#omit(path, { problem: 'too many files' }, before))
     }
+    const { boundary } = this.#options
+    if (boundary !== undefined) entry.written_us = this.#writtenAt(one, before, boundary)
     if (entry.type !== 'directory') this.#closed = { path, keeps: false }
     if (entry.type === 'file') return this.#visitFile(one, before, base)
     // The mode of a top-level directory is the agent's choice.
     const isSameDirectory = base?.type === 'directory' && (base.mode === entry.mode || !path.includes('/'))
+    // Ranks find each other's directories in their baselines, and must not all leave an empty one to the others.
+    const isOwn = boundary !== undefined && before?.type === 'directory' && path.includes('/')
     if (entry.type === 'directory')
-      this.#queue.add({ entry, isImplied: isSameDirectory || !!this.#options.isImplied?.(path) })
+      this.#queue.add({ entry, isImplied: (isSameDirectory && !isOwn) || !!this.#options.isImplied?.(path) })
     else if (!base || !sameStat(entry, base)) this.#queue.add({ entry })
+  }
+
+  /** A rename or a `cp -p` gives a path old content with an old modification time, but a new change time. */
+  #writtenAt(found: Found, before: TreeEntry | undefined, boundary: number): number {
+    const isDirectory = found.entry.type === 'directory' && before?.type === 'directory'
+    if (before && (isDirectory || isUnchanged(found, before, this.#options.previous?.as_of)))
+      return before.written_us ?? before.mtime_us
+    return Math.max(boundary + 1, Number(found.stats.ctimeNs / 1000n))
   }
 
   /** Returns false for a new directory that is still being filled. */
@@ -325,19 +342,24 @@ class Pass {
       return keeps && before ? this.#carry(isOutdated ? { ...before, outdated: true } : before) : undefined
     if (isAddition) return before && this.#carry(before)
     const missing_since = before?.missing_since ?? this.#began
-    const { retainMs = 0, history } = this.#options
+    const { retainMs = 0, history, boundary } = this.#options
     if (!isBelow(path, this.#predecessor)) this.#predecessor = history?.awaitsSuccessor(path) ? path : '/'
-    if (
-      before &&
-      before.type !== 'deleted' &&
-      (!base || retainMs === Infinity) &&
-      (this.#began - missing_since < retainMs || this.#predecessor !== '/')
-    ) {
+    const isRetained = this.#began - missing_since < retainMs || this.#predecessor !== '/'
+    const isRank = boundary !== undefined
+    if (before && before.type !== 'deleted' && (!base || isRank || retainMs === Infinity) && isRetained) {
       this.#result.retained++
       return this.#carry({ ...before, missing_since })
     }
     this.#closed = { path, keeps: false }
-    return base && { entry: { path, type: 'deleted' as const, mode: 0, mtime_us: 0, bytes: 0 } }
+    const entry: TreeEntry = { path, type: 'deleted', mode: 0, mtime_us: boundary ?? 0, bytes: 0 }
+    if (!isRank) return base && { entry }
+    // A peer that has not saved since may still have the file.
+    if (before?.type === 'deleted' && before.missing_since === undefined) return { entry: before }
+    const isInherited = base ?? (before && (before.written_us ?? before.mtime_us) <= boundary)
+    if (!isInherited || !isRetained) return isInherited ? { entry } : undefined
+    // The peers' parts of a checkpoint are retained as long as this rank's would be.
+    this.#result.retained++
+    return { entry: { ...entry, missing_since } }
   }
 
   /** Retains an entry of the previous tree. This node must have every blob of its own tree. */

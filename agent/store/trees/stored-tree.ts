@@ -37,6 +37,7 @@ export async function withoutRetained(
       signal.throwIfAborted()
       if (isBelow(entry.path, dropped)) continue
       if (entry.missing_since === undefined) await writer.add(entry)
+      else if (entry.type === 'deleted') await writer.add({ ...entry, missing_since: undefined })
       else dropped = entry.path
     }
     return await finishTree(writer, blobs, tree.as_of)

@@ -2,7 +2,7 @@ import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import type { Blobs } from '../store.ts'
 import { TreeContent } from './content.ts'
 import type { TreeRef } from './manifest.ts'
-import { type Position, TreeReader } from './reader.ts'
+import { type OnRead, type Position, TreeReader } from './reader.ts'
 import { OutputLinks, resolveOutput } from './output-links.ts'
 import { firstRoot, locateOutput, outputRoots, type RootOf, shownName } from './output-names.ts'
 
@@ -32,8 +32,8 @@ export class TreeView {
     return new TreeView(blobs, await TreeReader.open(blobs, tree), false)
   }
 
-  static async ofOutputs(blobs: Pick<Blobs, 'open'>, tree: TreeRef): Promise<TreeView> {
-    return new TreeView(blobs, await TreeReader.open(blobs, tree), true)
+  static async ofOutputs(blobs: Pick<Blobs, 'open'>, tree: TreeRef, onRead?: OnRead): Promise<TreeView> {
+    return new TreeView(blobs, await TreeReader.open(blobs, tree, onRead), true)
   }
 
   get tree(): TreeRef {

@@ -11,6 +11,7 @@ import {
 } from '../../../contract/kinds/dataset.ts'
 import type { Connection } from '../../connection/open.ts'
 import { UsageError } from '../../failure.ts'
+import { collectingFiles } from '../../output/job-files.ts'
 import { print } from '../../output/print.ts'
 import { plain, properties, table } from '../../output/table.ts'
 import { localTime } from '../../output/time.ts'
@@ -82,7 +83,8 @@ export const datasetCommand: KindCommand<'dataset'> = {
             team,
             description,
           }
-          show(await connection.client.call('datasets.put', { params: { dataset }, body }), options)
+          const request = connection.client.call('datasets.put', { params: { dataset }, body })
+          show(await (options.from ? collectingFiles(tool.terminal, request) : request), options)
           if (options.url ?? options.hostPath) await warnIfUnreadable(tool.terminal, connection, dataset)
         }),
       )

@@ -79,11 +79,14 @@ export const volumeCommand: KindCommand<'volume'> = {
 }
 
 /** Says so if the volume may have newer files than the ones that can be read. */
-function noteAge({ terminal }: Tool, { state, synced_at, warning }: Volume): void {
+function noteAge({ terminal }: Tool, { state, synced_at, has_newer_files, warning }: Volume): void {
+  if (!has_newer_files) return
   const age = synced_at
-    ? `These are the files as of ${localTime(synced_at)}.`
+    ? `These are the files of the sync at ${localTime(synced_at)}, and the volume may have newer ones.`
     : 'The volume has not been synced yet.'
-  if (state !== 'idle') terminal.err(`${age}${warning ? ` ${plain(warning.message)}` : ''}\n`)
+  const next =
+    state === 'unreachable' ? 'Its node is unreachable.' : 'It is synced when a job that writes to it ends.'
+  terminal.err(`${terminal.paint('yellow', 'warning:')} ${age} ${warning ? plain(warning.message) : next}\n`)
 }
 
 function filesVerb(group: Command, tool: Tool): void {

@@ -26,7 +26,7 @@ import { experimentDataVerbs } from './experiment-data.ts'
 import { attachToEnd, attachVerb } from '../connect/attach.ts'
 import { compareVerb } from '../tracking/compare.ts'
 import { execVerb } from '../connect/exec.ts'
-import { lineageText, resumeWarnings } from './resume.ts'
+import { lineageText, resumeText } from './resume.ts'
 import { exitOf, followToEnd, orInterrupt, printLogs } from './follow.ts'
 import { describeArguments } from '../help/help.ts'
 import { durationOption, oneOf, tagOption, integerOption } from '../options.ts'
@@ -191,7 +191,7 @@ function listVerbs(experiment: Command, tool: Tool): void {
             experimentDetails(terminal, found) +
             lineage +
             scriptNotes(terminal, found) +
-            resumeWarnings(terminal, found) +
+            resumeText(terminal, found) +
             (children ? `\n${childrenTable(found, children.items)}` : ''),
         )
       }),

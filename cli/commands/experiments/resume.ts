@@ -22,9 +22,7 @@ export async function withEarlierSettings(
   const lines = inherited
     .filter((field) => field in spec)
     .map((field) => `  ${field}: ${plain(settingText(field, spec[field]))}\n`)
-  terminal.err(
-    `Resuming ${String(spec.resume)} with its settings (options override them):\n${lines.join('')}`,
-  )
+  terminal.err(`Using the settings of ${String(spec.resume)} (options override them):\n${lines.join('')}`)
   return spec as ExperimentInput
 }
 
@@ -45,7 +43,9 @@ export function settingText(field: string, value: unknown): string {
     .join(' ')
 }
 
-export const resumeWarnings = (terminal: Terminal, { resume_notes = [] }: Experiment): string =>
+/** Returns lines about the job that a submitted one continues, and its warnings. */
+export const resumeText = (terminal: Terminal, { resume_source, resume_notes = [] }: Experiment): string =>
+  (resume_source ? `${plain(resume_source.message)}\n` : '') +
   resume_notes.map(({ message }) => `${terminal.paint('yellow', 'warning:')} ${plain(message)}\n`).join('')
 
 /** Returns a table of the jobs that an experiment resumes and that resume it, "" if there are none, or the error. */

@@ -5,10 +5,11 @@ import { unwrap } from '../../../contract/flows/document.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
 import { holdsResources } from '../../../contract/workload/states.ts'
-import { retrySummary } from '../../../contract/workload/tasks.ts'
+import { retrySummary, summaryOf } from '../../../contract/workload/tasks.ts'
 import { uploadCode } from '../../code-upload/code.ts'
 import type { Connection } from '../../connection/open.ts'
 import { UsageError } from '../../failure.ts'
+import { plain } from '../../output/table.ts'
 import { localTime } from '../../output/time.ts'
 import { readSpecFile } from '../../spec/read.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -78,8 +79,8 @@ async function retryJob(
 
 function startText(job: Experiment): string {
   const { tasks, files, bytes, savedAt } = retrySummary(job.tasks)
-  const what =
-    tasks < job.tasks.length ? `${tasks} of the ${job.tasks.length} tasks of ${job.name}` : job.name
+  const which = plain(`${job.name} (${job.id}, \`${summaryOf(job).command}\`)`)
+  const what = tasks < job.tasks.length ? `${tasks} of the ${job.tasks.length} tasks of ${which}` : which
   if (!files) return `Retrying ${what}. There are no saved outputs to continue from.\n`
   const when = savedAt ? `, saved at ${localTime(savedAt)}` : ''
   return `Continuing ${what} from ${counted(files, 'file')} (${formatBytes(bytes)})${when}.\n`

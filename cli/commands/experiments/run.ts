@@ -22,7 +22,7 @@ import { beforeUpload } from '../../code-upload/dry-run.ts'
 import { uploadDirectory } from '../../code-upload/upload.ts'
 import { withLinuxPaths } from '../../code-upload/windows-paths.ts'
 import type { Terminal } from '../../terminal.ts'
-import { resumeWarnings, withEarlierSettings } from './resume.ts'
+import { resumeText, withEarlierSettings } from './resume.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { attachToEnd } from '../connect/attach.ts'
 import { exitOf, followToEnd } from './follow.ts'
@@ -130,7 +130,7 @@ export function runOptions(command: Command): Command {
     .option('--no-home', 'Use a temporary home directory')
     .option(
       '--input <experiment[/path]:target>',
-      "Mount an earlier experiment's outputs read-only; a relative target is below /code (repeatable)",
+      "Mount an earlier experiment's outputs read-only; a relative target is below /code, and 'NAME/*/PATH' gives a directory per task (repeatable)",
       repeated,
     )
     .option(
@@ -234,7 +234,7 @@ export async function follow(
   earlier?: LogQuery['earlier'],
 ): Promise<void> {
   terminal.err(scriptNotes(terminal, experiment) + defaultsNote(experiment.spec.roles))
-  terminal.err(chosenFilesText(experiment.spec) + resumeWarnings(terminal, experiment))
+  terminal.err(chosenFilesText(experiment.spec) + resumeText(terminal, experiment))
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
   terminal.err(`${experiment.id} (${experiment.name}) ${earlier ? 'queued again' : 'submitted'}\n`)
   terminal.err(`Console: ${consoleOrigin(terminal, connection)}/experiments/${experiment.id}\n`)
@@ -273,7 +273,7 @@ async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): P
       body: spec,
     })
     terminal.err(
-      scriptNotes(terminal, preview) + defaultsNote(preview.spec.roles) + resumeWarnings(terminal, preview),
+      scriptNotes(terminal, preview) + defaultsNote(preview.spec.roles) + resumeText(terminal, preview),
     )
     print(terminal, options.output, preview, () =>
       preview.plan

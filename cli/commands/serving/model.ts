@@ -119,6 +119,7 @@ function details(version: ModelVersion): string {
     ['format', version.format + (file ? ` (${file})` : '')],
     ['size', `${sizeOf(version)} in ${counted(files, 'file')}`],
     ['source', sourceText(source)],
+    ['warning', run?.warnings?.map(({ message }) => message).join(' ')],
     ['run', runOf(source)],
     ['experiment', source.kind === 'run' ? source.experiment : undefined],
     ['commit', git && git.commit + (git.dirty ? ' with uncommitted changes' : '')],

@@ -10,6 +10,7 @@ import { comparePaths } from '../../../contract/trees/path.ts'
 import { importFromHub } from '../../connection/hub-import.ts'
 import type { Connection } from '../../connection/open.ts'
 import { UsageError } from '../../failure.ts'
+import { collectingFiles } from '../../output/job-files.ts'
 import { plain } from '../../output/table.ts'
 import type { Terminal } from '../../terminal.ts'
 import { scanModel, scanProjector } from '../../transfer/model-files.ts'
@@ -64,13 +65,14 @@ export async function registerModel(
   if (from.startsWith('hf://')) return importFromHub(terminal, connection, name, { ...fields, source: from })
   const local = path.resolve(terminal.cwd, from)
   const source = isLocalPath(from) ? await uploaded(context, local) : outputOf(from)
-  const version = await connection.client
+  const request = connection.client
     .call('models.register', { params: { model: name }, body: { ...fields, from: source } })
     .catch((problem: unknown) => {
       const isMissing = problem instanceof ProblemError && problem.code === 'not_found'
       if (!isMissing || isLocalPath(from) || !existsSync(local)) throw problem
       throw new ProblemError('not_found', problem.message, { hint: `For the local path, use ./${from}.` })
     })
+  const version = await ('experiment' in source ? collectingFiles(terminal, request) : request)
   const run = runOf(version.source)
   if (run && 'experiment' in source)
     terminal.err(

@@ -12,6 +12,7 @@
   import { Reading } from '../../ui/read.svelte.ts'
   import Status from '../../ui/Status.svelte'
   import Table from '../../ui/Table.svelte'
+  import { sentence } from '../../ui/sentence.ts'
   import Time from '../../ui/Time.svelte'
   import Location from './Location.svelte'
 
@@ -21,11 +22,13 @@
   const reading = new Reading(() => api.call('datasets.lineage', { params: { dataset: ref } }))
   void reading.refresh()
   const lineage = $derived(reading.value)
-  const facts = [
+  const warnings = $derived(dataset?.source?.warnings)
+  const facts = $derived([
     { name: t.source, value: origin },
+    ...(warnings ? [{ name: words.warning, value: warnings.map(sentence).join(' ') }] : []),
     { name: t.derivedModels, value: models },
     { name: t.derivedDatasets, value: datasets },
-  ]
+  ])
   const columns = [
     { key: 'name', title: words.experiment, cell, grow: true },
     { key: 'owner', title: words.owner, cell },

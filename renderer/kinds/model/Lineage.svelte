@@ -6,6 +6,7 @@
   import Card from '../../ui/Card.svelte'
   import Facts, { type Fact } from '../../ui/Facts.svelte'
   import { unknown } from '../../ui/format.ts'
+  import { sentence } from '../../ui/sentence.ts'
 
   const { version }: { version: ModelVersion } = $props()
   const { source } = $derived(version)
@@ -14,6 +15,7 @@
   const commit = $derived(source.kind === 'hub' ? source.commit : job?.git?.commit)
   const facts = $derived<Fact[]>([
     { name: run ? words.experiment : t.source, value: origin },
+    ...(run?.warnings ? [{ name: words.warning, value: run.warnings.map(sentence).join(' ') }] : []),
     { name: t.registeredBy, value: version.created_by.replace(/^user:/, '') },
     ...(commit ? [{ name: t.commit, value: `${commit} ${job?.git?.dirty ? t.dirty : ''}`, mono: true }] : []),
     ...(run ? [{ name: t.image, value: run.image ?? unknown }] : []),

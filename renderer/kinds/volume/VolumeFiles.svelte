@@ -76,6 +76,7 @@
     {#if !conflict && volume.synced_at}
       <p>
         <RichText text={t.syncedAt}>{#snippet time()}<Time at={volume.synced_at} />{/snippet}</RichText>
+        {#if volume.has_newer_files}<strong>{t.hasNewerFiles}</strong>{/if}
         {#if volume.warning}{sentence(volume.warning)}{/if}
       </p>
     {/if}

@@ -6,6 +6,7 @@
   import { bytes } from '../../ui/format.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
   import RichText from '../../ui/RichText.svelte'
+  import { sentence } from '../../ui/sentence.ts'
   import { dryRunSummary } from './dry-run.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
   import { render } from '../../../contract/messages/cluster.ts'
@@ -14,6 +15,7 @@
   const { form }: { form: NewExperiment } = $props()
   const rest = $derived(form.errors.rest)
   const answer = $derived(form.plan === undefined ? undefined : dryRunSummary(form.plan))
+  const resumed = $derived(form.resumeSource ? [sentence(form.resumeSource)] : [])
   const chosen = $derived(
     Object.entries(form.plannedRoles).flatMap(
       ([role, { image = '', resources, defaulted = [], job_script }]) => [
@@ -48,7 +50,8 @@
     {:else}<CircleCheck size={16} />{/if}
     <span>
       {answer.text}
-      {#each [...answer.notes, ...chosen] as note, at (at)}<span class="note"><RichText text={note} /></span
+      {#each [...resumed, ...answer.notes, ...chosen] as note, at (at)}<span class="note"
+          ><RichText text={note} /></span
         >{/each}
     </span>
   </p>

@@ -1,3 +1,4 @@
+import type { Reason } from '../../../contract/api/reason.ts'
 import type { Experiment } from '../../../contract/api/objects.ts'
 import type { ProblemError } from '../../../contract/api/problem.ts'
 import type { Document } from '../../../contract/flows/document.ts'
@@ -41,6 +42,8 @@ export class NewExperiment {
   #plan = $state.raw<Explanation | null>()
   /** The roles that `plan` is for, with the cluster's defaults. */
   plannedRoles = $state.raw<ExperimentSpec['roles']>({})
+  /** Says which job the planned one would resume. */
+  resumeSource = $state.raw<Reason>()
   /** Whether the form changed during a dry run, which must then be repeated. */
   #isOutdated = false
   #text = $state('')
@@ -282,11 +285,18 @@ export class NewExperiment {
       if (this.folder) delete body.code
       requestedText = this.#text
       const files = new Map(this.folder?.entries.map(({ path, file }) => [path, () => file.text()]))
-      const { plan = null, spec } = await this.#api.call('experiments.create', {
+      const {
+        plan = null,
+        spec,
+        resume_source,
+      } = await this.#api.call('experiments.create', {
         body: this.folder ? await withPendingCode(body, files) : body,
         query: { dry_run: '1' },
       })
-      if (this.#text === requestedText) [this.#plan, this.plannedRoles] = [plan, spec.roles]
+      if (this.#text !== requestedText) return
+      this.#plan = plan
+      this.plannedRoles = spec.roles
+      this.resumeSource = resume_source
     })
     // Discard the result if the user edited the spec during the request.
     if (requestedText !== undefined && this.#text !== requestedText) this.touched()

@@ -99,6 +99,17 @@ class Models(Resources):
         return import_model(self._client._transport, name, {**fields, "source": source})
 
 
+class Volumes(Resources):
+    """Directories that outlive experiments."""
+
+    def download(self, volume: str, **options: Any) -> Any:
+        """Downloads files of the last sync, like the operation "volumes.download". Warns if the volume may have newer ones."""
+        found = self.get(volume)
+        if found.get("has_newer_files") and options.get("conflict") is None:
+            warn(f"Volume {volume} may have newer files than its last sync ({found['synced_at']}).")
+        return self.__getattr__("download")(volume, **options)
+
+
 class Endpoints(Resources, ModelCalls):
     """Manages endpoints like other resources, and calls their models."""
 
@@ -123,7 +134,7 @@ class Client:
         self.projects = Resources(self, "projects")
         self.secrets = Resources(self, "secrets")
         self.templates = Resources(self, "templates")
-        self.volumes = Resources(self, "volumes")
+        self.volumes = Volumes(self, "volumes")
         self.datasets = Resources(self, "datasets")
         self.schedules = Resources(self, "schedules")
         self.notifications = Resources(self, "notifications")

@@ -59,9 +59,10 @@ class Experiment:
         if spec.get("resume") and "steps" not in spec:
             found = self._client.experiments.continuation(spec["resume"], **spec)
             spec = found["spec"]
-            warn(f"Resuming {spec['resume']} with its {', '.join(['outputs', *found['inherited']])}.")
+            warn(f"Using the {', '.join(['outputs', *found['inherited']])} of {spec['resume']}.")
         created = self._client.experiments.create(**spec)
-        for one in created.get("script_notes", []) + created.get("resume_notes", []):
+        source = [created["resume_source"]] if "resume_source" in created else []
+        for one in created.get("script_notes", []) + source + created.get("resume_notes", []):
             warn(one["message"])
         self._id = created["id"]
         kernels = [one for role in created["spec"]["roles"].values() for one in role.get("kernels", [])]

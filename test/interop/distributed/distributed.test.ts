@@ -111,6 +111,21 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
     expect(items.filter((file) => file.path.endsWith('checkpoint.pt'))).toHaveLength(1)
   })
 
+  it('loads equal weights from a model of a sharded checkpoint, after two retries and the purge of its job', async () => {
+    const trained = await succeeded(
+      args('sharded', pytorch, '--nodes 2 --retries 2', 'torchrun sharded.py train'),
+    )
+    const [weights] = /step 3 weights \w+/.exec(trained) ?? ['no weights']
+    expect(await nodesOf('sharded')).toEqual(['gpu-1', 'gpu-2'])
+    const listed = await succeeded(args('list', pytorch, '--input sharded/checkpoints:/in', 'ls /in'))
+    expect(listed.match(/step-\d/g)).toEqual(['step-2', 'step-3'])
+    await hosts.cli(['model', 'register', 'sharded', '--from', 'sharded/checkpoints/step-3'])
+    await hosts.cli(['experiment', 'delete', 'sharded', '--permanent', '--yes', '--force'])
+    expect(
+      await succeeded(args('load', pytorch, '--model sharded', 'python sharded.py load /models/sharded')),
+    ).toContain(weights)
+  })
+
   it('stops a distributed job within seconds of a failure, and names the rank that failed first', async () => {
     const cli = startCli(args('failed', pytorch, '--nodes 2', 'python ddp.py --hold'), {
       env: hosts.env,

@@ -1,5 +1,6 @@
 import {
   type Actor,
+  type Experiment,
   type ExperimentSpec,
   invalidSpecField,
   isFinal,
@@ -21,7 +22,9 @@ import { lossCodes } from '../../../state/rules/loss.ts'
 import { TreeReader } from '../../../store/trees/reader.ts'
 import { userOf } from '../../access/actors.ts'
 import type { ServiceDeps } from '../../context.ts'
+import { noteView } from '../../views.ts'
 import { unsupported } from '../compute.ts'
+import { checkSameScript, commandOf } from './same-script.ts'
 import { cannotResume, findSource, type Source } from './source.ts'
 
 /** A submission reads the manifests of this many tasks. The nodes check the others. */
@@ -40,6 +43,7 @@ export async function withResume(
     throw invalidSpecField('/resume', 'needs version 0.4 on all nodes', 'Ask an admin to finish the upgrade.')
   const source = await findSource(deps.cluster, actor, spec.resume)
   const { row } = source
+  await checkSameScript(deps.cluster, actor, { name: spec.resume, newest: row }, spec)
   const change = changeOfRanks(row.spec, spec)
   if (change)
     throw cannotResume(
@@ -50,6 +54,25 @@ export async function withResume(
   if (isFinal(row.state)) await checkFiles(deps, source, spec)
   if (row.owner !== userOf(actor)) await checkQuota(deps, userOf(actor), treesOf(source, spec))
   return { ...spec, resume: row.id }
+}
+
+/** Returns the field that tells the submitter of a spec from `withResume` which job it continues. */
+export async function resumeSource(
+  { cluster }: ServiceDeps,
+  actor: Actor,
+  spec: ExperimentSpec,
+): Promise<Pick<Experiment, 'resume_source'>> {
+  if (!spec.resume) return {}
+  const source = await findSource(cluster, actor, spec.resume)
+  const { id, state } = source.row
+  const files = treesOf(source, spec).reduce((sum, tree) => sum + tree.files, 0)
+  const text = message('resume.source', {
+    id,
+    command: commandOf(source.row.spec),
+    files,
+    isFinal: isFinal(state),
+  })
+  return { resume_source: noteView(text) }
 }
 
 const treesOf = ({ state, row }: Source, spec: ExperimentSpec) =>

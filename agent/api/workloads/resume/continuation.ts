@@ -13,6 +13,7 @@ import type { Cluster } from '../../../cluster/cluster.ts'
 import type { WorkloadRow } from '../../../state/state.ts'
 import { userOf } from '../../access/actors.ts'
 import { authorize, workloadTarget } from '../../access/authorize.ts'
+import { checkSameScript } from './same-script.ts'
 import { cannotResume, findJob } from './source.ts'
 
 /** Another user's spec must not choose the secrets, volumes or queues that a job gets. */
@@ -49,6 +50,7 @@ export async function continuation(
   ])
   if (isDocument(base.roles) && !base.resources) base.roles = overriddenRoles(base.roles, given)
   const spec: Document = { ...merge(base, withGpuCount(given, row)), resume: row.id }
+  await checkSameScript(cluster, actor, { name: ref, newest: row }, spec)
   const isMerged = (field: string) => ['resources', 'env'].includes(field)
   return {
     spec,

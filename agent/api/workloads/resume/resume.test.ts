@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { DeletionRequest } from '../../../../contract/data/deletion.ts'
+import type { Document } from '../../../../contract/flows/document.ts'
 import { type Actor, ExperimentPatch, type ProblemError } from '../../../../contract/index.ts'
 import { createServices, type Services } from '../../../compose/services.ts'
 import { ControllerRunner } from '../../../controllers/runner.ts'
@@ -129,6 +130,39 @@ it('protects the outputs while a job waits, and refuses them once they have expi
   expect(await refusal({ resume: id })).toContain('have expired')
 })
 
+it('refuses a name whose newest job ran another script than an older one, and names the job that it takes', async () => {
+  const train = finish(await submit({ command: 'sh train.sh' }))
+  const plot = finish(await submit({ command: 'sh plot.sh' }), [saved({ 'a.png': 'a', 'b.png': 'b' })])
+  const conflict = `it ran \`sh plot.sh\`, but the older job ${train} with the same name ran \`sh train.sh\``
+  const sourceOf = async (more: object) =>
+    (await create({ resume: 'llama', ...more }, ana, true)).resume_source?.message
+  const continuation = (given: Document) => services.experiments.continuation(ana, 'llama', given)
+  expect(await refusal({ command: 'bash ./train.sh --epochs 20' })).toContain(conflict)
+  await expect(continuation({ command: ['sh', 'train.sh'] })).rejects.toMatchObject({
+    hint: expect.stringContaining(`--resume ${train}`),
+  })
+  archiveAll()
+  expect(await refusal({ command: 'sh train.sh' })).toContain(conflict)
+  expect(await sourceOf({ command: 'sh new.sh' })).toBe(
+    `Resuming ${plot}, which ran \`sh plot.sh\` and saved 2 files.`,
+  )
+  expect(await sourceOf({ command: 'sh train.sh', resume: plot })).toContain(plot)
+  expect((await continuation({})).spec.resume).toBe(plot)
+})
+
+it('lets a chain alternate between scripts, and an evaluation continue each new training', async () => {
+  const link = async (command: string) => {
+    const id = await resume({ command })
+    await startsWith(id)
+    return finish(id)
+  }
+  finish(await submit({ command: 'python train.py' }))
+  const evaluation = await link('python eval.py')
+  expect(row(await link('python train.py')).spec.resume).toBe(evaluation)
+  const training = finish(await submit({ command: 'python train.py' }))
+  expect(row(await link('python eval.py')).spec.resume).toBe(training)
+})
+
 it('fails after the wait if the earlier job has saved nothing', async () => {
   const first = await submit()
   const second = await resume()
@@ -138,7 +172,7 @@ it('fails after the wait if the earlier job has saved nothing', async () => {
   expect(await refusal()).toContain(`(${first}): it has no saved outputs`)
 })
 
-it('refuses unknown, lost, unreadable, unsaved and ambiguous jobs, and a small disk', async () => {
+it('refuses unknown, lost, unreadable and unsaved jobs, and a small disk', async () => {
   expect(await refusal()).toBe('experiment llama not found')
   finish(await submit(), [{ ...saved(), holders: ['removed'] }])
   expect(await refusal()).toContain('were lost')
@@ -146,8 +180,6 @@ it('refuses unknown, lost, unreadable, unsaved and ambiguous jobs, and a small d
   expect(await refusal()).toContain('cannot be read')
   const id = finish(await submit(), [{ ...saved(), bytes: 2 ** 31 }])
   expect(await refusal({ resources: 'disk=1Gi' })).toContain('Raise `--disk`')
-  await submit({ inputs: ['llama:/model'] })
-  expect(await refusal()).toContain(`reads the outputs of ${id}`)
   propose({
     type: 'task.unsaved',
     task: `${id}-worker-0`,

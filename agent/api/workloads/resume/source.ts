@@ -9,7 +9,6 @@ import type { Cluster } from '../../../cluster/cluster.ts'
 import { passesOnTo } from '../../../state/rules/resume.ts'
 import type { State, WorkloadRow } from '../../../state/state.ts'
 import { findExperiment, isOthersName } from '../../access/authorize.ts'
-import { stateWith } from '../archive.ts'
 
 /** A job, and a state that contains it even if it is archived. */
 export interface Source {
@@ -36,17 +35,7 @@ export async function findJob(cluster: Cluster, actor: Actor, ref: string, isId 
       `Choose a step or trial from \`submarine experiment children ${row.id}\`.`,
     )
   if (row.kind !== 'experiment' || !row.tasks.length) throw cannotResume(row, 'it is not a job')
-  if (row.id !== ref && !row.spec.resume) await checkUnambiguous(cluster, row)
   return { row, state }
-}
-
-/** Jobs from one directory share a name, so the newest is often an evaluation of the training that the user means. */
-async function checkUnambiguous(cluster: Cluster, row: WorkloadRow): Promise<void> {
-  const ids = (row.spec.inputs ?? []).map(({ experiment }) => experiment)
-  const { workloads } = await stateWith(cluster, ids)
-  const other = ids.find((id) => workloads.get(id)?.name === row.name)
-  if (other)
-    throw cannotResume(row, `it reads the outputs of ${other}, which has the same name. Use one of these IDs`)
 }
 
 /** Returns the job whose outputs a new one gets. Throws ProblemError `forbidden` or `invalid_spec`. */

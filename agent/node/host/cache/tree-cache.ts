@@ -7,7 +7,9 @@ import { wholeFile } from '../../../store/trees/large-files.ts'
 import { unlessAborted } from '../../../store/peer-io.ts'
 import { measureDisk, remeasureMs } from '../../../store/space.ts'
 import type { BlobFiles, Space } from '../../../store/store.ts'
+import type { TreeRef } from '../../../store/trees/manifest.ts'
 import type { TreeView } from '../../../store/trees/view.ts'
+import { orderChangeTimes } from '../change-times.ts'
 import { absent } from '../files.ts'
 import { CacheEntries, contentName, discard, listingLinks } from './cache-entries.ts'
 import { EntrySizes } from './entry-sizes.ts'
@@ -94,22 +96,24 @@ export class TreeCache {
     return [...new Set(names.flatMap((name) => datasetEntry.exec(name)?.[1] ?? []))].sort()
   }
 
-  /** Downloads a part of a tree to `cached` unless it is there. */
+  /** Downloads a part of a tree to `cached` unless it is there. For a job's files, `outputs` is the tree of one of its tasks. */
   fill(
     view: TreeView,
     inside: string,
     source: TreeSource,
     signal: AbortSignal,
     cached = this.pathOf(view, inside),
+    outputs?: TreeRef,
   ): Promise<void> {
     const links = !path.dirname(cached).endsWith(copySuffix)
-    const write = (content: string) => {
+    const write = async (content: string) => {
       const draft = path.dirname(content)
       const files = () => readable(view, inside, links)
       const entries = links ? () => listingLinks(draft, files()) : files
-      return fetchTree({ ...view.tree, entries, links }, draft, source, signal)
+      await fetchTree({ ...view.tree, entries, links }, draft, source, signal)
+      if (outputs) await orderChangeTimes(draft, signal)
     }
-    return this.produce(cached, write, signal, view.tree.sha256)
+    return this.produce(cached, write, signal, (outputs ?? view.tree).sha256)
   }
 
   /**

@@ -8,6 +8,7 @@ import { isWithin } from '../../../../contract/index.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import { decodeName, encodeName } from '../../../../contract/trees/path.ts'
 import { type Launch, type Layer, StartFailure } from '../../attempt/runtime.ts'
+import { orderChangeTimes } from '../../host/change-times.ts'
 import { restoredRoots } from '../../attempt/folders.ts'
 import { type EngineFacts, gone } from '../../host/docker-engine.ts'
 import { writableVariable } from './image-setup.ts'
@@ -109,4 +110,5 @@ async function copyContents(source: string, target: string): Promise<void> {
   const copy = ['cp', '-a', '--reflink=auto', '--remove-destination', '-t', target]
   await mkdir(target, { recursive: true })
   await run('find', [source, '-mindepth', '1', '-maxdepth', '1', '-exec', ...copy, '{}', '+'])
+  await orderChangeTimes(target)
 }

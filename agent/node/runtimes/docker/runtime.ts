@@ -61,6 +61,7 @@ import { homeOf, makePerson, personFiles } from '../../environment/task-user.ts'
 import { isAboutHolder, isHolder, ReadyNetworks } from './ready-networks.ts'
 import { caBundleMount, containerName, containerSpec, type Host, labelFilter, mountTargets } from './spec.ts'
 import type { Owner } from './owner.ts'
+import { orderChangeTimes } from '../../host/change-times.ts'
 import { giveDirectoriesTo, giveTo, openUp } from '../../host/ownership.ts'
 import { sandboxImageId } from './sandbox.ts'
 import { copyLayer } from './layer-copy.ts'
@@ -179,6 +180,8 @@ export class DockerRuntime implements Runtime {
       refusals.push(
         ...(await restoreToLayer(docker.getContainer(id), await this.#options.engine.facts(), launch)),
       )
+      if (launch.continues)
+        for (const root of [launch.codeFolder, launch.outputFolder]) await orderChangeTimes(root, signal)
       await launch.onNotes?.([...setup.notes, ...refusals])
       // The output of a terminal is not saved.
       if (!launch.interactive) await this.#logs.capture(id, launch.ownFolder)

@@ -31,6 +31,7 @@ import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../../environment/
 import { groupCounters, groupPids } from './counters.ts'
 import { bootId, isAlive, isStopped, signalGroup, signalProcess } from '../../host/proc.ts'
 import { Directory } from '../../../store/trees/directory.ts'
+import { orderChangeTimes } from '../../host/change-times.ts'
 import { reservedNames, restoredRoots } from '../../attempt/folders.ts'
 import type { Footprint } from '../../host/disk/usage.ts'
 import type { TaskNetwork } from '../../host/sockets.ts'
@@ -78,6 +79,7 @@ export class ProcessRuntime implements Runtime {
     const handle = path.join(this.#directory, attemptKey(launch.task, launch.attempt))
     await mkdir(handle, { recursive: true, mode: 0o700 })
     await placeRestored(launch)
+    if (launch.continues) await orderChangeTimes(path.dirname(launch.codeFolder))
     await mkdir(homeOf(launch), { recursive: true })
     if (launch.cache) await linkCache(homeOf(launch), launch.cache)
     const files = filesIn(handle)
