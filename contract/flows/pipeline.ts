@@ -7,7 +7,7 @@ import { ArtifactPath, line, Name } from '../grammar/text.ts'
 import { refPattern } from '../kinds/define.ts'
 import { endpointKind } from '../kinds/endpoint.ts'
 import { ModelVersionFields } from '../kinds/model.ts'
-import { outputsInput } from '../workload/inputs.ts'
+import { everyTask, outputsInput } from '../workload/inputs.ts'
 import type { Document } from './document.ts'
 
 /** A step finds the outputs of each step that it needs in a subdirectory of this one. */
@@ -99,7 +99,9 @@ const referencesOf = ({
   ...(from === undefined ? [] : [{ field: 'from', ...splitOutput(from) }]),
 ]
 
-function faultOfReference(steps: ReadonlyMap<string, Step>, name: string, path: string | undefined) {
+function faultOfReference(steps: ReadonlyMap<string, Step>, name: string, given = '') {
+  // The files of an array's tasks can be taken apart.
+  const path = `${given}/`.startsWith(`${everyTask}/`) ? given.slice(everyTask.length + 1) : given
   const { outputs } = steps.get(name) ?? {}
   if (!outputs) {
     const meant = nearest(name, steps.keys())

@@ -154,7 +154,7 @@ async function readAll(job: FileJob, name: string, shared: string) {
   }
   const results = Object.entries(readers).map(async ([reader, files]) => [
     reader,
-    await files.catch((error: Error) => (error.message.includes(`'${id}/*`) ? 'refused' : error)),
+    await files.catch((error: Error) => (/'(exp-\S+|write)\/\*/.test(error.message) ? 'refused' : error)),
   ])
   return { id, results: Object.fromEntries(await Promise.all(results)) as Record<Reader, unknown> }
 }
@@ -219,7 +219,14 @@ it('reads the rest of an array whose tasks all write one log, also through a sym
     await expect(readInput(input)).rejects.toThrow(
       'worker-1 and worker-2 of ' + id + ' wrote different content to log',
     )
-  expect(await readInput(`${id}/*/log`)).toBe('./worker-1/log:1\n./worker-2/log:2\n')
+  const apart = './worker-1/log:1\n./worker-2/log:2\n'
+  expect(await readInput(`${id}/*/log`)).toBe(apart)
+  const steps = [
+    { name: 'folds', array: '1-2', command, outputs: ['log'] },
+    { name: 'read', inputs: ['folds/*/log:/inputs/folds'], command: `cd inputs/folds/ && ${listFiles}` },
+  ]
+  await lab.ended((await lab.submit({ name: 'apart', type: 'pipeline', resources, steps } as never)).id)
+  expect(await outputOf('apart.read')).toBe(apart)
 })
 
 it('retains a model from ranks on several nodes when its job and a node are gone, and names what it lacks', async () => {

@@ -84,7 +84,7 @@ describe('experiment retry', () => {
     served.world.run(id)
     end(0, { state: 'Succeeded', reason: undefined })
     const { code, stderr } = await following
-    expect(stderr).toContain('Continuing llama from 2 files')
+    expect(stderr).toMatch(/Continuing llama \(exp-\S+, `true`\) from 2 files/)
     expect(code).toBe(0)
     expect(await get()).toMatchObject({ limit_seconds: 2 * 86_400, tasks: [{ attempt: 2 }] })
     expect(task().expired).toBeUndefined()

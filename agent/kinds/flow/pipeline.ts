@@ -2,6 +2,7 @@ import { isFinal, ProblemError, type UserActor } from '../../../contract/index.t
 import { merge, omitFields } from '../../../contract/flows/document.ts'
 import { actionSteps, inputsPath, splitOutput, type Step } from '../../../contract/flows/pipeline.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { everyTask } from '../../../contract/workload/inputs.ts'
 import type { EndpointService } from '../endpoint/service.ts'
 import type { ModelService } from '../model/service.ts'
 import type { ChildChange } from './commands.ts'
@@ -83,7 +84,7 @@ export class PipelineDriver implements Driver {
     return { progress: {}, end: { state: 'Failed', reason: { code: 'step_failed', text } } }
   }
 
-  start(flow: Flow, { name }: ChildOf, actor: UserActor): Start | Promise<Start> {
+  async start(flow: Flow, { name }: ChildOf, actor: UserActor): Promise<Start> {
     const [step, children] = [stepOf(flow, name) as Step, byName(flow)]
     if (step.type === 'register') return this.#register(flow, step, actor)
     if (step.type === 'deploy') return this.#deploy(flow, step, actor)
@@ -101,6 +102,14 @@ export class PipelineDriver implements Driver {
         outputTasks(flow.state, children.get(need)).some((task) => withFiles(task).artifacts?.files),
       )
       .map((experiment) => ({ experiment, target: `${inputsPath}/${experiment}` }))
+    for (const { experiment, target } of implied)
+      await locateInput(this.#deps.blobs, outputTasks(flow.state, children.get(experiment)), {}).catch(
+        (error: unknown) => {
+          if (!(error instanceof PathConflict)) throw error
+          const hint = `To get one directory per task, add \`inputs: ['${experiment}/${everyTask}:${target}']\` to the step ${name}.`
+          throw new ProblemError('conflict', error.summary, { hint })
+        },
+      )
     const inputs = [...named, ...implied].map((input) => ({
       ...input,
       experiment: children.get(input.experiment)?.id ?? input.experiment,

@@ -13,6 +13,7 @@ import { sparingCode } from './resume.ts'
 import { restoreBuiltFiles } from './built-files.ts'
 import { fetchCode, fetchNotebook } from './code.ts'
 import { type Inheritance, inheritanceOf, outputMissing, restoreOutputs, withMovedLinks } from './restore.ts'
+import { isHopeless } from '../host/cache/fetch-tree.ts'
 import { provideData } from './datasets.ts'
 
 /** Milliseconds between reports of a slow download. */
@@ -104,10 +105,12 @@ async function parts(
 ): Promise<{ peers?: Inheritance; own: Inheritance | undefined }> {
   if (!first) return { own }
   const split = () => splitUnion([first, ...others], own, context.blobs)
-  const { warning, ...found } = await patiently(split, context, signal).catch((error: unknown) => {
-    signal.throwIfAborted()
-    throw outputMissing(first.attempt, error)
-  })
+  const { warning, ...found } = await patiently(split, context, signal, isHopeless).catch(
+    (error: unknown) => {
+      signal.throwIfAborted()
+      throw outputMissing(first.attempt, error)
+    },
+  )
   if (warning) await addWarnings(attempt, context, [warning])
   return found
 }

@@ -164,14 +164,15 @@ export async function mountCached(
   )
 }
 
-const isFinalError = (error: unknown) =>
+const isRefusal = (error: unknown): boolean =>
   error instanceof PathConflict || failedWith(error, 'forbidden', 'too_large')
 
-/** Repeats a read while the nodes that store a tree are unreachable. */
+/** Repeats a read while the nodes that store a tree are unreachable, unless `isFinal` is true for its error. */
 export async function patiently<T>(
   read: () => Promise<T>,
   { timing }: RunnerContext,
   signal: AbortSignal,
+  isFinal = isRefusal,
 ): Promise<T> {
   for (
     const deadline = performance.now() + timing.startPatience;
@@ -181,7 +182,7 @@ export async function patiently<T>(
     try {
       return await read()
     } catch (error) {
-      if (performance.now() > deadline || isFinalError(error)) throw error
+      if (performance.now() > deadline || isFinal(error)) throw error
     }
 }
 

@@ -35,15 +35,18 @@ type Sources = readonly [TaskOutputs, ...TaskOutputs[]]
 
 /** Tasks without ranks have written different content to a path that is read. */
 export class PathConflict extends ProblemError {
+  /** The first sentence, which names the tasks and the path. */
+  readonly summary: string
+
   constructor([a, b]: readonly TaskRow[], conflict: string, input: string) {
     const [first, second] = [a, b].map((task) => task && taskName(task))
+    const summary = `The tasks ${first} and ${second} of ${a?.workload} wrote different content to ${conflict}.`
     const form = (task = '') => [a?.workload, task, input.slice(0, 200)].filter(Boolean).join('/')
-    super(
-      'conflict',
-      `The tasks ${first} and ${second} of ${a?.workload} wrote different content to ${conflict}. ` +
-        `Use '${form(everyTask)}' to get one directory per task, or ${form(first)} to get one task's files.`,
-      { hint: 'To read them as one directory, give each task its own file names.' },
-    )
+    const forms = `Use '${form(everyTask)}' to get one directory per task, or ${form(first)} to get one task's files.`
+    super('conflict', `${summary} ${forms}`, {
+      hint: 'To read them as one directory, give each task its own file names.',
+    })
+    this.summary = summary
   }
 }
 
