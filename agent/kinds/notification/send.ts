@@ -6,8 +6,10 @@ import { render } from '../../../contract/messages/cluster.ts'
 import { guarded } from '../../net/link-local-guard.ts'
 import type { Notice } from '../../state/rows/notifications.ts'
 import { emailErrors } from '../../state/rules/notify.ts'
+import { chatServiceOf, refusalOf } from './chat-services.ts'
 
 const { timeoutMs } = notificationLimits
+const maxReplyBytes = 64 * 1024
 
 /** The sealed content of a webhook. */
 export interface Webhook {
@@ -26,21 +28,17 @@ export function checkHost({ webhook_hosts }: NotificationSettings, url: string):
     })
 }
 
-/** Posts a notice, signed as Standard Webhooks 1.0 specifies. Redirects are errors, and the response is never shown. */
+/** Posts a notice, signed as Standard Webhooks 1.0 specifies. Throws unless the receiver accepts it. Redirects are errors. */
 export async function sendWebhook(
   settings: NotificationSettings,
   { url, signing_key }: Webhook,
   notice: Notice,
 ): Promise<void> {
   checkHost(settings, url)
-  // Slack reads <…> as a link or a mention.
-  const text = render(notice.text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
-  const body = JSON.stringify({
-    text,
-    type: notice.event,
-    timestamp: notice.at,
-    data: notice.experiment ?? notice.warning ?? {},
-  })
+  const target = new URL(url)
+  const service = chatServiceOf(target)
+  for (const [name, value] of Object.entries(service?.query ?? {})) target.searchParams.set(name, value)
+  const body = JSON.stringify(service ? service.body(render(notice.text)) : ownFormat(notice))
   const seconds = Math.floor(Date.now() / 1000)
   const key = Buffer.from(signing_key.replace('whsec_', ''), 'base64')
   const signature = createHmac('sha256', key).update(`${notice.id}.${seconds}.${body}`).digest('base64')
@@ -52,19 +50,46 @@ export async function sendWebhook(
   }
   const dispatcher = new Agent({ connect: guarded({}) })
   try {
-    const reply = await request(url, {
+    const reply = await request(target, {
       method: 'POST',
       headers,
       body,
       dispatcher,
       signal: AbortSignal.timeout(timeoutMs),
     })
-    await reply.body.dump()
-    if (reply.statusCode >= 300)
-      throw new Error(`${new URL(url).host} responded with HTTP ${reply.statusCode}.`)
+    const refusal = refusalOf(target, reply.statusCode, await startOf(reply.body))
+    if (refusal) throw new Error(withoutTokens(refusal, target))
   } finally {
     await dispatcher.destroy()
   }
+}
+
+function ownFormat(notice: Notice): object {
+  return {
+    // Slack reads <…> as a link or a mention.
+    text: render(notice.text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
+    type: notice.event,
+    timestamp: notice.at,
+    data: notice.experiment ?? notice.warning ?? {},
+  }
+}
+
+async function startOf(body: AsyncIterable<Buffer>): Promise<string> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of body) {
+    chunks.push(chunk)
+    bytes += chunk.length
+    if (bytes >= maxReplyBytes) break
+  }
+  return Buffer.concat(chunks).toString()
+}
+
+/** A reply may quote the URL, which is a secret also from those who can read the notification. */
+function withoutTokens(text: string, { pathname, searchParams }: URL): string {
+  const tokens = [...pathname.split('/'), ...searchParams.values()].filter((part) => part.length >= 12)
+  const masked = tokens.reduce((result, token) => result.replaceAll(token, '***'), text)
+  return masked.replaceAll(/\p{Cc}+/gu, ' ')
 }
 
 export async function sendEmail(

@@ -45,7 +45,7 @@ export class NotificationService extends ResourceService<'notification'> {
     const error = await this.#send(actor, row, notice).then(
       () => null,
       // If every address of a host refuses the connection, the error has only a code.
-      (cause: NodeJS.ErrnoException) => (cause.message || String(cause.code)).slice(0, 300),
+      (cause: NodeJS.ErrnoException) => (cause.message || String(cause.code)).slice(0, 300).toWellFormed(),
     )
     await this.#deps.cluster.propose(
       { type: 'notification.attempt', id: row.id, notice: notice.id, error },
