@@ -27,6 +27,7 @@ export const commandTable: Record<string, Record<string, () => Promise<AddComman
     run: async () => (await import('./commands/experiments/run.ts')).runVerb,
     ps: async () => (await import('./commands/experiments/ps.ts')).psVerb,
     logs: async () => (await import('./commands/experiments/experiment.ts')).logsVerb,
+    wait: async () => (await import('./commands/experiments/wait.ts')).waitVerb,
     stop: async () => (await import('./commands/experiments/experiment.ts')).stopVerb,
     experiment: async () => (await import('./commands/experiments/experiment.ts')).experimentVerbs,
     'experiment tensorboard': async () =>

@@ -106,10 +106,10 @@ it.each([
   expect(withoutSynonyms(program, typed.split(' ')).join(' ')).toBe(meant)
 })
 
-it('the CLI help fits on one screen, with at most 42 top-level commands', () => {
-  expect(program.commands.length).toBeLessThanOrEqual(42)
+it('the CLI help fits on one screen, with at most 43 top-level commands', () => {
+  expect(program.commands.length).toBeLessThanOrEqual(43)
   const lines = program.helpInformation().trimEnd().split('\n')
-  expect(lines.length).toBeLessThanOrEqual(46)
+  expect(lines.length).toBeLessThanOrEqual(47)
   expect(lines.filter((line) => line.length > 80)).toEqual([])
 })
 

@@ -102,11 +102,13 @@ describe('the submarine command on a real cluster', () => {
     let out = ''
     child.stdout?.on('data', (chunk: Buffer) => (out += chunk.toString()))
     await eventually('some lines', () => out.split('\n').length > 5)
+    const waited = run('wait', 'followed')
+    await eventually('more lines', () => out.split('\n').length > 20)
     const closed = once(child, 'close')
     await leader.kill()
     const [code] = (await closed) as [number]
     expect(out).toBe(Array.from({ length: 80 }, (_, at) => `${at + 1}\n`).join(''))
-    expect(code).toBe(4)
+    expect([code, (await waited).code]).toEqual([4, 4])
     await leader.start()
     expect((await lab.client().call('experiments.list', { query: { name: 'followed' } })).items).toHaveLength(
       1,

@@ -35,6 +35,7 @@ import { collect, listAll } from '../pages.ts'
 import { documentOf, findExperiment, findRank, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
 import { retryVerb } from './retry.ts'
+import { waitVerb } from './wait.ts'
 import { pinVerbs } from './retention.ts'
 import { shareVerb } from '../share.ts'
 import { withDownloads } from './data-options.ts'
@@ -49,6 +50,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   submitVerb(experiment, tool)
   listVerbs(experiment, tool)
   logsVerb(experiment, tool)
+  waitVerb(experiment, tool)
   execVerb(experiment, tool)
   attachVerb(experiment, tool)
   editVerb(experiment, tool)
@@ -226,14 +228,20 @@ export function logsVerb(parent: Command, tool: Tool): void {
       (signal) => printLogs(tool.terminal, connection, found, query, options.output, signal),
       '',
     )
-    // An empty log alone does not tell that a task waits, or could not start.
-    if (lines > 0 || found.progress) return
+    if (!options.follow && (lines > 0 || found.progress)) return
     const now = await findExperiment(connection.client, found.id)
-    if (now.reason) tool.terminal.err(`No log lines. ${stateLine(now)}\n`)
+    const hasFailed = options.follow && isFinal(now.state) && now.state !== 'Succeeded'
+    // An empty log alone does not tell that a task waits, or could not start.
+    if (lines === 0 && !found.progress && now.reason) tool.terminal.err(`No log lines. ${stateLine(now)}\n`)
+    else if (hasFailed) tool.terminal.err(`${stateLine(now)}\n`)
+    if (hasFailed) tool.terminal.err(`To get its exit code in a script: submarine wait ${now.id}\n`)
   }
   verb(parent, 'logs', 'Show the logs of an experiment')
     .argument('<id>', 'Experiment ID or name')
-    .option('-f, --follow', 'Stream logs until all tasks have finished')
+    .option(
+      '-f, --follow',
+      'Stream logs until all tasks have finished; for their exit code, use `submarine wait`',
+    )
     .option(
       '--tail <n>',
       "Number of lines to show from the end of each task's log (default: all)",

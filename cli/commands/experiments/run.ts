@@ -162,7 +162,7 @@ export function runOptions(command: Command): Command {
     .option('--tag <text>', 'Add a tag (repeatable)', repeated)
     .option('--no-upload', 'Do not upload the working directory')
     .option('--force-upload', 'Upload the working directory even if it is your home directory or /')
-    .option('-d, --detach', 'Print the experiment ID and exit without streaming logs')
+    .option('-d, --detach', 'Print the experiment ID and exit; `submarine wait` gives its exit code')
     .addOption(
       new Option('-i, --interactive', 'Run the command on your terminal; Ctrl-P Ctrl-Q detaches').conflicts(
         'detach',
@@ -235,7 +235,13 @@ export async function follow(
 ): Promise<void> {
   terminal.err(scriptNotes(terminal, experiment) + defaultsNote(experiment.spec.roles))
   terminal.err(chosenFilesText(experiment.spec) + resumeText(terminal, experiment))
-  if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
+  if (detach) {
+    const { id } = experiment
+    print(terminal, output, experiment, () => `${id}\n`)
+    if (terminal.interactive)
+      terminal.err(`To follow it: submarine logs -f ${id}\nTo wait for its exit code: submarine wait ${id}\n`)
+    return
+  }
   terminal.err(`${experiment.id} (${experiment.name}) ${earlier ? 'queued again' : 'submitted'}\n`)
   terminal.err(`Console: ${consoleOrigin(terminal, connection)}/experiments/${experiment.id}\n`)
   // When stdout carries JSON or YAML, the logs go to stderr.
