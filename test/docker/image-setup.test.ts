@@ -199,6 +199,17 @@ describe('image configuration', needs.engine, () => {
     expect(await run('jovyan', { command })).toEqual({ lines: ['mine', '/home/jovyan 20007'], notes: [] })
   })
 
+  test('leads /home/$USER to the home, unless the image or a mount has that path', async () => {
+    const command = sh('whoami; id -u $USER; [ /home/$USER -ef /home/u20007 ] && echo home || echo other')
+    const linesOf = async (change: Partial<Launch>) => (await run('lenient', { command, ...change })).lines
+    expect(await linesOf({})).toEqual(['ana', '20007', 'home'])
+    expect(await linesOf({ person: { name: 'jovyan', uid: 20_007 } })).toEqual(['jovyan', '20007', 'other'])
+    const source = path.join(root, 'homes')
+    await mkdir(source)
+    const binds = [{ source, target: '/home/ana/data', readOnly: true }]
+    expect(await linesOf({ binds })).toEqual(['ana', '20007', 'other'])
+  })
+
   test('prevents an image from gaining access to a host path through groups or symlinks', async () => {
     const host = path.join(root, 'host')
     await mkdir(host, { mode: 0o750 })

@@ -105,9 +105,9 @@ describe('container isolation between users', needs.engine, () => {
     expect(await linesOf(found)).toEqual([
       '20007',
       '20007',
-      'u20007',
+      'ana',
       '/code',
-      'u20007 700',
+      'ana 700',
       'CapPrm:0000000000000000',
       'CapEff:0000000000000000',
       'CapBnd:0000000000000000',
@@ -143,7 +143,7 @@ describe('container isolation between users', needs.engine, () => {
     await container.start()
     await container.wait()
     await container.commit({ repo: 'nobody-known' })
-    expect(await outputOf('whoami', { image: 'nobody-known:latest' })).toEqual(['u20007'])
+    expect(await outputOf('whoami', { image: 'nobody-known:latest' })).toEqual(['ana'])
     await container.remove({ force: true })
     await engine.docker.getImage('nobody-known:latest').remove({ force: true })
   })

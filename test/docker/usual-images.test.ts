@@ -93,7 +93,7 @@ print(getpass.getuser())
 `
     expect(await run({ 'caches.py': script }, ['python3', 'caches.py'])).toEqual({
       exitCode: 0,
-      lines: ['/root/tmp', 'u20007'],
+      lines: ['/root/tmp', 'ana'],
     })
   })
 

@@ -31,6 +31,8 @@ export interface Runtime {
   checkDevices?(found: Found, gpus: readonly string[]): Promise<DeviceCheck>
   /** Sends SIGKILL without SIGTERM, so that the attempt cannot exit with code 0. Required with `checkDevices`. */
   kill?(found: Found): Promise<void>
+  /** Sends a signal to the command of an attempt, unless it has ended. */
+  signal?(found: Found, signal: NodeJS.Signals): Promise<void>
   /** Returns the resource counters of a running attempt, or undefined if it has just ended. */
   counters?(found: Found): Promise<TaskCounters | undefined>
   /** Where an attempt can hold disk space outside its own directory. */
@@ -118,6 +120,8 @@ export interface Person {
   readonly uid: number
   /** Supplementary GIDs. */
   readonly groups?: readonly number[]
+  /** The account is named `uUID`, as in version 0.4. */
+  readonly hasNumberedAccount?: boolean
 }
 
 /** A directory or file that the agent manages on this host, and where the task sees it. */

@@ -2,9 +2,14 @@ import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { Person } from '../attempt/runtime.ts'
 
-/** Returns the user's name in the container. It is derived from the UID to avoid conflicts with the image's accounts. */
-const accountOf = ({ uid }: Person) => `u${uid}`
-export const homeOf = (user: Person): string => `/home/${accountOf(user)}`
+/** The home's path has the UID, so that it never hides a directory of the image or a mount of the host's /home. */
+export const homeOf = ({ uid }: Person): string => `/home/u${uid}`
+
+/** Returns the user's name in the container. Programs take `root` for UID 0, so a user with that name cannot have it. */
+export function accountOf({ name, uid, hasNumberedAccount }: Person): string {
+  const isUsable = /^\w[\w.@-]*$/.test(name) && name !== 'root'
+  return isUsable && !hasNumberedAccount ? name : `u${uid}`
+}
 
 /** The engine's default PATH for images that set none. */
 export const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -32,18 +37,25 @@ export function personEnvironment(user: Person, path = usualPath): Record<string
 export function withPerson(passwd: string, user: Person): string {
   const shown = user.name.replaceAll(/[^\w.@ -]/g, '_')
   const line = `${accountOf(user)}:x:${user.uid}:${user.uid}:${shown}:${homeOf(user)}:/bin/sh`
-  return withLine(passwd, user.uid, line)
+  return withOwnLine(passwd, user, line)
 }
 
 /** Returns the container's /etc/group with the user's own group and supplementary groups. */
 export function withGroup(group: string, user: Person): string {
-  let file = withLine(group, user.uid, `${accountOf(user)}:x:${user.uid}:`)
+  let file = withOwnLine(group, user, `${accountOf(user)}:x:${user.uid}:`)
   for (const gid of user.groups ?? []) {
     const lines = file.split('\n').map((line) => line.split(':'))
     const [name = `g${gid}`, , , members] = lines.find((fields) => fields[2] === String(gid)) ?? []
     file = withLine(file, gid, `${name}:x:${gid}:${members ? `${members},` : ''}${accountOf(user)}`)
   }
   return file
+}
+
+/** The image's account or group with the user's name is renamed, so that the name leads to the user's own ID. */
+function withOwnLine(file: string, user: Person, line: string): string {
+  const name = accountOf(user)
+  const lines = file.split('\n').map((one) => (one.startsWith(`${name}:`) ? `image-${one}` : one))
+  return withLine(lines.join('\n'), user.uid, line)
 }
 
 /** Both files have the id in the third column. */

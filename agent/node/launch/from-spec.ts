@@ -80,7 +80,11 @@ export function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     limitSeconds: attempt.limitSeconds(),
     resources: task.resources,
     gpus: task.gpus,
-    person: { name: hostUserOf(workload), uid: uidOf(cluster.state(), hostUserOf(workload)) },
+    person: {
+      name: hostUserOf(workload),
+      uid: uidOf(cluster.state(), hostUserOf(workload)),
+      hasNumberedAccount: !workload.named_account,
+    },
     clusterHosts: clusterHosts(cluster.state(), api.url),
     mirrors: mirrorsOf(cluster.state(), attempt, { url: api.url, token: record.token }),
     gang: worksTogether(workload.spec),

@@ -16,6 +16,7 @@ import { withQuery } from './sql.ts'
 import { withWorkspace } from './workspace.ts'
 import { withSessionLogin } from './session-login.ts'
 import { withHubCache } from './hub-cache.ts'
+import { withHubLogin } from './hub-login.ts'
 import { withSlurmVariables } from './job-script.ts'
 
 /** Returns the launch with one feature added, or unchanged if the attempt does not use it. Throws StartFailure. */
@@ -57,6 +58,7 @@ export const launchSteps: readonly LaunchStep[] = [
   withImageBuild,
   withHostModels,
   withVolumes,
+  withHubLogin,
   withSessionLogin,
   // This step checks the mounts of all earlier ones for overlaps.
   withHostAccess,

@@ -77,6 +77,8 @@ export interface WorkloadRow extends Versioned {
   }
   /** The grace period of a GPU job whose spec has none. Other workloads, and those from version 0.3, get 10 seconds. */
   readonly default_grace_seconds?: number
+  /** Its tasks have their user's name in $USER. Work from version 0.4 keeps `uUID`, which may be in its checkpoints' paths. */
+  readonly named_account?: true
   /** When its tasks received the outputs of `spec.resume`. */
   readonly resumed_at?: string
   /** The upload that those outputs were written on top of. It is deleted with its own job. */

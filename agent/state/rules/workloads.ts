@@ -80,6 +80,7 @@ export function create(
     ...(flow && { flow, state: 'Running', started_at: tx.at }),
     ...(resume_notes && { resume_notes }),
     ...(spec.description ? { description: spec.description } : {}),
+    ...(supportsLevel(tx.state, 4) && { named_account: true }),
     ...defaultsOf(tx, { kind, spec, ...(flow && { flow }) }),
   })
   workloadEvent(tx, { kind, id }, 'accepted', message('workload.accepted', { who: owner, name: spec.name }))

@@ -14,7 +14,7 @@ import { mayLeadToHost } from './enter-workdir.ts'
 import { type ImageCommand, imageCommand } from './image-command.ts'
 import { type ImageFile, type ImageFiles, type ImageTree, isOpen } from './image-files.ts'
 import { bashOf } from './supervisor.ts'
-import { homeOf, type ImageNames, usualPath } from '../../environment/task-user.ts'
+import { accountOf, homeOf, type ImageNames, usualPath } from '../../environment/task-user.ts'
 import { isSavedPath } from '../../attempt/output-rules.ts'
 import { prepareStartupFiles, type StartupFiles } from './login-shell.ts'
 
@@ -36,6 +36,8 @@ export interface ImageSetup extends Pick<ImageCommand, 'command' | 'workdir' | '
   readonly ownCode: boolean
   /** Root's cache comes with the image, and the user's cache must not hide it. */
   readonly ownCache?: boolean
+  /** A second path at which the home is mounted. */
+  readonly homeAlias?: string | undefined
   /** The task's user must enter the working directory, instead of the engine. */
   readonly entersWorkdir?: boolean
 }
@@ -78,6 +80,7 @@ export async function imageSetup(
       ...common,
       ...adapted,
       entersWorkdir,
+      homeAlias: await homeAlias(launch, files, [...mounted, command.workdir]),
       startupFiles,
       notes: [...notesWith(adapted.env), ...adapted.notes],
     }
@@ -85,6 +88,16 @@ export async function imageSetup(
   const [env, ownCache] = [{ HOME: imageEnv['HOME'] ?? user.home }, await hasOwnCache(files, imageEnv)]
   const startupFiles = await prepareStartupFiles(launch, files, mounted, env.HOME)
   return { ...common, notes: notesWith(env), env, startupFiles, ownCache, groups: [], directories: [] }
+}
+
+/** Many scripts write their home as /home/$USER. Returns that path, unless the image or one of the `used` paths has it. */
+async function homeAlias({ person }: Launch, files: ImageFiles, used: readonly string[]) {
+  const alias = `/home/${accountOf(person)}`
+  const volumes = Object.keys((await files.config()).Volumes ?? {}).map((at) => path.posix.resolve('/', at))
+  const overlaps = (at: string) => at !== '/' && (isWithin(at, alias) || isWithin(alias, at))
+  if ([...used, ...volumes].some(overlaps)) return undefined
+  const { path: real, found, isComplete } = await files.resolve(alias)
+  return isComplete && real === alias && !found ? alias : undefined
 }
 
 interface Facts extends ImageCommand, Pick<ImageSetup, 'imageEnv'> {

@@ -319,10 +319,14 @@ export class DockerRuntime implements Runtime {
     }
   }
 
-  async kill(found: Found): Promise<void> {
+  kill(found: Found): Promise<void> {
+    return this.signal(found, 'SIGKILL')
+  }
+
+  async signal(found: Found, signal: NodeJS.Signals): Promise<void> {
     const docker = await this.#options.engine.client()
     try {
-      await docker.getContainer(found.handle).kill()
+      await docker.getContainer(found.handle).kill({ signal })
     } catch (error) {
       // 409: it has ended already.
       if (statusOf(error) !== 404 && statusOf(error) !== 409) throw error

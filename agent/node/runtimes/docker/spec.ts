@@ -1,5 +1,5 @@
 import type { ContainerCreateOptions, HostConfig } from 'dockerode'
-import type { Gpu } from '../../../../contract/index.ts'
+import { type Gpu, isWithin } from '../../../../contract/index.ts'
 import { toolsPath } from '../../../../contract/kernels/kernel.ts'
 import { cacheTarget } from '../../host/cache/task-view.ts'
 import type { Launch } from '../../attempt/runtime.ts'
@@ -126,15 +126,18 @@ export function containerSpec(
       [labels.directory]: launch.ownFolder,
       ...(launch.kernels?.names.length && { [kernelsLabel]: launch.kernels.names.join() }),
     },
-    HostConfig: withImage(hostConfig(launch, host), host.setup),
+    HostConfig: withImage(hostConfig(launch, host), host.setup, homeOf(launch.person)),
   }
   const whole = withStartupFiles(spec, host.setup?.startupFiles, host.setup?.imageEnv['PATH'] ?? usualPath)
   return host.setup?.entersWorkdir ? enteredByUser(whole) : whole
 }
 
-function withImage(config: HostConfig = {}, setup: ImageSetup | undefined): HostConfig {
+function withImage(config: HostConfig = {}, setup: ImageSetup | undefined, home: string): HostConfig {
   const GroupAdd = [...new Set([...(config.GroupAdd ?? []), ...(setup?.groups ?? [])])]
-  const Mounts = config.Mounts?.filter(({ Target }) => !setup?.ownCode || Target !== codeMount)
+  const Mounts = config.Mounts?.filter(({ Target }) => !setup?.ownCode || Target !== codeMount) ?? []
+  if (setup?.homeAlias)
+    for (const mount of Mounts.filter(({ Target }) => isWithin(Target, home)))
+      Mounts.push({ ...mount, Target: setup.homeAlias + mount.Target.slice(home.length) })
   return { ...config, Mounts, ...(GroupAdd.length ? { GroupAdd } : {}) }
 }
 

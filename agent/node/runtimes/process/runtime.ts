@@ -35,6 +35,7 @@ import { orderChangeTimes } from '../../host/change-times.ts'
 import { reservedNames, restoredRoots } from '../../attempt/folders.ts'
 import type { Footprint } from '../../host/disk/usage.ts'
 import type { TaskNetwork } from '../../host/sockets.ts'
+import { accountOf } from '../../environment/task-user.ts'
 import { taskVariables } from '../../environment/variables.ts'
 
 export interface ProcessOptions {
@@ -154,6 +155,10 @@ export class ProcessRuntime implements Runtime {
     }
   }
 
+  async signal(found: Found, signal: NodeJS.Signals): Promise<void> {
+    await signalTask(found.handle, signal)
+  }
+
   async remove(found: Found): Promise<void> {
     await signalTask(found.handle, 'SIGKILL')
     await removeAttempt(found.handle)
@@ -218,6 +223,7 @@ async function cwdOf(launch: Launch): Promise<string> {
 
 function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaunch {
   const { task, attempt, command, entrypoint } = launch
+  const account = accountOf(launch.person)
   const env = taskVariables(launch, {
     paths: {
       output: launch.outputFolder,
@@ -228,7 +234,7 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
       bundle: caBundleOf(launch),
       settings: mirrorSettingsOf(launch),
     },
-    user: { PATH: searchPath(), HOME: homeOf(launch), LANG: 'C.UTF-8' },
+    user: { PATH: searchPath(), HOME: homeOf(launch), USER: account, LOGNAME: account, LANG: 'C.UTF-8' },
     // Nothing enforces GPU isolation here, but well-behaved programs respect these variables.
     enforced: visibleDevices(launch.gpus, vendor),
   })
@@ -315,7 +321,8 @@ function lost(code: string, text: Message): Exit {
 /** False when there is nothing to signal (yet). */
 async function signalTask(handle: string, signal: NodeJS.Signals): Promise<boolean> {
   const running = (await readJson(filesIn(handle).running)) as Running | undefined
-  const launch = signal === 'SIGTERM' ? await readJson(filesIn(handle).launch) : undefined
+  const isForAll = ['SIGKILL', 'SIGSTOP', 'SIGCONT'].includes(signal)
+  const launch = isForAll ? undefined : await readJson(filesIn(handle).launch)
   if (!running?.leader || !isAlive(running.leader)) return false
   const send = (launch as ProcessLaunch | undefined)?.isSupervised ? signalProcess : signalGroup
   return send(running.leader.pid, signal)
