@@ -26,7 +26,7 @@ import { noteOom, watchOom } from './watch/oom.ts'
 import { LeasePause } from './watch/pause.ts'
 import { attemptKey } from './attempt/key.ts'
 import { bootOf } from './attempt/records.ts'
-import { type StopOrder, stopWhenDue } from './watch/stopper.ts'
+import { type StopOrder, signalBeforeLimit, stopWhenDue } from './watch/stopper.ts'
 import { keepSynced } from './outputs/sync.ts'
 import { droppedNotes } from './outputs/dropped-files.ts'
 import { obtainLayer } from './outputs/layer.ts'
@@ -237,6 +237,7 @@ export class TaskRunner {
       // This comes first, so that the others know whether the attempt is paused.
       leases && new LeasePause(attempt, found, ports, context, leases).watch(signal),
       stopWhenDue(attempt, found, context, this.#stop.signal, signal, drain),
+      signalBeforeLimit(attempt, found, context, signal),
       watchHealth(attempt, found, ports, context, signal),
     ])
   }

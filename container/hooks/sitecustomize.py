@@ -101,6 +101,35 @@ def _is_off():
     return os.environ.get("SUBMARINE_NO_HOOKS", "") not in ("", "0")
 
 
+def _separate_launcher(get):
+    """Returns the launcher of this process if it has formed a group without the job's other nodes."""
+    # With --standalone, torchrun itself would wait ten minutes for the other nodes, at an address that they do not know.
+    options = " ".join(getattr(sys, "orig_argv", [])).partition(".py ")[0].split()
+    is_torchrun = any(word.endswith(("/torchrun", "torch.distributed.run")) for word in options[:3])
+    if get("GROUP_WORLD_SIZE") == "1" or (is_torchrun and "--standalone" in options):
+        return "torchrun"
+    if get("CROSS_SIZE") == "1":
+        return "deepspeed"
+    if get("OMPI_COMM_WORLD_SIZE", "") == get("OMPI_COMM_WORLD_LOCAL_SIZE"):
+        return "mpirun"
+    # Accelerate writes this value if it starts one process, which joins the others only with a GPU and LOCAL_RANK.
+    has_no_gpu = get("CUDA_VISIBLE_DEVICES") == "" and not get("ROCR_VISIBLE_DEVICES")
+    if get("ACCELERATE_USE_CPU") == "False" and (has_no_gpu or not get("LOCAL_RANK")):
+        return "accelerate launch"
+    return None
+
+
+def _refuse_separate_run():
+    """Ends a process that would train alone. A submission is checked too, but some launchers cannot be seen there."""
+    nodes = os.environ.get("PET_NNODES", "1")
+    launcher = _separate_launcher(os.environ.get)
+    if launcher and nodes != "1":
+        text = "SeparateRunError: %s has started a group on this node only, but the job has %s nodes.\n"
+        sys.stderr.write(text % (launcher, nodes))
+        sys.stderr.flush()
+        os._exit(1)
+
+
 def _run_hidden_module():
     """Runs the image's own sitecustomize, which this file hides."""
     ours = [(at, entry) for at, entry in enumerate(sys.path) if os.path.abspath(entry) == _directory]
@@ -125,6 +154,8 @@ if "SUBMARINE_GATEWAY" in os.environ:
 if "SUBMARINE_MIRROR" in os.environ:
     _patched = "ssl", "huggingface_hub.utils", "datasets.config", "pip._internal.models.search_scope", "uv"
     _hooks.update(dict.fromkeys(_patched, "submarine_mirror"))
+if "SUBMARINE_HOSTFILE" in os.environ and not _is_off():
+    _refuse_separate_run()
 if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ and not _is_off():
     sys.meta_path.insert(0, _HookFinder())
     # A .pth file runs before this one.

@@ -23,7 +23,7 @@ const shortNames = new Map(
 )
 const longNames = [
   ...shortNames.values(),
-  ...'gres gpus-per-node gpus-per-task cpus-per-gpu mincpus mem mem-per-cpu mem-per-gpu ntasks-per-node ntasks-per-gpu'.split(
+  ...'gres gpus-per-node gpus-per-task cpus-per-gpu mincpus mem mem-per-cpu mem-per-gpu ntasks-per-node ntasks-per-gpu signal'.split(
     ' ',
   ),
 ]
@@ -97,4 +97,19 @@ export function parseGpus(value: string): { count: number; type?: string } | und
 export function parseIndices(value: string): TaskArray | undefined {
   const array = value.length > 4096 ? undefined : parseArray(value.replaceAll(/[[\]]|%0$/g, ''))
   return array && 'indices' in array ? array : undefined
+}
+
+/** The signals that a job script can ask for, with their numbers in signal(7). */
+const signalNumbers = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGUSR1: 10, SIGUSR2: 12, SIGALRM: 14, SIGTERM: 15 }
+export type ScriptSignal = keyof typeof signalNumbers
+export const scriptSignals = Object.keys(signalNumbers) as ScriptSignal[]
+
+/** Parses `[{R|B}:]SIGNAL[@SECONDS]`. With B, Slurm signals the script, and otherwise only the steps of `srun`. */
+export function parseSignal(
+  value: string,
+): { name: ScriptSignal; seconds: number; toScript: boolean } | undefined {
+  const [, flags = '', signal, seconds = 60] =
+    /^(?:([RB]{1,2}):)?(?:SIG)?(\w+)(?:@(\d{1,5}))?$/.exec(value.toUpperCase()) ?? []
+  const name = scriptSignals.find((one) => one === `SIG${signal}` || signalNumbers[one] === Number(signal))
+  return name && { name, seconds: Number(seconds), toScript: flags.includes('B') }
 }

@@ -1,5 +1,6 @@
 import { isDocument, omitFields } from '../flows/document.ts'
 import { nameOf, parentOf } from '../trees/path.ts'
+import { hasPeers } from '../workload/distributed.ts'
 import { type ExperimentInput, parseSpec } from '../workload/spec.ts'
 import { selectProject } from './project.ts'
 import { isJobScript, maxScriptBytes, scriptFiles } from '../job-script/command.ts'
@@ -26,6 +27,8 @@ type Files = ReadonlyMap<string, () => Promise<string>>
 async function jobScriptsOf(input: ExperimentInput, files: Files): Promise<Partial<ExperimentInput>> {
   const parsed = parseSpec(omitFields(input, ['sweep']))
   const roles = 'spec' in parsed ? Object.values(parsed.spec.roles) : []
+  // The launcher of a distributed job is checked in any shell script.
+  const isGang = 'spec' in parsed && hasPeers(parsed.spec)
   const scripts = new Map<string, string>()
   for (const { path = '' } of roles.flatMap((role) => scriptFiles(role))) {
     // A symlink may lead to a file that only the nodes have.
@@ -35,8 +38,9 @@ async function jobScriptsOf(input: ExperimentInput, files: Files): Promise<Parti
         (all) => all.slice(0, maxScriptBytes),
         () => '',
       )
+    const isWanted = text && (isJobScript(text) || (isGang && !path.endsWith('.py')))
     // A sweep would take the braces for a placeholder.
-    if (text && isJobScript(text)) scripts.set(path, text.replaceAll('{{', '{ '))
+    if (isWanted) scripts.set(path, text.replaceAll('{{', '{ '))
   }
   return scripts.size ? { pending_scripts: Object.fromEntries(scripts) } : {}
 }

@@ -130,6 +130,14 @@ export const failures = templates({
     "Shared memory (/dev/shm) is full. Its size is half of the task's memory, so raise `--memory`, or use fewer DataLoader workers.",
     '共享内存（/dev/shm）已满，其大小为任务内存的一半。请提高 `--memory`，或减少 DataLoader 工作进程。',
   ],
+  'hint.separate_run': [
+    'Each node would have trained separately. Use the launcher options in /docs/guide/distributed-training in the console. For a step that is meant for one node, put PET_NNODES=1 before its launcher.',
+    '各节点将会各自单独训练。请使用控制台 /docs/guide/distributed-training 中的启动器选项。如果某一步只应在单个节点上运行，请在其启动器前加上 PET_NNODES=1。',
+  ],
+  'hint.hub_login': [
+    'The repository is gated or private, so it needs your Hugging Face token and accepted terms. Run `hf auth login` in a session and add `--home`, or store the token with `submarine secret set hf` and add `--secret HF_TOKEN=hf`.',
+    '该仓库受限或为私有，需要你的 Hugging Face 令牌并已接受其条款。请在会话中运行 `hf auth login` 并添加 `--home`，或用 `submarine secret set hf` 保存令牌并添加 `--secret HF_TOKEN=hf`。',
+  ],
   'hint.gpu_memory': [
     "The GPU's memory is full. Use a smaller batch or a lower precision, or request a larger GPU with `--gpu-memory`.",
     '显存已满。请减小批次或降低精度，或用 `--gpu-memory` 申请显存更大的 GPU。',

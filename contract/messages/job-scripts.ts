@@ -69,6 +69,34 @@ export const jobScripts = templates({
       `A dry run does not download the code, so it leaves out any #SBATCH lines in ${file}.`,
     ({ file }) => `试运行不会下载代码，因此未考虑 ${file} 中可能存在的 #SBATCH 行。`,
   ],
+  'script.signal_unused': [
+    ({ file, line, why }: Args<'file' | 'why', 'line'>) =>
+      `${file}, line ${line}: --signal has no effect. ${why} Or save on SIGTERM, which comes at the time limit, and set the time to save with \`--grace\`.`,
+    ({ file, line, why }) =>
+      `${file} 第 ${line} 行：--signal 不起作用。${why}也可以在收到 SIGTERM（到达时限时发送）后保存，并用 \`--grace\` 设置保存所需的时间。`,
+  ],
+  'script.signal_unknown': [
+    'Use USR1, USR2, TERM, INT, HUP, QUIT or ALRM, as in B:USR1@60.',
+    '请使用 USR1、USR2、TERM、INT、HUP、QUIT 或 ALRM，例如 B:USR1@60。',
+  ],
+  'script.signal_unavailable': [
+    "Run the script as a batch job on the cluster's own nodes, when all of them have version 0.5.",
+    '请在所有节点都升级到 0.5 后，将脚本作为批处理作业在本集群的节点上运行。',
+  ],
+  'script.signal_steps': [
+    ({ signal }: Args<'signal'>) =>
+      `Without B:, it is only for programs that \`srun\` starts. Write --signal=B:${signal}, and start your program with \`exec\`.`,
+    ({ signal }) =>
+      `没有 B: 时，该信号只发给 \`srun\` 启动的程序。请写成 --signal=B:${signal}，并用 \`exec\` 启动程序。`,
+  ],
+  'script.signal_time': ['Use a time above 0 and below the time limit.', '请使用大于 0 且小于时限的时间。'],
+  'script.signal_pipe': ['Move the pipe from the command into the script.', '请把管道从命令中移到脚本里。'],
+  'script.signal_sent': [
+    ({ signal, seconds }: Args<'signal', 'seconds'>) =>
+      `The script got ${signal} ${seconds} s before its time limit, so its work may be incomplete. To continue it, use \`submarine run --resume\`.`,
+    ({ signal, seconds }) =>
+      `脚本在到达时限前 ${seconds} 秒收到了 ${signal}，其工作可能尚未完成。如需继续，请使用 \`submarine run --resume\`。`,
+  ],
   'script.step_failed': [
     'The script exited with code 0, but a command in it did not run.',
     '脚本的退出码为 0，但其中有命令未能运行。',

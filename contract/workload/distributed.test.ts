@@ -32,8 +32,6 @@ it.each([
 // prettier-ignore
 it.each([
   [{ nodes: 2 }, '/command', 'expected a command'],
-  [{ nodes: 2, command: ['torchrun', '--standalone', 'train.py'] }, '/command', 'remove --standalone'],
-  [{ type: 'distributed-pytorch', worker: { replicas: 2, command: 'torchrun --nnodes=1 a.py' } }, '/worker/command', 'remove --nnodes=1'],
   [{ type: 'spark' }, '/command', 'expected a command'],
   [{ nodes: 2, command: 'x', worker: {} }, '/nodes', 'cannot be combined with roles'],
   [{ nodes: 2, command: 'x', array: '1-3' }, '/array', 'not allowed for type distributed-pytorch'],

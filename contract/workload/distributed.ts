@@ -81,31 +81,10 @@ export function impliedRoles<Role extends RoleInput>({
   return Object.fromEntries(Object.entries(roles).toSorted(([a], [b]) => order(a) - order(b)))
 }
 
-/** Returns the option that limits torchrun to one node, if any. With it, the ranks would never find each other. */
-function singleNodeOption(command: unknown): string | undefined {
-  const [, rest = ''] = [command]
-    .flat()
-    .join(' ')
-    .split(/\b(?:torchrun|torch\.distributed\.run)(?=\s)/)
-  const [options = ''] = rest.split(/\.py\b|\s-m\s/)
-  return /\s(--standalone|--nnodes[= ]1)(?!\S)/.exec(options)?.[1]
-}
-
-function faultsOfTorchrun({ nodes = 1, command, roles }: Input<RoleInput>): FieldError[] {
-  const all: Readonly<Record<string, RoleInput>> = roles ?? { worker: { replicas: nodes } }
-  if (!hasPeers({ type: 'distributed-pytorch', roles: all })) return []
-  for (const [name, role] of Object.entries(all)) {
-    const option = singleNodeOption(role.command ?? command)
-    const pointer = role.command ? `/roles/${name}/command` : '/command'
-    if (option) return [{ pointer, message: `remove ${option}, which limits torchrun to one node` }]
-  }
-  return []
-}
-
 /** Returns an error for each role or field that the type does not accept. */
 export function faultsOfDistributed(input: Input<RoleInput>): FieldError[] {
   const { type, nodes, array, roles } = input
-  const faults = type === 'distributed-pytorch' ? faultsOfTorchrun(input) : []
+  const faults: FieldError[] = []
   const refuse = (pointer: string, message: string) => faults.push({ pointer, message })
   if (nodes && roles) refuse('/nodes', 'cannot be combined with roles; set "replicas" in each role instead')
   if (!isDistributed(type)) return faults

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { scriptSignals } from '../job-script/directives.ts'
 import { formatBytes } from '../grammar/bytes.ts'
 import { parseDuration } from '../grammar/duration.ts'
 import { KernelUse, RunKernel } from '../kernels/kernel.ts'
@@ -272,6 +273,10 @@ const Role = z.strictObject({
       name: Name.optional().describe('The job name in the script.'),
       tasks: z.int().optional().describe('The number of Slurm tasks that share the CPUs.'),
       variables: z.array(z.string()).optional().describe('The SLURM_ variables that tasks get.'),
+      signal: z
+        .object({ name: z.enum(scriptSignals), seconds: z.int() })
+        .optional()
+        .describe('The signal that the script gets, this many seconds before its time limit.'),
       handles_srun: z
         .literal(true)
         .optional()

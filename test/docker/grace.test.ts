@@ -15,6 +15,12 @@ const project = {
   'stubborn.sh': `python3 -uc 'import signal; signal.signal(15, signal.SIG_IGN); print("up"); signal.pause()'\necho next\n`,
   'seeds.sh': 'for seed in 1 2; do ./train.sh; done\necho next\n',
   'trap.sh': `trap 'kill $!; wait; exit' TERM\npython3 train.py &\nwait\necho next\n`,
+  'signal.sh': `#!/bin/bash
+#SBATCH --signal=B:USR1@3600
+trap 'kill $!; wait; echo trapped; exit' USR1
+python3 train.py &
+wait
+`,
   'entrypoint.sh': '#!/bin/sh\n"$@"\necho next\n',
   'launch.py': 'import subprocess\nsubprocess.run(["python3", "train.py"])\nprint("next")\n',
 }
@@ -124,6 +130,19 @@ function testRuntime(names: string[], ...options: string[]): void {
   })
 }
 
+function testScriptSignal(): void {
+  it('sends the signal of #SBATCH --signal to the script only, and warns that it may have ended early', async () => {
+    await cli('cluster', 'queue', 'set', 'hour', '--default-runtime', '1h')
+    const id = await submit('--queue', 'hour', '--', 'bash signal.sh')
+    await untilUp(id)
+    // The signal is due only under a limit that is longer than its time.
+    await cli('experiment', 'extend', id, '1s')
+    expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded' })
+    expect(await lab.logOf(id)).toContain('trapped')
+    expect(await cli('wait', id)).toContain('got SIGUSR1 3600 s before its time limit')
+  })
+}
+
 describe('the grace period in a container', allOf(needs.engine, needs.faketime), () => {
   let engine: Engine
   const clock = () => path.join(root, 'clock')
@@ -151,6 +170,7 @@ describe('the grace period in a container', allOf(needs.engine, needs.faketime),
   })
 
   testRuntime(Object.keys(launches))
+  testScriptSignal()
 
   it('saves a checkpoint in an image without Bash', async () => {
     const HostConfig = { NetworkMode: 'none' }
@@ -210,6 +230,9 @@ describe('the grace period without Docker', () => {
     )
   })
 
-  describe('as a plain process', () => testRuntime([...few, 'trap', 'timeout']))
+  describe('as a plain process', () => {
+    testRuntime([...few, 'trap', 'timeout'])
+    testScriptSignal()
+  })
   describe('on an external cluster', () => testRuntime([...few, 'trap'], '--cluster', 'big'))
 })

@@ -48,6 +48,8 @@ export interface AttemptRecord {
   readonly graceSeconds?: number
   /** When the grace period ends, in ms since 1970. */
   readonly killAt?: number
+  /** The time limit, in seconds, for which the job script has got its signal. */
+  readonly signalledLimit?: number
   /** Why the agent made it fail: it held too much disk, or its server was unready. */
   readonly violation?: StoredReason
   /** Why the agent sent SIGKILL after a GPU check. Has no effect if the attempt exited by itself first. */

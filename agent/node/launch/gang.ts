@@ -67,7 +67,12 @@ export async function withGang(
     tools: seen.tools,
     hostfilePath: seen.hostfile,
   })
-  const files = hostfile === undefined ? [] : (['hostfile', 'node'] as const)
+  // The remote shell runs on the agent's Node.js.
+  const needsNode = workload.spec.type === 'mpi'
+  const files = [
+    ...(hostfile === undefined ? [] : ['hostfile' as const]),
+    ...(needsNode ? ['node' as const] : []),
+  ]
   if (hostfile !== undefined)
     await writeFile(onHost.hostfile, hostfile).then(() => chmod(onHost.hostfile, 0o644))
   const devices = others.length ? await infinibandDevices(context.cluster.state(), workload.owner) : []
@@ -80,7 +85,7 @@ export async function withGang(
       ...launch.env,
       SUBMARINE_RANK: String(rank),
       ...(framework.needsKey && { SUBMARINE_GANG_KEY: keyOf(tasks) }),
-      ...(hostfile !== undefined && { SUBMARINE_NODE: seen.node }),
+      ...(needsNode && { SUBMARINE_NODE: seen.node }),
     },
     processes,
     peers: { hostname: self.name, hosts: members.flatMap(hostEntries) },

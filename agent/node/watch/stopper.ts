@@ -1,4 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { message } from '../../../contract/messages/cluster.ts'
+import { addWarnings } from '../attempt/notes.ts'
 import { bootId } from '../host/proc.ts'
 import type { Found } from '../attempt/runtime.ts'
 import { type Attempt, graceOf, beganAt } from '../attempt/attempt.ts'
@@ -47,19 +49,52 @@ export async function stopWhenDue(
 }
 
 /**
- * Waits for a stop order, or returns undefined at the time limit. The limit counts from the attempt's start on the boot
+ * Sends a job script the signal of its `#SBATCH --signal` line, once for each time limit that it approaches. Resolves
+ * when the attempt is to be stopped.
+ */
+export async function signalBeforeLimit(
+  attempt: Attempt,
+  found: Found,
+  context: RunnerContext,
+  signal: AbortSignal,
+): Promise<void> {
+  const { name, seconds = 0 } = attempt.workload.spec.roles[attempt.task.role]?.job_script?.signal ?? {}
+  if (!name) return
+  const left = timeLeft(attempt, found)
+  for (; !attempt.record.stopped; await delay(1000, undefined, { signal })) {
+    const limit = attempt.limitSeconds() ?? 0
+    // With a shorter limit, the signal would come before the script has set its trap.
+    const isDue = limit > seconds && left() <= seconds * 1000
+    if (!isDue || attempt.record.signalledLimit === limit) continue
+    try {
+      await addWarnings(attempt, context, [message('script.signal_sent', { signal: name, seconds })])
+      await context.runtime.signal?.(found, name)
+      await attempt.remember({ signalledLimit: limit })
+    } catch (error) {
+      context.log.warn({ err: error, task: attempt.task.id }, 'failed to signal a task; retrying')
+    }
+  }
+}
+
+/**
+ * Returns a function that gives the ms until the time limit. The limit counts from the attempt's start on the boot
  * clock, so neither a restart of the agent nor a change of the wall clock affects it.
  */
+function timeLeft(attempt: Attempt, found: Found): () => number {
+  const { limitSeconds, record } = attempt
+  const noted = record.bootId === bootId() ? record.beganAt : undefined
+  const began = noted ?? beganAt(found.startedAt ?? record.startedAt)
+  return () => began + (limitSeconds() ?? Infinity) * 1000 - attempt.clock()
+}
+
+/** Waits for a stop order, or returns undefined at the time limit. */
 async function stopOrder(
   attempt: Attempt,
   found: Found,
   requested: AbortSignal,
   signal: AbortSignal,
 ): Promise<StopOrder | undefined> {
-  const { limitSeconds, record } = attempt
-  const noted = record.bootId === bootId() ? record.beganAt : undefined
-  const began = noted ?? beganAt(found.startedAt ?? record.startedAt)
-  const left = () => began + (limitSeconds() ?? Infinity) * 1000 - attempt.clock()
+  const left = timeLeft(attempt, found)
   const either = AbortSignal.any([signal, requested])
   for (let ms = left(); !either.aborted && ms > 0; ms = left())
     // The limit may be raised meanwhile, and timers cannot be set for more than some weeks.

@@ -20,8 +20,10 @@ import { timeSlices } from '../../../time/time-slices.ts'
 import type { ServiceDeps } from '../../context.ts'
 import { readBody } from './body.ts'
 import { readScripts, type Script } from './files.ts'
+import { checkLaunch } from './launch-check.ts'
 import { ScriptOptions } from './options.ts'
 import { withResources } from './resources.ts'
+import { readSignal } from './signal.ts'
 
 /**
  * Returns a spec with the defaults from its job scripts. `input` is the document that the spec was parsed from.
@@ -64,6 +66,7 @@ export async function withJobScripts(
       const notes = found.flatMap((one) => unreadNote(requested, one, dryRun))
       if (notes.length) spec = withRole(spec, name, { ...role, job_script: { notes } })
     }
+    checkLaunch(spec, spec.roles[name] ?? role, found)
     await pause()
   }
   return spec
@@ -118,8 +121,19 @@ function applied(
   const name = toName(line?.value ?? '')
   if (name) options.choose(line, { option: '--name', given: spec.name, expected: 'a name', read: () => name })
   const { notes, ...body } = readBody(file, text, spec, role, supportsLevel(state, 3))
-  const job_script = { ...(name && { name }), tasks, ...body, notes: [...options.notes(), ...notes] }
-  return withRole(spec, of.name, { ...role, command: runnable(role, script), job_script })
+  const {
+    signal,
+    command,
+    notes: ofSignal,
+  } = readSignal(state, spec, options, { file, command: runnable(role, script) })
+  const job_script = {
+    ...(name && { name }),
+    tasks,
+    ...(signal && { signal }),
+    ...body,
+    notes: [...options.notes(), ...ofSignal, ...notes],
+  }
+  return withRole(spec, of.name, { ...role, command, job_script })
 }
 
 function withJobFields(spec: WorkloadSpec, options: ScriptOptions): WorkloadSpec {

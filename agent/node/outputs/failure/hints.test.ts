@@ -18,6 +18,12 @@ test.each([
   ['job.sh: line 3: module: command not found', '`module`'],
   ["CondaError: Run 'conda init' before 'conda activate'", 'conda'],
   ['job.sh: line 5: /apps/etc/profile.d/conda.sh: No such file or directory', 'conda'],
+  ['OSError: You are trying to access a gated repo.', '`--home`'],
+  ['huggingface_hub.errors.GatedRepoError: 401 Client Error.', '`--secret HF_TOKEN=hf`'],
+  [
+    "DatasetNotFoundError: Dataset 'a/b' is a gated dataset on the Hub. You must be authenticated.",
+    '`--home`',
+  ],
   [noModule('wandb'), '--with wandb'],
   ['/usr/bin/python3: No module named pytest', '--with pytest'],
   [noModule('mingpt'), '--env PYTHONPATH=/code/src`'],

@@ -30,12 +30,18 @@ const deviceOutOfMemory = /OOM when allocating tensor.*GPU|RESOURCE.EXHAUSTED: O
 const oldDriver =
   /NVIDIA driver on your system is too old|driver version is insufficient|PTX was compiled with an unsupported toolchain/
 const noCuda = /No CUDA GPUs|is_available\(\) is False|no GPUs found|No supported gpu backend/
+const needsHubLogin =
+  /GatedRepoError|LocalTokenNotFoundError|access (a )?gated repo|Access to (model|dataset) \S+ is restricted|is a gated dataset|pass a token having permission/
 
 /** Returns advice for a failure, or undefined unless its cause is one of the known ones. */
 export async function hintFor(failure: Failure): Promise<Message | undefined> {
   const { error, log, hasGpu } = failure
   const skipped = failure.upload && (await skippedHint(error, failure.upload))
   if (skipped) return skipped
+  // The launcher's own error follows this line.
+  if (log.some((line) => line.includes('SeparateRunError: '))) return message('hint.separate_run')
+  // These errors have several lines.
+  if ([error, ...log.slice(-5)].some((line) => needsHubLogin.test(line))) return message('hint.hub_login')
   const module = /No module named '?([\w.]{1,100})(?:'|$)/.exec(error)?.[1]
   if (module) return moduleHint(module, (await failure.code()).python)
   const library = /(?<![\w/])(lib[\w.+-]{1,100}): cannot open shared object file: No such/.exec(error)?.[1]
