@@ -147,7 +147,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     const edit = (groups: number[]) =>
       site.lab.client().call('users.edit', { params: { user: 'ana' }, body: { groups } })
     await expect(edit([0])).rejects.toMatchObject({ code: 'invalid_request' })
-    const { uid } = await edit([4242])
+    await edit([4242])
     const container = await containerOf(id)
     expect(container?.Mounts.find(({ Destination }) => Destination === '/lab')?.Source).toMatch(
       /^\/run\/submarine-mounts\//,
@@ -157,7 +157,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     const shell = await site.engines[0]?.docker.getContainer(container?.Id ?? '').exec({ Cmd })
     await shell?.start({ Detach: true })
     await site.lab.ended(id)
-    expect(await site.lab.logOf(id)).toEqual(expect.arrayContaining(['of the lab', `g4242:x:4242:u${uid}`]))
+    expect(await site.lab.logOf(id)).toEqual(expect.arrayContaining(['of the lab', 'g4242:x:4242:ana']))
   })
 
   it('a task cannot enter a forbidden host directory by setting its working directory inside it', async () => {
