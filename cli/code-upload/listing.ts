@@ -1,4 +1,4 @@
-import { type Dirent, existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs'
+import { type Dirent, existsSync, readFileSync } from 'node:fs'
 import { realpath, stat } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -16,8 +16,6 @@ import { unchanged, UploadCache } from '../transfer/upload-cache.ts'
 import { isRepository, readGitRules, textOf } from './git-rules.ts'
 import { type GitState, readGitState } from './git.ts'
 
-/** Entries of an ignored directory that are looked at to estimate its size. */
-const mostSampled = 2000
 const [gitignore, dotGit] = [Buffer.from('.gitignore'), Buffer.from('.git')]
 
 /** The paths that an upload leaves out. They are relative to the directory, with "/" between parts. */
@@ -30,10 +28,10 @@ export interface Exclusions {
   readonly keys: string[]
   /** `.env` files and the like. */
   readonly credentials: string[]
-  /** Virtual environments and conda environments. */
+  /** Virtual environments and conda environments, unless they are ignored anyway. */
   readonly environments: string[]
-  /** Ignored bytes by directory. `isSample`: there is more than was counted. */
-  readonly ignored: Map<string, { bytes: number; isSample: boolean }>
+  /** The paths that an ignore file excludes. */
+  readonly ignored: SkippedPath[]
 }
 
 /** The files that an upload of a directory sends and leaves out. */
@@ -80,13 +78,13 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
     keys: [],
     credentials: [],
     environments: [],
-    ignored: new Map(),
+    ignored: [],
   }
   const walk = { root, env, exclusions }
   const entries: LocalEntry[] = []
   const progress = new ProgressLine(terminal, 'Scanning')
   try {
-    for (const entry of scanDirectory(root, filterOf(rules, '', walk))) {
+    for (const entry of scanDirectory(root, filterOf(rules, walk))) {
       // A workspace links to its session's inputs, where a job would mount its own.
       if (entry.target?.startsWith('/run/submarine/mounts/')) continue
       // A file that was uploaded before has been searched for keys already.
@@ -123,8 +121,7 @@ function isInside(directory: string, file: string): boolean {
   return relative !== '..' && !relative.startsWith(`..${path.sep}`) && !path.isAbsolute(relative)
 }
 
-/** `directory` is "" or ends in "/". */
-function filterOf(rules: CodeFilter, directory: string, walk: Walk): ScanFilter {
+function filterOf(rules: CodeFilter, walk: Walk): ScanFilter {
   const { root, env, exclusions } = walk
   return {
     enter(inner, children) {
@@ -134,7 +131,7 @@ function filterOf(rules: CodeFilter, directory: string, walk: Walk): ScanFilter 
       if (inner && has(dotGit) && isRepository(location))
         within = within.withRepository(inner, readGitRules(location, env))
       if (has(gitignore)) within = within.withGitignore(inner, textOf(location, '.gitignore'))
-      return filterOf(within, inner, walk)
+      return filterOf(within, walk)
     },
     accepts(at, child) {
       const isDirectory = child.isDirectory()
@@ -143,8 +140,9 @@ function filterOf(rules: CodeFilter, directory: string, walk: Walk): ScanFilter 
       const exclusion = skipped?.why
       if (exclusion === 'key') exclusions.keys.push(shown)
       else if (exclusion === 'credentials') exclusions.credentials.push(shown)
-      else if (exclusion === 'environment') exclusions.environments.push(shown)
-      else if (exclusion === 'ignored') addIgnored(at, isDirectory || !directory ? shown : directory, walk)
+      else if (exclusion === 'environment' && !rules.isIgnored(at, isDirectory))
+        exclusions.environments.push(shown)
+      else if (skipped?.why === 'ignored') exclusions.ignored.push(skipped)
       else if (!exclusion && isSpecial(child)) exclusions.special.push(at)
       if (skipped) exclusions.excluded.push(skipped)
       return !exclusion
@@ -154,19 +152,3 @@ function filterOf(rules: CodeFilter, directory: string, walk: Walk): ScanFilter 
 
 const isSpecial = (child: Dirent<Buffer>) =>
   !child.isFile() && !child.isDirectory() && !child.isSymbolicLink()
-
-/** Adds an ignored path's size to `group`. A data set may have millions of files, so only the first are counted. */
-function addIgnored(at: string, group: string, { root, exclusions }: Walk): void {
-  const sum = exclusions.ignored.get(group) ?? { bytes: 0, isSample: false }
-  exclusions.ignored.set(group, sum)
-  const files = [path.join(root, at)]
-  for (let seen = 0, file = files.pop(); file !== undefined; file = files.pop()) {
-    if (++seen > mostSampled) return void (sum.isSample = true)
-    const current = file
-    const found = orElse(undefined, () => lstatSync(current))
-    if (!found?.isDirectory()) sum.bytes += found?.size ?? 0
-    else
-      for (const name of orElse([], () => readdirSync(current)).slice(0, mostSampled))
-        files.push(path.join(file, name))
-  }
-}

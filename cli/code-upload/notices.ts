@@ -6,10 +6,9 @@ import { parentOf } from '../../contract/trees/path.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import type { LocalEntry } from '../transfer/scan.ts'
+import { ignoredNotice } from './ignored-notice.ts'
 import type { Listing } from './listing.ts'
 
-/** An ignored directory of at least this many bytes is named, because it may be data that the run needs. */
-const large = 1024 ** 2
 /** An upload of at least this many bytes or entries is explained, because it may include data by mistake. */
 const largeUpload = { bytes: 512 * 1024 ** 2, entries: 50_000 }
 const mostNamed = 5
@@ -25,21 +24,12 @@ export function showListing(
 }
 
 /** One line for each kind of file that an upload leaves out. */
-function exclusionNotices({ special, keys, credentials, environments, ignored }: Listing): string {
-  const big = [...ignored]
-    .filter(([, { bytes, isSample }]) => isSample || bytes >= large)
-    .toSorted(([, a], [, b]) => b.bytes - a.bytes)
-  const sized = big.map(
-    ([name, { bytes, isSample }]) => `${name} (${isSample ? 'over ' : ''}${formatBytes(bytes)})`,
-  )
+function exclusionNotices(listing: Listing): string {
+  const { special, keys, credentials, environments } = listing
   return [
     notice('private keys and logins', keys, 'Use `submarine secret set` for keys that the run needs.'),
     notice('may hold credentials', credentials, 'Pass values with --secret or --env.'),
-    notice(
-      'ignored',
-      sized,
-      `To upload it, add a line such as "!${plain(big[0]?.[0] ?? '')}" to .submarineignore.`,
-    ),
+    ignoredNotice(listing),
     notice(
       'virtual environment',
       environments,

@@ -96,7 +96,7 @@ export async function listCode(
       `Script ${script} not found in ${all.root}.`,
       'Check the path, and that no .gitignore or .submarineignore file excludes the script.',
     )
-  const listing = { ...all, entries, ignored: new Map([...all.ignored].filter(([at]) => !isModel(at))) }
+  const listing = { ...all, entries, ignored: all.ignored.filter((one) => !isModel(one.path)) }
   showListing(terminal, listing, options)
   return listing
 }

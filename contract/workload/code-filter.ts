@@ -105,6 +105,11 @@ export class CodeFilter {
     return { path: shown, why, rule, ...(has?.('__init__.py') && { isPackage: true }) }
   }
 
+  /** Whether a rule excludes a path, whatever it contains. */
+  isIgnored(path: string, isDirectory: boolean): boolean {
+    return !!this.#scope.rules.exclusion(this.#scope.base + path, isDirectory)
+  }
+
   /** Whether a file is left out although git tracks it. */
   excludesTracked(path: string): boolean {
     return !!this.#scope.ownRules.exclusion(this.#scope.base + path, false)

@@ -5,7 +5,8 @@
   import { t as code } from '../messages/new-experiment.ts'
   import { t } from '../messages/resources.ts'
   import { t as ui } from '../messages/ui.ts'
-  import { folderOf, type PickedEntry } from '../pages/experiments/folder.ts'
+  import { folderOf, type PickedEntry, type PickedFolder } from '../pages/experiments/folder.ts'
+  import IgnoredData from '../pages/experiments/IgnoredData.svelte'
   import { uploadCode } from '../pages/experiments/upload-code.ts'
   import Field from '../ui/Field.svelte'
   import Progress from '../ui/Progress.svelte'
@@ -24,11 +25,17 @@
   let isDirectory = $state(false)
   let name = $state<string>()
   const running = $derived(uploads.items.find((one) => one.name === name))
+  const folder = $derived(isCode && files?.length ? folderOf([...files]) : undefined)
   let cancel: (() => void) | undefined
   onDestroy(() => cancel?.())
 
-  /** Uploads the files, and resolves to their tree, or to undefined if there are none. Throws if it is cancelled. */
-  export async function upload(): Promise<string | undefined> {
+  /**
+   * Uploads the files, and resolves to their tree, or to undefined if there are none. `recordsOf` adds files to code.
+   * Throws if it is cancelled.
+   */
+  export async function upload(
+    recordsOf?: (code: PickedFolder) => Promise<PickedEntry[]>,
+  ): Promise<string | undefined> {
     const picked = [...(files ?? [])]
     if (!picked.length) return undefined
     const all = picked.map((file) => ({
@@ -36,8 +43,9 @@
       file,
       modified: file.lastModified,
     }))
-    const entries = isCode
-      ? (await folderOf(picked))!.entries
+    const chosen = await folder
+    const entries = chosen
+      ? [...chosen.entries, ...((await recordsOf?.(chosen)) ?? [])]
       : ((await select?.(all)) ?? all.filter(({ path }) => !path.startsWith('.git/')))
     const size = entries.reduce((sum, { file }) => sum + file.size, 0)
     name = picked[0]!.name
@@ -55,6 +63,7 @@
   {/snippet}
 </Field>
 <label><input type="checkbox" bind:checked={isDirectory} />{t.pickDirectory}</label>
+{#await folder then chosen}<IgnoredData folder={chosen} />{/await}
 {#if isCode && isDirectory && !inDesktop()}<p class="muted">{code.outerRules}</p>{/if}
 {#if running?.wait}
   <Progress label={ui[running.wait.stage]} sent={running.wait.bytes} size={running.wait.total} />

@@ -92,6 +92,12 @@ export const t = texts({
     '本页无法读取该目录之外的忽略文件，例如 git 的全局忽略文件。请在 .submarineignore 中列出私密文件，或使用 CLI。',
   ],
   notUploaded: [(names: string) => `Excluded: ${names}`, (names) => `已排除：${names}`],
+  ignoredData: [
+    (names: string, others: number, rule: string) =>
+      `Not uploaded (ignored): ${names}${others ? ` and ${others} more` : ''}. If needed, add a line such as "${rule}" to .submarineignore.`,
+    (names, others, rule) =>
+      `未上传（已忽略）：${names}${others ? ` 以及另外 ${others} 项` : ''}。如有需要，请在 .submarineignore 中添加一行，例如“${rule}”。`,
+  ],
   choose: ['Choose directory', '选择目录'],
   folder: [
     (files: number, size: string, skipped: number) =>

@@ -8,6 +8,7 @@
   import Field from '../../ui/Field.svelte'
   import { bytes, short } from '../../ui/format.ts'
   import { folderOf } from './folder.ts'
+  import IgnoredData from './IgnoredData.svelte'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   const { form, error }: { form: NewExperiment; error: string | undefined } = $props()
@@ -59,6 +60,7 @@
           <Button small kind="quiet" icon={X} label={t.noCode} onclick={() => setCode(null)} />
         {/if}
       </div>
+      <IgnoredData folder={form.folder} />
       {#if form.folder?.skipped}<p class="muted">
           {t.notUploaded(form.folder.skippedNames.slice(0, 12).join(', '))}
         </p>{/if}

@@ -27,6 +27,7 @@ export interface PickedFolder {
   readonly skipped: number
   /** The files and directories that are left out. */
   readonly skippedNames: readonly string[]
+  readonly skippedPaths: readonly SkippedPath[]
   /** The list of these paths, which a job uploads with its code. */
   readonly record?: PickedEntry
   /** False if git's ignore files outside the directory could not be read, as in a browser. */
@@ -83,8 +84,9 @@ async function select(
     onFile?.()
   }
   async function addDirectory(path: string, node: PickedNode, filter: CodeFilter): Promise<void> {
-    // An excluded directory can be huge, so it is not listed.
-    const children = filter.exclusion(path, () => false) ? undefined : await node.list?.()
+    // An excluded directory can be huge, so it is listed only if its name may mean either code or clutter.
+    const isListed = !filter.exclusion(path, () => false) || /(^|\/)(env|build)$/i.test(path)
+    const children = isListed ? await node.list?.() : undefined
     const excluded = filter.skipped(path, (child) => !!children?.has(child))
     if (excluded) skipped.push(excluded)
     if (excluded || !children) return
@@ -109,6 +111,7 @@ async function select(
     directories,
     bytes: entries.reduce((sum, { file }) => sum + file.size, 0),
     skipped: skipped.length,
+    skippedPaths: skipped,
     skippedNames: skipped
       .map(({ path }) => path.replace(/\/$/, '/…'))
       .sort((a, b) => a.split('/').length - b.split('/').length || (a < b ? -1 : 1)),

@@ -1,11 +1,13 @@
 // Every client must select the files that git itself lists.
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { listDirectory } from '../../../cli/code-upload/listing.ts'
+import { showListing } from '../../../cli/code-upload/notices.ts'
 import type { Terminal } from '../../../cli/terminal.ts'
+import { ignoredData } from '../../../contract/workload/ignored-data.ts'
 import { makeDesktopApi } from '../../../main/bridge/preload.ts'
 import type { In } from '../../../main/bridge/contract.ts'
 import { uploadHandlers } from '../../../main/desktop/uploads.ts'
@@ -40,7 +42,7 @@ function gitFiles(root: string): string[] {
   )
 }
 
-async function picked(root: string, inDesktop: boolean) {
+async function pickedFolder(root: string, inDesktop: boolean) {
   const locations = new Map<unknown, string>()
   const files = readdirSync(root, { recursive: true, withFileTypes: true })
     .filter((one) => one.isFile())
@@ -58,8 +60,11 @@ async function picked(root: string, inDesktop: boolean) {
     (file) => locations.get(file) ?? '',
   )
   vi.stubGlobal('window', inDesktop ? { desktop } : {})
-  return (await folderOf(files))?.entries.map((one) => one.path) ?? []
+  return folderOf(files)
 }
+
+const picked = async (root: string, inDesktop: boolean) =>
+  (await pickedFolder(root, inDesktop))?.entries.map((one) => one.path) ?? []
 
 let python: string | undefined
 const selectInPython = `
@@ -184,5 +189,60 @@ describe('file selection for uploads', commands('git', 'python3'), () => {
       `put .gitignore data/; put .submarineignore '!data/a/b'; git init -q data; files data/a/b data/a/c data/d`,
     )
     await expectSelected(root, ['.gitignore', '.submarineignore', 'data/a/b'])
+  })
+})
+
+const warnInPython = `
+import sys; from pathlib import Path; from submarine import _code
+skipped = []; list(_code._select(Path(sys.argv[1]), Path.home(), skipped.append)); _code.warn_of_ignored_data(skipped)`
+
+async function noticesOf(root: string) {
+  let cli = ''
+  const terminal = { env, err: (text: string) => (cli += text) } as unknown as Terminal
+  showListing(terminal, await listDirectory(terminal, root), { output: 'table' })
+  const cwd = path.join(import.meta.dirname, '../../../sdk/python')
+  const sdk = spawnSync('python3', ['-Bc', warnInPython, root], { cwd, encoding: 'utf8' }).stderr
+  const inConsole = ignoredData((await pickedFolder(root, false))?.skippedPaths ?? [])
+  return { cli, sdk, console: inConsole.map(({ name }) => name).join(', ') }
+}
+
+describe('notices about ignored files', commands('git', 'python3'), () => {
+  test.for([
+    ['data/', 'data/a.csv', 'data/'],
+    ['data/ *.csv', 'data/a.csv', 'data/'],
+    ['*.csv', 'a.csv b.csv', '*.csv'],
+    ['*.bin', 'data/one/train.bin data/two/train.bin', 'data/**/*.bin'],
+    ['data/* !data/.gitkeep', 'data/.gitkeep data/logs/a', 'data/logs/'],
+    ['*.pt', 'runs[1]/best.pt', 'runs[1]/best.pt'],
+    ['.data', '.data/imdb/a', '.data/'],
+    ['build/', 'src/build/__init__.py', 'src/build/'],
+  ] as const)(
+    'every client names what %j ignores of %j, with a rule that uploads it',
+    async ([rules, files, name]) => {
+      const root = prepare(`set -f; put .gitignore ${rules}; files train.py ${files}`)
+      const notices = await noticesOf(root)
+      const [, named, rule = ''] =
+        /^Not uploaded \(ignored\): (.*)\. If .*"(.*)".*\n$/.exec(notices.cli) ?? []
+      expect([named, notices.console]).toEqual([name, name])
+      expect(notices.sdk).toContain(`Not uploaded (ignored): ${name.split('*')[0]}`)
+      run(root, 'sh', '-c', 'printf %s "$0" >.submarineignore', rule)
+      await expectSelected(root, ['.gitignore', '.submarineignore', 'train.py', ...files.split(' ')])
+    },
+  )
+
+  test('no client names ignored clutter, however large it is, or an empty directory', async () => {
+    const clutter = `.venv/pyvenv.cfg env/pyvenv.cfg src/__pycache__/a.pyc node_modules/a/b.js build/lib/a.py dist/a.whl
+      src/a.egg-info/PKG-INFO src/_C.so .pytest_cache/a .idea/a.xml .DS_Store docs/_build/a.html wandb/run-1/a train.log a.py~`
+    const root =
+      prepare(`put .gitignore '*' '!train.py' '!src/' '!docs/'; files train.py ${clutter.replace('\n', '')}
+      truncate -s 2M dist/a.whl`)
+    expect(await noticesOf(root)).toEqual({ cli: '', sdk: '', console: '' })
+    run(root, 'mkdir', '-p', 'outputs/empty')
+    expect((await noticesOf(root)).cli).toBe('')
+  })
+
+  test('the CLI names small data before large results, in one line', async () => {
+    const root = prepare(`put .gitignore '*'; files a/1 b/1 c/1 d/1 e/1 data/1; truncate -s 2M a/1`)
+    expect((await noticesOf(root)).cli).toContain('(ignored): data/, a/ (2 MiB), b/, c/ and 2 more. ')
   })
 })

@@ -24,6 +24,7 @@ from ._git import (
     text_of,
     verdict,
 )
+from ._ignored_data import warn_of_ignored_data
 from ._trees import encode_name, entry_of, upload_tree
 
 _NEVER = ".git node_modules __pycache__ .submarine .venv .ipynb_checkpoints .mypy_cache .ssh .gnupg".split()
@@ -65,6 +66,7 @@ def upload_code(directory: str | os.PathLike[str], *, client: Client | None = No
     root = root if _is_session_home(root) else checked_root(root)
     skipped: list[Json] = []
     files = list(_select(root, Path.home().resolve(), skipped.append))
+    warn_of_ignored_data(skipped)
     entries = [entry_of("/".join(map(encode_name, file.relative_to(root).parts)), file) for file in files]
     code: Json = {}
     records = {"skipped.json": _skipped_record(skipped)} if skipped else {}

@@ -113,7 +113,7 @@ test('a code upload applies every .gitignore in the repository, and lets .submar
   expect(await uploaded()).toEqual([])
   const { stderr } = await run('repo/app')
   expect(await uploaded()).toEqual([...sent, skippedRecordPath].sort())
-  expect(stderr).toContain('Not uploaded (ignored): data/ (3 MiB).')
+  expect(stderr).toContain('Not uploaded (ignored): data/images.bin (3 MiB), notes.md, lib[1]/generated.py.')
 })
 
 test(
