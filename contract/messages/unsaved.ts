@@ -3,6 +3,13 @@ import { counted } from '../grammar/counted.ts'
 import { templates } from './catalog.ts'
 import { type Args, ended, endedZh, trashAdvice, trashAdviceZh } from './format.ts'
 
+/** The largest of some files, and the number of the others. */
+type Dropped = Args<'path', 'bytes' | 'others'>
+const dropped = ({ path, bytes, others }: Dropped) =>
+  `${path} (${formatBytes(bytes)})${others ? ` and ${others} more` : ''}`
+const droppedZh = ({ path, bytes, others }: Dropped) =>
+  `${path}（${formatBytes(bytes)}）${others ? `以及另外 ${others} 个文件` : ''}`
+
 /** Failures, events and warnings about outputs that are not stored. */
 export const unsaved = templates({
   'unsaved.failed': [
@@ -15,6 +22,21 @@ export const unsaved = templates({
     ({ cause }: Args<'cause'>) =>
       `Some outputs could not be copied from the container: ${cause}. Write such files below /code or /output.`,
     ({ cause }) => `部分输出无法从容器复制：${cause}。请将此类文件写入 /code 或 /output。`,
+  ],
+  'unsaved.in_cache': [
+    (files: Dropped) =>
+      `Not saved: ${dropped(files)}. Directories named .cache or with a CACHEDIR.TAG are not outputs, so write results elsewhere.`,
+    (files) =>
+      `未保存：${droppedZh(files)}。名为 .cache 或含有 CACHEDIR.TAG 的目录不属于输出，请将结果写入其他位置。`,
+  ],
+  'unsaved.outside': [
+    (files: Dropped) =>
+      `Not saved: ${dropped(files)}. To save such files, write them below /code or /output.`,
+    (files) => `未保存：${droppedZh(files)}。如需保存此类文件，请将其写入 /code 或 /output。`,
+  ],
+  'unsaved.unlisted': [
+    ({ cause }: Args<'cause'>) => `Not saved: any files beside /code (${cause}).`,
+    ({ cause }) => `未保存：/code 之外的所有文件（${cause}）。`,
   ],
   'unsaved.remote': [
     ({ cause }: Args<'cause'>) =>

@@ -85,6 +85,18 @@ describe('task outputs', () => {
     ])
   })
 
+  it('warns on the job about results in a cache directory, but not about uploaded files there', async () => {
+    const lab = await cluster()
+    const script =
+      'echo 0.93 > .cache/score; mkdir runs; touch runs/CACHEDIR.TAG; echo long weights > runs/a.pt'
+    const id = await run(lab, { 'train.sh': script, '.cache/vocabulary': 'the longest of the files' })
+    const { state, warnings } = await lab.ended(id)
+    expect([state, warnings]).toMatchObject([
+      'Succeeded',
+      [{ message: expect.stringContaining('Not saved: /code/runs/a.pt (13 B) and 1 more. ') }],
+    ])
+  })
+
   it("restores a task's output files for its retry, with their permissions, times and symlinks", async () => {
     const lab = await cluster()
     const script = `list() { find . $SUBMARINE_OUTPUT -mindepth 1 -printf '%P %y %m %.17T@ %l\\n' | sort; }

@@ -101,6 +101,12 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     ])
   })
 
+  it('warns on the job about a checkpoint in /tmp, but not about other files there', async () => {
+    const script = 'mkdir /tmp/out; fallocate -l 1M /tmp/out/best.pt; fallocate -l 2M /tmp/mnist.gz'
+    const { warnings } = await site.lab.ended((await site.submit('ana', script)).id)
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('/tmp/out/best.pt (1 MiB). ') }])
+  })
+
   it('mounts the outputs of an earlier run read-only', async () => {
     await output('mkdir -m 700 best; echo weights > best/model; echo 0.9 > /output/score', {
       name: 'earlier',

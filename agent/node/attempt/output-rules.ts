@@ -13,6 +13,10 @@ export const unsyncedPrefix = 'output/.unsynced-attempt-'
 
 /** A directory with one of these names in it is a virtual environment or a cache (https://bford.info/cachedir/). */
 export const markers = ['pyvenv.cfg', 'conda-meta', 'CACHEDIR.TAG']
+/** These tools tag their own directories. Cargo's has another name if CARGO_TARGET_DIR is set. */
+const toolCache = /^\.((pytest|ruff|mypy)_cache|tox|nox|pixi|hypothesis|pytype|pyre|gradle|ccache|pdm-build)$/
+const cargoMarker = '.rustc_info.json'
+const maxCaches = 100
 const uploadRules = new UploadRules('', '')
 /** Only these names can match a rule, and matching patterns against every path is slow. */
 const mayBeExcluded = /^\.|^node_modules$|^__pycache__$|\.env$|^config\.json$/
@@ -37,6 +41,8 @@ export const isSavedPath = (path: string): boolean => !systemName.test(path.spli
 export class OutputRules {
   /** The first files and directories that were left out although the user may miss them. */
   readonly skipped = new Set<string>()
+  /** The first cache directories that were left out and may hold results. */
+  readonly caches = new Set<string>()
   readonly #mountPoints: ReadonlySet<string>
   readonly #excluded = new Set<string>()
   /** Where a node without Docker links the models. In a container, a task may save its own files there. */
@@ -77,9 +83,11 @@ export class OutputRules {
     // A restored symlink in / could redirect the working directory or a mount.
     if (parentOf(path) === 'parent' && (type === 'symlink' || systemName.test(name))) return true
     if (isOutside(path) && homeSetting.test(name)) return this.#note(path, 'may hold credentials')
-    if (type === 'directory' && name === '.cache') return true
+    if (type === 'directory' && name === '.cache') return this.#noteCache(path)
     const marker = markers.find((one) => names?.includes(one))
-    if (marker) return marker === 'CACHEDIR.TAG' || this.#note(path, 'virtual environment')
+    if (marker === 'CACHEDIR.TAG')
+      return toolCache.test(name) || !!names?.includes(cargoMarker) || this.#noteCache(path)
+    if (marker) return this.#note(path, 'virtual environment')
     // The rules look at the last two names only, because the directories above have passed them already.
     const tail = path.split('/').slice(1).slice(-2).join('/')
     const exclusion = mayBeExcluded.test(name) ? uploadRules.exclusion(tail, type === 'directory') : undefined
@@ -94,6 +102,11 @@ export class OutputRules {
 
   /** The engine creates empty directories in a container, for mounts and for the task's user. */
   readonly isImplied = isOutside
+
+  #noteCache(path: string): true {
+    if (this.caches.size < maxCaches) this.caches.add(path)
+    return true
+  }
 
   #note(path: string, why: string): true {
     if (this.skipped.size < 10) this.skipped.add(`${taskPath(path.slice(0, 200))} (${why})`)

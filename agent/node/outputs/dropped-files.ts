@@ -1,10 +1,11 @@
-import { formatBytes } from '../../../contract/index.ts'
-import { nameOf } from '../../../contract/trees/path.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
+import { isBelow, nameOf } from '../../../contract/trees/path.ts'
 import type { Location } from '../../store/trees/directory.ts'
 import { type Found, listTree } from '../../store/trees/walk.ts'
 import { timeLimited } from '../../time/time-limit.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
+import { addWarnings } from '../attempt/notes.ts'
 import { isSavedPath } from '../attempt/output-rules.ts'
 import { hasUserFiles, outputSource } from './output-source.ts'
 import { personFiles } from '../environment/task-user.ts'
@@ -16,13 +17,26 @@ const searchMs = 2000
 const expected =
   /^\/(bin|dev|etc|lib\w*|run|sbin|usr\/(?!src$)[^/]+|var\/(?!tmp$)[^/]+|tmp\/(pip-|uv-|torch(inductor|elastic|_extensions)|triton|hsperfdata|submarine)[^/]*)$/
 const toolName = /^(__pycache__|site-packages|\.(cache|local|conda|nv|triton|npm|ipython))$/
+const resultName =
+  /\.(pth?|ckpt|safetensors|h5|keras|onnx|gguf)$|model\.bin$|(result|metric|prediction|score|submission)[^/]*\.(csv|tsv|jsonl?|txt)$/i
+/** Hidden directories, those of `mkdtemp` and `torch.hub`, and Ray's. */
+const scratchPath = /\/(\.|tmp\w{8}\/|tmp\.|hub\/|ray\/|pytest-of-)|cache/
 
-/** Returns a note about the files of an ended attempt that are dropped on purpose, such as those in /tmp. */
+/** Whether a dropped file is probably a result. Most files in /tmp are not, and must not put a warning on a job. */
+export const looksLikeResult = (path: string): boolean =>
+  resultName.test(nameOf(path)) && !scratchPath.test(path)
+
+/**
+ * Returns a note about the files of an ended attempt that are dropped on purpose, such as those in /tmp. If some look like
+ * results, it adds a warning about those instead.
+ */
 export async function droppedNotes(
-  { task, workload, record }: Attempt,
-  { folders }: RunnerContext,
+  attempt: Attempt,
+  context: RunnerContext,
   signal: AbortSignal,
 ): Promise<string[]> {
+  const { task, workload, record } = attempt
+  const { folders } = context
   if (record.startedAt === null || !hasUserFiles(workload)) return []
   const { layer } = record
   const home = outputSource(workload, record, folders.of(task.id, task.attempt)).roots.get('home')
@@ -42,17 +56,31 @@ export async function droppedNotes(
     const isSaved = path.slice(1) === layer?.home || (path.lastIndexOf('/') === 0 && isSavedPath(path))
     return isSaved || expected.test(path)
   }
-  let count = 0
-  let largest = { path: '', bytes: 0 }
+  const all = new DroppedFiles()
+  const results = new DroppedFiles()
+  const isDownloaded = (path: string) => layer?.caches?.some((cache) => isBelow(path, `/${cache}`))
   try {
     for await (const entry of listTree(roots, { skip, signal: timeLimited(signal, searchMs) })) {
-      if (entry.bytes) count++
-      if (entry.bytes > largest.bytes) largest = entry
+      all.add(entry)
+      if (looksLikeResult(entry.path) && !isDownloaded(entry.path)) results.add(entry)
     }
   } catch {
     // The note names what was found so far.
   }
-  if (!count) return []
-  const files = `${largest.path.slice(0, 200)} (${formatBytes(largest.bytes)})${count > 1 ? ` and ${count - 1} more` : ''}`
-  return [`Not saved: ${files}. To save such files, write them below /code or /output.`]
+  if (!results.summary) return all.summary ? [render(message('unsaved.outside', all.summary))] : []
+  await addWarnings(attempt, context, [message('unsaved.outside', results.summary)])
+  return []
+}
+
+/** Counts the files that are not empty, and remembers the largest. */
+export class DroppedFiles {
+  /** `others` is the number of the other files. */
+  summary: { path: string; bytes: number; others: number } | undefined
+
+  add({ path, bytes }: { path: string; bytes: number }): void {
+    if (!bytes) return
+    const { summary } = this
+    const largest = summary && summary.bytes >= bytes ? summary : { path: path.slice(0, 200), bytes }
+    this.summary = { ...largest, others: summary ? summary.others + 1 : 0 }
+  }
 }

@@ -6,6 +6,7 @@ import { breaksKernel } from './kernel.ts'
 import type { Attempt, Finished } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { addWarnings, appendNotes } from '../attempt/notes.ts'
+import { cacheWarnings } from './dropped-caches.ts'
 import { collectOutputs, lastSync, type SavedOutputs } from './outputs.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { Flushes } from '../host/flushes.ts'
@@ -102,12 +103,25 @@ async function saveOutputs(
     if (isRolledBack) await attempt.revokeSuccess()
     await appendNotes(context, task.id, task.attempt, notes)
     if (workload.build) return { artifacts: notes.some(breaksKernel) ? null : tree }
+    await warnOfCaches(attempt, context, saved, signal)
     if (!firstMissing) return { artifacts: tree }
     return {
       artifacts: tree,
       unsaved: await findUnsaved(attempt, context, taskPath(firstMissing), saved, signal),
     }
   }
+}
+
+async function warnOfCaches(
+  attempt: Attempt,
+  context: RunnerContext,
+  { caches = [] }: SavedOutputs,
+  signal: AbortSignal,
+): Promise<void> {
+  const { task, workload, record } = attempt
+  if (!caches.length || !hasUserFiles(workload)) return
+  const source = outputSource(workload, record, context.folders.of(task.id, task.attempt))
+  await addWarnings(attempt, context, await cacheWarnings(source, caches, signal))
 }
 
 /** Returns undefined if the store has all files after all: in `saved`, or else in the last sync. */

@@ -4,7 +4,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
-import { appendNotes } from '../attempt/notes.ts'
+import { addWarnings, appendNotes } from '../attempt/notes.ts'
 import { Directory } from '../../store/trees/directory.ts'
 import { type AttemptFolder, restoredRoots } from '../attempt/folders.ts'
 import type { Layer } from '../attempt/runtime.ts'
@@ -34,8 +34,7 @@ export async function obtainLayer(
   const directory = path.join(folder.root, 'layer')
   if (found && !attempt.record.layer) {
     const { layer, missing, unlisted } = await runtime.copyLayer(found, { directory, space, signal })
-    if (unlisted)
-      await appendNotes(context, task.id, task.attempt, [`Not saved: any files beside /code (${unlisted})`])
+    if (unlisted) await addWarnings(attempt, context, [message('unsaved.unlisted', { cause: unlisted })])
     await reportMissing(attempt, context, missing)
     if (!layer) return
     await flush(directory, signal)

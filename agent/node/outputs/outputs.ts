@@ -29,6 +29,8 @@ export interface SavedOutputs extends Pick<
 > {
   /** Sentences for the task's log about files that were not saved. */
   readonly notes: readonly string[]
+  /** The cache directories that were left out and may hold results. */
+  readonly caches?: readonly string[]
   /** Whether the host crashed, and newer files than those of the last sync were set aside. */
   readonly isRolledBack?: boolean
 }
@@ -179,7 +181,7 @@ async function save(
     if (saved.isDiskLow && options.mayWait?.()) throw new ProblemError('disk_low')
     const lines = [...notes.map(taskPath), ...rules.skipped].map((note) => `Not saved: ${note}`)
     if (unsaved > notes.length) lines.push(`Not saved: ${unsaved - notes.length} more files`)
-    return { ...saved, notes: lines }
+    return { ...saved, notes: lines, caches: [...rules.caches] }
   } catch (error) {
     added.undo()
     throw error
