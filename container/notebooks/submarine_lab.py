@@ -6,6 +6,7 @@ import os
 import signal
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 
 # The session watches for changed notebooks from this import on, and the next ones are slow.
@@ -63,7 +64,12 @@ class SyncedContents(AsyncLargeFileManager):
             workspace.move(old_path.strip("/"), new_path.strip("/"))
 
     async def delete_file(self, path):
-        await super().delete_file(path)
+        file = Path(self.root_dir, path.strip("/"))
+        # Jupyter would treat a symlink to a directory as that directory, and fail.
+        if file.is_symlink() and ".." not in file.parts:
+            file.unlink()
+        else:
+            await super().delete_file(path)
         workspace.move(path.strip("/"), None)
 
 
@@ -150,10 +156,21 @@ def link_programs():
     os.environ["PATH"] += f":{temporary}/bin"
 
 
+def mention_old_trash():
+    """Up to version 0.4, deleted files went to a hidden trash. Only their owner may empty it."""
+    for trash in Path.home() / ".local/share/Trash", workspace.root / f".Trash-{os.getuid()}":
+        with suppress(OSError):
+            if any((trash / "files").iterdir()):
+                session.notices[f"trash-{trash.name}"] = (
+                    f"Files that you deleted earlier still use space. To free it, run this in a terminal: rm -rf {trash}"
+                )
+
+
 def main():
     os.chdir(workspace.root)
     link_programs()
     write_config()
+    mention_old_trash()
     extensions.refresh()
     options = {
         "ServerApp.ip": session.host,
@@ -169,6 +186,9 @@ def main():
         "ServerApp.kernel_manager_class": "__main__.Kernels",
         # A login shell would reset PATH, and lose the kernels.
         "ServerApp.terminado_settings": {"shell_command": [os.environ["SHELL"]]},
+        # The page cannot show or empty the trash, which would fill the volume.
+        "FileContentsManager.delete_to_trash": False,
+        "FileContentsManager.always_delete_dir": True,
         "IdentityProvider.token": "",
         "LabApp.extension_manager": "readonly",
         "LabApp.labextensions_path": extensions.directory,
