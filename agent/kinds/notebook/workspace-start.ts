@@ -85,7 +85,7 @@ export async function continueWorkspace(
   // A workspace in which no session has run has nothing to protect.
   if (volume?.status.writers && !(await continues(volume.status.last_start?.code)))
     throw new ProblemError('conflict', `The workspace of session ${spec.name} holds another project.`, {
-      hint: `Choose another name, as in \`submarine notebook start NAME --code .\`, or move the workspace to the trash with \`submarine volume delete ${resourceName(volume.id)}\`.`,
+      hint: `To continue that project, upload its own directory, not a subdirectory or a parent. Otherwise choose another name, as in \`submarine notebook start NAME --code .\`, or move the workspace to the trash with \`submarine volume delete ${resourceName(volume.id)}\`.`,
     })
   if (!earlier || !(await continues(earlier.workload.spec.code))) return spec
   const { id, state, stop_requested } = earlier.workload
