@@ -1,5 +1,6 @@
 // Adds the git history to the code of a session. container/notebooks/upload_history.py reads it.
 import { execFile } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
@@ -7,6 +8,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import {
   excludedPath,
+  excludedRecord,
   historyPath,
   type ProjectRecord,
   projectRecordPath,
@@ -30,9 +32,8 @@ export async function withHistory<T>(
 ): Promise<T> {
   const record = await recordOf(listing, shared)
   const entries = [fileEntry(projectRecordPath, Buffer.from(JSON.stringify(record)))]
-  // In a shared session, excluding a file takes it away from the guests.
-  const paths = shared ? [] : listing.excluded.map((one) => one.path.replace(/\/$/, '')).sort()
-  entries.push(fileEntry(excludedPath, Buffer.from(JSON.stringify({ paths }))))
+  const excluded = excludedRecord(listing.excluded, shared, (text) => hash('sha256', text))
+  entries.push(fileEntry(excludedPath, Buffer.from(excluded)))
   if (!listing.git) return upload(entries)
   const clone = await mkdtemp(path.join(os.tmpdir(), 'submarine-history-'))
   try {

@@ -55,10 +55,22 @@ def tagged(file: Path, tag: str) -> Path:
 
 
 class Merge:
-    """`note` receives the kind, name and detail of a MergeReport. `draft` is a free path on the workspace's disk."""
+    """`note` receives the kind, name and detail of a MergeReport. `draft` is a free path on the workspace's disk.
 
-    def __init__(self, source: Path, root: Path, draft: Path, note: Callable[..., None]) -> None:
+    `save` receives each file before it is deleted or replaced. `tag` names the source's version in a conflict.
+    """
+
+    def __init__(
+        self,
+        source: Path,
+        root: Path,
+        draft: Path,
+        note: Callable[..., None],
+        save: Callable[[Path], None],
+        tag: str = "upload",
+    ) -> None:
         self.source, self.root, self.draft, self.note = source, root, draft, note
+        self.save, self.tag = save, tag
         self.deleted = []
         self.directories = {"": root}
 
@@ -80,13 +92,23 @@ class Merge:
         changed = [path for path in uploaded if uploaded[path] != base.get(path)]
         for step, paths in (self._delete, sorted(gone, reverse=True)), (self._update, changed):
             for path in paths:
-                try:
-                    step(path, base.get(path, MISSING), uploaded.get(path, MISSING))
-                except OSError as error:
-                    self.note("failed", path, error.strerror or str(error))
-                    self.draft.unlink(missing_ok=True)
+                if not self._try(step, path, base.get(path, MISSING), uploaded.get(path, MISSING)):
                     result[path] = base.get(path, MISSING)
         return {path: version for path, version in result.items() if version != MISSING}
+
+    def update(self, paths: Iterable[str], base: dict[str, list]) -> None:
+        """Applies only these files of the source, and deletes nothing."""
+        for path in paths:
+            self._try(self._update, path, base.get(path, MISSING), version_of(self.source / path))
+
+    def _try(self, step, path, old, new):
+        try:
+            step(path, old, new)
+        except OSError as error:
+            self.note("failed", path, error.strerror or str(error))
+            self.draft.unlink(missing_ok=True)
+            return False
+        return True
 
     def _delete(self, path, old, new):
         file = self.root / path
@@ -98,7 +120,9 @@ class Merge:
             with suppress(OSError):
                 file.rmdir()
         elif own[0] in (old[0], None):
-            file.unlink(missing_ok=True)
+            if own != MISSING:
+                self.save(file)
+                file.unlink()
             self.deleted.append(path)
         elif new == MISSING:
             self.note("retained", path)
@@ -109,7 +133,7 @@ class Merge:
             parent, name = os.path.split(path)
             wanted = place = self._directory(parent) / name
             while os.path.lexists(place) and not is_directory(place):
-                place = place.with_name(f"{place.name}.upload")
+                place = place.with_name(f"{place.name}.{self.tag}")
             place.mkdir(exist_ok=True)
             if place != wanted:
                 self.note("conflict", path, str(place.relative_to(self.root)))
@@ -136,11 +160,12 @@ class Merge:
             self._keep_both(path, file, new)
 
     def _keep_both(self, path, file, new):
-        copy, number = tagged(file, "upload"), 1
+        copy, number = tagged(file, self.tag), 1
         while version_of(copy)[0] not in (None, new[0]):
             number += 1
-            copy = tagged(file, f"upload-{number}")
-        self._copy(self.source / path, copy)
+            copy = tagged(file, f"{self.tag}-{number}")
+        if not os.path.lexists(copy):
+            self._copy(self.source / path, copy)
         self.note("conflict", path, str(copy.relative_to(self.root)))
 
     def _copy(self, source, file, keeps_time=False, mode_from=None):
@@ -152,4 +177,6 @@ class Merge:
             # A changed file must look new to make, and to the sync of stored notebooks.
             if keeps_time or found.st_size > MAX_HASHED_BYTES:
                 os.utime(self.draft, ns=(found.st_atime_ns, found.st_mtime_ns))
+        if os.path.lexists(file):
+            self.save(file)
         self.draft.replace(file)

@@ -12,10 +12,14 @@ import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from previous_files import PreviousFiles, delete_expired, saved_sets
 from upload_history import History, read_json
 from upload_merge import Merge, is_directory, versions_in
 
 MAX_NOTES = 10
+# These kinds sum up many files, so no number of conflicts may hide them.
+SUMMARIES, MAX_SUMMARIES = ("deleted", "replaced", "withdrawn", "restorable"), 12
+MAX_LIST_CHARACTERS = 250
 # A session that is stopping has 30 seconds. One on a lost node may hold its lock on shared storage for longer.
 LOCK_SECONDS = 60
 
@@ -29,6 +33,7 @@ class WorkspaceSetup:
         self.draft = self.private / "draft"
         self.state = {}
         self.notes = []
+        self.previous = PreviousFiles(root, session)
         # The files that the upload has deleted.
         self.deleted = []
 
@@ -43,9 +48,11 @@ class WorkspaceSetup:
         for path, target in self.setup["links"]:
             with self._step(path):
                 self._link(path, target)
-        notes = sorted(self.notes, key=lambda note: (note[0] != "failed", note[0] not in ("diverged", "other_branch")))
+        notes = [note for note in self.notes if note[0] not in SUMMARIES]
+        notes.sort(key=lambda note: (note[0] != "failed", note[0] not in ("diverged", "other_branch")))
         if len(notes) > MAX_NOTES:
             notes[MAX_NOTES:] = [["more", "", str(len(notes) - MAX_NOTES)]]
+        notes += [note for note in self.notes if note[0] in SUMMARIES][-MAX_SUMMARIES:]
         return {"notes": [{"kind": kind, "name": name[-300:], "detail": detail[-300:]} for kind, name, detail in notes]}
 
     def mark_reported(self) -> None:
@@ -85,6 +92,9 @@ class WorkspaceSetup:
         if self.state.get("reported_by") in (None, self.session):
             for note in self.state.get("notes", []):
                 self._note(*note)
+        # The user must have been told of the files before they expire.
+        if not self.notes and not self.state.get("is_merging"):
+            delete_expired(self.root)
 
     def _save(self, **changes):
         self.state.update(changes)
@@ -98,7 +108,7 @@ class WorkspaceSetup:
     def _add_earlier_files(self):
         earlier = Path(self.setup["earlier"])
         if earlier.is_dir() and not self.state.get("has_earlier_files"):
-            Merge(earlier, self.root, self.draft, self._note).run({})
+            Merge(earlier, self.root, self.draft, self._note, self.previous.add).run({})
             self._save(has_earlier_files=not self._has_failed())
 
     def _base(self, upload):
@@ -113,20 +123,51 @@ class WorkspaceSetup:
         upload, head = Path(self.setup["upload"]), self.state.get("head")
         history = History(upload, self.root, self.setup["directory"], self.draft)
         was_interrupted, superseded = self.state.get("is_merging", False), None
-        self._save(is_merging=True, version=None)
+        # A session that was interrupted has not reported the files that it saved.
+        unreported = [name for name in self.state.get("unreported", []) if name != self.session] + [self.session]
+        self._save(is_merging=True, version=None, unreported=unreported)
         if history.source.path.is_dir():
             with self._step("the git history"):
                 superseded = history.add_objects(was_interrupted)
-        merge = Merge(upload, self.root, self.draft, self._note)
-        excluded = read_json(upload / ".submarine/excluded.json").get("paths", ())
-        files = merge.run(self._base(upload), superseded or (), excluded)
-        self.deleted = merge.deleted
+        files = self._merge_files(upload, superseded or ())
+        for name in unreported:
+            self._note_saved(PreviousFiles(self.root, name))
         if superseded is not None:
             with self._step("the git history"):
                 head = history.move_branches(head, self._note)
         version = None if self._has_failed() else self.setup["version"]
         notes = [note for note in self.notes if note[0] != "failed"]
-        self._save(is_merging=False, version=version, files=files, head=head, notes=notes, reported_by=None)
+        self._save(
+            is_merging=False, version=version, files=files, head=head, notes=notes, reported_by=None, unreported=[]
+        )
+
+    def _merge_files(self, upload, superseded):
+        """Returns the base of the next merge."""
+        excluded = read_json(upload / ".submarine/excluded.json")
+        merge = Merge(upload, self.root, self.draft, self._note, self.previous.add)
+        files = merge.run(self._base(upload), superseded, excluded.get("paths", ()))
+        self.deleted = merge.deleted
+        if digests := set(excluded.get("withdrawn", ())):
+            with self._step("the saved files"):
+                withdrawn = {path for one in saved_sets(self.root) for path in one.withdraw(digests)}
+                self._note_list("withdrawn", sorted(withdrawn))
+        return files
+
+    def _note_saved(self, saved):
+        paths = saved.paths()
+        replaced = {path for path in paths if os.path.lexists(self.root / path) and not is_directory(self.root / path)}
+        self._note_list("deleted", [path for path in paths if path not in replaced])
+        self._note_list("replaced", sorted(replaced))
+        if paths:
+            self._note("restorable", saved.name)
+
+    def _note_list(self, kind, paths):
+        """Adds a note with the first paths, and with the number of the others."""
+        shown = paths[:1]
+        while len(shown) < len(paths) and len(", ".join(paths[: len(shown) + 1])) <= MAX_LIST_CHARACTERS:
+            shown.append(paths[len(shown)])
+        if paths:
+            self._note(kind, ", ".join(shown), str(len(paths) - len(shown) or ""))
 
     def _link(self, path, target):
         """Shows a mount at its path. The files that a real mount would hide get another name meanwhile."""

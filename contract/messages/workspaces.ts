@@ -2,6 +2,12 @@ import { templates } from './catalog.ts'
 import type { Args } from './format.ts'
 
 type Note = Args<'name' | 'detail'>
+type Restorable = Args<'name' | 'session'>
+
+/** `name` lists the first files, and `detail` is the number of the others. */
+const files = ({ name, detail }: Note) => (detail ? `${name} and ${detail} more` : name)
+const filesZh = ({ name, detail }: Note) => (detail ? `${name} 以及另外 ${detail} 个文件` : name)
+const restoreCommand = ({ name, session }: Restorable) => `submarine exec ${session} -- restore-files ${name}`
 
 /** The notes of a session about the upload that it has applied to its workspace. */
 export const workspaces = templates({
@@ -40,6 +46,34 @@ export const workspaces = templates({
     ({ name, detail }: Note) =>
       `Failed to update ${name}: ${detail}. Fix the cause, and start the session again.`,
     ({ name, detail }) => `无法更新 ${name}：${detail}。请排除原因后重新启动会话。`,
+  ],
+  'workspace.deleted': [
+    (note: Note) => `The upload deleted ${files(note)}.`,
+    (note) => `上传已删除 ${filesZh(note)}。`,
+  ],
+  'workspace.replaced': [
+    (note: Note) => `The upload replaced ${files(note)}.`,
+    (note) => `上传已替换 ${filesZh(note)}。`,
+  ],
+  'workspace.will_delete': [
+    (note: Note) =>
+      `The upload lacks these files, and deletes them unless they changed in the workspace: ${files(note)}.`,
+    (note) => `上传内容中没有以下文件；若它们在工作区中未更改，将被删除：${filesZh(note)}。`,
+  ],
+  'workspace.will_replace': [
+    (note: Note) => `The upload replaces these files, unless they changed in the workspace: ${files(note)}.`,
+    (note) => `以下文件若在工作区中未更改，将被上传内容替换：${filesZh(note)}。`,
+  ],
+  'workspace.withdrawn': [
+    (note: Note) =>
+      `The upload excludes ${files(note)}. No copy stays in the workspace, where invited users could read it.`,
+    (note) => `上传已排除 ${filesZh(note)}。工作区中不保留副本，以免受邀用户读取。`,
+  ],
+  'workspace.restorable': [
+    (note: Restorable) =>
+      `The old files stay in /code/.submarine/previous for 7 days. To bring them back, run \`${restoreCommand(note)}\` while the session runs.`,
+    (note) =>
+      `旧文件会在 /code/.submarine/previous 中保留 7 天。如需恢复，请在会话运行时执行 \`${restoreCommand(note)}\`。`,
   ],
   'workspace.more': [
     ({ detail }: Note) => `The session's log lists ${detail} more.`,

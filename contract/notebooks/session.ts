@@ -96,7 +96,9 @@ export const Session = z
     warnings: z
       .array(Reason)
       .optional()
-      .describe('Conflicts and failures when its code was applied to that volume.'),
+      .describe(
+        'Conflicts, failures, and deleted or replaced files when its code was applied to that volume. The response to a start has a forecast.',
+      ),
     tensorboard: z
       .array(z.string())
       .optional()

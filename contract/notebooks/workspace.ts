@@ -10,8 +10,21 @@ export const earlierFilesTarget = '/run/submarine/earlier'
 /** The paths of a bare git repository and of a `ProjectRecord` in the code of a session. Both are optional. */
 export const historyPath = '.submarine/history.git'
 export const projectRecordPath = '.submarine/project.json'
-/** An optional `{ paths }`: the files and directories that exist on the user's computer, but were not uploaded. */
+/** An optional `excludedRecord`. */
 export const excludedPath = '.submarine/excluded.json'
+
+/**
+ * Returns the JSON about the paths that exist on the user's computer, but were not uploaded. A private workspace retains
+ * them. In a shared one, excluding a file takes it away from the guests, who get only the hex `sha256` of each path.
+ */
+export function excludedRecord(
+  excluded: readonly { path: string }[],
+  shared: boolean,
+  sha256: (text: string) => string,
+): string {
+  const paths = excluded.map(({ path }) => path.replace(/\/$/, '')).sort()
+  return JSON.stringify(shared ? { withdrawn: paths.map((path) => sha256(path)).sort() } : { paths })
+}
 
 export const ProjectRecord = z.object({
   /** The name of the uploaded directory. */
@@ -24,6 +37,9 @@ export const ProjectRecord = z.object({
   withheld: z.array(z.string()),
 })
 export type ProjectRecord = z.output<typeof ProjectRecord>
+
+/** The kinds of notes about the files that an upload has deleted or replaced. They need state level 4. */
+export const displacementKinds = ['deleted', 'replaced', 'withdrawn', 'restorable'] as const
 
 /** The results of applying an upload that the user must know. contract/messages/workspaces.ts explains the kinds. */
 export const MergeReport = z.strictObject({
@@ -39,11 +55,12 @@ export const MergeReport = z.strictObject({
           'covered',
           'failed',
           'more',
+          ...displacementKinds,
         ]),
         name: z.string().max(600),
         detail: z.string().max(600),
       }),
     )
-    .max(11),
+    .max(23),
 })
 export type MergeReport = z.output<typeof MergeReport>

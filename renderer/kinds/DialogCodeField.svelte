@@ -18,9 +18,12 @@
   onDestroy(() => closed.abort())
 
   /** Uploads or fetches the code, and resolves to the field `code`, or to undefined if no files are chosen. */
-  export async function resolve(storages?: string[]): Promise<Code | undefined> {
+  export async function resolve(
+    storages?: string[],
+    recordsOf?: Parameters<UploadField['upload']>[0],
+  ): Promise<Code | undefined> {
     if (code?.url === undefined) {
-      const upload = await files?.upload()
+      const upload = await files?.upload(recordsOf)
       return upload ? { upload } : undefined
     }
     if (code.upload) return code

@@ -5,12 +5,13 @@ import os from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { warningsOf } from '../../agent/kinds/notebook/state.ts'
 import { createRepository } from '../../agent/node/inputs/git/repository.ts'
 import { withHistory } from '../../cli/code-upload/history.ts'
 import { listDirectory } from '../../cli/code-upload/listing.ts'
 import { gitEntries } from '../../cli/code-upload/upload.ts'
 import type { Terminal } from '../../cli/terminal.ts'
-import { MergeReport } from '../../contract/notebooks/workspace.ts'
+import { displacementKinds, MergeReport } from '../../contract/notebooks/workspace.ts'
 import { commands } from '../setup/needs.ts'
 
 const exec = promisify(execFile)
@@ -26,6 +27,7 @@ setup.mark_reported()`
 let root: string
 let uploads: number
 let printed: string
+let displaced: string[]
 const at = (...parts: string[]) => path.join(root, ...parts)
 const env = () => ({
   PATH: process.env['PATH'],
@@ -62,7 +64,7 @@ async function upload(shared = false): Promise<void> {
   await createRepository(directory, { git: listing.git }, new AbortController().signal)
 }
 
-/** Starts a session with the last upload, and returns its notes. */
+/** Starts a session with the last upload, and returns its notes. Those about displaced files are in `displaced`. */
 async function start(more: object = {}): Promise<string[]> {
   const version = `upload-${uploads}`
   const setup = {
@@ -76,7 +78,16 @@ async function start(more: object = {}): Promise<string[]> {
   }
   const { stdout } = await exec('python3', ['-Bc', program, JSON.stringify(setup)], { cwd: root, env: env() })
   const { notes } = MergeReport.parse(JSON.parse(stdout.trim().split('\n').at(-1) ?? ''))
-  return notes.map(({ kind, name, detail }) => `${kind} ${name} ${detail}`.trim()).sort()
+  const summaries = notes.filter(({ kind }) => displacementKinds.some((one) => one === kind))
+  displaced = warningsOf('lab', summaries).map(({ message }) => message)
+  const others = notes.filter((note) => !summaries.includes(note))
+  return others.map(({ kind, name, detail }) => `${kind} ${name} ${detail}`.trim()).sort()
+}
+
+/** Runs the `restore-files` command that a message names. */
+function restore(message: string | undefined, more = ''): Promise<string> {
+  const [, id] = /restore-files ([\w-]+)/.exec(message ?? '') ?? []
+  return session(`python3 -B -m restore_files "$PWD" ${id} ${more}`)
 }
 
 async function change(script: string, shared = false): Promise<string[]> {
@@ -98,7 +109,11 @@ describe('applying an upload to a workspace', { ...commands('python3', 'git'), t
     )
     await upload()
     await expect(start({ killAt: 'removed' })).rejects.toMatchObject({ signal: 'SIGKILL' })
-    const notes = await start()
+    const notes = await start({ session: 'next' })
+    expect(displaced.slice(0, 2)).toEqual([
+      'The upload deleted gone, to-dir, to-file/a.',
+      expect.stringContaining('restore-files upload-2'),
+    ])
     expect(notes).toEqual(
       expect.arrayContaining([
         'conflict both.py both.upload.py',
@@ -112,9 +127,68 @@ describe('applying an upload to a workspace', { ...commands('python3', 'git'), t
         'mine:session mode:session removed:new theirs:new to-dir/a:new to-file:new',
     )
     await session('test -x mode; rm both.upload.py theirs')
-    expect(await start()).toEqual(notes)
+    expect(await start({ session: 'next' })).toEqual(notes)
     expect(await change('true')).toEqual([])
     expect(await session('ls')).not.toMatch(/theirs|both.upload/)
+  })
+
+  test('lists a result that an upload deletes, and restores it after further starts within seven days', async () => {
+    await change('echo 1 >train.py')
+    await session('mkdir results; echo weights >results/best.pt')
+    await change('cp -r ../code/results .')
+    expect(displaced).toEqual([])
+    await change('rm -r results')
+    const [deleted, command] = displaced
+    expect(deleted).toBe('The upload deleted results/best.pt.')
+    await session('touch -d "167 hours ago" .submarine/previous/*')
+    for (const version of [2, 3]) await change(`echo ${version} >train.py`)
+    expect(await restore(command)).toBe('Restored results/best.pt')
+    await change('echo 4 >train.py')
+    expect(await files()).toEqual(['results/best.pt:weights', 'train.py:4'])
+    await session('touch -d "169 hours ago" .submarine/previous/upload-3')
+    await change('true')
+    await expect(restore(command)).rejects.toThrow('deleted after 7 days')
+  })
+
+  test('restores what a fresh clone has deleted and reverted, and overwrites no later edit', async () => {
+    await change(
+      'git init -q; echo old | tee train.py >eval.py; git add .; git -c user.name=a -c user.email=a@b commit -qm one',
+    )
+    await change('echo new | tee train.py eval.py >new_idea.py; chmod +x train.py; ln -s train.py link')
+    await change('mv ../laptop ../first; git clone -q ../first ../laptop')
+    const [deleted, replaced, command] = displaced
+    expect([deleted, replaced]).toEqual([
+      'The upload deleted link, new_idea.py.',
+      'The upload replaced eval.py, train.py.',
+    ])
+    await expect(restore(command, 'typo')).rejects.toThrow('has no file typo')
+    expect(await restore(command, './new_idea.py')).toBe('Restored new_idea.py')
+    await session('echo later >eval.py')
+    const output = await restore(command)
+    expect((await files()).join(' ')).toBe(
+      'eval.py:later eval.restored.py:new link:new new_idea.py:new train.py:new',
+    )
+    await session('test -x train.py; test -L link')
+    expect(await restore(output)).toContain('Restored train.py\n')
+    expect(await session('cat train.py')).toBe('old')
+  })
+
+  test('counts the deleted files that it cannot name, however many conflicts there are', async () => {
+    await change('for n in $(seq 100 399); do echo old >file-$n; done')
+    await session('for f in file-10* file-11*; do echo session >$f; done')
+    expect(await change('rm file-*; echo 1 >a')).toContain('more  10')
+    expect(displaced[0]).toMatch(/^The upload deleted file-120, .*, file-144 and 255 more\.$/)
+  })
+
+  test('leaves the guests of a shared session no saved version of an excluded file', async () => {
+    for (const version of [1, 2])
+      await change(`mkdir -p keys; echo secret-${version} >keys/a; echo 1 >b`, true)
+    await change('echo keys >.submarineignore; rm b', true)
+    expect(displaced.slice(0, 2)).toEqual([
+      expect.stringContaining('excludes keys/a.'),
+      'The upload deleted b.',
+    ])
+    expect(await session('grep -r secret . || true')).toBe('')
   })
 
   test('takes over the files of an earlier session, and gives back the files that a mount covered', async () => {

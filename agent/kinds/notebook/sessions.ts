@@ -11,6 +11,7 @@ import type { AuditService } from '../../api/cluster/audit.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { findResource } from '../../api/resources.ts'
 import { newId } from '../../api/workloads/submit.ts'
+import { forecastOf } from './forecast.ts'
 import { withReuseHint } from './reuse.ts'
 import { sessionSpec, sessionStart } from './session-spec.ts'
 import {
@@ -54,7 +55,12 @@ export class SessionService {
       throw withReuseHint(error, reused)
     }
     const row = cluster.state().workloads.get(named.id) as SessionRow
-    return { ...sessionView(cluster.state(), row), ...(reused && { reused }) }
+    const warnings = warningsOf(row.name, await forecastOf(this.#deps, row, chosen.start?.volume))
+    return {
+      ...sessionView(cluster.state(), row),
+      ...(reused && { reused }),
+      ...(warnings.length > 0 && { warnings }),
+    }
   }
 
   async list(actor: Actor, consistency: Consistency): Promise<{ items: Session[] }> {
@@ -79,7 +85,7 @@ export class SessionService {
       saved: tree !== null,
     }))
     // The warnings name files, which only those who can enter the session may see.
-    const warnings = mayOpen(actor, row) ? warningsOf(row.session.notes ?? []) : []
+    const warnings = mayOpen(actor, row) ? warningsOf(row.name, row.session.notes ?? []) : []
     warnings.push(...(row.model_notes ?? []).filter(({ key }) => key !== 'hub.mounted').map(noteView))
     return {
       ...sessionView(state, row),

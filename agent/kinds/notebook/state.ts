@@ -83,7 +83,13 @@ export const conflictsOf = (state: State, row: SessionRow) =>
 export const workspaceVolumeOf = ({ volumes }: WorkloadRow['spec']): string | undefined =>
   volumes?.find(({ target }) => target === workspaceTarget)?.name
 
-export const warningsOf = (notes: MergeReport['notes']) =>
+/** A note of a session, or a forecast of one. */
+export type WorkspaceNote = Omit<MergeReport['notes'][number], 'kind'> & {
+  readonly kind: MergeReport['notes'][number]['kind'] | 'will_delete' | 'will_replace'
+}
+
+/** `session` is the session's name. */
+export const warningsOf = (session: string, notes: readonly WorkspaceNote[]) =>
   notes.map(({ kind, ...names }) =>
-    reasonView({ code: `workspace_${kind}`, text: message(`workspace.${kind}`, names) }),
+    reasonView({ code: `workspace_${kind}`, text: message(`workspace.${kind}`, { ...names, session }) }),
   )

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Actor, Gpu } from '../../../contract/index.ts'
 import { unlimitedVolumeBytes } from '../../../contract/kinds/volume.ts'
 import { SessionInput } from '../../../contract/notebooks/session.ts'
-import { projectRecordPath } from '../../../contract/notebooks/workspace.ts'
+import { excludedPath, projectRecordPath } from '../../../contract/notebooks/workspace.ts'
 import { World } from '../../api/testing/world.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { resourceRefs } from '../../state/references.ts'
@@ -140,6 +140,49 @@ test('recognizes a project that was edited, moved or cloned', async () => {
     if (await isSameProject(world.deps(), 'ana', old, code)) same.push(name)
   expect(same).toEqual(['edited', 'moved', 'cloned'])
 })
+
+test('does not take a subdirectory or a parent directory for the same project', async () => {
+  const inner = { 'model.py': 'm', 'train.py': 't' }
+  const below = (directory: string) => ({ [`${directory}/model.py`]: 'm', [`${directory}/train.py`]: 't' })
+  const project = codeOf({ 'train.py': 'main', ...below('llama'), ...below('src') }, 'llama', ['first'])
+  const subdirectories = {
+    plain: codeOf(inner, 'src'),
+    namesake: codeOf(inner, 'llama'),
+    edited: codeOf({ 'model.py': 'new', 'train.py': 'new' }, 'llama'),
+    copied: codeOf(inner, 'copy'),
+    fromConsole: { upload: world.uploadTree(inner, 'user:ana') },
+  }
+  for (const [name, code] of Object.entries(subdirectories)) {
+    expect.soft(await isSameProject(world.deps(), 'ana', project, code), name).toBe(false)
+    expect.soft(await isSameProject(world.deps(), 'ana', code, project), name).toBe(false)
+  }
+  expect(await isSameProject(world.deps(), 'ana', codeOf(inner), codeOf(below('src')))).toBe(true)
+})
+
+test('tells a client that does not wait which files an upload will delete or replace', async () => {
+  world.finish(run('ses-a', codeOf({ a: '1', b: '1', 'data/c': '1', d: '1' })).task)
+  const code = codeOf({ a: '2', d: '1', [excludedPath]: '{"paths":["data"]}' })
+  const { id, warnings = [] } = await start({ environment, code })
+  expect(warnings.map(({ message }) => message)).toEqual([
+    expect.stringMatching(/deletes .*: b\.$/),
+    expect.stringMatching(/replaces .*: a\.$/),
+    expect.stringContaining(`submarine exec lab -- restore-files ${id}`),
+  ])
+})
+
+test.for([
+  [3, "The session's log lists 1 more."],
+  [4, 'The upload deleted a, b and 3 more.'],
+] as const)(
+  'shows the deleted files in words that all nodes of state level %i know',
+  async ([level, shown]) => {
+    for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: level })
+    const notes = [{ kind: 'deleted' as const, name: 'a, b', detail: '3' }]
+    const { items } = await services.workspace.report(run('ses-a', codeOf({ a: '1' })), { notes })
+    expect(items).toEqual(['The upload deleted a, b and 3 more.'])
+    expect((await services.sessions.get(ana, 'lab', 'strong')).warnings?.[0]?.message).toBe(shown)
+  },
+)
 
 test('offers the files of a session of version 0.3 until a workspace has them, and shows the conflicts', async () => {
   const code = codeOf({ 'model.py': 'old' })

@@ -228,6 +228,8 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
       if (session.reason?.code !== 'kernel_building') await printBuildNotes(terminal, connection, workload)
     }
     terminal.err(workspaceNote(session))
+    // A start that waits prints what has happened instead of this forecast.
+    if (options.detach) terminal.err(conflictNotes([session]))
     if (options.detach) return print(terminal, options.output, session, () => `${session.id}\n`)
     await openNewSession(terminal, connection, session, options)
   })

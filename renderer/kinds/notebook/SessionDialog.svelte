@@ -17,6 +17,7 @@
   import EnvironmentField from '../environment/EnvironmentField.svelte'
   import { fromKernel, kernelOf } from '../environment/kernel-form.ts'
   import KernelFields from '../environment/KernelFields.svelte'
+  import { sessionRecords } from './session-records.ts'
 
   const { name, close }: { name: string; close: () => void } = $props()
   const { api, router } = getConsole()
@@ -83,7 +84,7 @@
   async function save(): Promise<undefined> {
     const { size, cpu, memory, gpu } = form
     const [storages, image] = [listFrom(data.storages), form.image.trim()]
-    const code = await codeField?.resolve(storages)
+    const code = await codeField?.resolve(storages, (folder) => sessionRecords(folder, !!form.shared))
     const body = {
       name: form.name.trim(),
       editor: form.editor as Editor,

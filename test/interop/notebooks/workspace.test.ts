@@ -3,14 +3,21 @@ import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { findNode } from '../../../cli/node24.js'
+import { password } from '../../cluster/lab.ts'
+import { launch } from '../../e2e/browser.ts'
+import { LoginPage } from '../../e2e/pages/login.ts'
 import { cliEntry } from '../../setup/cli-entry.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
 import { presetPack } from '../environments/packs.ts'
 import { exec } from '../serving/cluster.ts'
 import { buildPythonImage, pythonImage } from '../serving/programs.ts'
 import { Hosts } from '../training/hosts.ts'
+import { LabPage } from './lab-page.ts'
 
-const options = { ...allOf(needs.engine, commands('micromamba', 'git', 'ssh')), timeout: 1_800_000 }
+const options = {
+  ...allOf(needs.engine, needs.chromium, commands('micromamba', 'git', 'ssh')),
+  timeout: 1_800_000,
+}
 
 test(
   'retains the edits and commits of a session, and applies those of the laptop',
@@ -47,6 +54,51 @@ test(
       'git fetch -q lab.submarine:/code idea:idea; git log --format="%an %s" idea',
     )
     expect(stdout).toBe('Ana idea\nAna first\n')
+
+    // A result that only passed through the laptop is listed when an upload deletes it, and can be restored later.
+    await session('echo weights >best.pt')
+    await laptop(`echo weights >best.pt; ${cli} notebook stop lab; ${withCode}`)
+    const deleting = await laptop(`rm best.pt; ${cli} notebook stop lab; ${withCode}`)
+    expect(deleting.stderr).toContain('The upload deleted best.pt.')
+    const detached = await laptop(`echo 5 >train.py; ${cli} notebook stop lab; ${withCode} --detach`)
+    expect(detached.stderr).toMatch(/The upload replaces .*: train\.py\./)
+    await laptop(`${cli} notebook open lab`)
+    for (const printed of [deleting.stderr, detached.stderr])
+      await laptop(`${cli} ${/`submarine (exec .*?)`/.exec(printed)?.[1]}`)
+    expect(await session('cat best.pt train.py')).toBe('weights\nlaptop\n')
+
+    // A deletion in JupyterLab frees the space, also for a whole directory. A link's target stays.
+    await session('mkdir -p old/run; echo 1 | tee old/run/a.pt >b.pt; ln -s data link')
+    const browser = await launch(process.env)
+    onTestFinished(() => browser.close())
+    const baseURL = `https://${hosts.machine('gpu-1').host.address}:7460`
+    const page = await browser.newPage({ ignoreHTTPSErrors: true, baseURL })
+    page.setDefaultTimeout(120_000)
+    await page.goto((await laptop(`${cli} notebook open lab`)).stdout.trim())
+    const lab = new LabPage(page)
+    await lab.notice('The upload replaced train.py.')
+    for (const name of ['old', 'b.pt', 'link']) await lab.api('DELETE', `contents/${name}`)
+    const left =
+      'for f in old b.pt link data/text .Trash* ~/.local/share/Trash; do [ ! -e $f ] || echo $f; done'
+    expect(await session(left)).toBe('data/text\n')
+
+    // The console names ignored files, which stay in the workspace, and lists the deleted ones.
+    await session('mkdir -p ~/.local/share/Trash/files/old')
+    await laptop(`echo 1 | tee a.csv >gone; ${cli} notebook stop lab; ${withCode}`)
+    await laptop(`rm gone; echo '*.csv' >.gitignore; ${cli} notebook stop lab`)
+    await page.goto('/notebooks')
+    await new LoginPage(page).logIn('admin', password)
+    await page.getByRole('button', { name: 'Start session' }).click()
+    const dialog = page.getByRole('dialog')
+    await dialog.getByLabel('Name', { exact: true }).fill('lab')
+    await dialog.getByRole('checkbox', { name: /directory/ }).check()
+    await dialog.locator('input[webkitdirectory]').setInputFiles(cwd)
+    await dialog.getByText('Not uploaded (ignored): a.csv.').waitFor()
+    await dialog.getByRole('button', { name: 'Start session' }).click()
+    await page.getByText('The upload deleted gone.').waitFor()
+    await page.getByText('submarine exec lab -- restore-files ses-').waitFor()
+    await page.goto((await laptop(`${cli} notebook open lab`)).stdout.trim())
+    await lab.notice('Files that you deleted earlier still use space.')
 
     // The session's login survives a restart of the agent, and is in neither the container's spec nor a volume.
     await session('submarine run --name from-session -- true')
