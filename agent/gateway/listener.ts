@@ -3,7 +3,7 @@ import { type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { type AddressInfo, createServer as createTcp, type Server as TcpServer, type Socket } from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { SecureContextOptions, Server as TlsServer } from 'node:tls'
+import type { SecureContextOptions } from 'node:tls'
 import { MessageChannel } from 'node:worker_threads'
 import type { InvocationEvent } from '../../contract/api/routes/gateway.ts'
 import { limits, ProblemError } from '../../contract/index.ts'
@@ -17,6 +17,7 @@ import { sendPage } from './sessions/page.ts'
 import { replayUpgrade } from './replay.ts'
 import { HttpServer, type SiteCertificate, tlsServer } from './servers.ts'
 import { PortStream } from './threads/port-stream.ts'
+import { handleInTurn, PacedConnection, pacedTls } from '../net/paced-connection.ts'
 
 const socketOptions = { pauseOnConnect: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 }
 
@@ -42,7 +43,7 @@ export class GatewayListener {
   readonly #forwards: PortForwards | undefined
   readonly #site: SiteCertificate
   readonly #http = new HttpServer(
-    (request, response) => this.#serveSession(request, response),
+    (request, response) => handleInTurn(request, response, () => this.#serveSession(request, response)),
     (request, socket) => this.#forward(request, socket),
   )
   readonly #servers: TcpServer[] = []
@@ -55,7 +56,7 @@ export class GatewayListener {
   #holder: PortHolder | undefined
   #host = '127.0.0.1'
   /** `sentTo` is the thread that has this certificate. */
-  #tls: { context: SecureContextOptions; server: TlsServer; sentTo?: object } | undefined
+  #tls: { context: SecureContextOptions; accept: (socket: Socket) => void; sentTo?: object } | undefined
   #isClosing = false
 
   constructor(
@@ -72,7 +73,7 @@ export class GatewayListener {
       siteCertificate: site,
       isSession: (host) => sessions.hasHost(host),
       takeBack: (port, remoteAddress) =>
-        this.#http.accept(Object.assign(new PortStream(port), { remoteAddress })),
+        this.#http.accept(new PacedConnection(Object.assign(new PortStream(port), { remoteAddress }))),
     })
   }
 
@@ -110,7 +111,7 @@ export class GatewayListener {
 
   /** Uses a renewed certificate for new connections. */
   reload(context: SecureContextOptions): void {
-    this.#tls = { context, server: tlsServer(context, this.#site, this.#http) }
+    this.#tls = { context, accept: pacedTls(tlsServer(context, this.#site, this.#http)) }
   }
 
   /** Opens a connection to the gateway within this process. */
@@ -230,8 +231,8 @@ export class GatewayListener {
 
   #acceptSession(socket: Socket, isEncrypted: boolean): void {
     if (!this.#keep(socket)) return
-    if (isEncrypted) this.#tls?.server.emit('connection', socket)
-    else this.#http.accept(socket.resume())
+    if (isEncrypted) this.#tls?.accept(socket)
+    else this.#http.accept(new PacedConnection(socket))
   }
 
   #serveSession(request: IncomingMessage, response: ServerResponse): void {

@@ -12,6 +12,7 @@ import { every } from '../time/every.ts'
 import { splice } from '../peers/tunnel.ts'
 import type { TaskRow } from '../state/state.ts'
 import type { Connect } from './connect.ts'
+import { markAuthenticated } from '../net/paced-connection.ts'
 
 export interface PortForwardDeps {
   readonly cluster: Pick<Cluster, 'state'>
@@ -54,6 +55,7 @@ export class PortForwards {
     try {
       if (!id || +port > 65_535) throw new ProblemError('not_found', 'Expected /tasks/ID/ports/PORT.')
       const task = this.#authorize(actor, id)
+      markAuthenticated(client)
       if (isFinal(task.state))
         throw new ProblemError('not_found', `Task ${id} has ended.`, { hint: 'Choose a running task.' })
       client.once('close', this.#slots.take(actor))

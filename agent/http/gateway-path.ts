@@ -3,6 +3,7 @@ import { type IncomingMessage, request as httpRequest, type ServerResponse } fro
 import type { Http2ServerRequest } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import type { GatewayListener } from '../gateway/listener.ts'
+import { markAuthenticated } from '../net/paced-connection.ts'
 
 export const gatewayPath = '/gateway'
 
@@ -27,8 +28,13 @@ export function relayToGateway(
     return void response.writeHead(403).end()
   const socket = gateway.connect()
   const fail = () => void response.destroy()
-  response.once('close', () => socket.destroy())
+  response.once('close', () => {
+    socket.destroy()
+    request.unpipe().resume()
+  })
   const respond = (answer: IncomingMessage) => {
+    // Without a valid key, only a CORS preflight succeeds.
+    if (answer.statusCode === 200) markAuthenticated(request.socket)
     try {
       response.writeHead(answer.statusCode ?? 502, endToEnd(answer)).flushHeaders()
       answer.on('error', fail).pipe(response)

@@ -11,8 +11,10 @@ import {
   type ServerHttp2Session,
 } from 'node:http2'
 import { once } from 'node:events'
+import { createServer as createTcp } from 'node:net'
 import { isUpgrade } from '../gateway/headers.ts'
 import { isForGateway, type upgradeToGateway } from './gateway-path.ts'
+import { PacedConnection } from '../net/paced-connection.ts'
 
 /** HTTP timeouts, in milliseconds. */
 export interface Patience {
@@ -68,14 +70,17 @@ export function httpServers({ head, idle, check }: Patience = timeouts): {
   }
 }
 
+/** The timer of `session.setTimeout` would retain a closed session until it fires, so reconnecting would fill the memory. */
 function endIdle(session: ServerHttp2Session, ms: number): void {
   let openStreams = 0
+  const timer = setTimeout(() => openStreams || session.destroy(), ms).unref()
+  session.once('close', () => clearTimeout(timer))
   session.on('stream', (stream) => {
     openStreams++
-    stream.once('close', () => openStreams--)
-  })
-  session.setTimeout(ms, () => {
-    if (openStreams === 0) session.destroy()
+    stream.once('close', () => {
+      openStreams--
+      if (!session.destroyed) timer.refresh()
+    })
   })
 }
 
@@ -90,15 +95,21 @@ export async function listenLoopback(
   handler: Handler,
   upgrade: ReturnType<typeof upgradeToGateway>,
 ): Promise<{ port: number; close(): Promise<void> }> {
-  const server = createHttp1({ shouldUpgradeCallback }, handler).on('upgrade', upgrade)
+  const http = createHttp1({ shouldUpgradeCallback }, handler).on('upgrade', upgrade)
+  const server = createTcp({ allowHalfOpen: true, noDelay: true }, (socket) =>
+    http.emit('connection', new PacedConnection(socket)),
+  )
   server.listen(port, '127.0.0.1')
   await once(server, 'listening')
+  // Node enforces its timeouts from this event on. The HTTP server itself never listens.
+  http.emit('listening')
   return {
     port: (server.address() as { port: number }).port,
     close: async () => {
       const closed = once(server, 'close')
       server.close()
-      server.closeAllConnections()
+      http.close()
+      http.closeAllConnections()
       await closed
     },
   }

@@ -4,6 +4,7 @@ import type { Answered } from '../monitoring/monitor.ts'
 import { contentTypes, expose, formatFor } from '../monitoring/exposition.ts'
 import type { CoreServices } from '../api/index.ts'
 import { credentialOf } from './login-cookie.ts'
+import { markAuthenticated } from '../net/paced-connection.ts'
 
 /** Serves Prometheus metrics at /metrics, to a bearer token or a logged-in user. */
 export function serveMetrics(app: FastifyInstance, { account, monitoring }: CoreServices): void {
@@ -14,6 +15,7 @@ export function serveMetrics(app: FastifyInstance, { account, monitoring }: Core
         hint: 'Configure Prometheus with a token from `submarine cluster monitor-token`. See /docs/admin/monitoring in the console.',
       })
     const actor = await account.actorOf(credential.token)
+    markAuthenticated(request.raw.socket)
     const format = formatFor(request.headers.accept)
     const text = expose(monitoring.metrics(actor), format)
     return reply.header('cache-control', 'no-store').type(contentTypes[format]).send(text)

@@ -14,6 +14,7 @@ import { endWithLogin } from './events.ts'
 import { sendFile } from './files.ts'
 import { basicPasswordOf, credentialOf } from './login-cookie.ts'
 import { toProblem } from './problems.ts'
+import { markAuthenticated } from '../net/paced-connection.ts'
 
 export type MirrorServices = CoreServices & { mirror: MirrorService }
 type Params = Record<'key' | 'name' | '*', string>
@@ -68,6 +69,7 @@ function admit(app: FastifyInstance, services: MirrorServices, recheckMs: number
     if (!secret) throw new ProblemError('unauthenticated')
     const isKey = key !== undefined || isMirrorKey(secret)
     const actor = (request.actor = await (isKey ? account.actorOfMirrorKey(secret) : account.actorOf(secret)))
+    markAuthenticated(request.raw.socket)
     endWithLogin(
       reply,
       () => (isKey ? account.isValidMirrorKey(secret) : !!account.stillThere(secret)),

@@ -23,6 +23,7 @@ import { idempotencyKey } from './headers.ts'
 import { credentialOf } from './login-cookie.ts'
 import { closeSignal, widenWindow } from './pace.ts'
 import { checkSessionRoute } from '../api/access/session-routes.ts'
+import { markAuthenticated } from '../net/paced-connection.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -135,6 +136,7 @@ export function admission(services: CoreServices, recheckMs: number) {
     const closed = closeSignal(reply)
     const { actor, credential } = await whoAsks(services, route, request)
     request.actor = actor
+    markAuthenticated(request.raw.socket)
     const access = accessFor?.(actor) ?? route.access
     checkSessionRoute(actor, request.method, { path: route.path, access })
     if (request.headers['content-type'] && request.method !== 'GET') checkScope(actor, access as Action)

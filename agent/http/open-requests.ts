@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2'
 import { limits } from '../../contract/index.ts'
+import { handleInTurn } from '../net/paced-connection.ts'
 
 /** HTTP/1.1 and HTTP/2 requests both come here, from whatever listener. */
 export type HttpHandler = (
@@ -45,9 +46,13 @@ export function limitOpenRequests(handler: HttpHandler): HttpHandler {
       forget(busiest)
       if (busiest === connection) return
     }
+    const inTurn = (handle: () => void) => handleInTurn(request, response, handle)
+    const handle = () => handler(request, response)
     // A pipelined request waits until the responses before it are sent. Its own would otherwise pile up in memory.
-    if (request.httpVersionMajor === 1 && !response.socket)
-      (response as ServerResponse).once('socket', () => setImmediate(() => handler(request, response)))
-    else handler(request, response)
+    inTurn(() => {
+      if (request.httpVersionMajor === 1 && !response.socket)
+        (response as ServerResponse).once('socket', () => setImmediate(inTurn, handle))
+      else handle()
+    })
   }
 }

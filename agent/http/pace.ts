@@ -1,4 +1,5 @@
 import type { Http2Stream } from 'node:http2'
+import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 
@@ -6,7 +7,7 @@ import { ProblemError } from '../../contract/index.ts'
 export const usualBodyMs = 60_000
 
 /**
- * Limits how long a JSON body may take to arrive. Bodies are read before authentication, so anyone could otherwise hold
+ * Limits the time and memory that a JSON body may take. Some are read without a login, so anyone could otherwise hold
  * requests open. File uploads are authorized first and have no time limit.
  */
 export function limitBodies(app: FastifyInstance, ms: number): void {
@@ -16,9 +17,40 @@ export function limitBodies(app: FastifyInstance, ms: number): void {
     const end = () => clearTimeout(timer)
     request.raw.once('end', end).once('close', end)
   })
+  app.addHook('preParsing', (request, _reply, payload, done) =>
+    done(null, request.routeOptions.config.route?.upload ? payload : withJoinedChunks(payload)),
+  )
   // Disconnect a client that keeps sending after it has had time to read the response.
   app.addHook('onResponse', async ({ raw }) => {
     if (!raw.complete) setTimeout(() => hangUp(raw), 1000).unref()
+  })
+}
+
+/** Small chunks are joined until there are this many of them, or this many bytes. */
+const joinedChunks = 256
+const joinedBytes = 4096
+
+/** Fastify retains every chunk of a body until its end, and a chunk of one byte takes about 400 bytes of memory. */
+function withJoinedChunks(body: Readable): Readable {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  const flush = () => {
+    if (bytes) joined.push(Buffer.concat(chunks.splice(0)))
+    bytes = 0
+  }
+  const add = (chunk: Buffer) => {
+    bytes += chunk.length
+    if (chunks.push(chunk) >= joinedChunks || bytes >= joinedBytes) flush()
+  }
+  const end = () => {
+    flush()
+    joined.push(null)
+  }
+  // Fastify reads all of a body or nothing, so there is no backpressure. It stops listening for errors at its limit.
+  const joined = new Readable({ read: () => undefined }).on('error', () => undefined)
+  return joined.once('resume', () => {
+    body.on('data', add).once('end', end)
+    body.once('error', (error) => joined.destroy(error))
   })
 }
 

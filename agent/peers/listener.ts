@@ -6,6 +6,7 @@ import { createServer, type Server as TlsServer, type TlsOptions, type TLSSocket
 import { ExpectedConnections } from '../net/expected-connections.ts'
 import { bundle, certificatesIn, type Credentials } from '../pki/crypto/ca.ts'
 import { alpn, dropDistrusted, type Log, proofOf, type WireProtocol } from './tls.ts'
+import { markAuthenticated, pacedTls } from '../net/paced-connection.ts'
 
 type ProvenProtocol = Exclude<WireProtocol, typeof alpn.renew>
 
@@ -60,10 +61,11 @@ export class Listener {
       },
       (socket) => this.#dispatch(socket),
     )
+    const accept = pacedTls(this.#server)
     this.#tcp = this.expected.createServer((socket) => {
       this.#sockets.add(socket)
       socket.once('close', () => this.#sockets.delete(socket))
-      this.#server.emit('connection', socket)
+      accept(socket)
     })
     this.#server.on('tlsClientError', (error, socket) => {
       // Node reports a handshake timeout, but does not close the socket.
@@ -135,6 +137,7 @@ export class Listener {
     const counted = isTunnel(socket) ? 0 : [...open].filter((one) => !isTunnel(one)).length
     if (counted >= (this.#options.maxSocketsPerMember ?? 512))
       return this.#refuse(socket, protocol, `member ${member} has ${counted} connections open`)
+    markAuthenticated(socket)
     this.#members.set(member, open.add(socket))
     socket.once('close', () => open.delete(socket))
     if (wire[protocol]) wire[protocol](socket, member)

@@ -56,7 +56,7 @@ const groups: Record<string, { tests: string; covers: string }> = {
   isolation: {
     tests: 'test/isolation/**',
     covers: `agent/node/host/disk/ agent/node/host/mounts/ agent/node/watch/ agent/node/outputs/
-      agent/node/runtimes/docker/ agent/node/image-build/ agent/store/trees/`,
+      agent/node/runtimes/docker/ agent/node/image-build/ agent/store/trees/ agent/net/ agent/http/pace.ts`,
   },
   demo: { tests: 'test/e2e/demo.* resources/demo/*', covers: 'resources/demo/' },
   desktop: {

@@ -14,6 +14,7 @@ import { isOwnRequest, type Origin, originOf, originUrl, subdomainOf, type Via }
 import { sendPage } from './page.ts'
 import { Passes } from './passes.ts'
 import { relay } from './relay.ts'
+import { markAuthenticated } from '../../net/paced-connection.ts'
 
 export type SessionGatewayDeps = Pick<GatewayDeps, 'cluster' | 'identify'> & {
   readonly connect: Connect
@@ -126,6 +127,7 @@ export class SessionGateway {
     const cookie = parseCookie(request.headers.cookie ?? '')[cookieName]
     const token = cookie && id ? await this.#passes.tokenIn(cookie, id) : ''
     const { actor, task, isEditor } = this.#authorize(token, id, origin)
+    markAuthenticated(request.socket)
     if (!task?.server) throw new ProblemError('busy')
     atClose(this.#slots.take(actor))
     atClose(every(1000, () => this.#recheck(token, id, origin, response)))

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { SecureContextOptions, Server as TlsServer } from 'node:tls'
+import type { SecureContextOptions } from 'node:tls'
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import type { Refusal } from '../errors.ts'
 import { replayRequest, replayUpgrade } from '../replay.ts'
@@ -16,6 +16,7 @@ import { hasMediaUrl, mediaUrlRefusal } from './media-urls.ts'
 import { Pool } from './pool.ts'
 import { forward } from './proxy.ts'
 import { acceptTunnel, connectToTask } from './tunnels.ts'
+import { handleInTurn, markAuthenticated, PacedConnection, pacedTls } from '../../net/paced-connection.ts'
 
 /** A flood of requests waits on this thread, and costs the main thread only some milliseconds at a time. */
 const messagesPerTurn = 64
@@ -26,7 +27,7 @@ const longestGapMs = 250
 export class Traffic implements WorkerMethods {
   readonly #main: Channel<MainMethods>
   readonly #http = new HttpServer(
-    (request, response) => this.#handle(request, response),
+    (request, response) => handleInTurn(request, response, () => this.#handle(request, response)),
     (request, socket) => replayUpgrade(request, socket, this.#toMain(request)),
   )
   readonly #bodies = new Bodies()
@@ -36,7 +37,7 @@ export class Traffic implements WorkerMethods {
   /** Connections from the console's origin, which must never serve a session. */
   readonly #fromApi = new Set<Duplex>()
   readonly #sweeper = setInterval(() => this.#pools.forEach((pool) => pool.closeIdle()), sweepMs).unref()
-  #tls: TlsServer | undefined
+  #acceptTls: ((socket: Socket) => void) | undefined
   #lastCall = 0
 
   private constructor(port: MessagePort) {
@@ -48,13 +49,14 @@ export class Traffic implements WorkerMethods {
   }
 
   setCertificate(context: SecureContextOptions): void {
-    this.#tls = tlsServer(context, (name) => this.#main.ask('siteCertificate', name), this.#http)
+    const server = tlsServer(context, (name) => this.#main.ask('siteCertificate', name), this.#http)
+    this.#acceptTls = pacedTls(server)
   }
 
   async serve(socket: Socket, isEncrypted: boolean): Promise<void> {
     this.#sockets.add(socket.on('error', () => undefined))
-    if (isEncrypted) this.#tls?.emit('connection', socket)
-    else this.#http.accept(socket)
+    if (isEncrypted) this.#acceptTls?.(socket)
+    else this.#http.accept(new PacedConnection(socket))
     await new Promise((resolve) => socket.once('close', resolve))
     this.#sockets.delete(socket)
   }
@@ -72,6 +74,7 @@ export class Traffic implements WorkerMethods {
   async readBody(id: number, user: string): Promise<string | undefined> {
     const call = this.#calls.get(id)
     if (!call) return undefined
+    markAuthenticated(call.request.socket)
     call.body = await this.#bodies.read(call, user)
     return call.head.named ? undefined : modelIn(call.body, call.request.headers['content-type'])
   }

@@ -23,6 +23,7 @@ import { message } from '../../../../contract/messages/cluster.ts'
 import type { TaskNetwork } from '../../host/sockets.ts'
 import { isDiskLow } from '../../host/cache/fetch-tree.ts'
 import { quotaOverdraft } from '../../attempt/output-rules.ts'
+import { markAuthenticated } from '../../../net/paced-connection.ts'
 
 interface RemoteOptions extends EnginesOptions {
   readonly folders: Pick<AttemptFolders, 'of'>
@@ -72,6 +73,7 @@ export class RemoteRuntime implements Runtime {
         ))
       return refuse(isOver ? '410 Gone' : '503 Service Unavailable')
     }
+    markAuthenticated(socket)
     // A replacement has the same token. It must neither run the command again nor displace the original.
     const instance = /^[\w-]{1,64}$/.exec(String(headers['instance'] ?? ''))?.[0] ?? ''
     if ((task.instance ??= instance) !== instance) return refuse('410 Gone')
