@@ -22,7 +22,7 @@ import { expiredOf } from '../state/rules/retention.ts'
 import { workloadVersion } from '../state/rules/status.ts'
 import type { EventRow, NodeRow, State, StoredOutput, TaskRow, WorkloadRow } from '../state/state.ts'
 import { sharingOf } from '../state/visibility.ts'
-import { limitOf } from '../state/workloads.ts'
+import { limitOf, quotaTeamOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { pathFaults } from '../state/host-paths.ts'
@@ -127,11 +127,13 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
   const tasks = tasksOf(state, row)
   const views = tasks.map((task) => taskView(state, task, live))
   const warning = currentWarning(state, row)
+  const quotaTeam = quotaTeamOf(row)
   return {
     id: row.id,
     name: row.name,
     owner: row.owner,
     ...(row.handed_over_from && { handed_over_from: row.handed_over_from }),
+    ...(quotaTeam && { quota_team: quotaTeam }),
     description: row.description ?? '',
     tags: row.tags ?? {},
     ...(row.pinned && { pinned: true }),

@@ -83,9 +83,9 @@ test('bills a job on a remote cluster, but allocates no local resources for the 
   const { state } = world.log
   expect(nodeView(world.cluster, state, state.nodes.get('node-1')!).allocated.cpu).toBe(0)
   expect(moneyPerSecond(state, tasks(id)[0]!)).toBe(8)
-  expect(isGuaranteed(state, { owner: 'ana', team: null }, 1, (subject) => usageOf(state, subject))).toBe(
-    true,
-  )
+  expect(
+    isGuaranteed(state, { owner: 'ana', quota_team: null }, 1, (subject) => usageOf(state, subject)),
+  ).toBe(true)
   world.submit('fills-the-node', { replicas: 8 })
   expect(world.run('fills-the-node', 'node-1')).toHaveLength(8)
 })

@@ -65,7 +65,7 @@ export function checkFeasible(state: State, spec: WorkloadSpec, owner: string, n
 /** Throws ProblemError `never_fits` if tasks that start together exceed a quota by themselves. */
 export function checkWithinQuota(
   state: State,
-  workload: Pick<Workload, 'owner' | 'team'>,
+  workload: Pick<Workload, 'owner' | 'quota_team'>,
   tasks: readonly Pick<TaskRow, 'resources' | 'gpu'>[],
 ): void {
   const quota = overLimits(state, workload, askOf(state, tasks, true), () => nothingUsed)

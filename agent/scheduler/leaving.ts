@@ -47,7 +47,7 @@ export class Leaving {
     return (this.#lost = lost)
   }
 
-  subjectsOf(workload: Pick<Workload, 'owner' | 'team'>): readonly string[] {
+  subjectsOf(workload: Workload): readonly string[] {
     return this.#subjects.of(workload)
   }
 

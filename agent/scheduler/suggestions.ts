@@ -108,7 +108,7 @@ function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang
       (team) =>
         team !== workload.team && state.reservations.some(({ holders }) => holders.includes(`team:${team}`)),
     )
-    .filter((team) => fits(gangOf({ ...workload, team }, tasks, index.shapes)))
+    .filter((team) => fits(gangOf({ ...workload, team, quota_team: team }, tasks, index.shapes)))
     .map((team) => message('help.team', { team }))
 }
 

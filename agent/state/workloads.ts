@@ -36,7 +36,10 @@ export interface Workload {
   readonly kind: WorkloadKind
   readonly name: string
   readonly owner: string
+  /** The team that its spec names. Only this one gives access, for example to a reservation. */
   readonly team: string | null
+  /** The team whose quota, fair share and usage it counts against. */
+  readonly quota_team: string | null
   readonly visibility: Visibility
   /** Its compute cluster, unless it runs on our own nodes. */
   readonly cluster?: string | undefined
@@ -93,6 +96,10 @@ const noQueue: Omit<QueueRow, 'name' | 'resource_version'> = {
 export function queueOf(state: Pick<State, 'queues'>, name: string): Omit<QueueRow, 'resource_version'> {
   return state.queues.get(name) ?? { name, ...noQueue }
 }
+
+/** Returns the team that a workload counts against: the one that it names, or else its owner's. */
+export const quotaTeamOf = ({ spec, quota_team }: Pick<WorkloadRow, 'spec' | 'quota_team'>): string | null =>
+  spec.team ?? quota_team ?? null
 
 /** Every workload, finished ones too. */
 export function workloads(state: State): Workload[] {
@@ -152,6 +159,7 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
     name: row.name,
     owner: row.owner,
     team: spec.team ?? null,
+    quota_team: quotaTeamOf(row),
     visibility: sharingOf(row).visibility,
     cluster: spec.cluster,
     queue: queue.name,

@@ -78,12 +78,13 @@ function imagesOf({ roles }: Experiment['spec']): string {
 }
 
 /** Returns the scheduling rows: always the queue and the priority, and the others if they are set. */
-function schedulingOf(spec: Experiment['spec']): [string, string][] {
+function schedulingOf({ spec, quota_team }: Experiment): [string, string][] {
   const { team, queue = 'default', priority, timeout_seconds, retries, restart, array, loss_policy } = spec
   const rows: [string, string][] = [
     ['queue', queue + (team === undefined ? '' : ` (team ${team})`)],
     ['priority', priority ?? 'queue default'],
   ]
+  if (quota_team && team === undefined) rows.push(['quota', `team ${plain(quota_team)} (not shared with it)`])
   if (spec.cluster) rows.push(['compute cluster', spec.cluster])
   if (timeout_seconds !== undefined) rows.push(['timeout', formatDuration(timeout_seconds)])
   if (retries)
@@ -164,7 +165,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ...dataRows(e.spec),
     ...(e.spec.models ?? []).map((mount): [string, string] => ['model', plain(formatModelMount(mount))]),
     ...(e.model_notes ?? []).map(({ message }): [string, string] => ['hub', plain(message)]),
-    ...schedulingOf(e.spec),
+    ...schedulingOf(e),
     ...(e.spec.after ? [['after', e.spec.after.join(', ')] as const] : []),
     ['description', plain(e.description) || '-'],
     ['tags', plain(tagsOf(e).join(', ')) || '-'],

@@ -343,6 +343,12 @@ export const ExperimentSummary = z
     name: Name,
     owner: z.string(),
     handed_over_from: z.string().optional().describe('The user who submitted it, if it was handed over.'),
+    quota_team: z
+      .string()
+      .optional()
+      .describe(
+        "The team whose compute quota it counts against: `spec.team`, or else its owner's team. This grants no access.",
+      ),
     tags: z
       .record(z.string(), z.string())
       .describe('Tags that were set after submission. See also spec.tags.'),

@@ -110,7 +110,9 @@ function checkArray(array: TaskArray): TaskArray | Invalid {
 
 /** The scheduling fields as users write them. Each is parsed into the matching field of `schedulingFields`. */
 export const schedulingInput = {
-  team: Name.optional().describe('Team whose quota is used. Its members can see the experiment.'),
+  team: Name.optional().describe(
+    "Team whose quota is used. Its members can see the experiment. By default, the experiment is private, and uses the quota of its owner's team.",
+  ),
   project: z
     .string()
     .regex(refPattern, 'expected NAME or OWNER/NAME')

@@ -145,6 +145,7 @@ export const t = texts({
   ],
   allExperiments: ['View all experiments', '查看全部实验'],
   experimentId: ['experiment ID', '实验 ID'],
+  quotaOfTeam: [(team: string) => `quota of team ${team}`, (team) => `计入团队 ${team} 的配额`],
   submittedWhen: ['submitted {when}', '提交于{when}'],
   ranFor: ['ran for {span}', '运行了 {span}'],
   runningFor: ['running for {span}', '已运行 {span}'],

@@ -171,6 +171,11 @@ export const t = texts({
   retriesHint: ['Maximum number of retries for a failed task', '任务失败后的最大重试次数'],
   queue: ['Queue', '队列'],
   queueHint: ['Queue to submit to', '要提交到的队列'],
+  teamHint: [
+    'Uses this team’s quota, and lets it see a job or endpoint. With none, your own team’s quota applies.',
+    '使用该团队的配额，且该团队可以查看作业或服务端点。不选择时，计入你所在团队的配额。',
+  ],
+  noTeam: ['None', '无'],
   cluster: ['Compute cluster', '计算集群'],
   defaultCluster: ['Default', '默认'],
   defaultQueue: ['Default', '默认队列'],

@@ -100,8 +100,8 @@ export const t = texts({
   ],
   noQuota: ['no quota', '无配额'],
   teamsHint: [
-    'Team members can see the team’s experiments and share its quota.',
-    '团队成员可以查看团队的实验，并共用团队配额。',
+    'A team’s compute quota applies to its members’ jobs, sessions and endpoints. Members see only the work that is shared with the team.',
+    '团队的计算配额适用于其成员的作业、会话和服务端点。成员只能看到与团队共享的内容。',
   ],
   teamGid: ['Group ID (GID)', '组 ID（GID）'],
   teamGidHint: [

@@ -157,7 +157,9 @@ describe('usage reports', () => {
       { month: '2026-04', gpu_hours: 4, mean_wait_seconds: null },
       { month: '2026-05', gpu_hours: 1, gpu_starts: 2, mean_wait_seconds: 1800, max_wait_seconds: 3600 },
     ])
-    const own = usageReport(state, { by: 'month' }, now, ({ owner }) => owner === 'ana')
+    const own = usageReport(state, { by: 'month' }, now, (entry) =>
+      entry.owner === 'ana' ? entry : undefined,
+    )
     expect(own.total).toMatchObject({ gpu_starts: 1, max_wait_seconds: 0 })
   })
 

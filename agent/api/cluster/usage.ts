@@ -11,7 +11,7 @@ import {
 import type { z } from 'zod'
 import type { EndpointStats } from '../../../contract/serving/stats.ts'
 import { resourceTarget } from '../../state/references.ts'
-import { usedBy } from '../../state/rules/accounting.ts'
+import { ledgerKeyOf, usedBy } from '../../state/rules/accounting.ts'
 import { free, thePrices } from '../../state/rules/prices.ts'
 import type { Calls, LedgerRow, State } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads.ts'
@@ -27,7 +27,7 @@ export function createUsage({ cluster, traffic, now = Date.now }: ServiceDeps) {
     authorize(actor, 'usage:read')
     await traffic.flushAll()
     await awaitConsistency(cluster, 'strong')
-    return usageReport(cluster.state(), query, now(), (entry) => maySee(actor, cluster.state(), entry))
+    return usageReport(cluster.state(), query, now(), (entry) => visiblePart(actor, cluster.state(), entry))
   }
   return {
     report,
@@ -59,11 +59,18 @@ export const maySee = (
       actor.name === (endpointOf(state, endpoint)?.owner ?? endpoint.split('/')[0]) ||
       permits(actor, 'team:edit', { team })))
 
+/** A team's admins see how much its members' personal jobs have used, but not their names. */
+function visiblePart(actor: Actor, state: State, entry: Entry): Entry | undefined {
+  if (!maySee(actor, state, entry)) return undefined
+  const hidesName = entry.personal && !maySee(actor, state, { ...entry, team: null })
+  return hidesName ? { ...entry, name: '' } : entry
+}
+
 export function usageReport(
   state: State,
   query: Query,
   now: number,
-  sees: (entry: Entry) => boolean = () => true,
+  visible: (entry: Entry) => Entry | undefined = (entry) => entry,
 ): UsageReport {
   const today = new Date(now).toISOString().slice(0, 10)
   const start = new Date(today.slice(0, 7))
@@ -74,9 +81,10 @@ export function usageReport(
   const calls = query.by === 'workload' ? [] : [...state.calls.values()].map(callsEntry)
   const grouped = new Map<string, UsageRow>()
   const total: UsageRow = { ...nobody, ...nothing }
-  for (const entry of [...workloads, ...calls]) {
-    const day = entry.day.padEnd(10, '-01')
-    if (day < from || day > to || !sees(entry)) continue
+  for (const stored of [...workloads, ...calls]) {
+    const day = stored.day.padEnd(10, '-01')
+    const entry = day < from || day > to ? undefined : visible(stored)
+    if (!entry) continue
     const group = groupOf(entry, query.by)
     const key = JSON.stringify(group)
     const row = grouped.get(key) ?? { ...nobody, ...group, ...nothing }
@@ -121,10 +129,9 @@ function* runningEntries(state: State, now: number): Generator<Entry> {
     if (!holdsResources(task.state) || task.saving || task.started_at === null) continue
     const workload = workloadOf(state, task.workload)
     if (!workload) continue
-    const { owner, team, name } = workload
     const parts = usedBy(state, workload, task, now)
     for (const [at, { day, amounts }] of parts.entries())
-      yield { day, owner, team, name, ...amounts, attempts: at === parts.length - 1 ? 1 : 0 }
+      yield { ...ledgerKeyOf(workload, day), ...amounts, attempts: at === parts.length - 1 ? 1 : 0 }
   }
 }
 

@@ -19,6 +19,7 @@ import { tasksOfSpec } from '../../state/spec-tasks.ts'
 import type { State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import type { ServiceDeps } from '../context.ts'
+import { payersFor } from '../../state/quota-team.ts'
 
 /**
  * Returns the compute cluster that a submission names, or else its queue's, or else `usual` or the actor's default.
@@ -86,7 +87,7 @@ export function checkRunnable(
   ]
   const [pointer, , what = '', alternative] = rules.find(([, applies]) => applies) ?? []
   if (pointer) throw unsupported(spec, pointer, what, alternative)
-  checkWithinQuota(state, { owner, team: spec.team ?? null }, gang)
+  checkWithinQuota(state, payersFor(state, { owner, spec }), gang)
 }
 
 /** Returns the ProblemError for something that a spec's compute cluster cannot do. */

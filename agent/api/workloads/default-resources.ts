@@ -14,6 +14,7 @@ import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { checkRunnable } from './compute.ts'
 import { serversOf } from '../../state/servers.ts'
+import { payersFor } from '../../state/quota-team.ts'
 
 const kinds = ['cpu', 'memory'] as const
 type Kind = (typeof kinds)[number]
@@ -136,7 +137,7 @@ function quotaPerGpu({ state, spec, owner }: Submission, kind: Kind): { most: nu
   const counts = [...state.nodes.values()].map(({ gpus }) => gpus.length)
   const total = counts.reduce((sum, count) => sum + count, 0)
   let [most, fair] = [Infinity, Infinity]
-  for (const subject of subjectsOf({ owner, team: spec.team ?? null })) {
+  for (const subject of subjectsOf(payersFor(state, { owner, spec }))) {
     const limits = quotaOf(state, subject)?.limits
     const limit = limits?.[kind] ?? Infinity
     // Dividing a user's quota by all GPUs of a large cluster would leave too little for each.

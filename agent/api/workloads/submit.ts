@@ -34,6 +34,7 @@ import { checkRunnable } from './compute.ts'
 import { checkUnsavedTasks } from '../../state/unsaved.ts'
 import { withDownloads } from '../data/downloads.ts'
 import { withJobScripts, withScriptHint } from './job-script/apply.ts'
+import { payersFor } from '../../state/quota-team.ts'
 
 export interface CreateOptions {
   readonly dryRun: boolean
@@ -117,9 +118,11 @@ async function submit(
     checkSubmission(cluster.state(), owner, spec)
     checkContainer(cluster.state(), spec, owner)
     checkRunnable(cluster.state(), spec, owner)
+    const { quota_team } = payersFor(cluster.state(), { owner, spec })
     return {
       ...preview(spec, owner, deps),
       ...source,
+      ...(quota_team && { quota_team }),
       ...(spec.resume && { resume_notes: (await resumeNotes(deps, actor, spec)).map(noteView) }),
       plan: await explainSpec(deps, actor, { id: 'dry-run', spec, owner }),
     }

@@ -200,7 +200,7 @@ function resourcesOf(
     .filter((node) => !node.unreachable_since && !node.cordon && constraints.every((one) => meets(node, one)))
     .map((node) => freeOf(node, occupantsOf(state, node.id)).resources)
     .sort(byMemory)
-  const quota = remainingQuota(state, { owner, team: null }, (subject) => usageOf(state, subject))
+  const quota = remainingQuota(state, { owner, quota_team: null }, (subject) => usageOf(state, subject))
   const spare = Math.min(
     Math.max(4, role.resources.cpu),
     16,

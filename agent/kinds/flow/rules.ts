@@ -15,6 +15,7 @@ import { checkSaved } from '../../state/unsaved.ts'
 import { checkNotHandedOver } from '../../../contract/workload/own-name.ts'
 import { After } from '../../../contract/workload/after.ts'
 import { awaitJobs } from '../../state/rules/after.ts'
+import { withQuotaTeam } from '../../state/quota-team.ts'
 
 export const flowRules: Rules<FlowCommand> = {
   'workload.retry': retry,
@@ -98,7 +99,7 @@ function retry(tx: Transaction, { id, flow, code, sweep }: CommandOf<'workload.r
   // A corrected document may wait for other jobs, or for none.
   const after = After.safeParse(flow.document.after).data ?? (row.spec.after && [])
   tx.put('workloads', id, {
-    ...(flow.by_session ? row : unlimited),
+    ...withQuotaTeam(tx.state, flow.by_session ? row : unlimited),
     ...reopened,
     ...(row.parent && row.child && { child: restoreChild(tx, row.parent, row.child) }),
     ...(after && { awaits_jobs: after.length > 0 }),

@@ -15,7 +15,8 @@ import type { HandoverCommand, Move, ResourceMove } from './commands.ts'
 import { pinnedEndpoints } from './rules/endpoints.ts'
 import { kindHandovers } from './rules/kinds.ts'
 import { trashedOutputsOf, trashedVersionsOf } from './rules/trash.ts'
-import { isMovable, replaceWorkload, withTeam } from './rules/workloads.ts'
+import { isMovable, withTeam } from './rules/workloads.ts'
+import { replaceWorkload } from '../../state/rules/replace-workload.ts'
 
 export const handoverRules: Rules<HandoverCommand> = {
   'handover.resources': moveResources,
@@ -106,8 +107,9 @@ function moveWorkloads(tx: Transaction, { moves, records, read_at }: CommandOf<'
     const move = left.get(row.id)
     if (move?.from !== row.owner || !isMovable(tx.state, row)) throw changed(row.id)
     left.delete(row.id)
+    const { quota_team: _, ...withoutQuotaTeam } = row
     return {
-      ...row,
+      ...withoutQuotaTeam,
       owner: move.owner,
       spec: withTeam(row.spec, move.team),
       sharing: sharingAfter(tx.state, { team: row.spec.team ?? null, sharing: sharingOf(row) }, move, 'run'),

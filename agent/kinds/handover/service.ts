@@ -26,6 +26,7 @@ import { allWorkloads } from '../../store/metadata/archive.ts'
 import type { HandoverCommand, Move } from './commands.ts'
 import { Handover } from './plan.ts'
 import { scopeOf } from './scope.ts'
+import { payersFor } from '../../state/quota-team.ts'
 
 /** Gives work to another user or team. See docs/decisions/0096-handover.md. */
 export class HandoverService {
@@ -224,9 +225,10 @@ function checkEndpointQuotas(state: State, { resources }: Handover): void {
   for (const move of resources) {
     const row = state.resources.get(move.id)
     if (row?.kind !== 'endpoint' || !workOf(row)?.isActive(row)) continue
+    const payers = payersFor(state, { owner: move.owner, spec: { team: move.team ?? undefined } })
     try {
       for (const { template } of currentRevisions(row as EndpointRow))
-        checkWithinQuota(state, move, tasksOfSpec(template.spec))
+        checkWithinQuota(state, payers, tasksOfSpec(template.spec))
     } catch (error) {
       if (!(error instanceof ProblemError)) throw error
       throw new ProblemError('conflict', `Cannot hand over the endpoint ${row.id}. ${error.message}`, {

@@ -51,6 +51,8 @@ export interface LedgerRow extends Versioned {
   readonly team: string | null
   /** The workload's name. Empty in a row that combines old rows. */
   readonly name: string
+  /** The workloads did not name the team, so its admins may not see `name`. The key then ends in `/personal`. */
+  readonly personal?: true
   readonly attempts: number
   readonly cpu_seconds: number
   readonly gpu_seconds: number

@@ -94,6 +94,8 @@ export interface WorkloadRow extends Versioned {
   readonly sharing?: Sharing
   /** Set if an earlier sharing let other users open a shell. They may still have the token of a task. */
   readonly had_guests?: true
+  /** The owner's team that it counts against, if its spec names none. This grants no access. Set from state level 4. */
+  readonly quota_team?: string
   /** The teams whose volumes it mounts. */
   readonly volume_teams?: readonly string[]
   /** The times at which the workload, or any task of an array, was preempted, oldest first. */

@@ -40,7 +40,7 @@ function recordWaste(tx: Transaction, workload: Workload, task: TaskRow): void {
   }
 }
 
-type Amounts = Omit<LedgerRow, 'day' | 'owner' | 'team' | 'name' | 'resource_version'>
+type Amounts = Omit<LedgerRow, keyof LedgerKey | 'resource_version'>
 
 interface DayPart {
   readonly day: string
@@ -101,19 +101,26 @@ function daysOf(workload: Workload, task: TaskRow, now: number): { day: string; 
 /** Adds to a workload's row of a UTC day. */
 export function addToLedger(
   tx: Transaction,
-  { owner, team, name }: Workload,
+  workload: Workload,
   day: string,
   amounts: Partial<Amounts>,
 ): void {
-  if (!tx.get('ledger', keyOf({ day, owner, team, name }))) pruneLedger(tx)
-  add(tx, { day, owner, team, name }, amounts)
+  const key = ledgerKeyOf(workload, day)
+  if (!tx.get('ledger', keyOf(key))) pruneLedger(tx)
+  add(tx, key, amounts)
 }
 
-type LedgerKey = Pick<LedgerRow, 'day' | 'owner' | 'team' | 'name'>
-const keyOf = ({ day, owner, team, name }: LedgerKey) => `${day}/${owner}/${team ?? ''}/${name}`
+/** Returns the fields that identify a workload's row of a UTC day. */
+export function ledgerKeyOf({ owner, team, quota_team, name }: Workload, day: string): LedgerKey {
+  return { day, owner, team: quota_team, name, ...(team !== quota_team && { personal: true }) }
+}
+
+type LedgerKey = Pick<LedgerRow, 'day' | 'owner' | 'team' | 'name' | 'personal'>
+const keyOf = ({ day, owner, team, name, personal }: LedgerKey) =>
+  `${day}/${owner}/${team ?? ''}/${name}${personal ? '/personal' : ''}`
 
 function add(tx: Transaction, ledgerKey: LedgerKey, amounts: Partial<Amounts>): void {
-  const { day, owner, team, name } = ledgerKey
+  const { day, owner, team, name, personal } = ledgerKey
   const before = tx.get('ledger', keyOf(ledgerKey))
   const sum = (kind: keyof Amounts) => Math.round(((before?.[kind] ?? 0) + (amounts[kind] ?? 0)) * 1e6) / 1e6
   tx.put('ledger', keyOf(ledgerKey), {
@@ -121,6 +128,7 @@ function add(tx: Transaction, ledgerKey: LedgerKey, amounts: Partial<Amounts>): 
     owner,
     team,
     name,
+    ...(personal && { personal }),
     attempts: sum('attempts'),
     cpu_seconds: sum('cpu_seconds'),
     gpu_seconds: sum('gpu_seconds'),

@@ -4,6 +4,7 @@ import { derived } from '../derived.ts'
 import type { State, TaskRow } from '../state.ts'
 import { billOf, gpusOf, subjectsOf } from './billing.ts'
 import { memoize } from '../memoize.ts'
+import { quotaTeamOf } from '../workloads.ts'
 
 /**
  * The resources that a user's or team's tasks hold. `gpu` is in whole GPUs, with shares and slices as fractions. `cpu`
@@ -150,7 +151,7 @@ function withAdded(allocations: Allocations, state: Tables, task: TaskRow): Allo
   const row = state.workloads.get(task.workload)
   // A task whose workload was deleted counts toward no subject.
   const subjects =
-    owner?.subjects ?? (row ? subjectsOf({ owner: row.owner, team: row.spec.team ?? null }) : [])
+    owner?.subjects ?? (row ? subjectsOf({ owner: row.owner, quota_team: quotaTeamOf(row) }) : [])
   return {
     byNode:
       task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),

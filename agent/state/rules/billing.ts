@@ -14,11 +14,11 @@ export const billOf = (task: Pick<TaskRow, 'resources' | 'whole_gpus'>): number 
   Math.max(gpusOf(task), task.resources.cpu / cpuPerGpu, task.resources.memory / memoryPerGpu)
 
 /** Returns the user and team whose fair share a workload counts towards. */
-export const sharersOf = ({ owner, team }: Pick<Workload, 'owner' | 'team'>): string[] =>
-  team === null ? [`user:${owner}`] : [`user:${owner}`, `team:${team}`]
+export const sharersOf = ({ owner, quota_team }: Pick<Workload, 'owner' | 'quota_team'>): string[] =>
+  quota_team === null ? [`user:${owner}`] : [`user:${owner}`, `team:${quota_team}`]
 
 /** Returns the subjects whose quotas apply to a workload. */
-export const subjectsOf = (workload: Pick<Workload, 'owner' | 'team'>): string[] => [
+export const subjectsOf = (workload: Pick<Workload, 'owner' | 'quota_team'>): string[] => [
   ...sharersOf(workload).toReversed(),
   'cluster',
 ]

@@ -24,7 +24,7 @@ function totalsOf(ledger: State['ledger'], month: string): Map<string, MonthUse>
   const totals = new Map<string, MonthUse>()
   for (const row of ledger.values()) {
     if (!row.day.startsWith(month)) continue
-    for (const subject of subjectsOf(row)) {
+    for (const subject of subjectsOf({ owner: row.owner, quota_team: row.team })) {
       const { gpu_hours, money } = totals.get(subject) ?? noUse
       totals.set(subject, { gpu_hours: gpu_hours + row.gpu_seconds / 3600, money: money + row.money })
     }
@@ -89,7 +89,7 @@ export const hasBudget = ({ gpu_hours_month, money_month }: QuotaRow['limits']):
 /** Returns a reason if a monthly budget of the workload is exhausted. Running tasks are not affected. */
 export function overBudget(
   state: State,
-  workload: Pick<Workload, 'owner' | 'team'>,
+  workload: Pick<Workload, 'owner' | 'quota_team'>,
   now: number,
 ): StoredReason | null {
   for (const subject of subjectsOf(workload)) {

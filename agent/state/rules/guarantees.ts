@@ -15,7 +15,7 @@ const guaranteedOf = (quota: QuotaRow | undefined) => quota?.guaranteed_gpu ?? 0
 /** Returns whether the workload's user or team would stay within its guarantee with `gpus` more. */
 export function isGuaranteed(
   state: Tables,
-  workload: Pick<Workload, 'owner' | 'team'>,
+  workload: Pick<Workload, 'owner' | 'quota_team'>,
   gpus: number,
   useOf: (subject: string) => Use,
 ): boolean {
@@ -28,7 +28,7 @@ export function isGuaranteed(
 /** Returns whether the workload's user and team still have their guarantees after losing the GPUs in `lost`. */
 export function isBorrowed(
   state: Tables,
-  workload: Pick<Workload, 'owner' | 'team'>,
+  workload: Pick<Workload, 'owner' | 'quota_team'>,
   lost: (subject: string) => number,
   useOf: (subject: string) => Use,
 ): boolean {

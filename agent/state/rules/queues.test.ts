@@ -300,7 +300,7 @@ describe('guaranteed GPUs', () => {
     const lent = (gpu: number) =>
       isBorrowed(
         replica.state,
-        { owner: 'ana', team: 'a' },
+        { owner: 'ana', quota_team: 'a' },
         (subject) => (subject === 'team:a' ? gpu : 0),
         (subject) => usageOf(replica.state, subject),
       )

@@ -54,7 +54,7 @@ export function overQuota(
 /** Checks the quota limits against the caller's own count of usage, as the planner does within a pass. */
 export function overLimits(
   state: Pick<State, 'quotas'>,
-  workload: Pick<Workload, 'owner' | 'team'>,
+  workload: Pick<Workload, 'owner' | 'quota_team'>,
   ask: Use,
   useOf: (subject: string) => Use,
 ): StoredReason | null {
@@ -87,7 +87,7 @@ function limitOf(limits: QuotaRow['limits'], kind: Kind): number {
 /** Returns the largest request that stays within all quotas of the workload. */
 export function remainingQuota(
   state: Pick<State, 'quotas'>,
-  workload: Pick<Workload, 'owner' | 'team'>,
+  workload: Pick<Workload, 'owner' | 'quota_team'>,
   useOf: (subject: string) => Use,
 ): Use {
   const remaining = { gpu: Infinity, cpu: Infinity, memory: Infinity, disk: Infinity, running: Infinity }

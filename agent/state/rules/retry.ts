@@ -11,6 +11,7 @@ import { changeSpec } from './changes.ts'
 import { replayOf } from './idempotency.ts'
 import { bytesOfRow, checkActive, sizeOfSpec } from './limits.ts'
 import { tasksOf, workloadEvent } from './status.ts'
+import { withQuotaTeam } from '../quota-team.ts'
 
 /** Queues the unfinished tasks of a job again, as of now. Their next attempts start from their saved files. */
 export function retryJob(tx: Transaction, command: CommandOf<'workload.retry_job'>): void {
@@ -31,7 +32,7 @@ export function retryJob(tx: Transaction, command: CommandOf<'workload.retry_job
   for (const { expired, ...task } of tasksOf(tx, row)) if (expired) tx.put('tasks', task.id, task)
   const states = tasksOf(tx, row).map(({ state }) => state)
   tx.put('workloads', id, {
-    ...(hasEnded ? reopened(row) : row),
+    ...(hasEnded ? withQuotaTeam(tx.state, reopened(row)) : row),
     ...trailOf(tx, row.via),
     state: workloadState(states, !!spec.array),
     queued_at: tx.at,

@@ -6,6 +6,8 @@ import type { Transaction } from '../transaction.ts'
 import { checkNew, retire } from './names.ts'
 import { releaseFromTeam } from './resources.ts'
 import { checkVersion } from './versions.ts'
+import { withQuotaTeam } from '../quota-team.ts'
+import { replaceWorkload } from './replace-workload.ts'
 
 /** Each membership is part of the row, which is written whole. */
 const mostMembers = 5000
@@ -52,6 +54,9 @@ export function remove(tx: Transaction, { name, force }: CommandOf<'team.delete'
     )
   releaseFromTeam(tx, name, Object.keys(members))
   tx.delete('teams', name)
+  // Work that only counted against the team continues, and must not wait for a quota that nobody shares any more.
+  for (const row of tx.rows('workloads'))
+    if (row.quota_team === name && !isFinal(row.state)) replaceWorkload(tx, withQuotaTeam(tx.state, row))
   retire(tx, 'team', name)
   tx.event(
     'team.deleted',

@@ -37,6 +37,7 @@ import { dataUploadsOf } from '../datasets.ts'
 import { trailOf } from '../token-trail.ts'
 import { supportsLevel } from './upgrade.ts'
 import { volumeTeamsOf } from '../team-volumes.ts'
+import { withQuotaTeam } from '../quota-team.ts'
 
 /** Ten seconds save no checkpoint of a real model. Sessions and endpoints write none, and should free their GPUs soon. */
 const gpuGraceSeconds = 120
@@ -59,7 +60,7 @@ export function create(
   else if (kind !== 'build' && tx.credentials.session) throw deniedToSession(`start a ${kind}`)
   useSpec(tx, spec, owner)
   const tasks = tasksOfSpec(spec).map((task) => addTask(tx, id, task))
-  tx.put('workloads', id, {
+  const row: Omit<WorkloadRow, 'resource_version'> = {
     id,
     kind,
     ...(parent === undefined ? {} : { parent }),
@@ -82,7 +83,8 @@ export function create(
     ...(spec.description ? { description: spec.description } : {}),
     ...(supportsLevel(tx.state, 4) && { named_account: true }),
     ...defaultsOf(tx, { kind, spec, ...(flow && { flow }) }),
-  })
+  }
+  tx.put('workloads', id, withQuotaTeam(tx.state, row))
   workloadEvent(tx, { kind, id }, 'accepted', message('workload.accepted', { who: owner, name: spec.name }))
   awaitJobs(tx, { id })
   awaitKernels(tx, { id })

@@ -36,7 +36,10 @@ export function queueOptions(command: Command): Command {
       'Compute cluster to run on, or "local" (default: set by the queue or `cluster compute default`)',
     )
     .option('--queue <name>', 'Queue to submit to (default: "default")')
-    .option('--team <name>', 'Team whose quota and fair share to use')
+    .option(
+      '--team <name>',
+      "Use this team's quota, and let it see a job or endpoint (default: your team's quota, not shared)",
+    )
     .option('--project <name>', 'Project for its runs (default: your project "default")')
     .addOption(
       new Option('--priority <priority>', 'Priority; the queue sets the default').choices(priorityClasses),

@@ -15,6 +15,7 @@
   import ClusterField from '../compute/ClusterField.svelte'
   import DialogCodeField from '../DialogCodeField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
+  import TeamField from '../TeamField.svelte'
   import CallEndpointsField from './CallEndpointsField.svelte'
   import { bodyOf, formOf, scaleFields } from './form.ts'
 
@@ -23,6 +24,7 @@
   const { api, notices, router } = getConsole()
   const before = untrack((): Partial<Endpoint> => endpoint ?? { model })
   let form = $state(formOf(before))
+  let team = $state('')
   let codeField = $state<DialogCodeField>()
   const runtimes = new Reading(() => api.call('servingRuntimes.list', {}))
   void runtimes.refresh()
@@ -69,7 +71,7 @@
     const code = await codeField?.resolve()
     const { id } = await api.call('endpoints.put', {
       params: { endpoint: form.name.trim() },
-      body: { ...bodyOf(form, before), ...(code && { code }) },
+      body: { ...bodyOf(form, before), ...(code && { code }), ...(team && { team }) },
       headers: endpoint ? {} : createOnly,
     })
     notices.good(common.saved(id))
@@ -85,6 +87,7 @@
 >
   <TextFields bind:form {fields} />
   <ClusterField bind:value={form.cluster} />
+  {#if !endpoint}<TeamField bind:value={team} />{/if}
   <EnvironmentField bind:value={form.environment} />
   <TextFields bind:form fields={codeFields} />
   <DialogCodeField

@@ -18,6 +18,7 @@
   import { fromKernel, kernelOf } from '../environment/kernel-form.ts'
   import KernelFields from '../environment/KernelFields.svelte'
   import { sessionRecords } from './session-records.ts'
+  import TeamField from '../TeamField.svelte'
 
   const { name, close }: { name: string; close: () => void } = $props()
   const { api, router } = getConsole()
@@ -31,6 +32,7 @@
       gpu: '',
       reuse: 'yes',
       volumes: '',
+      team: '',
     },
     ...{ cluster: '', environment: '', image: '', mounts: '', models: '', inputs: '', shared: '', calls: '' },
   })
@@ -93,6 +95,7 @@
       ...(!form.reuse && { reuse: false }),
       environment: form.environment || (image ? { image } : undefined),
       cluster: form.cluster || undefined,
+      team: form.team || undefined,
       mounts: listFrom(form.mounts),
       volumes: listFrom(form.volumes),
       ...kernelOf(kernel),
@@ -112,6 +115,7 @@
 <FormDialog title={t.start} verb={t.start} {close} {save} lacking={!form.name.trim()}>
   <TextFields bind:form {fields} />
   <ClusterField bind:value={form.cluster} />
+  <TeamField bind:value={form.team} />
   <EnvironmentField bind:value={form.environment} />
   <TextFields bind:form fields={more} />
   <CallEndpointsField bind:value={form.calls} />

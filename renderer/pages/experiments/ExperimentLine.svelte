@@ -30,6 +30,7 @@
 <ul class="line">
   <li><span class="mono">{experiment.id}</span><CopyButton text={experiment.id} what={t.experimentId} /></li>
   <li>{experiment.owner}</li>
+  {#if experiment.quota_team}<li>{t.quotaOfTeam(experiment.quota_team)}</li>{/if}
   {#if experiment.parent}
     {@const id = experiment.parent}
     <li>

@@ -3,6 +3,7 @@
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
   import { getConsole } from '../../app/context.ts'
   import CallEndpointsField from '../../kinds/endpoint/CallEndpointsField.svelte'
+  import TeamField from '../../kinds/TeamField.svelte'
   import { t as models } from '../../messages/models.ts'
   import { t } from '../../messages/new-experiment.ts'
   import { classes } from '../../messages/queue.ts'
@@ -21,6 +22,7 @@
     'workdir',
     'replicas',
     'array',
+    'team',
     'queue',
     'priority',
     'retries',
@@ -111,6 +113,7 @@
         </select>
       {/snippet}
     </Field>
+    <TeamField bind:value={form.values.team} error={fields.team} />
     <Field label={t.queue} error={fields.queue} hint={t.queueHint}>
       {#snippet children(control)}
         <select {...control} bind:value={form.values.queue}>

@@ -66,6 +66,7 @@ export interface FormValues extends KernelValues {
   replicas: string
   array: string
   cluster: string
+  team: string
   queue: string
   priority: string
   retries: string
@@ -116,6 +117,7 @@ export const emptyForm = (): FormValues => ({
   replicas: '1',
   array: '',
   cluster: '',
+  team: '',
   queue: '',
   priority: '',
   retries: '',
@@ -145,6 +147,7 @@ function resourcesOf({ cpu, memory, gpus, gpuModel, gpuMemory, beside }: FormVal
 function schedulingOf({
   timeout,
   cluster,
+  team,
   queue,
   priority,
   retries,
@@ -156,6 +159,7 @@ function schedulingOf({
   return given({
     timeout: timeout.trim(),
     cluster,
+    team,
     queue: queue.trim(),
     priority: priority.trim(),
     retries: beside.retries && limit !== '' ? { limit, ...beside.retries } : limit,
@@ -298,6 +302,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   kernel: ['install', 'kernelFile', 'extras', 'groups', 'apt', 'python', 'asOf', 'packages', 'otherKernel'],
   array: ['array'],
   cluster: ['cluster'],
+  team: ['team'],
   queue: ['queue'],
   priority: ['priority'],
   retries: ['retries'],
@@ -392,12 +397,20 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
   }
 }
 
-function fromScheduling({ cluster, queue, priority, retries, array }: ExperimentSpec): Partial<FormValues> {
+function fromScheduling({
+  cluster,
+  team,
+  queue,
+  priority,
+  retries,
+  array,
+}: ExperimentSpec): Partial<FormValues> {
   const indices = array && arrayText(array)
   const { limit, ...pauses } = retries ?? { limit: '' }
   const isUsual = JSON.stringify(pauses) === JSON.stringify(defaultBackoff)
   return {
     cluster: cluster ?? '',
+    team: team ?? '',
     queue: queue ?? '',
     priority: priority ?? '',
     retries: String(limit),

@@ -6,13 +6,14 @@ import { subjectsOf } from '../../../state/rules/billing.ts'
 import { isKind } from '../../../state/rules/capacity.ts'
 import { quotaOf } from '../../../state/rules/fair-share.ts'
 import { GiB, type Sizing } from './estimator.ts'
+import { payersFor } from '../../../state/quota-team.ts'
 
 const nodesOf = ({ state, spec, role }: Sizing, gpu = role.resources.gpu) =>
   spec.cluster ? [] : suitableNodes(state, spec, { ...role, resources: { ...role.resources, gpu } })
 
 const quotaFor = ({ state, spec, owner }: Sizing, kind: 'cpu' | 'memory') =>
   Math.min(
-    ...subjectsOf({ owner, team: spec.team ?? null }).map(
+    ...subjectsOf(payersFor(state, { owner, spec })).map(
       (one) => quotaOf(state, one)?.limits[kind] ?? Infinity,
     ),
   )

@@ -22,7 +22,8 @@ import { mayUse } from '../../../state/storages.ts'
 import type { Transaction } from '../../../state/transaction.ts'
 import { teamsOf, userActorOf } from '../../../state/user-ids.ts'
 import type { Move } from '../commands.ts'
-import { replaceWorkload, withTeam } from './workloads.ts'
+import { withTeam } from './workloads.ts'
+import { replaceWorkload } from '../../../state/rules/replace-workload.ts'
 
 /** A disabled or deleted owner still stands for the endpoint's team. */
 function actorOf(state: State, { owner: name, team }: Pick<ResourceRow, 'owner' | 'team'>): UserActor {
