@@ -436,9 +436,12 @@ export const Experiment = ExperimentSummary.omit({ command: true })
       .describe(
         'The options that come from the #SBATCH lines of its script, and warnings about that script.',
       ),
-    resume_source: Reason.optional().describe(
-      'In the response to a submission with `resume`: the job that it continues, its command and its number of files.',
-    ),
+    source_notes: z
+      .array(Reason)
+      .optional()
+      .describe(
+        'In the response to a submission: the job that `resume` continues, and the jobs that ambiguous names in `inputs` mean.',
+      ),
     resume_notes: z
       .array(Reason)
       .optional()

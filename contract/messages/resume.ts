@@ -93,6 +93,17 @@ export const resume = templates({
       `Several ranks of ${paths.job} wrote different content to ${sample(paths)}. The latest version is used.`,
     (paths) => `${paths.job} 的多个 rank 向 ${sampleZh(paths)} 写入了不同的内容。已使用最新的版本。`,
   ],
+  'input.unfinished': [
+    (tasks: Sample & Args<'job'>) =>
+      `Files of ${tasks.job} may be missing or out of date, because these tasks had not succeeded: ${sample(tasks)}.`,
+    (tasks) => `${tasks.job} 的文件可能缺失或已过时，因为以下任务尚未成功：${sampleZh(tasks)}。`,
+  ],
+  'input.source': [
+    ({ name, id, command }: Args<'name' | 'id' | 'command'>) =>
+      `The input ${name} is ${id}, which ran \`${command}\`. For another job with that name, use its ID.`,
+    ({ name, id, command }) =>
+      `输入 ${name} 是 ${id}，该作业运行了 \`${command}\`。如需同名的其他作业，请使用其 ID。`,
+  ],
   'input.run_again': [
     ({ input }: Args<'input'>) =>
       `The input ${input} may have changed: its job has run again since this one was submitted.`,

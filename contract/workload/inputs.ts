@@ -27,7 +27,9 @@ export type Input = z.infer<typeof Input>
 export const OutputWarnings = z
   .array(Reason)
   .optional()
-  .describe('Files that several ranks wrote, and symlinks whose targets are not included.')
+  .describe(
+    'Tasks that had not succeeded, files that several ranks wrote, and symlinks whose targets are not included.',
+  )
 
 const expected = 'expected EXPERIMENT[/PATH]:TARGET, such as my-run/checkpoints:/model'
 

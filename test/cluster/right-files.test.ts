@@ -254,6 +254,18 @@ it('retains a model from ranks on several nodes when its job and a node are gone
   }
 })
 
+it('warns the readers of an array of which a task has failed', async () => {
+  const id = await submit({
+    array: '1-3',
+    command: 'i=$SUBMARINE_ARRAY_INDEX; [ $i != 2 ] && mkdir r && echo $i > r/$i',
+  })
+  await lab.ended(id)
+  const warning = 'these tasks had not succeeded: worker-2.'
+  const { stderr } = await cli(['run', '--no-upload', '--input', `${id}/r:in`, '--', 'true'])
+  expect(stderr.split('\n').find((line) => line.includes(': Succeeded'))).toContain(warning)
+  expect((await cli(['dataset', 'set', 'partial', '--from', `${id}/r`])).stderr).toContain(warning)
+})
+
 it('registers all outputs of a task that wrote to /code and to /output', async () => {
   const id = await submit({ command: 'echo code > z; echo output > $SUBMARINE_OUTPUT/a' })
   await outputOf(id)

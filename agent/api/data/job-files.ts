@@ -55,8 +55,8 @@ export class OutputsCopy {
 
   /** Returns a field for the lineage that says where the files may differ from what the user expects. */
   warnings(): { warnings?: Reason[] } {
-    const links = this.#outsideLinks.count ? message('input.outside_links', this.#outsideLinks) : undefined
-    const warnings = [this.#files.warning, links].filter((one) => !!one).map(noteView)
+    const links = this.#outsideLinks.count ? [message('input.outside_links', this.#outsideLinks)] : []
+    const warnings = [...(this.#files.warnings ?? []), ...links].map(noteView)
     return warnings.length ? { warnings } : {}
   }
 

@@ -22,6 +22,7 @@ import { checkContainer } from '../../state/rules/policy.ts'
 import { checkSubmission } from '../../state/rules/storage.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { resumeNotes, resumeSource, withResume } from './resume/checks.ts'
+import { inputSources } from './resume/same-script.ts'
 import { sessionLimitsOf, userOf } from '../access/actors.ts'
 import { mayUseUpload } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
@@ -109,7 +110,11 @@ async function submit(
   const { cluster, space } = deps
   const owner = userOf(actor)
   const spec = await withResume(deps, actor, await resolveSpec(deps, actor, requested))
-  const source = await resumeSource(deps, actor, spec)
+  const matches = [
+    ...(await resumeSource(deps, actor, spec)),
+    ...(await inputSources(cluster, actor, requested.inputs, spec.inputs)),
+  ]
+  const source = matches.length ? { source_notes: matches.map(noteView) } : {}
   if (options.dryRun) {
     // Require a leader. Without one, the plan would wrongly report all nodes as unreachable.
     await cluster.barrier()

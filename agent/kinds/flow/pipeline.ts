@@ -106,7 +106,7 @@ export class PipelineDriver implements Driver {
       await locateInput(this.#deps.blobs, outputTasks(flow.state, children.get(experiment)), {}).catch(
         (error: unknown) => {
           if (!(error instanceof PathConflict)) throw error
-          const hint = `To get one directory per task, add \`inputs: ['${experiment}/${everyTask}:${target}']\` to the step ${name}.`
+          const hint = `To get one directory per task, add \`inputs: ['${experiment}/${everyTask}:${target}']\` to the step ${name}, and retry the pipeline with \`-f FILE\`.`
           throw new ProblemError('conflict', error.summary, { hint })
         },
       )

@@ -23,7 +23,7 @@ import { resourceTarget } from '../../state/references.ts'
 import { checkVolumes } from '../../state/rules/volume-use.ts'
 import { theCluster } from '../../state/state.ts'
 import { uidOf } from '../../state/user-ids.ts'
-import { volumeName, type VolumeRow } from '../../state/volumes.ts'
+import { isDirty, volumeName, type VolumeRow } from '../../state/volumes.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { StorageCheck } from './storage-check.ts'
 import { checkTeamVolumeName } from './state.ts'
@@ -109,7 +109,12 @@ export class VolumeService extends ResourceService<'volume'> {
     const view = tree && (await TreeView.open(this.#deps.blobs, tree))
     const entry = path ? await view?.find(path) : undefined
     if (path && !entry)
-      throw new ProblemError('not_found', `${path.slice(0, 200)} not found in volume ${row.id}.`)
+      throw new ProblemError('not_found', `${path.slice(0, 200)} not found in volume ${row.id}.`, {
+        ...(conflict === undefined &&
+          isDirty(row.status) && {
+            hint: 'The volume may have newer files than its last sync. To get one from a running job, use `submarine cp`.',
+          }),
+      })
     return { row, view, entry }
   }
 

@@ -31,12 +31,8 @@ export async function provideInputs(
     try {
       const found = await patiently(() => readableInput(context, attempt.workload, input), context, signal)
       const hasChanged = found.sources.some(({ task }) => hasRunAgain(task, attempt.workload))
-      const changed = hasChanged ? message('input.run_again', { input: formatInput(input) }) : undefined
-      await addWarnings(
-        attempt,
-        context,
-        [changed, found.warning].filter((one) => !!one),
-      )
+      const changed = hasChanged ? [message('input.run_again', { input: formatInput(input) })] : []
+      await addWarnings(attempt, context, [...changed, ...(found.warnings ?? [])])
       const target = context.runtime.name !== 'process' ? input.target : linkTarget(input.target)
       await mount(attempt, context, { ...found, target }, source, signal)
     } catch (error) {

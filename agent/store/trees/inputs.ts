@@ -1,6 +1,6 @@
 // Whatever reads a job's files as one directory finds them here: inputs, pipelines, models and datasets.
 import { hash } from 'node:crypto'
-import { ProblemError, taskName, type TreeEntry } from '../../../contract/index.ts'
+import { isFinal, ProblemError, taskName, type TreeEntry } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { comparePaths, nameOf } from '../../../contract/trees/path.ts'
@@ -27,8 +27,8 @@ export interface JobFiles {
   readonly sources: Sources
   /** Set if `view` is not one task's tree. Its entries are then `UnionEntry`, and its manifest is only on this node. */
   readonly isCombined?: true
-  /** Names the files that several ranks have written. */
-  readonly warning?: Message | undefined
+  /** Name the files that several ranks have written, and the tasks that have not finished their work. */
+  readonly warnings?: readonly Message[]
 }
 
 type Sources = readonly [TaskOutputs, ...TaskOutputs[]]
@@ -82,10 +82,24 @@ export async function locateInput(
   const entry = tasks.length === 1 && found?.path ? await found.view.find(found.path) : undefined
   if (entry?.type !== 'file' || entry.outdated)
     for (const task of tasks) checkSaved(task, `${given.slice(0, 200) || 'its outputs'} may be incomplete`)
-  return found
+  return found && { ...found, warnings: [...(found.warnings ?? []), ...unfinishedWarning(tasks)] }
 }
 
-async function ofOneTask(blobs: TemporaryStore, sources: Sources, path: string) {
+/** A summary of three folds out of four looks complete. Ranks end together, so their files belong together once they have. */
+function unfinishedWarning(tasks: readonly TaskRow[]): Message[] {
+  const unfinished = tasks.filter(({ rank, state }) =>
+    rank === undefined ? state !== 'Succeeded' : !isFinal(state),
+  )
+  if (tasks.length < 2 || !unfinished[0]) return []
+  const names = unfinished.slice(0, 3).map(taskName)
+  return [message('input.unfinished', { job: unfinished[0].workload, names, count: unfinished.length })]
+}
+
+async function ofOneTask(
+  blobs: TemporaryStore,
+  sources: Sources,
+  path: string,
+): Promise<JobFiles | undefined> {
   const view = await TreeView.ofOutputs(blobs, sources[0].tree)
   return !path || (await view.find(path)) ? { view, path, sources } : undefined
 }
@@ -113,8 +127,8 @@ async function together(
   for await (const _ of trial.list(path, { selfContained: true }));
   const view = await TreeView.ofOutputs(blobs, tree)
   const job = sources[0].task.workload
-  const warning = overwrites.count ? message('input.overwritten', { job, ...overwrites.sample() }) : undefined
-  return { view, path, sources, isCombined: true, warning }
+  const warnings = overwrites.count ? [message('input.overwritten', { job, ...overwrites.sample() })] : []
+  return { view, path, sources, isCombined: true, warnings }
 }
 
 /** Returns a tree with a directory such as `worker-0` for each task that has the path. */

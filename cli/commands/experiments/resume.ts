@@ -43,9 +43,12 @@ export function settingText(field: string, value: unknown): string {
     .join(' ')
 }
 
-/** Returns lines about the job that a submitted one continues, and its warnings. */
-export const resumeText = (terminal: Terminal, { resume_source, resume_notes = [] }: Experiment): string =>
-  (resume_source ? `${plain(resume_source.message)}\n` : '') +
+/** Returns lines about the jobs that a submitted one continues or reads, and its warnings. */
+export const resumeText = (
+  terminal: Terminal,
+  { source_notes = [], resume_notes = [] }: Experiment,
+): string =>
+  source_notes.map(({ message }) => `${plain(message)}\n`).join('') +
   resume_notes.map(({ message }) => `${terminal.paint('yellow', 'warning:')} ${plain(message)}\n`).join('')
 
 /** Returns a table of the jobs that an experiment resumes and that resume it, "" if there are none, or the error. */

@@ -16,6 +16,7 @@
   import { progressText } from '../flows/progress.ts'
   import TimeLimitBadge from './TimeLimitBadge.svelte'
   import OomBadge from './OomBadge.svelte'
+  import WarningBadge from './WarningBadge.svelte'
   import { nodesOf, resultOf, stateOrder } from './experiments.ts'
   import Tags from './Tags.svelte'
   import { logQuote } from '../../../contract/messages/log-quote.ts'
@@ -64,7 +65,7 @@
 </script>
 
 {#snippet state(row: ExperimentSummary)}<Status state={row.saving ? 'Saving' : row.state} />
-  <TimeLimitBadge of={row} /><OomBadge of={row} />{/snippet}
+  <TimeLimitBadge of={row} /><OomBadge of={row} /><WarningBadge of={row} />{/snippet}
 {#snippet name(row: ExperimentSummary)}<div class="name" title={row.name}>{row.name}</div>{/snippet}
 {#snippet command(row: ExperimentSummary)}
   <div class="command">

@@ -15,7 +15,7 @@
   const { form }: { form: NewExperiment } = $props()
   const rest = $derived(form.errors.rest)
   const answer = $derived(form.plan === undefined ? undefined : dryRunSummary(form.plan))
-  const resumed = $derived(form.resumeSource ? [sentence(form.resumeSource)] : [])
+  const sources = $derived(form.sourceNotes.map(sentence))
   const chosen = $derived(
     Object.entries(form.plannedRoles).flatMap(
       ([role, { image = '', resources, defaulted = [], job_script }]) => [
@@ -50,7 +50,7 @@
     {:else}<CircleCheck size={16} />{/if}
     <span>
       {answer.text}
-      {#each [...resumed, ...answer.notes, ...chosen] as note, at (at)}<span class="note"
+      {#each [...sources, ...answer.notes, ...chosen] as note, at (at)}<span class="note"
           ><RichText text={note} /></span
         >{/each}
     </span>

@@ -41,7 +41,7 @@
   {:else}<a href={href('experiment', { id })}>{name} ({id})</a>{/if}
 {/snippet}
 
-{#each [...(experiment.warnings ?? []), ...(experiment.script_notes ?? []), ...(experiment.resume_notes ?? []), ...(experiment.model_notes ?? [])] as { message, text } (message)}
+{#each [...(experiment.script_notes ?? []), ...(experiment.resume_notes ?? []), ...(experiment.model_notes ?? [])] as { message, text } (message)}
   <p role="note" class:plain={['hub.mounted', 'script.taken'].includes(text?.key ?? '')}>
     {text ? render(text, language) : message}
   </p>

@@ -20,6 +20,7 @@
   import Packages from './Packages.svelte'
   import PendingReason from './PendingReason.svelte'
   import QueryResult from './QueryResult.svelte'
+  import Warnings from './Warnings.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
   const { api } = getConsole()
@@ -42,6 +43,7 @@
 </script>
 
 <div class="stack">
+  <Warnings warnings={experiment.warnings} />
   {#each workloadDataKinds as kind (kind)}
     {#if expired[kind]}<p>{storage.expired(dataNames[kind], expired[kind])}</p>{/if}
   {/each}

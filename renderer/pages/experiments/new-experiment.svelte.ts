@@ -42,8 +42,8 @@ export class NewExperiment {
   #plan = $state.raw<Explanation | null>()
   /** The roles that `plan` is for, with the cluster's defaults. */
   plannedRoles = $state.raw<ExperimentSpec['roles']>({})
-  /** Says which job the planned one would resume. */
-  resumeSource = $state.raw<Reason>()
+  /** Says which jobs the planned one would resume or read. */
+  sourceNotes = $state.raw<readonly Reason[]>([])
   /** Whether the form changed during a dry run, which must then be repeated. */
   #isOutdated = false
   #text = $state('')
@@ -288,7 +288,7 @@ export class NewExperiment {
       const {
         plan = null,
         spec,
-        resume_source,
+        source_notes = [],
       } = await this.#api.call('experiments.create', {
         body: this.folder ? await withPendingCode(body, files) : body,
         query: { dry_run: '1' },
@@ -296,7 +296,7 @@ export class NewExperiment {
       if (this.#text !== requestedText) return
       this.#plan = plan
       this.plannedRoles = spec.roles
-      this.resumeSource = resume_source
+      this.sourceNotes = source_notes
     })
     // Discard the result if the user edited the spec during the request.
     if (requestedText !== undefined && this.#text !== requestedText) this.touched()

@@ -61,8 +61,7 @@ class Experiment:
             spec = found["spec"]
             warn(f"Using the {', '.join(['outputs', *found['inherited']])} of {spec['resume']}.")
         created = self._client.experiments.create(**spec)
-        source = [created["resume_source"]] if "resume_source" in created else []
-        for one in created.get("script_notes", []) + source + created.get("resume_notes", []):
+        for one in created.get("script_notes", []) + created.get("source_notes", []) + created.get("resume_notes", []):
             warn(one["message"])
         self._id = created["id"]
         kernels = [one for role in created["spec"]["roles"].values() for one in role.get("kernels", [])]

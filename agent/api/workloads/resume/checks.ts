@@ -1,6 +1,5 @@
 import {
   type Actor,
-  type Experiment,
   type ExperimentSpec,
   invalidSpecField,
   isFinal,
@@ -22,7 +21,6 @@ import { lossCodes } from '../../../state/rules/loss.ts'
 import { TreeReader } from '../../../store/trees/reader.ts'
 import { userOf } from '../../access/actors.ts'
 import type { ServiceDeps } from '../../context.ts'
-import { noteView } from '../../views.ts'
 import { unsupported } from '../compute.ts'
 import { checkSameScript, commandOf } from './same-script.ts'
 import { cannotResume, findSource, type Source } from './source.ts'
@@ -56,13 +54,13 @@ export async function withResume(
   return { ...spec, resume: row.id }
 }
 
-/** Returns the field that tells the submitter of a spec from `withResume` which job it continues. */
+/** Tells the submitter of a spec from `withResume` which job it continues. */
 export async function resumeSource(
   { cluster }: ServiceDeps,
   actor: Actor,
   spec: ExperimentSpec,
-): Promise<Pick<Experiment, 'resume_source'>> {
-  if (!spec.resume) return {}
+): Promise<Message[]> {
+  if (!spec.resume) return []
   const source = await findSource(cluster, actor, spec.resume)
   const { id, state } = source.row
   const files = treesOf(source, spec).reduce((sum, tree) => sum + tree.files, 0)
@@ -72,7 +70,7 @@ export async function resumeSource(
     files,
     isFinal: isFinal(state),
   })
-  return { resume_source: noteView(text) }
+  return [text]
 }
 
 const treesOf = ({ state, row }: Source, spec: ExperimentSpec) =>

@@ -135,7 +135,7 @@ it('refuses a name whose newest job ran another script than an older one, and na
   const plot = finish(await submit({ command: 'sh plot.sh' }), [saved({ 'a.png': 'a', 'b.png': 'b' })])
   const conflict = `it ran \`sh plot.sh\`, but the older job ${train} with the same name ran \`sh train.sh\``
   const sourceOf = async (more: object) =>
-    (await create({ resume: 'llama', ...more }, ana, true)).resume_source?.message
+    (await create({ resume: 'llama', ...more }, ana, true)).source_notes?.[0]?.message
   const continuation = (given: Document) => services.experiments.continuation(ana, 'llama', given)
   expect(await refusal({ command: 'bash ./train.sh --epochs 20' })).toContain(conflict)
   await expect(continuation({ command: ['sh', 'train.sh'] })).rejects.toMatchObject({
@@ -148,6 +148,9 @@ it('refuses a name whose newest job ran another script than an older one, and na
   )
   expect(await sourceOf({ command: 'sh train.sh', resume: plot })).toContain(plot)
   expect((await continuation({})).spec.resume).toBe(plot)
+  expect(await sourceOf({ resume: undefined, inputs: ['llama:/in'] })).toContain(
+    `${plot}, which ran \`sh plot.sh\``,
+  )
 })
 
 it('lets a chain alternate between scripts, and an evaluation continue each new training', async () => {

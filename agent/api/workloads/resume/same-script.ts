@@ -2,6 +2,8 @@
 import { posix } from 'node:path'
 import { type Document, isDocument } from '../../../../contract/flows/document.ts'
 import type { Actor, ExperimentSpec } from '../../../../contract/index.ts'
+import type { Message } from '../../../../contract/messages/catalog.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
 import { commandText } from '../../../../contract/workload/command-text.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import type { WorkloadRow } from '../../../state/state.ts'
@@ -91,4 +93,24 @@ export async function checkSameScript(
     `it ran \`${commandOf(newest.spec)}\`, but the older job ${older.id} with the same name ran \`${commandOf(older.spec)}\``,
     `To continue the older job, use \`--resume ${older.id}\`. To start from the files of the newest, use \`--resume ${newest.id}\`.`,
   )
+}
+
+/** Tells which job each name in the `given` inputs has led to, if jobs with that name ran different commands. */
+export async function inputSources(
+  cluster: Cluster,
+  actor: Actor,
+  given: ExperimentSpec['inputs'] = [],
+  resolved: ExperimentSpec['inputs'] = [],
+): Promise<Message[]> {
+  const ids = new Map(given.map(({ experiment }, at) => [experiment, resolved[at]?.experiment]))
+  const notes: Message[] = []
+  for (const [name, id] of ids) {
+    const rows = name === id ? [] : (await experimentsNamed(cluster, actor, name)).rows
+    const own = rows.filter((row) => row.kind === 'experiment' && !isOthersName(actor, name, row))
+    const row = own.find((one) => one.id === id)
+    const command = row ? commandOf(row.spec) : ''
+    if (row && own.some(({ spec }) => commandOf(spec) !== command))
+      notes.push(message('input.source', { name, id: row.id, command }))
+  }
+  return notes
 }
