@@ -14,6 +14,10 @@ const isComputeQuota = (quota: QuotaRow | undefined): boolean =>
     quota.guaranteed_gpu > 0 ||
     quota.weight !== 1)
 
+/** Whether a team has a quota that binds the work of its members. */
+export const hasComputeQuota = (state: State, team: string): boolean =>
+  isComputeQuota(quotaOf(state, `team:${team}`))
+
 /**
  * Returns the owner's only team or, of several, the first by name that has a compute quota. Teams in which the owner is
  * a viewer do not count, because a viewer may not run work for them.
@@ -21,7 +25,7 @@ const isComputeQuota = (quota: QuotaRow | undefined): boolean =>
 function defaultTeamOf(state: State, owner: string): string | undefined {
   const teams = teamsOf(state, owner).filter((team) => state.teams.get(team)?.members[owner] !== 'viewer')
   if (teams.length === 1) return teams[0]
-  return teams.sort().find((team) => isComputeQuota(quotaOf(state, `team:${team}`)))
+  return teams.sort().find((team) => hasComputeQuota(state, team))
 }
 
 type Submission = Pick<WorkloadRow, 'owner'> & { readonly spec: Pick<WorkloadSpec, 'team'> }

@@ -98,6 +98,12 @@ export const resume = templates({
       `Files of ${tasks.job} may be missing or out of date, because these tasks had not succeeded: ${sample(tasks)}.`,
     (tasks) => `${tasks.job} 的文件可能缺失或已过时，因为以下任务尚未成功：${sampleZh(tasks)}。`,
   ],
+  'input.unrenamed': [
+    ({ job, temporary, directory }: Args<'job' | 'temporary' | 'directory'>) =>
+      `${directory} of ${job} may lack the files in ${temporary}. The nodes share no disk, so one rank on each node must rename that directory.`,
+    ({ job, temporary, directory }) =>
+      `${job} 的 ${directory} 可能缺少 ${temporary} 中的文件。各节点不共享磁盘，每个节点上都须有一个 rank 重命名该目录。`,
+  ],
   'input.source': [
     ({ name, id, command }: Args<'name' | 'id' | 'command'>) =>
       `The input ${name} is ${id}, which ran \`${command}\`. For another job with that name, use its ID.`,

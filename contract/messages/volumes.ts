@@ -57,6 +57,11 @@ export const volumes = templates({
       `卷 ${name} 未完全同步，其最新的文件没有第二份副本，下载时也不包含：${endedZh(cause)}`,
   ],
   'volume.sync_skipped': ['the job was killed before the sync had finished', '作业在同步完成前被强制终止'],
+  'volume.sync_withheld': [
+    ({ path }: Args<'path'>) =>
+      `another task is still writing to ${path}, which is synced when it is complete`,
+    ({ path }) => `另一个任务仍在写入 ${path}，该目录写完后才会同步`,
+  ],
   'volume.sync_lost': ['its directory is missing on the node', '节点上缺少其目录'],
   'volume.sync_moved': [
     'it has moved to another node, and these files become a conflict copy',

@@ -254,6 +254,16 @@ it('retains a model from ranks on several nodes when its job and a node are gone
   }
 })
 
+it('warns the readers of a checkpoint that only rank 0 has renamed', async () => {
+  const id = await submit({
+    nodes: 2,
+    command: 'mkdir tmp-ckpt; echo > tmp-ckpt/$RANK; [ $RANK = 1 ] || mv tmp-ckpt ckpt',
+  })
+  await outputOf(id)
+  const { stderr } = await cli(['model', 'register', 'half', '--from', `${id}/ckpt`])
+  expect(stderr).toContain(`ckpt of ${id} may lack the files in tmp-ckpt.`)
+})
+
 it('warns the readers of an array of which a task has failed', async () => {
   const id = await submit({
     array: '1-3',
@@ -304,12 +314,14 @@ describe('volumes', () => {
     })
   })
 
-  it('syncs the files of a job while another task keeps writing to their directory', async () => {
-    const busy = 'mkdir data/new; echo ready; while :; do date +%N > data/new/busy; sleep 0.1; done'
+  it('syncs the files of a job while another task keeps writing to their directory, and names a checkpoint that it lacks', async () => {
+    const busy =
+      'cd data; mkdir new step-1; echo ready; while :; do date +%N | tee new/busy > step-1/busy; sleep 0.1; done'
     await run({ volumes, command: 'rm -r data/new' })
     const writer = await submit({ volumes, command: busy })
     await eventually('the other task writes', async () => (await lab.logOf(writer)).includes('ready'))
-    await run({ volumes, command: write(3, 1) })
+    const id = await submit({ volumes, command: `${write(3, 1)}; echo part > data/step-1/part` })
+    expect((await lab.ended(id)).warnings?.[0]?.message).toContain('another task is still writing to step-1')
     expect((await download()).score).toBe('3')
     expect((await lab.get(writer)).state).toBe('Running')
     await cli(['stop', writer])

@@ -22,7 +22,8 @@ const setQuota = (team: string, body: z.input<typeof QuotaInput>) =>
 const submit = (more: Partial<ExperimentInput> = {}) =>
   as('ana').call('experiments.create', { body: { name: 'secret-idea', command: 'true', ...more } })
 const get = (experiment: string, user = 'ana') => as(user).call('experiments.get', { params: { experiment } })
-const leave = (team: string) => as('ana').call('teams.remove_member', { params: { team, user: 'ana' } })
+const leave = (team: string, by = 'admin') =>
+  as(by).call('teams.remove_member', { params: { team, user: 'ana' } })
 
 describe('work without a team', () => {
   beforeEach(async () => {
@@ -58,6 +59,15 @@ describe('work without a team', () => {
     await setQuota('audio', { limits: { gpu: 1 } })
     expect((await submit()).quota_team).toBe('audio')
     await expect(submit({ quota_team: 'vision' } as object)).rejects.toMatchObject({ code: 'invalid_spec' })
+  })
+
+  it('cannot be freed from the quota by its owner leaving the team, or becoming its viewer', async () => {
+    await setQuota('vision', { limits: { gpu: 0 } })
+    await expect(leave('vision', 'ana')).rejects.toThrow('because its quota applies to your work')
+    const demotion = { params: { team: 'vision', user: 'lead' }, body: { role: 'viewer' as const } }
+    await expect(as('lead').call('teams.set_member', demotion)).rejects.toMatchObject({ code: 'forbidden' })
+    await leave('vision', 'lead')
+    expect((await submit()).quota_team).toBeUndefined()
   })
 
   it('shows its team to its owner, and only its usage to the team', async () => {

@@ -7,6 +7,8 @@ import {
   type Team,
   type TeamInput,
 } from '../../../contract/index.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { hasComputeQuota } from '../../state/quota-team.ts'
 import type { TeamRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
@@ -57,15 +59,32 @@ export function createTeams(deps: ServiceDeps) {
     },
     async setMember(actor: Actor, team: string, user: string, { role }: MembershipInput): Promise<Team> {
       authorize(actor, 'team:edit', { team })
+      if (role === 'viewer') await checkStaysBound(cluster, actor, team, user)
       await cluster.propose({ type: 'team.member', team, user, role }, actor)
       return teamView(need(team), actor)
     },
     async removeMember(actor: Actor, team: string, user: string): Promise<void> {
       const leaves = actor.kind === 'user' && actor.name === user
       authorize(actor, leaves ? 'team:leave' : 'team:edit', { team })
+      await checkStaysBound(cluster, actor, team, user)
       await cluster.propose({ type: 'team.member', team, user, role: null }, actor)
     },
   }
+}
+
+/** Throws ProblemError `forbidden` if users would free themselves from a team's quota. */
+async function checkStaysBound(cluster: Cluster, actor: Actor, team: string, user: string): Promise<void> {
+  if (actor.kind !== 'user' || actor.name !== user || permits(actor, 'team:admin')) return
+  await cluster.barrier()
+  const role = cluster.state().teams.get(team)?.members[user] ?? 'viewer'
+  if (role !== 'viewer' && hasComputeQuota(cluster.state(), team))
+    throw new ProblemError(
+      'forbidden',
+      `You cannot leave the team ${team} or become its viewer, because its quota applies to your work.`,
+      {
+        hint: `Ask an admin of the cluster or another admin of the team to run \`submarine team remove ${team} ${user}\`.`,
+      },
+    )
 }
 
 /** Only admins see a team's directory groups, which can reveal the structure of an organization. */

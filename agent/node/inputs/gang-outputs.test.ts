@@ -146,6 +146,19 @@ it("spares a peer's new file in a directory that a rank deletes, and names a fil
   expect(gang.warnings[0]).toEqual({ names: ['score'], count: 1 })
 })
 
+it("does not take a later chmod of the old file for a write that replaces a peer's new one", async () => {
+  const gang = new Gang(2)
+  await gang.start()
+  await gang.run(0, 'echo old > best')
+  await gang.run(1, 'echo old > last')
+  await gang.save()
+  await gang.start()
+  await gang.run(0, 'echo new > best; echo new > last')
+  await gang.run(1, 'chmod 600 best last')
+  await gang.save()
+  expect(await gang.next()).toBe('./best:new\n./last:new\n')
+})
+
 it('does not bring back a deleted file while its rank saves nothing, or an upload that all ranks deleted', async () => {
   const upload = 'echo code > uploaded'
   const gang = new Gang(2)

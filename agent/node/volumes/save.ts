@@ -33,17 +33,22 @@ export interface SaveRequest {
   readonly signal: AbortSignal
 }
 
+export interface SavedVolume {
+  readonly tree: StoredTree
+  /** Names the files that could not be saved. */
+  readonly warning: Message | null
+  /** The first files and directories that were left out because tasks were still changing them. */
+  readonly changing: readonly string[]
+}
+
 /** Returns the bytes that a volume may hold: its size, or less if the rest of its owner's or team's quota is smaller. */
 export function allowedBytes(state: State, row: VolumeRow): number {
   const { used, limit } = payerStorageOf(state, row)
   return Math.min(row.spec.size, Math.max(0, limit - used + chargedBytes(row.status)))
 }
 
-/** Saves a copy of a volume as a tree, on two nodes if possible. `warning` names the files that it lacks. */
-export async function saveVolume(
-  context: SaveContext,
-  request: SaveRequest,
-): Promise<{ tree: StoredTree; warning: Message | null }> {
+/** Saves a copy of a volume as a tree, on two nodes if possible. */
+export async function saveVolume(context: SaveContext, request: SaveRequest): Promise<SavedVolume> {
   const added = new Provisional(context.blobs)
   return saveInto(added, context, request).catch((error: unknown) => {
     // The final sync cancels the one in progress, and may need the space of its copies.
@@ -56,7 +61,7 @@ async function saveInto(
   blobs: Provisional,
   { space, scratch, timing }: SaveContext,
   { row, directory, previous, live, budget, progress, signal }: SaveRequest,
-): Promise<{ tree: StoredTree; warning: Message | null }> {
+): Promise<SavedVolume> {
   // A socket that a shell left behind must not keep the volume on its node.
   const options = {
     blobs,
@@ -90,7 +95,7 @@ async function saveInto(
   const warning = saved.unsaved
     ? message('volume.unsaved', { count: saved.unsaved, files: saved.notes.slice(0, 3) })
     : null
-  return { tree: { ...saved.tree, holders }, warning }
+  return { tree: { ...saved.tree, holders }, warning, changing: saved.changing }
 }
 
 const isUnavailable = (error: unknown) => failedWith(error, 'not_found', 'node_unreachable', 'data_damaged')

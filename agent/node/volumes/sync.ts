@@ -9,6 +9,7 @@ import type { VolumeConflict } from '../../state/state.ts'
 import { allVolumes, isDirty, volumeKey, type VolumeRow } from '../../state/volumes.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
 import { SyncHistory } from '../../store/trees/live/history.ts'
+import { isCheckpointDirectory } from '../../store/trees/live/names.ts'
 import { followUpMs, syncTiming } from '../../store/trees/live/timing.ts'
 import { du } from '../host/disk/usage.ts'
 import type { PathResolver } from '../host/mounts/resolver.ts'
@@ -256,7 +257,7 @@ export class VolumeSync {
     if (live && waits.length) await untilStable(directory, waits, live.stableMs, signal)
     // A volume that is somewhat over its size is still protected.
     const budget = 2 * allowedBytes(cluster.state(), row)
-    const saved = await saveVolume(this.#context, {
+    const { changing, ...saved } = await saveVolume(this.#context, {
       row,
       directory,
       previous,
@@ -266,11 +267,17 @@ export class VolumeSync {
       signal,
     }).catch((error: unknown) => {
       signal.throwIfAborted()
-      return { tree: null, warning: causeOf(error) }
+      return { tree: null, warning: causeOf(error), changing: [] }
     })
     const bytes = 1024 * (await du('-k', [directory], signal))
     await this.#propose({ type: 'volume.sync', ...report, ...saved, bytes })
-    this.#endWaits(copyName(row), waits, saved.warning)
+    // A file that is still changing has another task's content by now. A directory may also hold this task's files.
+    const path = changing.find(isCheckpointDirectory)
+    this.#endWaits(
+      copyName(row),
+      waits,
+      saved.warning ?? (path ? message('volume.sync_withheld', { path }) : null),
+    )
     if (this.#waits.get(copyName(row))?.size) return 0
     if (!saved.warning) return live?.stableMs ?? 0
     return saved.tree && !live ? 1000 * defaultSyncSeconds : 30_000
@@ -293,7 +300,8 @@ export class VolumeSync {
     await this.#propose({
       type: 'volume.conflict',
       ...report,
-      ...(isNewer ? saved : { tree: null, warning: null }),
+      tree: isNewer ? saved.tree : null,
+      warning: isNewer ? saved.warning : null,
     })
     return shortestRetryMs
   }

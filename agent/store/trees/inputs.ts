@@ -1,13 +1,15 @@
 // Whatever reads a job's files as one directory finds them here: inputs, pipelines, models and datasets.
 import { hash } from 'node:crypto'
+import { posix } from 'node:path'
 import { isFinal, ProblemError, taskName, type TreeEntry } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { comparePaths, nameOf } from '../../../contract/trees/path.ts'
+import { comparePaths, isBelow, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { everyTask, type Input } from '../../../contract/workload/inputs.ts'
 import { attemptOf, withFiles } from '../../state/rules/attempts.ts'
 import type { StoredOutput, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { checkSaved } from '../../state/unsaved.ts'
+import { readManifest } from './manifest.ts'
 import { temporaryTree, type TemporaryStore } from './temporary-tree.ts'
 import { Overwrites, shownPath, type UnionEntry, unionOfRanks, unionOfTasks } from './union.ts'
 import { TreeView } from './view.ts'
@@ -128,7 +130,27 @@ async function together(
   const view = await TreeView.ofOutputs(blobs, tree)
   const job = sources[0].task.workload
   const warnings = overwrites.count ? [message('input.overwritten', { job, ...overwrites.sample() })] : []
+  const split = areRanks && (await findUnrenamed(readManifest(blobs, tree), view, path))
+  if (split) warnings.push(message('input.unrenamed', { job, ...split }))
   return { view, path, sources, isCombined: true, warnings }
+}
+
+/** Matches what trainers add to the name of a checkpoint until it is complete, as in `tmp-checkpoint-500` or `step-5.tmp`. */
+const temporaryMark = /^\.?te?mp[-_.]|[-_.](orbax-checkpoint-tmp.*|te?mp|partial|incomplete)$/
+
+/**
+ * Often all ranks write to a temporary directory, and one renames it. That renames only its own part. Returns such a pair
+ * of directories if `path` reads the renamed one.
+ */
+async function findUnrenamed(entries: AsyncIterable<TreeEntry>, view: TreeView, path: string) {
+  for await (const entry of entries) {
+    if (entry.type !== 'directory' || !temporaryMark.test(nameOf(entry.path))) continue
+    const temporary = shownPath(entry)
+    const directory = posix.join(parentOf(temporary), nameOf(temporary).replace(temporaryMark, ''))
+    const isRead = directory === path || isBelow(directory, path) || isBelow(path, directory)
+    if (isRead && (await view.find(directory))?.type === 'directory') return { temporary, directory }
+  }
+  return undefined
 }
 
 /** Returns a tree with a directory such as `worker-0` for each task that has the path. */

@@ -107,6 +107,22 @@ const sameStat = (a: TreeEntry, b: TreeEntry) =>
 export const isUnchanged = ({ entry, stats }: Found, old: TreeEntry | undefined, time = ''): boolean =>
   !!old && !old.outdated && sameStat(entry, old) && Number(stats.ctimeNs / 1000n) / 1000 < Date.parse(time)
 
+/**
+ * Returns when a rank wrote what is at a path, in microseconds since 1970. A rename or a `cp -p` gives the path other
+ * content with an old modification time, so the change time decides. That of a mere `chmod` must not.
+ */
+function writtenAt(
+  { entry, stats }: Found,
+  { before, base }: Record<'before' | 'base', TreeEntry | undefined>,
+  boundary: number,
+): number {
+  const isSame = (old: TreeEntry) =>
+    old.type === entry.type && (old.type === 'directory' || sameStat({ ...old, mode: entry.mode }, entry))
+  if (before && isSame(before)) return before.written_us ?? before.mtime_us
+  if (base && entry.type !== 'directory' && isSame(base)) return boundary - 1
+  return Math.max(boundary + 1, Number(stats.ctimeNs / 1000n))
+}
+
 /** One walk of the directory, merged with the previous tree and the baseline. All three have the same order. */
 class Pass {
   readonly #options: SaveOptions
@@ -211,7 +227,7 @@ class Pass {
       return this.#queue.add(this.#omit(path, { problem: 'too many files' }, before))
     }
     const { boundary } = this.#options
-    if (boundary !== undefined) entry.written_us = this.#writtenAt(one, before, boundary)
+    if (boundary !== undefined) entry.written_us = writtenAt(one, { before, base }, boundary)
     if (entry.type !== 'directory') this.#closed = { path, keeps: false }
     if (entry.type === 'file') return this.#visitFile(one, before, base)
     // The mode of a top-level directory is the agent's choice.
@@ -221,14 +237,6 @@ class Pass {
     if (entry.type === 'directory')
       this.#queue.add({ entry, isImplied: (isSameDirectory && !isOwn) || !!this.#options.isImplied?.(path) })
     else if (!base || !sameStat(entry, base)) this.#queue.add({ entry })
-  }
-
-  /** A rename or a `cp -p` gives a path old content with an old modification time, but a new change time. */
-  #writtenAt(found: Found, before: TreeEntry | undefined, boundary: number): number {
-    const isDirectory = found.entry.type === 'directory' && before?.type === 'directory'
-    if (before && (isDirectory || isUnchanged(found, before, this.#options.previous?.as_of)))
-      return before.written_us ?? before.mtime_us
-    return Math.max(boundary + 1, Number(found.stats.ctimeNs / 1000n))
   }
 
   /** Returns false for a new directory that is still being filled. */

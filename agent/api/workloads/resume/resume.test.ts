@@ -142,7 +142,8 @@ it('refuses a name whose newest job ran another script than an older one, and na
     hint: expect.stringContaining(`--resume ${train}`),
   })
   archiveAll()
-  expect(await refusal({ command: 'sh train.sh' })).toContain(conflict)
+  for (const command of ['sh train.sh', 'sh /code/train.sh', 'sh train.sh && sh plot.sh'])
+    expect(await refusal({ command })).toContain(conflict)
   expect(await sourceOf({ command: 'sh new.sh' })).toBe(
     `Resuming ${plot}, which ran \`sh plot.sh\` and saved 2 files.`,
   )

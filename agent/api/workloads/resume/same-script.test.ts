@@ -15,3 +15,8 @@ it.each([
 ])('finds the scripts of `%s`', (line, scripts) => {
   expect([...scriptsOf(line)]).toEqual(scripts)
 })
+
+it('reads only the first statements of a long command, which a member could queue a thousand times', () => {
+  const line = Array.from({ length: 1000 }, (_, at) => `p${at}`).join(';')
+  expect(scriptsOf(line).size).toBe(100)
+})

@@ -7,6 +7,7 @@ import { message } from '../../../../contract/messages/cluster.ts'
 import { commandText } from '../../../../contract/workload/command-text.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import type { WorkloadRow } from '../../../state/state.ts'
+import { timeSlices } from '../../../time/time-slices.ts'
 import { experimentsNamed, isOthersName } from '../../access/authorize.ts'
 import { cannotResume } from './source.ts'
 
@@ -15,13 +16,16 @@ const launcherModule = /^(torch\.distributed|accelerate|deepspeed)\b/
 /** Commands that only prepare for the script. */
 const setUp = /^(\.|source|cd|set|export|echo|mkdir|cp|mv|rm|chmod|pip3?|conda|module)$/
 const maxCommandLength = 8192
+const maxStatements = 100
+const maxJobs = 1000
+const maxJobsCompared = 10
 
 /** Returns the scripts or modules that a command line runs, or else its programs with their subcommands, such as `yolo train`. */
 export function scriptsOf(line: string): Set<string> {
   const commands = line
     .slice(0, maxCommandLength)
     .replaceAll('\\\n', ' ')
-    .split(/[;&|\n]+|\b\w*sh -\w*c /)
+    .split(/[;&|\n]+|\b\w*sh -\w*c /, maxStatements)
     .map((command) => command.split(/[\s"'()]+/).filter((word) => word && !/^\w+=|^\/bin\/$/.test(word)))
     .filter(([program]) => program && !setUp.test(program))
   const scripts = commands.flatMap(
@@ -33,13 +37,15 @@ export function scriptsOf(line: string): Set<string> {
   const programs = commands.map(([program, next = '']) =>
     /^[a-z]+$/.test(next) ? `${program} ${next}` : program,
   )
-  return new Set((scripts.length ? scripts : programs).map((name = '') => posix.normalize(name)))
+  return new Set(
+    (scripts.length ? scripts : programs).map((name = '') => posix.normalize(name).replace(/^\/code\//, '')),
+  )
 }
 
 /** Returns the command of a stored spec's first role as a user would type it, or its notebook. */
 export function commandOf({ roles, notebook }: ExperimentSpec): string {
   const { entrypoint = [], command = [] } = Object.values(roles)[0] ?? {}
-  const text = notebook ?? commandText([...entrypoint, ...command])
+  const text = notebook ?? commandText([...entrypoint, ...command].slice(0, 200))
   return text.length > 200 ? `${text.slice(0, 200).toWellFormed()}…` : text
 }
 
@@ -51,6 +57,15 @@ function scriptsOfSpec(spec: ExperimentSpec | Document): Set<string> {
     .filter(isDocument)
     .map(({ entrypoint = [], command = [] }) => [entrypoint, command].flat().join(' '))
   return scriptsOf(lines.join('\n'))
+}
+
+/** Returns the actor's newest jobs with a name, newest first. */
+async function jobsNamed(cluster: Cluster, actor: Actor, name: string) {
+  const { rows, state } = await experimentsNamed(cluster, actor, name)
+  const jobs = rows.filter(
+    (row) => row.kind === 'experiment' && row.tasks.length && !isOthersName(actor, name, row),
+  )
+  return { rows: jobs.slice(0, maxJobs), state }
 }
 
 /**
@@ -65,29 +80,32 @@ export async function checkSameScript(
 ): Promise<void> {
   const wanted = scriptsOfSpec(spec)
   if (newest.name !== name || newest.id === name || !wanted.size) return
-  const { rows, state } = await experimentsNamed(cluster, actor, name)
-  const chainOf = (row: WorkloadRow) => {
-    const chain = new Set([row])
-    // The loop also visits the jobs that it adds.
-    for (const { spec } of chain) {
-      const earlier = state.workloads.get(spec.resume ?? '')
-      if (earlier) chain.add(earlier)
+  const { rows, state } = await jobsNamed(cluster, actor, name)
+  const pause = timeSlices()
+  /** Returns the scripts of a job and of those that it has resumed. */
+  const scriptsOfChain = async (last: WorkloadRow | undefined) => {
+    const scripts = new Set<string>()
+    for (
+      let row = last, count = 0;
+      row && count < maxJobs;
+      row = state.workloads.get(row.spec.resume ?? ''), count++
+    ) {
+      for (const script of scriptsOfSpec(row.spec)) scripts.add(script)
+      await pause()
     }
-    return [...chain]
+    return scripts
   }
-  const ran = (scripts: Set<string>) => (row: WorkloadRow) => scripts.isSubsetOf(scriptsOfSpec(row.spec))
-  if (chainOf(newest).some(ran(wanted))) return
-  const older = rows
-    .filter((row) => row.kind === 'experiment' && row.tasks.length && !isOthersName(actor, name, row))
-    .find(ran(wanted))
+  const missing = wanted.difference(await scriptsOfChain(newest))
+  let older: WorkloadRow | undefined
+  for (const row of missing.size ? rows : []) {
+    if (!missing.isDisjointFrom(scriptsOfSpec(row.spec))) older = row
+    if (older) break
+    await pause()
+  }
+  if (!older) return
   // This script has continued that one before, as a nightly evaluation continues the newest training.
-  if (
-    !older ||
-    chainOf(older)
-      .slice(1)
-      .some(ran(scriptsOfSpec(newest.spec)))
-  )
-    return
+  const continued = await scriptsOfChain(state.workloads.get(older.spec.resume ?? ''))
+  if (continued.size && scriptsOfSpec(newest.spec).isSubsetOf(continued)) return
   throw cannotResume(
     newest,
     `it ran \`${commandOf(newest.spec)}\`, but the older job ${older.id} with the same name ran \`${commandOf(older.spec)}\``,
@@ -104,12 +122,13 @@ export async function inputSources(
 ): Promise<Message[]> {
   const ids = new Map(given.map(({ experiment }, at) => [experiment, resolved[at]?.experiment]))
   const notes: Message[] = []
+  const pause = timeSlices()
   for (const [name, id] of ids) {
-    const rows = name === id ? [] : (await experimentsNamed(cluster, actor, name)).rows
-    const own = rows.filter((row) => row.kind === 'experiment' && !isOthersName(actor, name, row))
-    const row = own.find((one) => one.id === id)
+    const rows = name === id ? [] : (await jobsNamed(cluster, actor, name)).rows
+    const row = rows.find((one) => one.id === id)
     const command = row ? commandOf(row.spec) : ''
-    if (row && own.some(({ spec }) => commandOf(spec) !== command))
+    await pause()
+    if (row && rows.slice(0, maxJobsCompared).some(({ spec }) => commandOf(spec) !== command))
       notes.push(message('input.source', { name, id: row.id, command }))
   }
   return notes

@@ -122,6 +122,7 @@ test("passes only PATH from the agent's environment to a task", async () => {
     'HIP_VISIBLE_DEVICES',
     'HOME',
     'LANG',
+    'LOGNAME',
     'NVIDIA_VISIBLE_DEVICES',
     'PATH',
     'PYTHONPATH',
@@ -130,6 +131,7 @@ test("passes only PATH from the agent's environment to a task", async () => {
     'SUBMARINE_CA',
     'SUBMARINE_OUTPUT',
     'SUBMARINE_SUPERVISOR',
+    'USER',
   ])
   expect(lines).toContain('CUDA_VISIBLE_DEVICES=GPU-a')
 })
