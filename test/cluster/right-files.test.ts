@@ -300,14 +300,15 @@ describe('volumes', () => {
     await cli(['volume', 'set', 'scores', '--size', '1Gi'])
     await run({ volumes, command: write(1, 1) })
     for (const link of links) link.rate = 2 * 1024 ** 2
+    const id = await submit({ volumes, command: write(2, 100_000_000) })
     try {
-      const id = await submit({ volumes, command: write(2, 12_000_000) })
       await lab.until(id, ({ saving }) => !!saving)
       expect(await download()).toEqual({ score: '1', stderr: expect.stringContaining('may have newer ones') })
-      await outputOf(id)
+      expect((await lab.get(id)).state).toBe('Running')
     } finally {
       for (const link of links) link.rate = Infinity
     }
+    await outputOf(id)
     expect(await download()).toEqual({ score: '2', stderr: expect.not.stringContaining('newer') })
     expect(await lab.client().call('volumes.get', { params: { volume: 'scores' } })).toMatchObject({
       replicas: 2,

@@ -17,7 +17,7 @@ interface Item {
 /** Scripts compare files of one kind, so a million images must not displace the checkpoints. */
 const maxPerKind = 2000
 const maxKinds = 32
-/** Before Linux 6.13, file times advance only every 1 to 4 ms. This many files wait for that. */
+/** Before Linux 6.13, file times advance only every few ms. This many files wait for that. */
 const maxWaits = 500
 
 /**

@@ -30,8 +30,8 @@ afterAll(async () => {
   await removeTree(root)
 })
 
-/** Lets the clock of the file system advance, which has steps of up to 4 ms. */
-const tick = () => delay(5)
+/** Lets the clock of the file system advance, which has steps of up to 10 ms. */
+const tick = () => delay(11)
 
 /** The ranks of a gang, with the trees that they have saved. */
 class Gang {
