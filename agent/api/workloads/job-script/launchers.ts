@@ -16,7 +16,7 @@ export interface Gang {
 }
 
 export interface Correction {
-  /** What is wrong, as a field error. */
+  /** The fault, as a field error. */
   readonly fault: string
   /** The options that replace the given ones, as shell text. */
   readonly options: readonly string[]

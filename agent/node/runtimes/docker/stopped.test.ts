@@ -47,6 +47,7 @@ const scenarios: [string, Scenario, string][] = [
   ['that received no signal', { events: [['die']], since: before }, 'by itself'],
   ['that was stopped with SIGTERM', { events: [['kill', 15], ['die']], since: before }, 'engine_stopped'],
   ['that received only a checkpoint signal', { events: [['kill', 10], ['die']], since: before }, 'by itself'],
+  ['that was stopped, and has no die event yet', { events: [['kill', 15]], since: before }, 'engine_stopped'],
   ['that ended while Docker was down', { events: [], since: after }, 'engine_stopped'],
   ['whose Docker events have expired', { events: [], since: before }, 'by itself'],
   [

@@ -28,10 +28,11 @@ export async function wasStopped(
   const docker = await engine.client()
   const events = await eventsOf(docker, info)
   if (!events) return false
-  if (events.some(({ Action }) => Action === 'die'))
-    return events.some(
-      ({ Action, Actor }) => Action === 'kill' && !passing.includes(Number(Actor.Attributes['signal'])),
-    )
+  const isStopRequest = ({ Action, Actor }: ContainerEvent) =>
+    Action === 'kill' && !passing.includes(Number(Actor.Attributes['signal']))
+  // A wait can return before the engine has logged the die event.
+  if (events.some(isStopRequest)) return true
+  if (events.some(({ Action }) => Action === 'die')) return false
   const finished = Date.parse(info.State.FinishedAt)
   if ((await engine.facts()).LiveRestoreEnabled) return finished < Date.now() - os.uptime() * 1000
   const since = await startOf(docker)
