@@ -148,12 +148,14 @@ test('aborts an upload and returns the error when the receiving agent rejects it
 
 test('aborts a response to another agent when the handler fails after sending the headers', async () => {
   const { one, two } = await pair()
+  const headersArrived = Promise.withResolvers<void>()
   two.peers.serve('/half', async (_, _request, response) => {
     response.write('half')
-    await pause(0)
+    await headersArrived.promise
     throw new Error('disk error')
   })
   const { body } = await one.peers.request('node-2', { method: 'GET', path: '/half' })
+  headersArrived.resolve()
   await expect(text(body)).rejects.toThrow()
 })
 
