@@ -5,7 +5,6 @@ import { fingerprint } from '../pki/crypto/ca.ts'
 import { parseJoinToken } from '../cluster/join/token.ts'
 import { sha256Of } from '../pki/crypto/seal.ts'
 import { admin, GiB, World } from './testing/world.ts'
-import { because } from '../cluster/testing/reasons.ts'
 import { eventView } from './views.ts'
 
 let world: World
@@ -81,31 +80,6 @@ describe('cluster status', () => {
       /^The cluster has no leader\. No changes are possible until 2 of the 3 voters/,
     )
     expect(stale.leader).toBeNull()
-  })
-
-  it('warns about a node after three failed task starts, until a task starts there', async () => {
-    await start(3)
-    for (const node of ['node-1', 'node-2', 'node-3']) setLiveness(node, 'ready')
-    const reason = because('start_failed', 'no runtime nvidia')
-    const report = (id: string, more: object) => {
-      const [task = ''] = world.submit(id)
-      const placement = { task, attempt: 1, node: 'node-2' }
-      const system = { kind: 'system' } as const
-      world.log.propose(
-        { type: 'workload.place', id, placements: [{ ...placement, runtime: 'docker', gpus: [] }] },
-        system,
-      )
-      world.log.propose({ type: 'task.report', ...placement, state: 'Failed', ...more }, system)
-    }
-    const warnings = async () => (await services.cluster.get(admin, strong)).warnings
-    for (const id of ['a', 'b']) report(id, { reason, finished_at: '2026-03-01T08:00:00.000Z' })
-    expect(await warnings()).toEqual([])
-    report('c', { reason, finished_at: '2026-03-01T08:00:01.000Z' })
-    expect(await warnings()).toEqual([
-      'host-2 failed to start the last 3 experiments that were placed on it: no runtime nvidia',
-    ])
-    report('d', { started_at: '2026-03-01T08:00:02.000Z', exit_code: 1 })
-    expect(await warnings()).toEqual([])
   })
 
   it('creates a join token with node addresses, the CA fingerprint and an expiry time', async () => {

@@ -31,6 +31,7 @@ import { networkGaps } from './cluster/network-gaps.ts'
 import { isOnStorage } from '../state/output-storage.ts'
 import { intactHolders, replicaCount, targetReplicas } from '../state/replication.ts'
 import { isSavable, unsavedOf } from '../state/unsaved.ts'
+import { unhealthyText } from '../state/rules/node-health.ts'
 
 type LiveNodes = ReadonlyMap<string, NodeLiveness>
 
@@ -190,7 +191,13 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
   const holders = occupantsOf(state, row.id)
   const live = livenessOf(cluster, row.id, state)
   const gaps = networkGaps(state, row, live.usage)
-  const faults = [...deviceFaults(state, row), ...pathFaults(row), ...(live.usage?.warning_texts ?? [])]
+  const unhealthy = unhealthyText(row)
+  const faults = [
+    ...(unhealthy ? [unhealthy] : []),
+    ...deviceFaults(state, row),
+    ...pathFaults(row),
+    ...(live.usage?.warning_texts ?? []),
+  ]
   return {
     id: row.id,
     name: row.name,
@@ -203,6 +210,7 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
     joined_at: row.joined_at,
     labels: row.labels ?? {},
     cordon: row.cordon ?? null,
+    ...(unhealthy && row.unhealthy && { unhealthy_since: row.unhealthy.since }),
     inventory: row.inventory && inventoryView(row.inventory),
     allocatable: row.allocatable,
     allocated: allocatedBy(holders),

@@ -52,6 +52,7 @@ import { UnsavedAccess } from '../node/outputs/unsaved/access.ts'
 import { UnsavedDirectories } from '../node/attempt/unsaved-directories.ts'
 import { serversOf } from '../state/servers.ts'
 import type { TransferMeter } from '../node/host/transfer-meter.ts'
+import { NodeHealth } from '../node/watch/node-health.ts'
 
 /** After this long without a heartbeat response, a follower checks its state's age with a read barrier. */
 const heartbeatSilenceMs = 3_000
@@ -199,6 +200,7 @@ export async function openHost(
   const { formerly = [] } = folder.identity
   const network = isLoopback(address.host) ? 'host' : 'auto'
   let sandbox: DockerSandbox | undefined
+  let health: NodeHealth | undefined
   if (engine && images) {
     // A simulated GPU has no device that a container could get.
     const devices = () => (demoGpus ? { ...gpus.state, gpus: [] } : gpus.state)
@@ -227,6 +229,11 @@ export async function openHost(
     runtimes.push(started.add(docker, (it) => it.close()))
     void docker.prepare()
     firewallFault = watchFirewall({ started, log }, cluster, docker)
+    health = new NodeHealth({ cluster, runtime: docker, imageDirectory: () => layersFolder([docker]), log })
+    started.add(
+      every(period(5000), () => void health?.watch()),
+      (stop) => stop(),
+    )
     sandbox = new DockerSandbox({
       engine,
       network: () => docker.isolatedNetwork(),
@@ -255,6 +262,7 @@ export async function openHost(
     runtimes,
     images,
     sandbox,
+    health,
     leases,
     renewals,
     confirm,

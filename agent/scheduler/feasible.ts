@@ -108,12 +108,12 @@ const passing: ReadonlySet<string | undefined> = new Set([
   'gpu_not_attachable',
 ])
 
-/** Returns the node without its temporary conditions: a cordon and transient GPU faults. */
+/** Returns the node without its temporary conditions: a cordon, a failed self-test and transient GPU faults. */
 export function atItsBest(row: NodeRow): NodeRow {
   const sick = row.inventory?.gpus?.filter((gpu) => passing.has(gpu.fault?.code) && !gpu.mig_mode)
   const gpus = [...new Set([...row.gpus, ...(sick?.map(({ uuid }) => uuid) ?? [])])]
   const allocatable = row.allocatable && { ...row.allocatable, gpu: gpus.length }
-  return { ...row, cordon: null, gpus, allocatable }
+  return { ...row, cordon: null, unhealthy: null, gpus, allocatable }
 }
 
 const fits = ({ view }: ClusterIndex, gang: Gang): boolean => {

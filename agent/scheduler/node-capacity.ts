@@ -3,6 +3,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import { sameMessage } from '../../contract/messages/catalog.ts'
 import type { NodeRow, TaskRow } from '../state/state.ts'
 import type { Surroundings } from './surroundings.ts'
+import { unhealthyCode, unhealthyText } from '../state/rules/node-health.ts'
 
 /** An allocatable GPU or MIG slice. */
 export interface Device {
@@ -156,6 +157,7 @@ function closedByRow(row: NodeRow): StoredReason | null {
     const text = message('fit.cordoned', { who: by, note: reason, drain: drain !== null })
     return { code: 'node_cordoned', text }
   }
+  if (unhealthyText(row)) return { code: unhealthyCode, text: message('health.pending', { name: row.name }) }
   return row.inventory ? null : { code: 'node_unknown', text: message('fit.unreported') }
 }
 

@@ -25,6 +25,7 @@ import * as idle from './rules/idle.ts'
 import * as leases from './rules/leases.ts'
 import * as loss from './rules/loss.ts'
 import * as members from './rules/nodes.ts'
+import { reportHealth } from './rules/node-health.ts'
 import * as operations from './rules/node-operations.ts'
 import { serverReport } from './rules/readiness.ts'
 import { outputDeletionRules } from './rules/output-deletion.ts'
@@ -72,6 +73,7 @@ const rules: Rules<Command> = {
   'joinToken.create': members.createJoinToken,
   'node.join': members.joinNode,
   'node.report': members.reportNode,
+  'node.health': reportHealth,
   'node.replica': members.reportReplica,
   'node.cordon': operations.cordon,
   'node.drain': operations.drain,

@@ -68,6 +68,8 @@ export type Command =
       gpus: readonly string[]
     }
   /** Records the result of comparing the node's state replica with the others. */
+  /** The result of a node's self-test. `cause` is null if it passed. */
+  | { type: 'node.health'; node: string; cause: Message | null }
   | { type: 'node.replica'; node: string; differs: boolean; text: Message }
   /** `force` removes the node even if it runs tasks or holds the only copy of some data. */
   | { type: 'node.remove'; node: string; force: boolean }

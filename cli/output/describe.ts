@@ -208,6 +208,9 @@ function earlierTable({ tasks }: Experiment): string {
 
 const percent = (value: number | undefined) => (value === undefined ? '-' : `${Math.round(value)}%`)
 
+const nodeState = ({ liveness, unhealthy_since }: Node) =>
+  liveness === 'ready' && unhealthy_since ? 'unhealthy' : liveness
+
 /** Returns the suffix of a node's state that shows a cordon or a drain. */
 function cordonSuffix({ cordon, tasks }: Node): string {
   if (!cordon) return ''
@@ -229,7 +232,7 @@ export function nodeTable(
     { title: 'ID', cell: (n) => n.id },
     {
       title: 'STATE',
-      cell: (n) => terminal.paint(n.liveness === 'ready' ? 'green' : 'red', n.liveness) + cordonSuffix(n),
+      cell: (n) => terminal.paint(nodeState(n) === 'ready' ? 'green' : 'red', nodeState(n)) + cordonSuffix(n),
     },
     { title: 'ROLE', cell: roleText },
     { title: 'ADDRESS', cell: (n) => plain(n.address) },
@@ -299,7 +302,16 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
           ? ''
           : ` (last heartbeat ${n.silent_ms < 1000 ? `${n.silent_ms} ms` : formatDuration(n.silent_ms / 1000)} ago)`),
     ],
-    ['schedulable', n.cordon ? plain(cordonText(n.cordon)) : n.tie_breaker ? 'no' : 'yes'],
+    [
+      'schedulable',
+      n.cordon
+        ? plain(cordonText(n.cordon))
+        : n.unhealthy_since
+          ? `no, unhealthy since ${n.unhealthy_since}`
+          : n.tie_breaker
+            ? 'no'
+            : 'yes',
+    ],
     ...reservations.map((one): [string, string] => ['reservation', reservationText(one)]),
     [
       'labels',

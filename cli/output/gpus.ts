@@ -61,7 +61,7 @@ function groupText({ state, gpus, task, holder, users = [], fault }: GpuGroup): 
     held: task ?? '',
     foreign: `external process${users.length ? ` of ${users.join(', ')}` : ''}`,
     faulty: `unavailable: ${fault?.code ?? 'not assigned to this node'}`,
-    cordoned: 'unavailable: node is cordoned',
+    cordoned: 'unavailable: node is cordoned or unhealthy',
     unknown: 'unknown: node is unreachable',
   }[state]
 }

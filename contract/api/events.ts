@@ -61,6 +61,8 @@ export const eventCodes = {
   'node.gpu_refused': { subject: 'node', meaning: 'A GPU that the node reported belongs to another node, and is not allocatable here.' },
   'node.gpu_fault': { subject: 'node', meaning: 'A GPU is faulty, missing or not responding. It is not allocatable, and tasks that need it are stopped.' },
   'node.gpu_well': { subject: 'node', meaning: 'A faulty GPU is healthy again.' },
+  'node.unhealthy': { subject: 'node', meaning: 'The node cannot start containers, and takes no tasks until its self-test passes.' },
+  'node.healthy': { subject: 'node', meaning: 'The node has passed its self-test, and takes tasks again.' },
   'node.state_differs': { subject: 'node', meaning: 'The state replica of the node differs from the others, and is rebuilt.' },
   'node.state_equal': { subject: 'node', meaning: 'The state replica of the node matches the others again.' },
 

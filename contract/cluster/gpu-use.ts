@@ -63,7 +63,8 @@ function usesOf(node: Node, gpu: Gpu): Omit<GpuGroup, 'model' | 'gpus'>[] {
       .filter(({ uuid }) => uuid === gpu.uuid)
       .map(({ task, holder }) => ({ state, task, holder }))
   if (state === 'faulty') return [{ state, fault: gpuFault(node, gpu) }]
-  if (state !== 'foreign') return [{ state: state === 'free' && node.cordon ? 'cordoned' : state }]
+  if (state !== 'foreign')
+    return [{ state: state === 'free' && (node.cordon || node.unhealthy_since) ? 'cordoned' : state }]
   const processes = readingOf(node, gpu)?.processes ?? []
   return [{ state, users: [...new Set(processes.flatMap(({ blocking, user }) => (blocking && user) || []))] }]
 }

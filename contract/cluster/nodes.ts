@@ -268,6 +268,9 @@ export const Node = z
       .nullable()
       .optional()
       .describe('Set while the node is cordoned and accepts no new tasks.'),
+    unhealthy_since: Time.optional().describe(
+      'Set while the node cannot start containers and accepts no new tasks. The first of `faults` has the remedy.',
+    ),
     inventory: Inventory.nullable().describe('Null until the node first reports its hardware.'),
     allocatable: Resources.nullable(),
     allocated: Allocated,

@@ -14,6 +14,7 @@ import { models } from './models.ts'
 import { hostAccounts } from './host-accounts.ts'
 import { mounts } from './mounts.ts'
 import { network } from './network.ts'
+import { nodeHealth } from './node-health.ts'
 import { reasons } from './reasons.ts'
 import { remote } from './remote.ts'
 import { resume } from './resume.ts'
@@ -48,6 +49,7 @@ export const { message, render } = catalog({
   ...mounts,
   ...hostAccounts,
   ...network,
+  ...nodeHealth,
   ...gangs,
   ...handover,
   ...jobScripts,

@@ -1,5 +1,5 @@
 import { templates } from './catalog.ts'
-import { type Args, detailZh, ended, endedZh, listed } from './format.ts'
+import { type Args, ended, endedZh, listed } from './format.ts'
 import { formatBytes } from '../grammar/bytes.ts'
 import { counted } from '../grammar/counted.ts'
 import { formatUtc } from '../grammar/duration.ts'
@@ -177,11 +177,6 @@ export const warnings = templates({
       `${name} is offline because its store directory ${path} is missing. Mount its disk, and the node starts by itself. If the disk is lost, see "Disks and volumes" in the admin guide.`,
     ({ name, path }) =>
       `${name} 已离线，因为找不到其存储目录 ${path}。挂载该磁盘后节点会自动启动。如果磁盘已损坏，请参阅管理员指南中的“Disks and volumes”。`,
-  ],
-  'warning.start_failures': [
-    ({ name, count, cause }: Args<'name', 'count'> & { cause: string | null }) =>
-      `${name} failed to start the last ${count} experiments that were placed on it${cause === null ? '.' : `: ${cause}`}`,
-    ({ name, count, cause }) => `${name} 未能启动最近调度给它的 ${count} 个实验${detailZh(cause) || '。'}`,
   ],
   'warning.no_isolation': [
     ({ nodes }: Nodes) =>

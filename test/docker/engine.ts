@@ -48,6 +48,13 @@ export interface Engine {
   revive(): Promise<void>
   /** Restarts dockerd like `systemctl restart docker`, which stops the containers. */
   restart(): Promise<void>
+  /** Stops containerd like `systemctl stop containerd`. Containers keep running. */
+  stopContainerd(): Promise<void>
+  startContainerd(): Promise<void>
+  /** Changes settings in daemon.json, and sends the signal of `systemctl reload docker`. */
+  reload(settings: object): Promise<void>
+  /** The directory that holds the images. */
+  readonly imageDirectory: string
   /** Removes the containers, stops the engine and cleans up after it. */
   stop(): Promise<void>
 }
@@ -62,6 +69,8 @@ export async function startEngine(options: {
   host?: Host
   bin?: string | undefined
   version?: DockerVersion
+  /** Puts the images on a file system of this size, such as `400m`. */
+  imageDisk?: string | undefined
   wrap?: (line: string[]) => string[]
 }): Promise<Engine> {
   const { root, host, version = defaultDocker } = options
@@ -86,7 +95,20 @@ export async function startEngine(options: {
     }),
   )
 
-  const containerd = start('containerd', ['--config', at('containerd.toml')], at('containerd.log'), programs)
+  const imageDirectory = at(isCurrent ? 'containerd' : 'data')
+  if (options.imageDisk)
+    await exec('mount', [
+      '--mkdir',
+      '-t',
+      'tmpfs',
+      '-o',
+      `size=${options.imageDisk}`,
+      'images',
+      imageDirectory,
+    ])
+  const spawnContainerd = () =>
+    start('containerd', ['--config', at('containerd.toml')], at('containerd.log'), programs)
+  let containerd = spawnContainerd()
   const startDockerd = () =>
     start('dockerd', ['--config-file', at('daemon.json')], at('dockerd.log'), programs)
   // After a refused connection to containerd, dockerd answers pings but fails other requests for a while.
@@ -133,6 +155,15 @@ export async function startEngine(options: {
     await ended('SIGTERM')
     await revive()
   }
+  const startContainerd = async () => {
+    containerd = spawnContainerd()
+    await waitUntilReady({ ping: () => connectTo(containerdSocket) }, [containerd])
+  }
+  const reload = async (settings: object) => {
+    const before = JSON.parse(await readFile(at('daemon.json'), 'utf8')) as object
+    await writeFile(at('daemon.json'), JSON.stringify({ ...before, ...settings }))
+    dockerd.kill('SIGHUP')
+  }
   const pid = () => dockerd.pid ?? 0
   return {
     socket,
@@ -142,6 +173,10 @@ export async function startEngine(options: {
     crash,
     revive,
     restart,
+    stopContainerd: () => end(containerd),
+    startContainerd,
+    reload,
+    imageDirectory,
     get pid() {
       return pid()
     },
@@ -201,7 +236,8 @@ function start(
   log: string,
   { wrap, directories }: { wrap: (line: string[]) => string[]; directories: (string | undefined)[] },
 ): ChildProcess {
-  const line = ['setpriv', '--pdeathsig', 'TERM', name, ...args]
+  // containerd's own unit has set no limit of open files since version 2, which leaves systemd's soft limit of 1,024.
+  const line = ['prlimit', '--nofile=1024:', 'setpriv', '--pdeathsig', 'TERM', name, ...args]
   const [command = name, ...rest] = wrap(line)
   const output = openSync(log, 'a')
   const path = [...directories, process.env['PATH'], '/usr/sbin', '/sbin'].filter(Boolean).join(':')

@@ -14,15 +14,16 @@ import { clusterNotifications, emailErrors, statusOf } from '../../state/rules/n
 import { openWarnings } from '../../state/rules/warnings.ts'
 import { mayRead } from '../access/authorize.ts'
 import { checkBackups } from '../warnings/checks.ts'
+import { unhealthyText } from '../../state/rules/node-health.ts'
 
-/** Warnings about the cluster's health, the most serious first. Only admins get the errors of others' tasks. */
+/** Warnings about the cluster's health, the most serious first. Some are only for admins. */
 export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
   const nodes = [...cluster.state().nodes.values()].toSorted((a, b) => a.member - b.member)
   return [
     ...aboutLeader(cluster, nodes),
     ...nodes.flatMap((node) => missingStoreOf(cluster.peers, node) ?? []),
     ...aboutSize(cluster, nodes),
-    ...aboutNodes(cluster, nodes, isAdmin),
+    ...aboutNodes(cluster, nodes),
     ...(isAdmin ? aboutUnsaved(cluster.state()) : []),
     ...caWarnings(cluster),
     ...(isAdmin ? aboutDisksAndBackups(cluster.state()) : []),
@@ -112,7 +113,7 @@ function aboutSize(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
 }
 
 /** Returns one warning per cause, covering all affected nodes. */
-function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[], isAdmin: boolean): Message[] {
+function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
   const low = nodes.filter(({ id }) => livenessOf(cluster, id).usage?.disk_low)
   const gpus = nodes.flatMap((node) => {
     const faults = [
@@ -127,43 +128,11 @@ function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[], isAdmin: boolea
     ...nodes.flatMap(({ name, state_differs: cause }) =>
       cause ? [message('warning.replica', { name, cause })] : [],
     ),
+    ...nodes.flatMap((node) => unhealthyText(node) ?? []),
     ...(low.length ? [message('warning.disk_low', { nodes: names(low) })] : []),
     ...gpus,
-    ...nodes.flatMap(({ id, name }) => {
-      const why = startFaults(cluster.state()).get(id)
-      return why === undefined
-        ? []
-        : [message('warning.start_failures', { name, count: mostFailed, cause: isAdmin ? why : null })]
-    }),
     ...(open.length ? [message('warning.no_isolation', { nodes: names(open) })] : []),
   ]
-}
-
-const mostFailed = 3
-const known = new WeakMap<State['tasks'], ReadonlyMap<string, Message>>()
-
-/** Returns the latest error of each node on which the recent attempts of several experiments failed to start. */
-function startFaults({ tasks }: State): ReadonlyMap<string, Message> {
-  const before = known.get(tasks)
-  if (before) return before
-  const ended: { node: string; workload: string; at: string; why: Message | null }[] = []
-  for (const task of tasks.values())
-    for (const { node, reason, started_at, finished_at } of task.past ? [...task.past, task] : [task]) {
-      const why = started_at === null && reason?.code === 'start_failed' ? reason.text : null
-      const at = started_at ?? finished_at
-      if (node !== null && at !== null && (why !== null || started_at !== null))
-        ended.push({ node, workload: task.workload, at, why })
-    }
-  const faults = new Map<string, Message>()
-  for (const [node, all] of Map.groupBy(ended, (one) => one.node)) {
-    const newest = all.toSorted((a, b) => (a.at < b.at ? 1 : -1))
-    const well = newest.findIndex(({ why }) => why === null)
-    const failed = well < 0 ? newest : newest.slice(0, well)
-    if (failed[0]?.why && new Set(failed.map(({ workload }) => workload)).size >= mostFailed)
-      faults.set(node, failed[0].why)
-  }
-  known.set(tasks, faults)
-  return faults
 }
 
 const names = (nodes: readonly NodeRow[]) => nodes.map(({ name }) => name)

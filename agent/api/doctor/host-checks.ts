@@ -12,6 +12,7 @@ import type { NodeRow, State } from '../../state/state.ts'
 import { openWarnings } from '../../state/rules/warnings.ts'
 import { storageRoots } from '../../state/volumes.ts'
 import type { HostFacts } from './probes.ts'
+import { unhealthyText } from '../../state/rules/node-health.ts'
 
 /** Records results. `node` is null for the whole cluster. */
 export type Tell = (node: NodeRow | null, check: DoctorCheck['check'], ...findings: Finding[]) => void
@@ -29,7 +30,9 @@ export const hostPathsOf = (state: State): string[] => [
 
 export function checkHost(tell: Tell, state: State, node: NodeRow, facts: HostFacts, usage: Usage | null) {
   const { name, inventory, state_differs } = node
+  const unhealthy = unhealthyText(node)
   const faults = [
+    ...(unhealthy ? [unhealthy] : []),
     ...(state_differs ? [message('warning.replica', { name, cause: state_differs })] : []),
     ...(usage?.warning_texts ?? []),
   ].map((text) => failed(text, message('doctor.fix.node', { name })))

@@ -9,6 +9,7 @@ import type { NodeRow, State, TaskRow } from '../../state/state.ts'
 import { gangsOf, workloadOf } from '../../state/workloads.ts'
 import { floorOf } from '../../store/space.ts'
 import { forecastDisk } from './disk-trend.ts'
+import { unhealthyText } from '../../state/rules/node-health.ts'
 
 type Liveness = ReadonlyMap<string, NodeLiveness>
 
@@ -33,13 +34,16 @@ export function checkBackups({ backups }: State, now: number): Warning[] {
   })
 }
 
-/** Finds out whether a node is unreachable, or too low on disk space for new tasks. */
+/** Finds out whether a node is unreachable, unhealthy, or too low on disk space for new tasks. */
 export function checkNode(state: State, node: NodeRow, liveness: Liveness, now: number): Warning[] {
   const { id, name, unreachable_since: since, cordon } = node
   const usage = liveness.get(id)?.usage
   const found: Warning[] = []
   if (since && now - Date.parse(since) >= unreachableMs && !cordon?.drain?.power_off)
     found.push({ kind: 'unreachable', id, text: message('warning.unreachable', { name, since }) })
+  const unhealthy = unhealthyText(node)
+  if (unhealthy && now - Date.parse(node.unhealthy?.since ?? '') >= unreachableMs && !cordon)
+    found.push({ kind: 'unhealthy', id, text: unhealthy })
   if (usage?.disk_low) {
     const all = [message('warning.disk_low', { nodes: [name] }), message('doctor.fix.disk')]
     found.push({ kind: 'disk_low', id, text: message('sentences', { all }) })

@@ -197,7 +197,8 @@ function resourcesOf(
   const byMemory = (a: Resources, b: Resources) => b.memory - a.memory
   const [largest] = nodes.flatMap(({ allocatable }) => allocatable ?? []).sort(byMemory)
   const [free = nothing] = nodes
-    .filter((node) => !node.unreachable_since && !node.cordon && constraints.every((one) => meets(node, one)))
+    .filter((node) => !node.unreachable_since && !node.cordon && !node.unhealthy)
+    .filter((node) => constraints.every((one) => meets(node, one)))
     .map((node) => freeOf(node, occupantsOf(state, node.id)).resources)
     .sort(byMemory)
   const quota = remainingQuota(state, { owner, quota_team: null }, (subject) => usageOf(state, subject))

@@ -24,6 +24,7 @@ import { period } from '../../time/time-scale.ts'
 import type { UnsavedDirectories } from './unsaved-directories.ts'
 import type { Footprint } from '../host/disk/usage.ts'
 import type { TransferMeter } from '../host/transfer-meter.ts'
+import type { NodeHealth } from '../watch/node-health.ts'
 
 /** The current resource usage of a task. */
 export interface TaskUse {
@@ -128,6 +129,8 @@ export interface NodeServices {
   readonly gpuUse?: ((uuid: string) => GpuUse | undefined) | undefined
   /** Enforces this node's leases, if it uses any. */
   readonly leases?: Leases | undefined
+  /** Tests the node after a container has failed to start. */
+  readonly health?: Pick<NodeHealth, 'check' | 'fault' | 'imageDisk'> | undefined
 }
 
 /** The dependencies of a task runner. */

@@ -43,6 +43,8 @@ export interface Runtime {
   layerOf?(found: Found): Promise<Layer | undefined>
   /** Copies the results out of an ended attempt's layer, if `layerOf` has no access. Throws like `layerOf`. */
   copyLayer?(found: Found, options: LayerCopyOptions): Promise<LayerCopy>
+  /** Whether an attempt's container has been removed from outside. Throws like `layerOf`. */
+  isRemoved?(found: Found): Promise<boolean>
   /** The host directory that holds the containers' writable layers, if it is known. */
   layers?(): Promise<string | undefined>
   /** Whether an attempt with these requests gets a network of its own. Default: it shares the host's. */
@@ -160,6 +162,8 @@ export interface Launch {
   /** Its directories may have the outputs of an earlier attempt or job. */
   readonly continues?: boolean
   readonly onNotes?: (notes: readonly string[]) => Promise<void>
+  /** Called just before the container is started. If it throws, the container is not started. */
+  readonly onBegin?: () => void
   /** The variables of the spec and of the launch steps. `taskVariables` adds those that depend on the runtime. */
   readonly env: Readonly<Record<string, string>>
   readonly resources: Resources

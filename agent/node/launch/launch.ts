@@ -23,6 +23,7 @@ import { pullProgressReporter } from './pull-progress.ts'
 import { launchOf } from './from-spec.ts'
 import { launchSteps, retriedSteps } from './steps.ts'
 import { sessionTokenPrefix } from '../../../contract/api/session-login.ts'
+import { StartChecks } from './start-checks.ts'
 
 /** Thrown when the cluster no longer wants an attempt. */
 export class Unwanted extends Error {}
@@ -149,14 +150,23 @@ async function start(
   const reportReason = (reason: StoredReason) =>
     // A late report is harmless, because a running task never goes back to Starting.
     void reports.send({ ...attempt.report('Starting'), reason }, either).catch(() => undefined)
+  const checks = runtime.name === 'docker' && context.health ? new StartChecks(context.health) : undefined
   const reportPull = pullProgressReporter(reportReason)
   const onPull: Launch['onPull'] = (image, progress) => {
     // Progress extends the deadline, so that only a stalled pull times out.
     deadline = performance.now() + timing.startPatience
+    checks?.progressed()
     reportPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const claimInstance = (instance: string) => claim(instance, attempt, context, either)
-  let launch: Launch = { ...launchOf(attempt, context), onPull, onPending: reportReason, claimInstance }
+  const onBegin = () => checks?.beginning()
+  let launch: Launch = {
+    ...launchOf(attempt, context),
+    onPull,
+    onBegin,
+    onPending: reportReason,
+    claimInstance,
+  }
   for (const step of launchSteps) launch = await step(launch, attempt, context, either)
   const remaining = new Set(retriedSteps)
   let awaited: string | undefined
@@ -168,7 +178,8 @@ async function start(
         remaining.delete(step)
       }
       await leases?.begin(attempt.task)
-      attempt.found = await unlessStuck(runtime.start(launch, either), either)
+      const begin = () => unlessStuck(runtime.start(launch, either), either)
+      attempt.found = await (checks?.run(begin, either) ?? begin())
       return attempt.found
     } catch (error) {
       signal.throwIfAborted()

@@ -47,6 +47,14 @@ export async function obtainLayer(
     )
 }
 
+/** Call this after the save. A prune removes exited containers with their layers. */
+export async function warnOfRemovedLayer(attempt: Attempt, context: RunnerContext): Promise<void> {
+  const { found, workload, record } = attempt
+  if (!found || !hasUserFiles(workload) || !attempt.savesOutputs || record.exit?.failure) return
+  if (await context.runtime.isRemoved?.(found).catch(() => false))
+    await addWarnings(attempt, context, [message('health.container_removed')])
+}
+
 async function reportMissing(attempt: Attempt, context: RunnerContext, missing: readonly string[]) {
   const { task, record } = attempt
   const [cause] = missing

@@ -62,7 +62,8 @@ export interface ClusterRow extends Versioned {
 
 /** A problem that has been announced, and is not over yet. */
 export interface Warning {
-  readonly kind: 'unreachable' | 'disk_low' | 'disk_filling' | 'backup' | 'certificate' | 'stalled'
+  readonly kind:
+    'unreachable' | 'unhealthy' | 'disk_low' | 'disk_filling' | 'backup' | 'certificate' | 'stalled'
   /** The ID of the node, backup job or experiment. */
   readonly id: string
   /** A directory on the disk that is filling. */
@@ -112,6 +113,8 @@ export interface NodeRow extends Versioned {
   readonly damaged?: readonly string[]
   /** Why the node's state replica is not trusted, if it is not. */
   readonly state_differs?: Message | null
+  /** Set while the node's self-test fails. `cause` includes the remedy. */
+  readonly unhealthy?: { readonly since: string; readonly cause: Message } | null
   readonly labels?: Readonly<Record<string, string>>
   /** The SHA-256 fingerprints (hex) of the node's key, which never changes, and of its certificate's CA. */
   readonly certificate?: { readonly key: string; readonly ca: string }

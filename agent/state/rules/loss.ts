@@ -6,6 +6,7 @@ import type { Transaction } from '../transaction.ts'
 import { finish } from './attempts.ts'
 import { endAttempt, requeueGang, retryOrFail } from './end-attempt.ts'
 import { workloadFor } from './gangs.ts'
+import { supportsLevel } from './upgrade.ts'
 import { fenceVolumesOf } from './volume-use.ts'
 
 /** A task that crashes its node must not go on to crash every other node. */
@@ -31,7 +32,10 @@ export function taskLost(tx: Transaction, command: CommandOf<'task.lost'>): void
 export const hasBegun = (task: TaskRow): boolean => task.state !== 'Starting' || task.token_sha256 !== null
 
 /** Returns a reason if the reported end was caused by the node and not by the program. */
-export function lossOf(tx: Transaction, { node, reason }: TaskReport): StoredReason | undefined {
+export function lossOf(tx: Transaction, { task, node, reason }: TaskReport): StoredReason | undefined {
+  // A prune after a restart of Docker removes the container before the agent can see that it was stopped.
+  const isRemoved = reason?.code === 'container_lost' && tx.get('tasks', task)?.runtime === 'docker'
+  if (isRemoved && supportsLevel(tx.state, 4)) return { code: 'engine_stopped', text: reason.text }
   const code = hostEnds.find((one) => one === reason?.code)
   return code && { code, text: message(`lost.${code}`, { node: tx.get('nodes', node)?.name ?? node }) }
 }
@@ -68,7 +72,7 @@ export function loseAllOn(tx: Transaction, node: string, reason: StoredReason): 
 }
 
 /** Yields the tasks that hold resources on a node. Each row is read again, because the caller changes them. */
-function* heldOn(tx: Transaction, node: string): Generator<TaskRow> {
+export function* heldOn(tx: Transaction, node: string): Generator<TaskRow> {
   for (const { id, node: at } of tx.rows('tasks')) {
     const task = at === node ? tx.get('tasks', id) : undefined
     if (task && task.node === node && task.runtime !== 'remote' && holdsResources(task.state)) yield task

@@ -20,6 +20,7 @@ import { checkRemotePlacement } from './remote.ts'
 import { addsToBacklog, backloggedNodes } from './saving.ts'
 import { checkPlanned } from './queue-position.ts'
 import { recordWaits } from './waiting-time.ts'
+import { unhealthyText } from './node-health.ts'
 
 /** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
 export function place(tx: Transaction, { id, placements, edits }: CommandOf<'workload.place'>): void {
@@ -108,6 +109,7 @@ function checkBacklog(tx: Transaction, { kind, owner }: Workload, placements: re
 
 function checkNode(node: NodeRow, { runtime }: Placement): void {
   if (node.cordon) throw new ProblemError('conflict', `Node ${node.name} is cordoned.`)
+  if (unhealthyText(node)) throw new ProblemError('conflict', `Node ${node.name} is unhealthy.`)
   if (!node.inventory?.runtimes.includes(runtime))
     throw new ProblemError('conflict', `Node ${node.name} has no ${runtime} runtime.`)
 }

@@ -14,6 +14,7 @@ import { endAttempt, rankExited, requeueUnstarted } from './end-attempt.ts'
 import { mountUnavailable } from './host-paths.ts'
 import { noteUse } from './images.ts'
 import { lose, lossOf } from './loss.ts'
+import { leaveUnhealthyNode, unhealthyCode } from './node-health.ts'
 import { withOutputs } from './outputs.ts'
 import { failGang, taskEvent } from './status.ts'
 import { supportsLevel } from './upgrade.ts'
@@ -51,6 +52,7 @@ export function report(tx: Transaction, command: TaskReport): void {
       tx.event('task.troubled', { kind: 'task', id: task.id }, message('task.log_truncated', { id: task.id }))
     if (command.unsaved) return failUnsaved(tx, ended, command, command.unsaved)
     if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
+    if (reason?.code === unhealthyCode) return leaveUnhealthyNode(tx, ended, reason)
     if (reason?.code === 'rank_port_taken' || reason?.code === 'remote_not_submitted')
       return requeueUnstarted(tx, ended, reason)
     if (reason?.code === 'gpu_not_attachable' && supportsLevel(tx.state, 2))

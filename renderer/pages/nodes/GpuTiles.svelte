@@ -23,7 +23,9 @@
       .map((state) => ({ state, count: views.filter((view) => view.state === state).length }))
       .filter(({ count }) => count > 0),
   )
-  const takesWork = $derived(node.liveness === 'ready' && !node.cordon && login.may('experiments.create'))
+  const takesWork = $derived(
+    node.liveness === 'ready' && !node.cordon && !node.unhealthy_since && login.may('experiments.create'),
+  )
 
   /** A free GPU links to the new experiment form, an allocated GPU to its experiment, and any other to the node. */
   function linkOf({ gpu, state, tasks }: GpuView): { to: string; does: string } {

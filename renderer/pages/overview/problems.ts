@@ -45,10 +45,11 @@ export function clusterProblems(
     if (found.some(({ key }) => key === text)) continue
     const { key = '', args } = warning.text ?? {}
     if (!isAdmin && /^(members\.|warning\.(replica|one_node)$)/.test(key)) continue
-    const about = ['about', 'warning.disk_filling'].includes(key)
+    const about = ['about', 'warning.disk_filling', 'health.unhealthy'].includes(key)
       ? nodes.find(({ name }) => name === args?.['name'])
       : undefined
-    if (about) add('warn', text, text, t.open, href('node', { name: about.name }))
+    if (about)
+      add(key === 'health.unhealthy' ? 'bad' : 'warn', text, text, t.open, href('node', { name: about.name }))
     else if (key === 'warning.stalled' && typeof args?.['id'] === 'string')
       add('warn', args['id'], text, t.open, href('experiment', { id: args['id'] }))
     else if (key.startsWith('warning.backup'))

@@ -36,7 +36,7 @@ export function heldBy({ nodes, reason }: Explanation): string[] {
 
 /** Counts the free and total GPUs of the nodes that accept tasks. */
 export function freeGpus(nodes: readonly Node[]): { free: number; all: number } {
-  const there = nodes.filter(({ liveness, cordon }) => liveness === 'ready' && !cordon)
+  const there = nodes.filter((node) => node.liveness === 'ready' && !node.cordon && !node.unhealthy_since)
   const all = there.reduce((sum, { allocatable }) => sum + (allocatable?.gpu ?? 0), 0)
   return { all, free: all - there.reduce((sum, { allocated }) => sum + allocated.gpu, 0) }
 }

@@ -37,6 +37,8 @@ export interface HostsOptions {
   readonly loopbackNames?: boolean
   /** The host that joins as a tie-breaker. Its agent is not told of its engine. */
   readonly tieBreaker?: string | undefined
+  /** The size of a separate disk for each engine's images, such as `400m`. */
+  readonly imageDisk?: string
   /** The script of the `submarine` command that runs the agents. */
   readonly entry?: string
 }
@@ -160,6 +162,7 @@ export class Hosts {
       root,
       host: options.loopbackNames ? withLoopbackName(host) : host,
       bin,
+      imageDisk: options.imageDisk,
     })
     const address = `${host.address}:7460`
     const data = path.join(root, 'agent')

@@ -5,6 +5,7 @@ import { message } from '../../../../contract/messages/cluster.ts'
 import type { DockerEngine } from '../docker-engine.ts'
 import { FilterTable, interfaceNames } from './iptables.ts'
 import { bridgeRules, type FirewallSettings } from './rules.ts'
+import { DockerRules } from './docker-rules.ts'
 
 interface Networks {
   /** Returns the host's interfaces of all task networks. The list is cached until `forget`. */
@@ -18,6 +19,9 @@ export class TaskFirewall {
   readonly #networks: Networks
   readonly #settings: () => FirewallSettings
   readonly #tables = { 4: new FilterTable(4), 6: new FilterTable(6) }
+  readonly #dockerRules = new DockerRules()
+  /** What the last `enforce` found missing of Docker's own rules, which the agent never writes. */
+  dockerFault: Message | null = null
   #last: Promise<unknown> = Promise.resolve()
   #queued: Promise<Message | null> | undefined
 
@@ -42,8 +46,10 @@ export class TaskFirewall {
   }
 
   async #apply(): Promise<Message | null> {
-    if ((await this.#engine.facts()).Labels?.includes('submarine.firewall=off'))
+    if ((await this.#engine.facts()).Labels?.includes('submarine.firewall=off')) {
+      this.dockerFault = null
       return message('network.turned_off')
+    }
     const known = await this.#networks.bridges(this.#engine)
     const interfaces = interfaceNames()
     const bridges = known.filter((name) => interfaces.has(name))
@@ -63,9 +69,11 @@ export class TaskFirewall {
 
   async #write(bridges: readonly string[]): Promise<void> {
     const settings = this.#settings()
-    for (const family of existsSync('/proc/self/net/if_inet6') ? ([4, 6] as const) : ([4] as const))
-      await this.#tables[family].ensure(
+    for (const family of existsSync('/proc/self/net/if_inet6') ? ([4, 6] as const) : ([4] as const)) {
+      const present = await this.#tables[family].ensure(
         new Map(bridges.map((name) => [name, bridgeRules(name, family, settings)])),
       )
+      if (family === 4) this.dockerFault = this.#dockerRules.check(present, bridges)
+    }
   }
 }

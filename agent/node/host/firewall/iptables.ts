@@ -25,9 +25,9 @@ export class FilterTable {
 
   /**
    * Makes each bridge's packets pass its rules first, and removes the chains of deleted bridges. Writes only what
-   * differs, in one transaction. Throws with the message of iptables.
+   * differs, in one transaction. Returns the rules that the table had before. Throws with the message of iptables.
    */
-  async ensure(wanted: ReadonlyMap<string, readonly string[]>): Promise<void> {
+  async ensure(wanted: ReadonlyMap<string, readonly string[]>): Promise<string[]> {
     const present = (await run(this.#program, ['-S'])).split('\n')
     const changes = removeOrphans(present)
     // A firewall reload deletes this chain. Docker's next start would create it empty, and then bypass our rules.
@@ -43,6 +43,7 @@ export class FilterTable {
     if (changes.length)
       await run(`${this.#program}-restore`, ['--noflush'], ['*filter', ...changes, 'COMMIT\n'].join('\n'))
     this.#written = wanted
+    return present
   }
 }
 

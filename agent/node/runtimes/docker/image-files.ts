@@ -204,14 +204,17 @@ export class ImageFiles {
         const json = Buffer.from(String(headers['x-docker-container-path-stat']), 'base64').toString()
         return JSON.parse(json) as PathStat
       } catch (error) {
-        return refused(error) ?? (statusOf(error) === 404 ? 'missing' : 'unknown')
+        await checkRefusal(container, error)
+        return statusOf(error) === 404 ? 'missing' : 'unknown'
       }
     })
   }
 
   async #entries(file: string, take: (entry: ReadEntry) => unknown): Promise<void> {
     const container = await this.#open()
-    const archive = (await container.getArchive({ path: file }).catch(refused)) as Readable | undefined
+    const archive = (await container
+      .getArchive({ path: file })
+      .catch((error: unknown) => checkRefusal(container, error))) as Readable | undefined
     if (!archive) return
     const tooSlow = new Error(`reading ${file} took too long`)
     const timer = setTimeout(() => archive.destroy(tooSlow), treeMs)
@@ -265,8 +268,13 @@ export const isOpen = (mode: number): boolean => (mode & 0o005) === 0o005
 
 const partsOf = (file: string) => path.posix.resolve('/', file).split('/').filter(Boolean)
 
-/** The engine answers 404 for a missing file, and 400 or 500 for a path that passes through a file. */
-function refused(error: unknown): undefined {
+/**
+ * Throws unless an error is about the path: 404 for a missing file, and 400 or 500 for a path that passes through a
+ * file. The engine answers the same if the container was pruned or containerd is down, which must not be remembered.
+ */
+async function checkRefusal(container: Docker.Container, error: unknown): Promise<undefined> {
   if (statusOf(error) === undefined) throw error
+  if (statusOf(error) !== 404) ((await container.infoArchive({ path: '/' })) as IncomingMessage).resume()
+  else if ((await container.inspect()).State.Status !== 'created') throw error
   return undefined
 }

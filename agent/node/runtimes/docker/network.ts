@@ -66,11 +66,6 @@ export class Networks {
   }
 }
 
-/** Returns whether a container failed to start because its network is missing or duplicated. */
-export const isAboutNetwork = (error: unknown): boolean =>
-  [400, 404].includes(statusOf(error) ?? 0) &&
-  /network sdc-\w+ (not found|is ambiguous)/.test(messageOf(error))
-
 const mtuOption = 'com.docker.network.driver.mtu'
 
 const mtuOf = async (docker: Docker, network: string) =>

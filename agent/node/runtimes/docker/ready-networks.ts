@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { stat } from 'node:fs/promises'
 import type Docker from 'dockerode'
 import { absent } from '../../host/files.ts'
-import { gone, messageOf, statusOf } from '../../host/docker-engine.ts'
+import { gone, statusOf } from '../../host/docker-engine.ts'
 import { helperLimits } from './helper-limits.ts'
 import { idleProgram, loadIdleImage } from './idle-image.ts'
 import { lowPortsClosed } from './low-ports.ts'
@@ -50,12 +50,15 @@ export class ReadyNetworks {
   }
 
   /** Takes a holder for one container's exclusive use. Returns undefined if none is ready. */
-  async take(): Promise<Holder | undefined> {
+  async take(docker: Docker): Promise<Holder | undefined> {
     const changes = await Promise.all(resolvers.map((file) => stat(file).catch(absent)))
     const changed = Math.max(...changes.map((change) => change?.mtimeMs ?? 0))
     // Prefer the most recently used holder, so that surplus ones expire.
     const at = this.#free.findLastIndex(({ madeAt }) => madeAt > changed)
-    return at < 0 ? undefined : this.#free.splice(at, 1)[0]
+    const holder = at < 0 ? undefined : this.#free.splice(at, 1)[0]
+    if (!holder || (await hasNetwork(docker, holder.id))) return holder
+    await remove(docker, holder.id).catch(() => this.#known.delete(holder.id))
+    return undefined
   }
 
   joined(container: string, holder: Holder): void {
@@ -102,7 +105,7 @@ export class ReadyNetworks {
     await this.#giveUp(docker, old.length === this.#free.length ? old.slice(1) : old)
   }
 
-  /** Removes the free holders after a failed join, such as after an engine restart. */
+  /** Removes the free holders after a failed start, because they may have been stopped or removed from outside. */
   async forget(docker: Docker): Promise<void> {
     await this.#giveUp(docker, [...this.#free])
   }
@@ -151,11 +154,14 @@ export const joining = (holder: string): string => `container:${holder}`
 export const isHolder = ({ Labels }: Pick<Listed, 'Labels'>): boolean =>
   holderLabel in Labels && !(labels.task in Labels)
 
-/** Returns whether a container failed to start because its holder is missing or not running. */
-export const isAboutHolder = (error: unknown, container: string): boolean =>
-  [404, 409].includes(statusOf(error) ?? 0) &&
-  /non running container|No such container/i.test(messageOf(error)) &&
-  !messageOf(error).includes(container)
+/** An admin may have stopped, removed or disconnected a holder. In the last case, a task would start without a network. */
+async function hasNetwork(docker: Docker, id: string): Promise<boolean> {
+  const info = await docker
+    .getContainer(id)
+    .inspect()
+    .catch(() => undefined)
+  return !!info?.State.Running && Object.values(info.NetworkSettings.Networks).some((one) => one.IPAddress)
+}
 
 const holderSpec = (owner: Owner, network: string, image: string): Docker.ContainerCreateOptions => ({
   name: `sdc-network-${randomBytes(5).toString('hex')}`,

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type Docker from 'dockerode'
 import { ProblemError, ticketFiles } from '../../../../contract/index.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
-import { message } from '../../../../contract/messages/cluster.ts'
+import { message, render } from '../../../../contract/messages/cluster.ts'
 import { within } from '../../host/deadline.ts'
 import { canRaiseLimits } from '../../host/rdma.ts'
 import { absent, removeTree } from '../../host/files.ts'
@@ -36,6 +36,7 @@ import { checkDevices, deviceGroups } from './devices.ts'
 import {
   type DockerEngine,
   type EngineFacts,
+  gone,
   hasOwnUsers,
   messageOf,
   statusOf,
@@ -45,6 +46,7 @@ import { footprintOf } from './footprint.ts'
 import { ended, exitOf, foundOf, inspectListed } from './found.ts'
 import type { GpuAttachment } from './gpu-attachment.ts'
 import { checkGrants } from './grants.ts'
+import { idleImage } from './idle-image.ts'
 import { EngineImages } from './image.ts'
 import { claimOf, withDeferredCommand } from './interactive.ts'
 import { ContainerLogs } from './log.ts'
@@ -52,13 +54,13 @@ import { ImageReaders } from './image-files.ts'
 import { giveDirectories, type ImageSetup, imageSetup } from './image-setup.ts'
 import { layersDirectory, openRoot } from './layer.ts'
 import { checkUnfilteredPort, servesLowPort } from './low-ports.ts'
-import { isAboutNetwork, networkName, Networks } from './network.ts'
+import { networkName, Networks } from './network.ts'
 import { OomKills } from './oom.ts'
 import { pauseContainer, signalProcesses } from './pause.ts'
 import { withSupervisor } from './supervisor.ts'
 import { networkOf } from './task-network.ts'
 import { homeOf, makePerson, personFiles } from '../../environment/task-user.ts'
-import { isAboutHolder, isHolder, ReadyNetworks } from './ready-networks.ts'
+import { isHolder, ReadyNetworks } from './ready-networks.ts'
 import { caBundleMount, containerName, containerSpec, type Host, labelFilter, mountTargets } from './spec.ts'
 import type { Owner } from './owner.ts'
 import { orderChangeTimes } from '../../host/change-times.ts'
@@ -70,6 +72,8 @@ import { restoredRoots } from '../../attempt/folders.ts'
 import type { Footprint } from '../../host/disk/usage.ts'
 import type { TaskNetwork } from '../../host/sockets.ts'
 import type { HostDevices } from '../../host/detect/gpu-watch.ts'
+import type { SelfTests } from '../../watch/node-health.ts'
+import { runTestContainer } from './test-container.ts'
 
 export interface DockerOptions {
   readonly engine: DockerEngine
@@ -93,7 +97,7 @@ export interface DockerOptions {
 }
 
 /** Runs attempts as Docker containers. All its state is in the engine, where it is found by labels. */
-export class DockerRuntime implements Runtime {
+export class DockerRuntime implements Runtime, SelfTests {
   readonly name = 'docker'
   readonly #options: DockerOptions
   readonly #images: Pick<EngineImages, 'ensure'>
@@ -104,6 +108,9 @@ export class DockerRuntime implements Runtime {
   readonly #oomKills = new OomKills()
   /** Undefined unless `prepare` enables it. */
   #ready: ReadyNetworks | undefined
+  #testing: Promise<Message | null> | undefined
+  /** Set once a test container has started. */
+  #tested: { readonly openFiles: number | undefined } | undefined
 
   constructor(options: DockerOptions) {
     this.#options = options
@@ -119,7 +126,9 @@ export class DockerRuntime implements Runtime {
     const { engine } = this.#options
     for (let tries = 0; tries < 10; tries++)
       try {
-        if (!this.#bridges(await engine.facts())) return
+        const isBridged = this.#bridges(await engine.facts())
+        await this.selfTest()
+        if (!isBridged) return
         const docker = await engine.client()
         this.#ready ??= new ReadyNetworks(this.#options.owner)
         await this.#ready.see(docker, await this.#listed(docker, {}))
@@ -138,6 +147,46 @@ export class DockerRuntime implements Runtime {
     return this.#bridges(await this.#options.engine.facts()) ? fault : message('network.no_bridge')
   }
 
+  async quickTest(): Promise<Message | null> {
+    try {
+      // Unlike a ping, this also needs containerd if that stores the images.
+      const image = (await this.#options.engine.client()).getImage(idleImage)
+      await within(10_000, image.inspect().catch(gone), 'the Docker Engine')
+    } catch (error) {
+      return message('health.no_engine', { cause: messageOf(error) })
+    }
+    return this.#firewall.dockerFault
+  }
+
+  selfTest(): Promise<Message | null> {
+    return (this.#testing ??= this.#selfTest().finally(() => (this.#testing = undefined)))
+  }
+
+  async #selfTest(): Promise<Message | null> {
+    const { engine, owner, binds = [] } = this.#options
+    const fault = await this.quickTest()
+    if (fault?.key === 'health.no_engine') return fault
+    let step: 'health.network' | 'health.container' = 'health.network'
+    const test = async () => {
+      const docker = await engine.client()
+      this.#networks.forget()
+      const network = this.#bridges(await engine.facts())
+        ? await this.#networks.of(docker, undefined)
+        : 'host'
+      step = 'health.container'
+      this.#tested = { openFiles: await runTestContainer(docker, { owner, network, binds }) }
+      await this.#firewall.enforce()
+    }
+    try {
+      await within(60_000, test(), 'the Docker Engine')
+      return this.#firewall.dockerFault
+    } catch (error) {
+      // Without its chains, Docker cannot create a network.
+      if (/No chain\/target\/match/.test(messageOf(error))) return message('health.docker_rules')
+      return message(step, { cause: messageOf(error).trim().slice(0, 400) })
+    }
+  }
+
   /** Removes the unused network holders. Running tasks are not affected. */
   async close(): Promise<void> {
     this.#oomKills.close()
@@ -150,17 +199,21 @@ export class DockerRuntime implements Runtime {
     try {
       return await this.#start(launch, signal)
     } catch (error) {
+      if (!(error instanceof StartFailure) || error.text.key !== 'start.container') throw error
+      // An admin may have removed or restarted anything of ours. The engine's messages for that differ by version.
+      this.#networks.forget()
+      await this.#ready?.forget(await this.#options.engine.client())
       // The driver or the toolkit may have changed since the GPUs were last tried.
-      const [gpu] =
-        error instanceof StartFailure && error.code === 'start_failed' ? this.#nvidiaGpus(launch) : []
-      if (!gpu || !(await this.#options.attachment?.recover(gpu))) throw error
+      const [gpu] = this.#nvidiaGpus(launch)
+      if (gpu) await this.#options.attachment?.recover(gpu)
       return this.#start(launch, signal)
     }
   }
 
-  async #start(launch: Launch, signal?: AbortSignal, repeats = 0): Promise<Found> {
+  async #start(launch: Launch, signal?: AbortSignal): Promise<Found> {
     const docker = await this.#options.engine.client()
     this.#logs.prepare()
+    if (!this.#tested) await this.selfTest()
     // The container's name is unique, so creating it detects a duplicate without an extra lookup on every start.
     const { id, isNew, image, setup } = await this.#create(docker, launch, signal)
     const known = isNew ? undefined : await docker.getContainer(id).inspect()
@@ -169,7 +222,7 @@ export class DockerRuntime implements Runtime {
       // An interrupted start may have put symlinks into this container, which would redirect the next steps.
       await docker.getContainer(id).remove({ force: true, v: true })
       this.#ready?.left(id)
-      return this.#start(launch, signal, repeats)
+      return this.#start(launch, signal)
     }
     if (begins) {
       // The name may mean another image by now, and the directories were checked only in that one.
@@ -185,9 +238,9 @@ export class DockerRuntime implements Runtime {
       await launch.onNotes?.([...setup.notes, ...refusals])
       // The output of a terminal is not saved.
       if (!launch.interactive) await this.#logs.capture(id, launch.ownFolder)
+      launch.onBegin?.()
+      await this.#begin(docker, id)
     }
-    if (begins && !(await this.#begin(docker, id, repeats > 1)))
-      return this.#start(launch, signal, repeats + 1)
     const found = foundOf(await docker.getContainer(id).inspect())
     if (!found) throw new Error(`container ${id} not found after it was created`)
     const { home, parent } = await restoredRoots(launch)
@@ -293,6 +346,12 @@ export class DockerRuntime implements Runtime {
     return copyLayer((await this.#options.engine.client()).getContainer(found.handle), options)
   }
 
+  async isRemoved({ handle }: Found): Promise<boolean> {
+    const inspecting = (await this.#options.engine.client()).getContainer(handle).inspect().catch(gone)
+    const info = await within(5000, inspecting, 'the Docker Engine')
+    return !info || info.State.Status === 'removing'
+  }
+
   async layers(): Promise<string | undefined> {
     return layersDirectory(await this.#options.engine.facts())
   }
@@ -385,7 +444,9 @@ export class DockerRuntime implements Runtime {
     const cache = await this.#cache(launch, setup)
     await handOver(launch, host)
     const holder =
-      host.tenant && joinsOthers(launch) && !servesLowPort(launch) ? await this.#ready?.take() : undefined
+      host.tenant && joinsOthers(launch) && !servesLowPort(launch)
+        ? await this.#ready?.take(docker)
+        : undefined
     const joins = holder && { joins: holder.id }
     const binds = [
       ...(launch.binds ?? []),
@@ -448,28 +509,19 @@ export class DockerRuntime implements Runtime {
     return launch.cache
   }
 
-  /** Returns false, after removing the container, if its network is gone. A failed start also ends its log capture. */
-  async #begin(docker: Docker, id: string, isLastTry: boolean): Promise<boolean> {
+  /** A container that fails to start is removed, so that a retry creates a new one. That also ends its log capture. */
+  async #begin(docker: Docker, id: string): Promise<void> {
     try {
       await docker.getContainer(id).start()
-      return true
     } catch (error) {
-      if (statusOf(error) === 304) return true
-      const failure = refused(error)
-      if (!(failure instanceof StartFailure)) throw failure
-      // Remove the container that failed to start, so that a retry creates a new one.
-      const removed = await docker
+      if (statusOf(error) === 304) return
+      if (statusOf(error) === undefined) throw error
+      await docker
         .getContainer(id)
         .remove({ force: true, v: true })
-        .then(
-          () => true,
-          () => false,
-        )
+        .catch(() => undefined)
       this.#ready?.left(id)
-      if (removed && isAboutHolder(error, id)) await this.#ready?.forget(docker)
-      else if (removed && isAboutNetwork(error) && !isLastTry) this.#networks.forget()
-      else throw failure
-      return false
+      throw refused(error)
     }
   }
 
@@ -479,13 +531,16 @@ export class DockerRuntime implements Runtime {
     const gpus = this.#devices().gpus.filter(({ uuid }) => launch.gpus.includes(uuid))
     const nvidia = this.#nvidiaGpus(launch)
     const tenant = bridged && !launch.asks.network && (await this.#networks.of(docker, userOf(launch)))
+    const isFiltered = !!tenant && (await this.#firewall.enforce()) === null
+    if (tenant && this.#firewall.dockerFault) throw new Error(render(this.#firewall.dockerFault))
     return {
       cpus: info.NCPU,
       cpuQuota: info.CpuCfsQuota,
       network: bridged ? 'bridge' : 'host',
-      ...(tenant ? { tenant, isFiltered: (await this.#firewall.enforce()) === null } : {}),
+      ...(tenant ? { tenant, isFiltered } : {}),
       ownUsers: hasOwnUsers(info),
       unlimitedMemlock: !!launch.peers && !hasOwnUsers(info) && (await canRaiseLimits()),
+      openFiles: this.#tested?.openFiles,
       nvidia: nvidia.length ? await this.#options.attachment?.request(nvidia) : undefined,
       gpus,
       deviceGroups: await deviceGroups(gpus),

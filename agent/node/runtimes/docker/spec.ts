@@ -37,6 +37,8 @@ export interface Host {
   /** How the attempt runs in its image. Default: the command as it is, in /code. */
   readonly setup?: ImageSetup
   readonly unlimitedMemlock?: boolean
+  /** The highest limit of open files that the engine can grant. Without it, the engine's default applies. */
+  readonly openFiles?: number | undefined
   /** Groups that own the device files of the GPUs. */
   readonly deviceGroups?: readonly string[]
 }
@@ -158,8 +160,12 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
     ShmSize: Math.floor(memory / 2),
     ...(host.cpuQuota ? { NanoCpus: Math.round(cpu * 1e9) } : {}),
     PidsLimit: pidsLimit,
-    // RDMA pins its buffers. Locked memory counts towards the memory limit like any other.
-    ...(host.unlimitedMemlock && { Ulimits: [{ Name: 'memlock', Soft: -1, Hard: -1 }] }),
+    Ulimits: [
+      // containerd's soft limit is 1,024, and a PyTorch DataLoader holds a descriptor for each tensor that it shares.
+      ...(host.openFiles ? [{ Name: 'nofile', Soft: host.openFiles, Hard: host.openFiles }] : []),
+      // RDMA pins its buffers. Locked memory counts towards the memory limit like any other.
+      ...(host.unlimitedMemlock ? [{ Name: 'memlock', Soft: -1, Hard: -1 }] : []),
+    ],
     SecurityOpt: ['no-new-privileges'],
     Privileged: false,
     CapDrop: ['ALL'],

@@ -1,0 +1,223 @@
+// An admin tidies, restarts and breaks Docker on one of two nodes, with Docker's own commands.
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { rm } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { baseImageTag } from '../../agent/api/images/base-image.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import { type Experiment, isFinal, type Node } from '../../contract/index.ts'
+import { eventually } from '../cluster/lab.ts'
+import { Hosts } from '../interop/training/hosts.ts'
+import { needs } from '../setup/needs.ts'
+
+const exec = promisify(execFile)
+const image = 'lab:1'
+
+describe("an admin's meddling with Docker", { ...needs.engine, timeout: 240_000 }, () => {
+  let hosts: Hosts
+  /** A server outside the nodes. Its answer tells a running job to end. */
+  const server = createServer((_, response) => response.end(String(mayEnd)))
+  let mayEnd = false
+  let url: string
+
+  const engine = () => hosts.machine('gpu-1').engine
+  /** Runs a script as root on gpu-1. */
+  async function onHost(script: string): Promise<string> {
+    const [program = '', ...args] = hosts.machine('gpu-1').host.command(['bash', '-ec', script])
+    const PATH = `${process.env['PATH']}:/usr/sbin`
+    return (await exec(program, args, { env: { PATH, DOCKER_HOST: `unix://${engine().socket}` } })).stdout
+  }
+
+  beforeAll(async () => {
+    hosts = await Hosts.start(2, {
+      imageDisk: '400m',
+      agentEnv: async (address) => {
+        await once(server.listen(0, address), 'listening')
+        url = `http://${address}:${(server.address() as AddressInfo).port}`
+        return {}
+      },
+    })
+    const archive = path.join(hosts.directory, 'image.tar')
+    await onHost(`docker save ${baseImageTag} --output ${archive}`)
+    await hosts.cli(['image', 'import', archive, '--name', image])
+    // Jobs go to gpu-1, unless a test lets them go elsewhere.
+    await hosts.cli(['node', 'cordon', 'gpu-2'])
+  }, 240_000)
+  afterEach(async () => void (await hosts.cli(['node', 'cordon', 'gpu-2'])))
+  afterAll(async () => {
+    await hosts?.stop()
+    server.close()
+  })
+
+  const node = () => hosts.json<Node>('node', 'get', 'gpu-1')
+  const job = (id: string) => hosts.json<Experiment>('experiment', 'get', id)
+  const linesOf = async (id: string) =>
+    (await hosts.cli(['logs', id])).split('\n').filter((line) => line && !line.startsWith('[submarine]'))
+
+  async function submit(program: string, from = image): Promise<string> {
+    const run = ['run', '--detach', '--no-upload', '--cpu', '0.5', '--memory', '128Mi', '-o', 'json']
+    const created = await hosts.cli([...run, '--image', from, '--', 'python3', '-uc', program])
+    return (JSON.parse(created) as Experiment).id
+  }
+  async function ended(id: string): Promise<Experiment> {
+    await eventually(`${id} has ended`, async () => isFinal((await job(id)).state))
+    return job(id)
+  }
+  const ask = () => `__import__('urllib.request').request.urlopen('${url}', timeout=5).read()`
+  /** The job succeeds only if it has a network. */
+  const submitNext = (from = image) => submit(ask(), from)
+  async function expectSuccess(id: string, on = 'gpu-1'): Promise<Experiment> {
+    const done = await ended(id)
+    expect(done.state, JSON.stringify([done.tasks[0]?.reason, await linesOf(id)])).toBe('Succeeded')
+    expect(done.tasks[0]?.node).toBe((await hosts.json<Node>('node', 'get', on)).id)
+    return done
+  }
+
+  /** Starts a job that prints numbers. The returned function ends it, and checks that its log has them all. */
+  async function startCounter() {
+    mayEnd = false
+    const id = await submit(`
+import itertools, time
+for number in itertools.count(1):
+    print(number)
+    time.sleep(0.002)
+    try:
+        if number % 100 == 0 and ${ask()} == b'true': break
+    except OSError: pass
+print('end')`)
+    await eventually('the job prints', async () => (await linesOf(id)).length > 0)
+    return async () => {
+      mayEnd = true
+      await expectSuccess(id)
+      const lines = await linesOf(id)
+      expect(lines).toEqual([...lines.slice(1).map((_, at) => String(at + 1)), 'end'])
+    }
+  }
+
+  /** Submits a job to the broken gpu-1, which must name the remedy and give the job to gpu-2. */
+  async function expectUnhealthy(remedy: string): Promise<void> {
+    const id = await submitNext()
+    await eventually('gpu-1 is unhealthy', async () => (await node()).unhealthy_since)
+    expect(await hosts.cli(['node', 'list'])).toMatch(/gpu-1 +\S+ +unhealthy/)
+    expect(await hosts.cli(['node', 'get', 'gpu-1'])).toContain(remedy)
+    await hosts.cli(['node', 'uncordon', 'gpu-2'])
+    await expectSuccess(id, 'gpu-2')
+    await hosts.cli(['node', 'cordon', 'gpu-2'])
+  }
+
+  it('gives a task as many open files as the engine can, where `docker run` gives 1,024', async () => {
+    const [soft, hard] = (
+      await onHost(`docker run --rm ${baseImageTag} sh -c 'ulimit -Sn; ulimit -Hn'`)
+    ).split('\n')
+    expect(soft).toBe('1024')
+    const id = await submit(`
+import os, resource
+files = [os.open('/dev/null', 0) for _ in range(1563)]
+print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
+    await expectSuccess(id)
+    expect(await linesOf(id)).toEqual([String(Math.min(Number(hard), 1024 ** 2))])
+  })
+
+  it('runs the next job after a restart of Docker and `docker container prune`', async () => {
+    const running = await submit('import time; print(1); time.sleep(600)')
+    await eventually('the job prints', async () => (await linesOf(running)).length > 0)
+    await engine().restart()
+    await onHost('docker container prune --force')
+    await expectSuccess(await submitNext())
+    expect((await ended(running)).tasks[0]?.reason?.code).toBe('engine_stopped')
+  })
+
+  it('runs the next job after every container, network and image was removed', async () => {
+    await onHost(
+      'docker ps --all --quiet | xargs -r docker rm --force || true; docker system prune --all --force',
+    )
+    expect(await onHost('docker images --quiet; docker network ls --quiet --filter type=custom')).toBe('')
+    await expectSuccess(await submitNext())
+  })
+
+  it('runs the next job after its prepared network was disconnected', async () => {
+    const holders = 'docker ps --quiet --filter label=submarine.holds-network'
+    await eventually('a network is prepared', () => onHost(holders))
+    await onHost(`for id in $(${holders}); do
+      docker network disconnect $(docker inspect --format '{{.HostConfig.NetworkMode}}' $id) $id; done`)
+    await expectSuccess(await submitNext())
+  })
+
+  it("stays healthy through a user's jobs that Docker refuses to start", async () => {
+    // The directory for the outputs cannot be mounted on a file.
+    await onHost(
+      `docker run --name bad --network none ${image} touch /output; docker commit bad bad:1; docker rm bad`,
+    )
+    const ids = await Promise.all([1, 2, 3].map(() => submitNext('bad:1')))
+    for (const id of ids)
+      expect(await ended(id)).toMatchObject({ tasks: [{ attempt: 1, reason: { code: 'start_failed' } }] })
+    expect((await node()).unhealthy_since).toBeUndefined()
+  })
+
+  describe('with live-restore', () => {
+    beforeAll(async () => {
+      await engine().reload({ 'live-restore': true })
+      await eventually('Docker has reloaded', async () =>
+        (await onHost("docker info --format '{{.LiveRestoreEnabled}}'")).includes('true'),
+      )
+    })
+
+    it('keeps a job and its whole log through restarts and prunes, and runs the next after each', async () => {
+      const finish = await startCounter()
+      await engine().restart()
+      await onHost('docker container prune --force')
+      await expectSuccess(await submitNext())
+      await onHost('docker system prune --all --force')
+      await expectSuccess(await submitNext())
+      await engine().stopContainerd()
+      await engine().startContainerd()
+      await expectSuccess(await submitNext())
+      await finish()
+    })
+
+    it('asks for a restart of Docker after `iptables -F`, and recovers after it', async () => {
+      const finish = await startCounter()
+      await onHost('iptables -F')
+      await expectUnhealthy('sudo systemctl restart docker')
+      expect(await onHost('iptables -S'), 'the agent adds only its own rules').not.toContain('ACCEPT\n-A')
+      const doctor = await runCli(['doctor'], { env: hosts.env })
+      expect(doctor.stdout).toContain("Docker's firewall rules were deleted")
+      await engine().restart()
+      await expectSuccess(await submitNext())
+      await finish()
+    })
+
+    it('sends jobs elsewhere while the image disk is full, and takes them again when it is freed', async () => {
+      const filler = path.join(engine().imageDirectory, 'filler')
+      const finish = await startCounter()
+      await onHost(`cat /dev/zero >${filler} || true`)
+      await expectUnhealthy("The disk with Docker's images")
+      await rm(filler)
+      await expectSuccess(await submitNext())
+      await finish()
+    })
+
+    it('sends jobs elsewhere while containerd is down, and notices a job that ended meanwhile', async () => {
+      const finish = await startCounter()
+      await engine().stopContainerd()
+      mayEnd = true
+      await expectUnhealthy('sudo systemctl restart containerd docker')
+      await engine().startContainerd()
+      await expectSuccess(await submitNext())
+      await finish()
+    })
+
+    it('sends jobs elsewhere while Docker is down', async () => {
+      const finish = await startCounter()
+      await engine().crash()
+      await expectUnhealthy('Docker is not responding')
+      await engine().revive()
+      await expectSuccess(await submitNext())
+      await finish()
+    })
+  })
+})
