@@ -16,8 +16,8 @@ export const nodeHealth = templates({
     ({ name }) => `${name} 已通过自检，恢复接收任务。`,
   ],
   'health.pending': [
-    ({ name }: Args<'name'>) => `unhealthy (see \`submarine node get ${name}\`)`,
-    ({ name }) => `状态异常（请查看 \`submarine node get ${name}\`）`,
+    ({ name }: Args<'name'>) => `unhealthy, see \`submarine node get ${name}\``,
+    ({ name }) => `状态异常，请查看 \`submarine node get ${name}\``,
   ],
   'health.no_engine': [
     ({ cause }: Args<'cause'>) =>
@@ -47,6 +47,10 @@ export const nodeHealth = templates({
   'health.forwarding': [
     'IP forwarding was turned off, so tasks cannot reach other hosts. On the node, run `sudo sysctl -w net.ipv4.ip_forward=1`, and check /etc/sysctl.d.',
     'IP 转发已被关闭，任务无法访问其他主机。请在该节点上运行 `sudo sysctl -w net.ipv4.ip_forward=1`，并检查 /etc/sysctl.d。',
+  ],
+  'health.exit_missed': [
+    'The task ended while containerd was down, so its exit code is unknown. Check its log and its files.',
+    '任务在 containerd 停止期间结束，因此无法得知其退出码。请检查其日志和文件。',
   ],
   'health.container_removed': [
     'The container was removed, as by `docker container prune`, before its files were saved. Files outside /code and /output may be missing.',

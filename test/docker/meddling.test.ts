@@ -148,9 +148,9 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
   })
 
   it("stays healthy through a user's jobs that Docker refuses to start", async () => {
-    // The directory for the outputs cannot be mounted on a file.
+    // The outputs cannot be mounted on a file.
     await onHost(
-      `docker run --name bad --network none ${image} touch /output; docker commit bad bad:1; docker rm bad`,
+      `docker run --name bad --network none --workdir / ${image} sh -c 'rmdir /output; touch /output'; docker commit bad bad:1; docker rm bad`,
     )
     const ids = await Promise.all([1, 2, 3].map(() => submitNext('bad:1')))
     for (const id of ids)
@@ -163,6 +163,13 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
       await engine().reload({ 'live-restore': true })
       await eventually('Docker has reloaded', async () =>
         (await onHost("docker info --format '{{.LiveRestoreEnabled}}'")).includes('true'),
+      )
+    })
+
+    it('creates containers after the reload, which makes Docker 28 forget `host-gateway`', async () => {
+      await onHost('docker ps --quiet | xargs -r docker rm --force || true')
+      await expectSuccess(
+        await submit(`__import__('socket').create_connection(('host.docker.internal', 7460))`),
       )
     })
 
@@ -201,14 +208,20 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
       await finish()
     })
 
-    it('sends jobs elsewhere while containerd is down, and notices a job that ended meanwhile', async () => {
-      const finish = await startCounter()
+    it('sends jobs elsewhere while containerd is down, and ends a job whose exit Docker missed', async () => {
+      mayEnd = false
+      const exiting = await submit(
+        `print(1)\nwhile ${ask()} != b'true': __import__('time').sleep(0.1)\nexit(3)`,
+      )
+      await eventually('the job prints', async () => (await linesOf(exiting)).length > 0)
       await engine().stopContainerd()
       mayEnd = true
       await expectUnhealthy('sudo systemctl restart containerd docker')
       await engine().startContainerd()
       await expectSuccess(await submitNext())
-      await finish()
+      // Docker 20 still gets the exit code. Later versions would report 0.
+      const { state, tasks } = await ended(exiting)
+      expect([state, tasks[0]?.exit_code ?? 3]).toEqual(['Failed', 3])
     })
 
     it('sends jobs elsewhere while Docker is down', async () => {

@@ -1,3 +1,4 @@
+import { isIPv4 } from 'node:net'
 import Docker from 'dockerode'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
@@ -33,6 +34,8 @@ export interface EngineFacts {
   readonly LiveRestoreEnabled?: boolean
   /** Whether the engine has the default bridge network, which can be disabled. */
   readonly bridged: boolean
+  /** The host's IPv4 address on that network, if the engine names it. */
+  readonly gateway?: string | undefined
 }
 
 export const defaultDockerSocket = '/var/run/docker.sock'
@@ -116,7 +119,8 @@ async function factsOf(docker: Docker): Promise<EngineFacts> {
     docker.info() as Promise<Omit<EngineFacts, 'bridged'>>,
     docker.getNetwork('bridge').inspect().catch(gone),
   ])
-  return { ...info, bridged: bridge !== undefined }
+  const gateway = bridge?.IPAM?.Config?.map(({ Gateway = '' }) => Gateway).find((one) => isIPv4(one))
+  return { ...info, bridged: bridge !== undefined, gateway }
 }
 
 /** Returns the newest API version that both the agent and the engine support. */

@@ -556,3 +556,39 @@ describe('default leases', () => {
     expect(leaseOf(replica, 'e')).toBeUndefined()
   })
 })
+
+describe('an unhealthy node', () => {
+  const health = (isHealthy: boolean): Command => ({
+    type: 'node.health',
+    node: 'node-1',
+    cause: isHealthy ? null : message('health.docker_rules'),
+  })
+
+  it('gives back the tasks that it has not begun, and takes none until it is healthy', () => {
+    const replica = new Replica()
+    replica.run('running')
+    replica.do(create('placed'))
+    replica.do(place('placed', [0]))
+    replica.do(health(false))
+    expect(replica.task('running-worker-0')?.state).toBe('Running')
+    expect(replica.task('placed-worker-0')).toMatchObject({ state: 'Queued', node: null })
+    expect(replica.refused(place('placed', [0], 2))).toBe('Node host-1 is unhealthy.')
+    replica.do(health(true))
+    replica.do(place('placed', [0], 2))
+    expect(replica.events.filter((code) => code.includes('healthy'))).toEqual([
+      'node.unhealthy',
+      'node.healthy',
+    ])
+  })
+
+  it('uses no retry of a task that leaves it, however often that happens', () => {
+    const replica = new Replica()
+    replica.do(create('e'))
+    for (let attempt = 1; attempt <= 8; attempt++) {
+      replica.do(place('e', [0], attempt))
+      replica.do(report('e', 'Failed', { attempt, reason: because('node_unhealthy', 'no Docker') }))
+    }
+    expect(replica.task('e-worker-0')?.state).toBe('Queued')
+    expect(replica.task('e-worker-0')?.retried).toBeFalsy()
+  })
+})

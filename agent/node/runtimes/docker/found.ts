@@ -6,6 +6,7 @@ import { type DockerEngine, gone } from '../../host/docker-engine.ts'
 import { spoolOf } from './log.ts'
 import { labels } from './spec.ts'
 import { type AskedEngine, wasStopped } from './stopped.ts'
+import type { MissedExit } from './missed-exit.ts'
 
 /** The longest wait before the container is inspected again, in ms. */
 const recheck = 3000
@@ -61,12 +62,19 @@ export async function exitOf(
   engine: AskedEngine,
   container: string,
   away = false,
+  missed?: MissedExit,
 ): Promise<Exit | undefined> {
   const docker = await engine.client()
   const info = await docker.getContainer(container).inspect().catch(gone)
   if (!info) return lost()
   const exit = foundOf(info)?.exit
-  if (!exit) return undefined
+  if (!exit) return void (await missed?.check(docker.getContainer(container), info.State))
+  if (missed?.isMissed)
+    return {
+      ...exit,
+      exitCode: null,
+      failure: { code: 'container_lost', text: message('health.exit_missed') },
+    }
   return (await wasStopped(engine, info, away)) ? { ...exit, failure: stopped } : exit
 }
 

@@ -79,9 +79,9 @@ export class ReadyNetworks {
   }
 
   /** Creates a holder if none is free. Never throws, because a container can also get its own namespace. */
-  fill(docker: Docker, network: string): Promise<void> {
+  fill(docker: Docker, network: string, gateway: string | undefined): Promise<void> {
     if (this.#free.length) return Promise.resolve()
-    this.#making ??= this.#make(docker, network)
+    this.#making ??= this.#make(docker, network, gateway)
       .catch(() => undefined)
       .finally(() => (this.#making = undefined))
     return this.#making
@@ -131,10 +131,10 @@ export class ReadyNetworks {
     for (const { id } of holders) await remove(docker, id)
   }
 
-  async #make(docker: Docker, network: string): Promise<void> {
+  async #make(docker: Docker, network: string, gateway: string | undefined): Promise<void> {
     const image = await loadIdleImage(docker)
     if (!image) return
-    const container = await docker.createContainer(holderSpec(this.#owner, network, image))
+    const container = await docker.createContainer(holderSpec(this.#owner, network, gateway, image))
     this.#known.add(container.id)
     const madeAt = Date.now()
     try {
@@ -163,7 +163,12 @@ async function hasNetwork(docker: Docker, id: string): Promise<boolean> {
   return !!info?.State.Running && Object.values(info.NetworkSettings.Networks).some((one) => one.IPAddress)
 }
 
-const holderSpec = (owner: Owner, network: string, image: string): Docker.ContainerCreateOptions => ({
+const holderSpec = (
+  owner: Owner,
+  network: string,
+  gateway: string | undefined,
+  image: string,
+): Docker.ContainerCreateOptions => ({
   name: `sdc-network-${randomBytes(5).toString('hex')}`,
   Image: image,
   Entrypoint: [idleProgram],
@@ -174,7 +179,7 @@ const holderSpec = (owner: Owner, network: string, image: string): Docker.Contai
   HostConfig: {
     NetworkMode: network,
     Sysctls: lowPortsClosed,
-    ExtraHosts: hostNames('bridge'),
+    ExtraHosts: hostNames({ network: 'bridge', gateway }),
     ...helperLimits,
   },
 })

@@ -74,6 +74,7 @@ import type { TaskNetwork } from '../../host/sockets.ts'
 import type { HostDevices } from '../../host/detect/gpu-watch.ts'
 import type { SelfTests } from '../../watch/node-health.ts'
 import { runTestContainer } from './test-container.ts'
+import { MissedExit } from './missed-exit.ts'
 
 export interface DockerOptions {
   readonly engine: DockerEngine
@@ -126,13 +127,13 @@ export class DockerRuntime implements Runtime, SelfTests {
     const { engine } = this.#options
     for (let tries = 0; tries < 10; tries++)
       try {
-        const isBridged = this.#bridges(await engine.facts())
+        const facts = await engine.facts()
         await this.selfTest()
-        if (!isBridged) return
+        if (!this.#bridges(facts)) return
         const docker = await engine.client()
         this.#ready ??= new ReadyNetworks(this.#options.owner)
         await this.#ready.see(docker, await this.#listed(docker, {}))
-        await this.#ready.fill(docker, await this.#networks.of(docker, undefined))
+        await this.#ready.fill(docker, await this.#networks.of(docker, undefined), facts.gateway)
         await this.#firewall.enforce()
         return
       } catch {
@@ -170,11 +171,12 @@ export class DockerRuntime implements Runtime, SelfTests {
     const test = async () => {
       const docker = await engine.client()
       this.#networks.forget()
-      const network = this.#bridges(await engine.facts())
-        ? await this.#networks.of(docker, undefined)
-        : 'host'
+      const facts = await engine.facts()
+      const network = this.#bridges(facts) ? await this.#networks.of(docker, undefined) : 'host'
       step = 'health.container'
-      this.#tested = { openFiles: await runTestContainer(docker, { owner, network, binds }) }
+      this.#tested = {
+        openFiles: await runTestContainer(docker, { owner, network, gateway: facts.gateway, binds }),
+      }
       await this.#firewall.enforce()
     }
     try {
@@ -247,7 +249,8 @@ export class DockerRuntime implements Runtime, SelfTests {
     if (home) await removeTree(home)
     // Without access to the layer, these files were not copied, and are saved from where they are.
     if (parent && (await this.layerOf(found))) await removeTree(parent)
-    void this.#ready?.fill(docker, networkName(this.#options.owner, undefined))
+    const { gateway } = await this.#options.engine.facts()
+    void this.#ready?.fill(docker, networkName(this.#options.owner, undefined), gateway)
     return found
   }
 
@@ -262,11 +265,13 @@ export class DockerRuntime implements Runtime, SelfTests {
 
   async wait(found: Found, signal: AbortSignal): Promise<Exit> {
     const { engine } = this.#options
+    const missed = new MissedExit()
     for (let away = false; ;) {
       signal.throwIfAborted()
       try {
         await ended(engine, found.handle, signal)
-        const exit = await exitOf(engine, found.handle, away)
+        // Without a limit of open files, the self-test could not see the engine's processes.
+        const exit = await exitOf(engine, found.handle, away, this.#tested?.openFiles ? missed : undefined)
         if (exit) {
           this.#ready?.left(found.handle)
           return this.#oomKills.explain(found.handle, exit)
@@ -537,6 +542,7 @@ export class DockerRuntime implements Runtime, SelfTests {
       cpus: info.NCPU,
       cpuQuota: info.CpuCfsQuota,
       network: bridged ? 'bridge' : 'host',
+      gateway: info.gateway,
       ...(tenant ? { tenant, isFiltered } : {}),
       ownUsers: hasOwnUsers(info),
       unlimitedMemlock: !!launch.peers && !hasOwnUsers(info) && (await canRaiseLimits()),

@@ -22,6 +22,8 @@ export interface Host {
   readonly cpus: number
   readonly cpuQuota: boolean
   readonly network: 'bridge' | 'host'
+  /** The host's address on the default bridge. */
+  readonly gateway?: string | undefined
   /** The bridge network that the container joins, if any. */
   readonly tenant?: string
   /** Whether the firewall refuses the container's connections from ports below 1024. */
@@ -46,9 +48,12 @@ export interface Host {
 /** The name under which a container finds its agent (docs/decisions/0003). */
 export const taskHost = 'host.docker.internal'
 
-/** Returns the extra entries for the container's /etc/hosts. */
-export const hostNames = (network: Host['network']): string[] => [
-  `${taskHost}:${network === 'bridge' ? 'host-gateway' : '127.0.0.1'}`,
+/**
+ * Returns the extra entries for the container's /etc/hosts. Docker's own `host-gateway` is the last resort: after
+ * `systemctl reload docker`, version 28 refuses every container that uses it.
+ */
+export const hostNames = ({ network, gateway }: Pick<Host, 'network' | 'gateway'>): string[] => [
+  `${taskHost}:${network === 'bridge' ? (gateway ?? 'host-gateway') : '127.0.0.1'}`,
 ]
 
 const codeMount = '/code'
@@ -182,7 +187,7 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
           ...(network !== 'host' && {
             Sysctls: host.isFiltered && servesLowPort(launch) ? lowPortsOpen : lowPortsClosed,
           }),
-          ExtraHosts: [...hostNames(host.network), ...(launch.peers?.hosts ?? [])],
+          ExtraHosts: [...hostNames(host), ...(launch.peers?.hosts ?? [])],
         }),
     ...devices(launch, host),
     ...(groups.length ? { GroupAdd: groups } : {}),

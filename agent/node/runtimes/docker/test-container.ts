@@ -18,6 +18,7 @@ export interface TestOptions {
   readonly owner: Owner
   /** The name of a network, or `host`. */
   readonly network: string
+  readonly gateway: string | undefined
   readonly binds: readonly Bind[]
 }
 
@@ -27,7 +28,7 @@ export interface TestOptions {
  */
 export async function runTestContainer(
   docker: Docker,
-  { owner, network, binds }: TestOptions,
+  { owner, network, gateway, binds }: TestOptions,
 ): Promise<number | undefined> {
   const whose = `${owner.cluster}/${owner.node}`
   // An agent that was killed may have left one.
@@ -48,7 +49,7 @@ export async function runTestContainer(
       ...helperLimits,
       Init: true,
       NetworkMode: network,
-      ExtraHosts: hostNames(network === 'host' ? 'host' : 'bridge'),
+      ExtraHosts: hostNames({ network: network === 'host' ? 'host' : 'bridge', gateway }),
       Binds: binds.map(({ source, target }) => `${source}:${target}:ro`),
     },
   })
