@@ -229,7 +229,12 @@ export async function openHost(
     runtimes.push(started.add(docker, (it) => it.close()))
     void docker.prepare()
     firewallFault = watchFirewall({ started, log }, cluster, docker)
-    health = new NodeHealth({ cluster, runtime: docker, imageDirectory: () => layersFolder([docker]), log })
+    health = new NodeHealth({
+      cluster,
+      selfTest: docker.selfTest,
+      imageDirectory: () => layersFolder([docker]),
+      log,
+    })
     started.add(
       every(period(5000), () => void health?.watch()),
       (stop) => stop(),

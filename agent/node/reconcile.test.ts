@@ -553,6 +553,15 @@ test.each(['Starting', 'Running'] as const)(
   },
 )
 
+test('warns if the container was pruned between its exit and the save', async () => {
+  Object.assign(runtime, { isRemoved: async () => true })
+  await agent()
+  await isRunning()
+  runtime.get().end({ exitCode: 0 })
+  await isFinished()
+  expect(cluster.reports.at(-1)?.warnings).toMatchObject([{ key: 'health.container_removed' }])
+})
+
 test('fails a running task whose container has disappeared', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ state: 'Running' }))
   await agent()

@@ -47,7 +47,7 @@ export interface Engine {
   /** Starts dockerd again with its existing data. */
   revive(): Promise<void>
   /** Restarts dockerd like `systemctl restart docker`, which stops the containers. */
-  restart(): Promise<void>
+  restart(whileDown?: () => Promise<void>): Promise<void>
   /** Stops containerd like `systemctl stop containerd`. Containers keep running. */
   stopContainerd(): Promise<void>
   startContainerd(): Promise<void>
@@ -151,8 +151,9 @@ export async function startEngine(options: {
     dockerd = startDockerd()
     await waitUntilReady(docker, [containerd, dockerd])
   }
-  const restart = async () => {
+  const restart = async (whileDown?: () => Promise<void>) => {
     await ended('SIGTERM')
+    await whileDown?.()
     await revive()
   }
   const startContainerd = async () => {

@@ -8,20 +8,25 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { baseImageTag } from '../../agent/api/images/base-image.ts'
+import { ImageReaders } from '../../agent/node/runtimes/docker/image-files.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { type Experiment, isFinal, type Node } from '../../contract/index.ts'
 import { eventually } from '../cluster/lab.ts'
 import { Hosts } from '../interop/training/hosts.ts'
 import { needs } from '../setup/needs.ts'
+import { defaultDocker } from './engine.ts'
 
 const exec = promisify(execFile)
 const image = 'lab:1'
 
 describe("an admin's meddling with Docker", { ...needs.engine, timeout: 240_000 }, () => {
   let hosts: Hosts
-  /** A server outside the nodes. Its answer tells a running job to end. */
-  const server = createServer((_, response) => response.end(String(mayEnd)))
-  let mayEnd = false
+  /** The running job reports its last number to a server outside the nodes, and learns how far to count. 0 ends it. */
+  const counter = { printed: 0, wanted: 0 }
+  const server = createServer((request, response) => {
+    counter.printed = Number(request.url?.slice(1)) || counter.printed
+    response.end(String(counter.wanted))
+  })
   let url: string
 
   const engine = () => hosts.machine('gpu-1').engine
@@ -77,31 +82,37 @@ describe("an admin's meddling with Docker", { ...needs.engine, timeout: 240_000 
     return done
   }
 
-  /** Starts a job that prints numbers. The returned function ends it, and checks that its log has them all. */
-  async function startCounter() {
-    mayEnd = false
+  async function printMore(): Promise<void> {
+    counter.wanted += 500
+    await eventually('the job has printed', () => counter.printed === counter.wanted)
+  }
+
+  /** Starts a job that prints numbers. `finish` ends it, and checks that its log has them all. */
+  async function startCounter(exitCode = 0) {
+    Object.assign(counter, { printed: 0, wanted: 500 })
     const id = await submit(`
-import itertools, time
-for number in itertools.count(1):
-    print(number)
-    time.sleep(0.002)
-    try:
-        if number % 100 == 0 and ${ask()} == b'true': break
-    except OSError: pass
-print('end')`)
-    await eventually('the job prints', async () => (await linesOf(id)).length > 0)
-    return async () => {
-      mayEnd = true
+import time, urllib.request
+printed, wanted = 0, 1
+while wanted:
+    try: wanted = int(urllib.request.urlopen(f'${url}/{printed}', timeout=1).read())
+    except OSError: continue
+    for printed in range(printed + 1, wanted + 1): print(printed)
+    time.sleep(0.1)
+exit(${exitCode})`)
+    await eventually('the log has the first lines', async () => (await linesOf(id)).length === 500)
+    const finish = async () => {
+      await printMore()
+      counter.wanted = 0
       await expectSuccess(id)
-      const lines = await linesOf(id)
-      expect(lines).toEqual([...lines.slice(1).map((_, at) => String(at + 1)), 'end'])
+      expect(await linesOf(id)).toEqual(Array.from({ length: counter.printed }, (_, at) => String(at + 1)))
     }
+    return { id, finish }
   }
 
   /** Submits a job to the broken gpu-1, which must name the remedy and give the job to gpu-2. */
   async function expectUnhealthy(remedy: string): Promise<void> {
     const id = await submitNext()
-    await eventually('gpu-1 is unhealthy', async () => (await node()).unhealthy_since)
+    await eventually('gpu-1 is unhealthy', async () => (await node()).unhealthy_since, 180)
     expect(await hosts.cli(['node', 'list'])).toMatch(/gpu-1 +\S+ +unhealthy/)
     expect(await hosts.cli(['node', 'get', 'gpu-1'])).toContain(remedy)
     await hosts.cli(['node', 'uncordon', 'gpu-2'])
@@ -113,7 +124,8 @@ print('end')`)
     const [soft, hard] = (
       await onHost(`docker run --rm ${baseImageTag} sh -c 'ulimit -Sn; ulimit -Hn'`)
     ).split('\n')
-    expect(soft).toBe('1024')
+    // Docker 20 passes on the limit that its own programs have raised.
+    if (defaultDocker === 'current') expect(soft).toBe('1024')
     const id = await submit(`
 import os, resource
 files = [os.open('/dev/null', 0) for _ in range(1563)]
@@ -158,6 +170,18 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
     expect((await node()).unhealthy_since).toBeUndefined()
   })
 
+  it('does not remember a file as missing from an image after a prune during the lookup', async () => {
+    const readers = new ImageReaders({ cluster: 'other', node: 'node' })
+    const read = (meanwhile: string) =>
+      readers.read(engine().docker, image, async (files) => {
+        await files.resolve('/tmp')
+        await onHost(meanwhile)
+        return files.text('/etc/group')
+      })
+    await expect(read('docker container prune --force')).rejects.toThrow(/no such container/i)
+    expect(await read('true')).toContain('root:')
+  })
+
   describe('with live-restore', () => {
     beforeAll(async () => {
       await engine().reload({ 'live-restore': true })
@@ -174,20 +198,21 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
     })
 
     it('keeps a job and its whole log through restarts and prunes, and runs the next after each', async () => {
-      const finish = await startCounter()
-      await engine().restart()
+      const { finish } = await startCounter()
+      await engine().restart(printMore)
       await onHost('docker container prune --force')
       await expectSuccess(await submitNext())
       await onHost('docker system prune --all --force')
       await expectSuccess(await submitNext())
       await engine().stopContainerd()
+      await printMore()
       await engine().startContainerd()
       await expectSuccess(await submitNext())
       await finish()
     })
 
     it('asks for a restart of Docker after `iptables -F`, and recovers after it', async () => {
-      const finish = await startCounter()
+      const { finish } = await startCounter()
       await onHost('iptables -F')
       await expectUnhealthy('sudo systemctl restart docker')
       expect(await onHost('iptables -S'), 'the agent adds only its own rules').not.toContain('ACCEPT\n-A')
@@ -200,7 +225,7 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
 
     it('sends jobs elsewhere while the image disk is full, and takes them again when it is freed', async () => {
       const filler = path.join(engine().imageDirectory, 'filler')
-      const finish = await startCounter()
+      const { finish } = await startCounter()
       await onHost(`cat /dev/zero >${filler} || true`)
       await expectUnhealthy("The disk with Docker's images")
       await rm(filler)
@@ -209,13 +234,9 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
     })
 
     it('sends jobs elsewhere while containerd is down, and ends a job whose exit Docker missed', async () => {
-      mayEnd = false
-      const exiting = await submit(
-        `print(1)\nwhile ${ask()} != b'true': __import__('time').sleep(0.1)\nexit(3)`,
-      )
-      await eventually('the job prints', async () => (await linesOf(exiting)).length > 0)
+      const { id: exiting } = await startCounter(3)
       await engine().stopContainerd()
-      mayEnd = true
+      counter.wanted = 0
       await expectUnhealthy('sudo systemctl restart containerd docker')
       await engine().startContainerd()
       await expectSuccess(await submitNext())
@@ -225,8 +246,9 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
     })
 
     it('sends jobs elsewhere while Docker is down', async () => {
-      const finish = await startCounter()
+      const { finish } = await startCounter()
       await engine().crash()
+      await printMore()
       await expectUnhealthy('Docker is not responding')
       await engine().revive()
       await expectSuccess(await submitNext())

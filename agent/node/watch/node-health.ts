@@ -10,24 +10,17 @@ import { unhealthyText } from '../../state/rules/node-health.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { floorOf } from '../../store/space.ts'
 
-/** A runtime's tests of itself. Each resolves to the cause of a failure with its remedy, or to null. None throws. */
-export interface SelfTests {
-  /** Looks for faults without starting a container. */
-  quickTest(): Promise<Message | null>
-  /** Like `quickTest`, and then starts a container. */
-  selfTest(): Promise<Message | null>
-}
-
 export interface NodeHealthOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>
-  readonly runtime: SelfTests
+  /** Each test resolves to the cause of its failure, or to null. Only the full one starts a container. */
+  readonly selfTest: Record<'quick' | 'full', () => Promise<Message | null>>
   /** Returns the directory of the images, if it is known. */
   readonly imageDirectory: () => Promise<string | undefined>
   readonly log: Pick<Logger, 'warn' | 'debug'>
-  /** How long the tests must keep failing, in ms. The default outlasts a quick restart of Docker. */
-  readonly confirmMs?: number
 }
 
+/** How long the tests must keep failing. A quick restart of Docker is over by then. */
+const confirmMs = 6000
 /** A task that writes is stopped long before this share of the floor is left, so it cannot hold the disk there. */
 const fullShare = 1 / 16
 
@@ -50,7 +43,7 @@ export class NodeHealth {
     if (!row.unhealthy && !row.inventory?.runtimes.includes('docker')) return
     this.#isWatching = true
     this.#imageDirectory ??= await this.#options.imageDirectory()
-    if (row.unhealthy || this.imageDisk() === 'full' || (await this.#options.runtime.quickTest()))
+    if (row.unhealthy || this.imageDisk() === 'full' || (await this.#options.selfTest.quick()))
       await this.check()
     this.#isWatching = false
   }
@@ -84,7 +77,7 @@ export class NodeHealth {
   }
 
   async #check(): Promise<Message | undefined> {
-    const { cluster, log, confirmMs = 6000 } = this.#options
+    const { cluster, log } = this.#options
     // Older agents know neither the command, nor how to requeue a task for it.
     if (!supportsLevel(cluster.state(), 4)) return undefined
     const known = this.#row()?.unhealthy?.cause
@@ -111,7 +104,7 @@ export class NodeHealth {
     const disk = this.imageDisk()
     if (disk === 'full' || (disk === 'low' && this.#isDiskSuspect))
       return message('health.image_disk', { path: this.#imageDirectory ?? '' })
-    return this.#options.runtime.selfTest()
+    return this.#options.selfTest.full()
   }
 
   #row() {

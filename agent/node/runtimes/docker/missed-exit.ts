@@ -11,14 +11,20 @@ const patienceMs = 15_000
 export class MissedExit {
   /** Whether the exit that the engine reports is not the real one. */
   isMissed = false
+  readonly #seesProcesses: () => boolean
   #goneSince: number | undefined
 
-  /** Call this repeatedly while the engine, whose PIDs must be this host's, shows the container as running. */
+  /** `seesProcesses` returns whether the engine's PIDs are those of this host. */
+  constructor(seesProcesses: () => boolean) {
+    this.#seesProcesses = seesProcesses
+  }
+
+  /** Call this repeatedly while the engine shows the container as running. */
   async check(
     container: Docker.Container,
     { Running, Pid }: Docker.ContainerInspectInfo['State'],
   ): Promise<void> {
-    if (!Running || existsSync(`/proc/${Pid}`)) return
+    if (!Running || !this.#seesProcesses() || existsSync(`/proc/${Pid}`)) return
     this.#goneSince ??= performance.now()
     if (performance.now() - this.#goneSince < patienceMs) return
     this.isMissed = true

@@ -46,7 +46,6 @@ import { footprintOf } from './footprint.ts'
 import { ended, exitOf, foundOf, inspectListed } from './found.ts'
 import type { GpuAttachment } from './gpu-attachment.ts'
 import { checkGrants } from './grants.ts'
-import { idleImage } from './idle-image.ts'
 import { EngineImages } from './image.ts'
 import { claimOf, withDeferredCommand } from './interactive.ts'
 import { ContainerLogs } from './log.ts'
@@ -72,8 +71,7 @@ import { restoredRoots } from '../../attempt/folders.ts'
 import type { Footprint } from '../../host/disk/usage.ts'
 import type { TaskNetwork } from '../../host/sockets.ts'
 import type { HostDevices } from '../../host/detect/gpu-watch.ts'
-import type { SelfTests } from '../../watch/node-health.ts'
-import { runTestContainer } from './test-container.ts'
+import { SelfTest } from './self-test.ts'
 import { MissedExit } from './missed-exit.ts'
 
 export interface DockerOptions {
@@ -98,8 +96,9 @@ export interface DockerOptions {
 }
 
 /** Runs attempts as Docker containers. All its state is in the engine, where it is found by labels. */
-export class DockerRuntime implements Runtime, SelfTests {
+export class DockerRuntime implements Runtime {
   readonly name = 'docker'
+  readonly selfTest: SelfTest
   readonly #options: DockerOptions
   readonly #images: Pick<EngineImages, 'ensure'>
   readonly #imageFiles: ImageReaders
@@ -109,9 +108,6 @@ export class DockerRuntime implements Runtime, SelfTests {
   readonly #oomKills = new OomKills()
   /** Undefined unless `prepare` enables it. */
   #ready: ReadyNetworks | undefined
-  #testing: Promise<Message | null> | undefined
-  /** Set once a test container has started. */
-  #tested: { readonly openFiles: number | undefined } | undefined
 
   constructor(options: DockerOptions) {
     this.#options = options
@@ -120,6 +116,14 @@ export class DockerRuntime implements Runtime, SelfTests {
     this.#networks = new Networks(options.owner, options.formerly)
     this.#firewall = new TaskFirewall(options.engine, this.#networks, options.firewall)
     this.#logs = new ContainerLogs(options.engine.socketPath)
+    this.selfTest = new SelfTest({
+      ...options,
+      firewall: this.#firewall,
+      network: async (docker, facts) => {
+        this.#networks.forget()
+        return this.#bridges(facts) ? this.#networks.of(docker, undefined) : 'host'
+      },
+    })
   }
 
   /** Sets up networking ahead of the first start. Never throws, because a start creates whatever is missing. */
@@ -128,7 +132,7 @@ export class DockerRuntime implements Runtime, SelfTests {
     for (let tries = 0; tries < 10; tries++)
       try {
         const facts = await engine.facts()
-        await this.selfTest()
+        await this.selfTest.full()
         if (!this.#bridges(facts)) return
         const docker = await engine.client()
         this.#ready ??= new ReadyNetworks(this.#options.owner)
@@ -146,47 +150,6 @@ export class DockerRuntime implements Runtime, SelfTests {
   async enforceFirewall(): Promise<Message | null> {
     const fault = await this.#firewall.enforce()
     return this.#bridges(await this.#options.engine.facts()) ? fault : message('network.no_bridge')
-  }
-
-  async quickTest(): Promise<Message | null> {
-    try {
-      // Unlike a ping, this also needs containerd if that stores the images.
-      const image = (await this.#options.engine.client()).getImage(idleImage)
-      await within(10_000, image.inspect().catch(gone), 'the Docker Engine')
-    } catch (error) {
-      return message('health.no_engine', { cause: messageOf(error) })
-    }
-    return this.#firewall.dockerFault
-  }
-
-  selfTest(): Promise<Message | null> {
-    return (this.#testing ??= this.#selfTest().finally(() => (this.#testing = undefined)))
-  }
-
-  async #selfTest(): Promise<Message | null> {
-    const { engine, owner, binds = [] } = this.#options
-    const fault = await this.quickTest()
-    if (fault?.key === 'health.no_engine') return fault
-    let step: 'health.network' | 'health.container' = 'health.network'
-    const test = async () => {
-      const docker = await engine.client()
-      this.#networks.forget()
-      const facts = await engine.facts()
-      const network = this.#bridges(facts) ? await this.#networks.of(docker, undefined) : 'host'
-      step = 'health.container'
-      this.#tested = {
-        openFiles: await runTestContainer(docker, { owner, network, gateway: facts.gateway, binds }),
-      }
-      await this.#firewall.enforce()
-    }
-    try {
-      await within(60_000, test(), 'the Docker Engine')
-      return this.#firewall.dockerFault
-    } catch (error) {
-      // Without its chains, Docker cannot create a network.
-      if (/No chain\/target\/match/.test(messageOf(error))) return message('health.docker_rules')
-      return message(step, { cause: messageOf(error).trim().slice(0, 400) })
-    }
   }
 
   /** Removes the unused network holders. Running tasks are not affected. */
@@ -215,7 +178,7 @@ export class DockerRuntime implements Runtime, SelfTests {
   async #start(launch: Launch, signal?: AbortSignal): Promise<Found> {
     const docker = await this.#options.engine.client()
     this.#logs.prepare()
-    if (!this.#tested) await this.selfTest()
+    if (!this.selfTest.found) await this.selfTest.full()
     // The container's name is unique, so creating it detects a duplicate without an extra lookup on every start.
     const { id, isNew, image, setup } = await this.#create(docker, launch, signal)
     const known = isNew ? undefined : await docker.getContainer(id).inspect()
@@ -265,13 +228,12 @@ export class DockerRuntime implements Runtime, SelfTests {
 
   async wait(found: Found, signal: AbortSignal): Promise<Exit> {
     const { engine } = this.#options
-    const missed = new MissedExit()
+    const missed = new MissedExit(() => !!this.selfTest.found?.seesProcesses)
     for (let away = false; ;) {
       signal.throwIfAborted()
       try {
         await ended(engine, found.handle, signal)
-        // Without a limit of open files, the self-test could not see the engine's processes.
-        const exit = await exitOf(engine, found.handle, away, this.#tested?.openFiles ? missed : undefined)
+        const exit = await exitOf(engine, found.handle, away, missed)
         if (exit) {
           this.#ready?.left(found.handle)
           return this.#oomKills.explain(found.handle, exit)
@@ -546,7 +508,7 @@ export class DockerRuntime implements Runtime, SelfTests {
       ...(tenant ? { tenant, isFiltered } : {}),
       ownUsers: hasOwnUsers(info),
       unlimitedMemlock: !!launch.peers && !hasOwnUsers(info) && (await canRaiseLimits()),
-      openFiles: this.#tested?.openFiles,
+      openFiles: this.selfTest.found?.openFiles,
       nvidia: nvidia.length ? await this.#options.attachment?.request(nvidia) : undefined,
       gpus,
       deviceGroups: await deviceGroups(gpus),
