@@ -559,7 +559,7 @@ test('warns if the container was pruned between its exit and the save', async ()
   await isRunning()
   runtime.get().end({ exitCode: 0 })
   await isFinished()
-  expect(cluster.reports.at(-1)?.warnings).toMatchObject([{ key: 'health.container_removed' }])
+  expect(cluster.task()?.warnings).toMatchObject([{ key: 'health.container_removed' }])
 })
 
 test('fails a running task whose container has disappeared', async () => {

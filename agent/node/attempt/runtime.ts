@@ -162,8 +162,8 @@ export interface Launch {
   /** Its directories may have the outputs of an earlier attempt or job. */
   readonly continues?: boolean
   readonly onNotes?: (notes: readonly string[]) => Promise<void>
-  /** Called just before the container is started. If it throws, the container is not started. */
-  readonly onBegin?: () => void
+  /** Wraps the one request after which the command may be running. It can refuse that request by throwing. */
+  readonly guardStart?: (request: () => Promise<void>) => Promise<void>
   /** The variables of the spec and of the launch steps. `taskVariables` adds those that depend on the runtime. */
   readonly env: Readonly<Record<string, string>>
   readonly resources: Resources

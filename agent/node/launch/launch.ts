@@ -159,11 +159,10 @@ async function start(
     reportPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const claimInstance = (instance: string) => claim(instance, attempt, context, either)
-  const onBegin = () => checks?.beginning()
   let launch: Launch = {
     ...launchOf(attempt, context),
     onPull,
-    onBegin,
+    ...(checks && { guardStart: (request) => checks.guardStart(request) }),
     onPending: reportReason,
     claimInstance,
   }

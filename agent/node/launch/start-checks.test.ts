@@ -20,19 +20,22 @@ const outcomeOf = (checks: StartChecks, error: Error) =>
 
 test('repeats a refused start once on a healthy node, and then fails the job', async () => {
   const checks = checksOn(undefined)
-  expect([await outcomeOf(checks, refusal), await outcomeOf(checks, refusal)]).toEqual(['repeat', 'start_failed'])
+  expect([await outcomeOf(checks, refusal), await outcomeOf(checks, refusal)]).toEqual([
+    'repeat',
+    'start_failed',
+  ])
 })
 
 test('leaves an unhealthy node, and starts nothing there afterwards', async () => {
   const checks = checksOn(fault)
-  checks.beginning()
-  expect(await outcomeOf(checks, refusal)).toBe('node_unhealthy')
-  expect(() => checks.beginning()).toThrow('has left')
+  await checks.guardStart(() => Promise.reject(refusal)).catch(() => undefined)
+  expect(await outcomeOf(checks, new Error('cannot create the network'))).toBe('node_unhealthy')
+  await expect(checks.guardStart(async () => undefined)).rejects.toThrow('has left')
 })
 
 test('stays on an unhealthy node if the engine may have started the command', async () => {
   const checks = checksOn(fault)
-  checks.beginning()
+  await checks.guardStart(() => Promise.reject(new Error('socket hang up'))).catch(() => undefined)
   expect(await outcomeOf(checks, new Error('socket hang up'))).toBe('repeat')
 })
 

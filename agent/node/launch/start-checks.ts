@@ -33,10 +33,14 @@ export class StartChecks {
     this.#progressAt = performance.now()
   }
 
-  /** Call this just before the engine is asked to run the command. Throws if the attempt has left the node. */
-  beginning(): void {
+  /** Makes the request that starts the command. Throws instead if the attempt has left the node. */
+  async guardStart(request: () => Promise<void>): Promise<void> {
     if (this.#hasLeft) throw new Error('the attempt has left this node')
     this.#mayBeRunning = true
+    await request().catch((error: unknown) => {
+      if (error instanceof StartFailure) this.#mayBeRunning = false
+      throw error
+    })
   }
 
   /**
@@ -66,7 +70,6 @@ export class StartChecks {
       return error
     }
     const isRefused = error.text.key === 'start.container'
-    if (isRefused) this.#mayBeRunning = false
     if (isRefused || error.code === 'image_missing') await this.#test(error)
     if (!isRefused || this.#hasRepeated) return error
     // The node's fault may have ended just before the test.

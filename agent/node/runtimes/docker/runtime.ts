@@ -203,8 +203,8 @@ export class DockerRuntime implements Runtime {
       await launch.onNotes?.([...setup.notes, ...refusals])
       // The output of a terminal is not saved.
       if (!launch.interactive) await this.#logs.capture(id, launch.ownFolder)
-      launch.onBegin?.()
-      await this.#begin(docker, id)
+      const request = () => this.#begin(docker, id)
+      await (launch.guardStart?.(request) ?? request())
     }
     const found = foundOf(await docker.getContainer(id).inspect())
     if (!found) throw new Error(`container ${id} not found after it was created`)
