@@ -1,1 +1,2 @@
 export function buildConsole(): void
+export function stampOf(paths: readonly string[]): string

@@ -3,3 +3,4 @@ interface Lock {
 }
 export declare function firstStale(lock: Lock, installed: Lock | undefined): string | undefined
 export declare function ensureInstalled(): void
+export declare function npmCommand(words: string[]): { command: string; args: string[]; shell: boolean }

@@ -28,18 +28,26 @@ export function ensureInstalled() {
   rmSync(path.join(root, record), { force: true })
   console.error(`Installing packages (npm ${action[0]}) …`)
   const started = Date.now()
-  // Prefer the npm that started this script, because there may be none on the PATH.
-  const npm = process.env.npm_execpath
-  const [command, args] = npm?.endsWith('.js') ? [process.execPath, [npm]] : ['npm', []]
-  const { status, error } = spawnSync(command, [...args, ...action, '--loglevel=error'], {
+  const { command, args, shell } = npmCommand(action)
+  const { status, error } = spawnSync(command, args, {
     cwd: root,
     stdio: ['ignore', 'ignore', 'inherit'],
-    // npm is a .cmd file on Windows, which only a shell can start.
-    shell: command === 'npm' && process.platform === 'win32',
+    shell,
   })
   if (status !== 0)
     throw new Error(`npm ${action[0]} failed${error ? `: ${error.message}` : ''}. See the lines above.`)
   console.error(`Packages installed in ${((Date.now() - started) / 1000).toFixed(1)} s.`)
+}
+
+/** Returns how to start npm with these arguments, which must need no quotes in a shell. */
+export function npmCommand(words) {
+  const args = [...words, '--loglevel=error']
+  // Prefer the npm that started this script, because there may be none on the PATH.
+  const npm = process.env.npm_execpath
+  if (npm?.endsWith('.js')) return { command: process.execPath, args: [npm, ...args], shell: false }
+  // npm is a .cmd file on Windows, which only a shell can start.
+  if (process.platform === 'win32') return { command: `npm ${args.join(' ')}`, args: [], shell: true }
+  return { command: 'npm', args, shell: false }
 }
 
 function readJson(file) {

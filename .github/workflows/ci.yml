@@ -105,23 +105,31 @@ jobs:
       SCRIPT: trap 'cat test-results/full/*.log' EXIT; .ci/full ${{ matrix.suite }}
     steps: *on-debian
 
-  # Each run signs with a new key and discards it, so these packages are for testing, not for releases.
+  # Only a tag gets the release key (docs/releasing.md). Other runs sign with a new key and discard it.
   agent:
     runs-on: ubuntu-24.04
+    environment: ${{ github.ref_type == 'tag' && 'release' || '' }}
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      # Jobs that build a release use no cache, because other runs can write to it.
+      - &node-without-cache
+        uses: actions/setup-node@v6
         with:
           node-version: ^24.21.0
-          cache: npm
+          package-manager-cache: false
       - run: npm ci
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: npm run package:agent
+      - if: github.ref_type == 'tag'
+        run: .ci/signed package:agent
+        env:
+          RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
+      - if: github.ref_type != 'tag'
+        run: npm run package:agent
       - uses: actions/upload-artifact@v6
         with:
           name: agent
@@ -145,15 +153,14 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
-        with:
-          node-version: ^24.21.0
-          cache: npm
+      - *node-without-cache
       - run: npm ci
       - uses: actions/download-artifact@v7
         with:
           name: agent
           path: dist/agent
+      # With both agents in each installer, the release file would exceed GitHub's limit of 2 GiB.
+      - run: rm dist/agent/*arm64*
       - run: npm run package:console -- ${{ matrix.targets }} --arch ${{ matrix.arch }} --agents dist/agent
       - uses: actions/upload-artifact@v6
         with:
@@ -161,3 +168,35 @@ jobs:
           path: dist/desktop/submarine-console_*
           if-no-files-found: error
           retention-days: 7
+
+  # Creates a draft, which the owner publishes when the tests have passed.
+  release:
+    if: github.event_name == 'push' && github.ref_type == 'tag'
+    needs: installers
+    runs-on: ubuntu-24.04
+    environment: release
+    timeout-minutes: 30
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - *node-without-cache
+      - run: npm ci
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: console-*
+          merge-multiple: true
+          path: dist/desktop
+      - run: .ci/signed package:release
+        env:
+          RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
+      - run: >-
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes 'See CHANGELOG.md.'
+          dist/submarine-* dist/SHA256SUMS* dist/desktop/*.{deb,AppImage,dmg,exe}
+        env:
+          GH_TOKEN: ${{ github.token }}

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Logger } from 'pino'
-import { ProblemError } from '../../contract/index.ts'
+import { ProblemError, ReleaseVersion } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { upgradeOf, wantedOf } from '../state/rules/upgrade.ts'
 import type { Blobs } from '../store/store.ts'
@@ -102,12 +102,15 @@ export class NodeUpgrade {
     const { versions, log } = this.#options
     try {
       if (!versions) throw new Error('its agent was not started by its service')
+      // The version names a directory whose program then runs as root, and any node can forge the state.
+      if (!ReleaseVersion.safeParse(version).success) throw new Error('that is not a version number')
       const refusal = versions.refusal(version)
       if (refusal !== undefined) throw new Error(refusal)
       if (!(await versions.has(version))) await this.#install(version)
     } catch (error) {
       if (error instanceof ProblemError && passing.has(error.code)) throw error
-      return this.#reportFailure(version, error instanceof Error ? error.message : String(error))
+      const hint = error instanceof ProblemError && error.hint ? ` ${error.hint}` : ''
+      return this.#reportFailure(version, error instanceof Error ? error.message + hint : String(error))
     }
     await versions.switchTo(version)
     log.warn(`restarting the agent as version ${version}; tasks keep running`)

@@ -14,9 +14,11 @@ export function readManifest(text: string, signature: string, key: string | unde
   if (!verify(null, Buffer.from(text), createPublicKey(key), Buffer.from(signature, 'base64')))
     throw new ProblemError(
       'conflict',
-      'The release is not signed with the key that these agents trust, or was modified after signing.',
+      'The release is signed with another key than this agent trusts, or was modified.',
       {
-        hint: 'Import a release from the same publisher as the running agents. Run `submarine admin bundle verify` to see who signed a file.',
+        hint:
+          'To trust a new key, import the release with `--trust NEW.pub --old-key OLD.pem`, where OLD.pem signed the running agents. ' +
+          "Without that key, install the release's agent as root on each node. See /docs/admin/upgrade in the console.",
       },
     )
   const parsed = ReleaseManifest.safeParse(parseJson(text))

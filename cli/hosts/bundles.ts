@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
@@ -6,6 +5,7 @@ import { createPublicKey } from 'node:crypto'
 import { type Bundles, findBundles, openBundles } from '../../onboarding/index.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
+import { buildBundles } from './build-bundles.ts'
 
 export interface BundleOptions {
   readonly bundle?: readonly string[]
@@ -30,13 +30,7 @@ export async function bundlesFor(terminal: Terminal, options: BundleOptions): Pr
       : [path.dirname(process.execPath), import.meta.dirname, terminal.cwd]
     let found = await findBundles(directories)
     if (found.size === 0 && isSource) {
-      terminal.err('Building the agent package (npm run package:agent) …\n')
-      const result = spawnSync(process.execPath, [path.join(source, 'test/run.js'), packager], {
-        cwd: source,
-        stdio: ['ignore', 'ignore', 'inherit'],
-      })
-      if (result.status !== 0)
-        throw new UsageError('Failed to build the agent package.', 'See the output above.')
+      await buildBundles(terminal, ['x64', 'arm64'])
       found = await findBundles(directories)
     }
     files = [...found.values()]

@@ -23,7 +23,9 @@ type CondaRecord = Record<'name' | 'version' | 'fn' | 'subdir' | 'url' | 'channe
   sha256?: string
 }
 
-const micromambaVersion = '2.9.0'
+export const micromambaVersion = '2.9.0'
+/** micromamba's installer defines a shell function and this variable, and may leave the PATH unchanged. */
+export const micromambaProgram = (env: Terminal['env']): string => env['MAMBA_EXE'] || 'micromamba'
 const platformOf = ({ arch }: CondaTarget) => (arch === 'x64' ? 'linux-64' : 'linux-aarch64')
 
 /** Adds the packages and dependencies that the mirror lacks. Returns the version of each, by name. */
@@ -117,7 +119,7 @@ async function solve(
     ' ',
   )
   const printed = await runProgram(
-    'micromamba',
+    micromambaProgram(env),
     [...options, path.join(work, crypto.randomUUID()), ...args],
     {
       cwd: work,

@@ -12,6 +12,7 @@ const checkNames = [
   'mount',
   'ports',
   'computer',
+  'packages',
   'docker',
   'network',
   'container',

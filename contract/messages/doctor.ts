@@ -170,6 +170,21 @@ export const doctor = templates({
     '本机只能通过隧道或代理访问集群。',
   ],
 
+  'doctor.installer': [
+    ({ program, version }: Args<'program' | 'version'>) => `${program} ${version} runs.`,
+    ({ program, version }) => `${program} ${version} 可以运行。`,
+  ],
+  'doctor.no_installer': [
+    ({ program, cause }: Args<'program'> & Cause) =>
+      `Notebooks and package builds need ${program}, which does not run: ${ended(cause)}`,
+    ({ program, cause }) => `笔记本和软件包构建需要 ${program}，但它无法运行：${ended(cause, '。')}`,
+  ],
+  'doctor.fix.installer': [
+    ({ program }: Args<'program'>) =>
+      `Install the agent package on this node again, or put ${program} in /usr/local/bin.`,
+    ({ program }) => `请在该节点上重新安装 Agent 软件包，或将 ${program} 放入 /usr/local/bin。`,
+  ],
+
   'doctor.docker': [
     ({ version }: Args<'version'>) => `Docker ${version} responds.`,
     ({ version }) => `Docker ${version} 有响应。`,

@@ -39,6 +39,7 @@ export const checkNames = texts({
   mount: ['Mount', '挂载'],
   ports: ['Ports', '端口'],
   computer: ['This computer', '本机'],
+  packages: ['Package installers', '软件包安装工具'],
   docker: ['Docker', 'Docker'],
   network: ['Network rules', '网络规则'],
   container: ['Container', '容器'],

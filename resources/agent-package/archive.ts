@@ -1,48 +1,66 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+// Writes tar and ar files that depend neither on the building computer's programs nor on its file modes.
+import { createWriteStream } from 'node:fs'
+import { readdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { create } from 'tar'
+import { pipeline } from 'node:stream/promises'
+import { createGzip } from 'node:zlib'
+import { Header, type HeaderData } from 'tar'
 
 /** A fixed modification time makes the build reproducible. */
 const mtime = new Date('1985-10-26T08:15:00Z')
+const blockBytes = 512
 
-/** Returns the sorted paths below `cwd`/`top`, with each directory before its contents. */
-export async function namesBelow(cwd: string, top = '.'): Promise<string[]> {
-  const entries = await readdir(path.join(cwd, top), { withFileTypes: true, recursive: true })
-  const names = entries.map((entry) => path.relative(cwd, path.join(entry.parentPath, entry.name)))
-  return [...(top === '.' ? [] : [top]), ...names.sort()]
+/** The files of an archive, by their path with "/". Directories are implied. */
+export type Files = ReadonlyMap<string, Buffer | { readonly link: string }>
+
+/** Returns the sorted paths of the files below a directory, with "/" on every system. */
+export async function filesBelow(directory: string): Promise<string[]> {
+  const entries = await readdir(directory, { withFileTypes: true, recursive: true })
+  return entries
+    .filter((entry) => entry.isFile())
+    .map((entry) => path.relative(directory, path.join(entry.parentPath, entry.name)))
+    .map((name) => name.replaceAll(path.sep, '/'))
+    .sort()
 }
 
-/** Creates a gzipped tar of `names` under `cwd`, with normalized owners, times and modes. */
-export async function writeTar(
-  file: string,
-  cwd: string,
-  names: readonly string[],
-  prefix = '',
-): Promise<void> {
-  await create(
-    {
-      file,
-      cwd,
-      gzip: { level: 6 },
-      portable: true,
-      noDirRecurse: true,
-      noPax: true,
-      mtime,
-      prefix,
-      onWriteEntry: (entry) => {
-        if (entry.stat) entry.stat.mode = modeOf(entry.stat)
-      },
-    },
-    [...names],
-  )
+/** Returns a file's mode from its name and content, because Windows and some shared disks have no modes. */
+export function modeOf(name: string, content: Buffer): number {
+  // The settings may hold a join token.
+  if (name.endsWith('agent.env')) return 0o600
+  const start = content.toString('latin1', 0, 4)
+  const isProgram = start === '\x7fELF' && !/\.(node|so)$/.test(name)
+  return isProgram || start.startsWith('#!') ? 0o755 : 0o644
 }
 
-/** Normalizes a mode to 755 or 644. Private files, such as settings that may hold a token, get 600. */
-function modeOf(stat: { mode: number; isDirectory(): boolean; isSymbolicLink(): boolean }): number {
-  if (stat.isDirectory()) return 0o40755
-  if (stat.isSymbolicLink()) return 0o120777
-  if (!(stat.mode & 0o077)) return 0o100600
-  return stat.mode & 0o100 ? 0o100755 : 0o100644
+/** Creates a gzipped tar file in which root owns everything. Throws if a path is too long for the ustar format. */
+export async function writeTar(file: string, files: Files): Promise<void> {
+  await pipeline(tarBlocks(files), createGzip({ chunkSize: 1 << 20 }), createWriteStream(file))
+}
+
+function* tarBlocks(files: Files): Generator<Buffer> {
+  const directories = new Set<string>()
+  for (const [name, content] of files) {
+    for (const { index } of name.matchAll(/\//g)) {
+      const directory = name.slice(0, index + 1)
+      if (!directories.has(directory)) yield tarHeader({ path: directory, type: 'Directory', mode: 0o755 })
+      directories.add(directory)
+    }
+    if ('link' in content) {
+      yield tarHeader({ path: name, type: 'SymbolicLink', mode: 0o777, linkpath: content.link })
+      continue
+    }
+    yield tarHeader({ path: name, type: 'File', mode: modeOf(name, content), size: content.length })
+    yield content
+    yield Buffer.alloc((blockBytes - (content.length % blockBytes)) % blockBytes)
+  }
+  yield Buffer.alloc(2 * blockBytes)
+}
+
+function tarHeader(data: HeaderData): Buffer {
+  const block = Buffer.alloc(blockBytes)
+  const needsPax = new Header({ uid: 0, gid: 0, size: 0, mtime, ...data }).encode(block)
+  if (needsPax) throw new Error(`Cannot pack ${data.path}: the path is too long, or is not ASCII.`)
+  return block
 }
 
 /** One member's header of an `ar` archive: fixed columns, decimal, octal mode. */
@@ -55,11 +73,10 @@ export function arHeader(name: string, size: number): Buffer {
 /** Builds the `ar` archive of a Debian package without external tools, so that it works on any system. */
 export async function writeAr(
   file: string,
-  members: readonly { name: string; from: string }[],
+  members: readonly { name: string; content: Buffer }[],
 ): Promise<void> {
   const parts: Uint8Array[] = [Buffer.from('!<arch>\n')]
-  for (const { name, from } of members) {
-    const content = await readFile(from)
+  for (const { name, content } of members) {
     parts.push(arHeader(name, content.length), content)
     if (content.length % 2) parts.push(Buffer.from('\n'))
   }

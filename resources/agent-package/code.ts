@@ -1,6 +1,6 @@
 import { isBuiltin } from 'node:module'
 import path from 'node:path'
-import { build, type Plugin } from 'vite'
+import { build, normalizePath, type Plugin } from 'vite'
 import type { ClientRoute } from '../../contract/api/client.ts'
 import type { Route } from '../../contract/api/route.ts'
 import { routes } from '../../contract/api/routes.ts'
@@ -47,20 +47,22 @@ function inBundle(version: string, standalone: boolean): Plugin {
       if (source.endsWith('.node')) return '\0no-binding'
       if (isBuiltin(source)) return builtinPrefix + source
       if (!source.startsWith('.') || !importer) return null
-      const found = path.relative(root, path.resolve(path.dirname(importer), source))
-      if (found === 'contract/api/routes.ts' && importer.endsWith('/contract/api/client.ts'))
+      // On Windows, the bundler's IDs can have either separator.
+      const found = normalizePath(path.relative(root, path.resolve(path.dirname(importer), source)))
+      if (found === 'contract/api/routes.ts' && normalizePath(importer).endsWith('/contract/api/client.ts'))
         return '\0client-routes'
       const instead = standalone && found === 'cli/load-agent.ts' ? 'no-agent.ts' : replaced[found]
-      return instead === undefined ? null : path.join(here, 'in-bundle', instead)
+      return instead === undefined ? null : normalizePath(path.join(here, 'in-bundle', instead))
     },
     load(id) {
-      if (id === path.join(root, 'package.json')) return JSON.stringify({ version })
+      const file = normalizePath(id)
+      if (file === normalizePath(path.join(root, 'package.json'))) return JSON.stringify({ version })
       if (id === '\0client-routes') return `export const routes = ${JSON.stringify(clientRoutes)}`
       if (id.startsWith(builtinPrefix))
         return `module.exports = process.getBuiltinModule('${id.slice(builtinPrefix.length)}')`
       if (id === '\0no-binding') return noBinding
-      if (id.endsWith('/@duckdb/node-bindings/duckdb.js')) return duckDbBinding
-      return id.endsWith('/classic-level/binding.js') ? levelBinding : null
+      if (file.endsWith('/@duckdb/node-bindings/duckdb.js')) return duckDbBinding
+      return file.endsWith('/classic-level/binding.js') ? levelBinding : null
     },
   }
 }
@@ -111,7 +113,7 @@ export function packagesIn(result: Awaited<ReturnType<typeof build>>): Set<strin
     if (!('output' in one)) continue
     for (const file of one.output)
       for (const id of file.type === 'chunk' ? file.moduleIds : []) {
-        const name = /.*node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(id)?.[1]
+        const name = /.*node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(normalizePath(id))?.[1]
         if (name) names.add(name)
       }
   }

@@ -1,14 +1,17 @@
 import { createHash, sign } from 'node:crypto'
-import { existsSync } from 'node:fs'
+import { createReadStream, existsSync } from 'node:fs'
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { parseArgs } from 'node:util'
 import { create } from 'tar'
 import manifest from '../../package.json' with { type: 'json' }
 import { stateLevel } from '../../agent/daemon/version.ts'
 import { ReleaseManifest } from '../../contract/cluster/upgrade.ts'
+import { type Architecture, architectures } from './architecture.ts'
 import { root } from './code.ts'
 import { packageAgent } from './package.ts'
+import { signFile } from './signature.ts'
 
 /** The oldest version that can be upgraded to this one. */
 export const upgradesFrom = '0.2.0'
@@ -19,17 +22,19 @@ export interface ReleaseOptions {
   readonly outDir: string
   readonly keyFile?: string | undefined
   readonly version?: string
+  /** The default is this computer's architecture. */
+  readonly architectures?: readonly Architecture[]
   readonly say?: (line: string) => void
 }
 
-/** Builds the signed release archive that upgrades a cluster to this version, and returns its path. */
+/** Builds the signed release archive that upgrades a cluster to this version, and the signed checksums. Returns its path. */
 export async function packageRelease(options: ReleaseOptions): Promise<string> {
   const { outDir, keyFile, version = manifest.version, say = console.log } = options
-  const { packed, key } = await packageAgent(outDir, keyFile, say, version)
+  const { packed, key } = await packageAgent(outDir, keyFile, say, { ...options, version })
   const sources = [
     ...packed.flatMap(({ platform, tar, deb }) => [
       { kind: 'agent' as const, platform, from: tar },
-      { kind: 'package' as const, platform, from: deb },
+      ...(deb ? [{ kind: 'package' as const, platform, from: deb }] : []),
     ]),
     ...(await installersIn(path.join(outDir, 'desktop'), version, say)),
   ]
@@ -59,7 +64,22 @@ export async function packageRelease(options: ReleaseOptions): Promise<string> {
     names,
   )
   await rm(staging, { recursive: true })
+  const published = [file, path.join(outDir, 'submarine-release.pub'), ...sources.map(({ from }) => from)]
+  await signFile(await writeChecksums(outDir, published), key)
   return file
+}
+
+/** Writes SHA256SUMS for `sha256sum --check` in a directory of downloads, and returns its path. */
+async function writeChecksums(outDir: string, files: readonly string[]): Promise<string> {
+  const lines: string[] = []
+  for (const file of files) {
+    const digest = createHash('sha256')
+    await pipeline(createReadStream(file), digest)
+    lines.push(`${digest.digest('hex')}  ${path.basename(file)}\n`)
+  }
+  const sums = path.join(outDir, 'SHA256SUMS')
+  await writeFile(sums, lines.join(''))
+  return sums
 }
 
 /** Returns the desktop installers of this version. Others are skipped, or they would be offered under the wrong version. */
@@ -88,6 +108,6 @@ function platformOf(name: string): string {
 
 if (import.meta.main) {
   const { values } = parseArgs({ options: { key: { type: 'string' } } })
-  const file = await packageRelease({ outDir: path.join(root, 'dist'), keyFile: values.key })
+  const file = await packageRelease({ outDir: path.join(root, 'dist'), keyFile: values.key, architectures })
   console.log(path.relative(process.cwd(), file))
 }

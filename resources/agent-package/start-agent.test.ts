@@ -67,6 +67,12 @@ describe('start-agent', () => {
     expect((await start()).out).toMatch(/^1\.11\.0 /)
   })
 
+  it('runs the package that root installed, with its release key, if an upgrade has the same version', async () => {
+    await putVersion(inVersions('1.9.0'), '1.9.0', 'echo from the upgrade')
+    await symlink('1.9.0', inVersions('current'))
+    expect((await start()).out).toBe(`1.9.0 agent start --data ${data}`)
+  })
+
   it("gives the agent the host's proxy, unless its own settings have one", async () => {
     await putVersion(
       path.join(dir, 'lib/submarine'),

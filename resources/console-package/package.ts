@@ -10,6 +10,7 @@ import { extract } from 'tar'
 import { findNode, findScript } from '../../cli/node24.js'
 import { buildDesktop } from '../../main/build.js'
 import { findElectron } from '../../main/electron-binary.js'
+import { architectures } from '../agent-package/architecture.ts'
 import { bundleConsole, modules, root } from '../agent-package/code.ts'
 import { packageAgent } from '../agent-package/package.ts'
 
@@ -93,15 +94,16 @@ if (import.meta.main) {
   const binary = process.platform === 'linux' && arch === process.arch && findElectron(process.env, modules)
   const electron = binary && systemOf(positionals) === 'linux' ? path.dirname(binary) : undefined
   const built = values.agents
-  if (!built && process.platform !== 'linux')
-    throw new Error(
-      'Agents are built only on Linux. Run "npm run package:agent" there, and use --agents DIR.',
-    )
   const files = built
     ? globSync(['submarine-agent-*', 'submarine-release.pub'], { cwd: built }).map((name) =>
         path.join(built, name),
       )
-    : (await packageAgent(path.join(root, 'dist'), values.key)).files
+    : (
+        await packageAgent(path.join(root, 'dist'), values.key, console.log, {
+          architectures,
+          archivesOnly: true,
+        })
+      ).files
   if (!files.length) throw new Error(`No agent packages found in ${built}.`)
   const agents = files.filter((file) => !/\.deb(\.sig)?$/.test(file))
   const targets = positionals.length ? positionals : ['deb']

@@ -7,7 +7,7 @@ import { mkdir, mkdtemp, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { addPython, collectBaseSystem, packImage } from '../../agent/api/images/base-image.ts'
-import { namesBelow } from '../agent-package/archive.ts'
+import { filesBelow } from '../agent-package/archive.ts'
 import { root } from '../agent-package/code.ts'
 import { stageAgent } from '../agent-package/package.ts'
 
@@ -59,11 +59,10 @@ async function writeImage(file: string, staging: string): Promise<void> {
   await stageAgent(staging)
   const hasUv = existsSync(path.join(staging, 'lib/uv'))
   const image = await collectHostFiles(hasUv ? optionalPrograms : [...optionalPrograms, 'uv'])
-  for (const name of await namesBelow(staging)) {
+  for (const name of await filesBelow(staging)) {
     const source = path.join(staging, name)
     const stats = await stat(source)
-    if (stats.isFile())
-      image.set(`${home}/${name}`, { type: 'File', mode: stats.mode & 0o100 ? 0o755 : 0o644, source })
+    image.set(`${home}/${name}`, { type: 'File', mode: stats.mode & 0o100 ? 0o755 : 0o644, source })
   }
   for (const name of ['submarine', 'node'])
     image.set(`/usr/local/bin/${name}`, { type: 'SymbolicLink', target: `${home}/bin/${name}` })

@@ -1,6 +1,7 @@
 // Packaged agents, started as their service starts them, are upgraded while tasks run and writes continue.
 // The cluster starts from the data directory that the oldest supported release wrote.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { openAsBlob } from 'node:fs'
@@ -8,6 +9,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { releaseBundle } from '../../agent/api/testing/releases.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
 import { type Client, createClient, type Upgrade } from '../../contract/index.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
 import { packageRelease, upgradesFrom } from '../../resources/agent-package/release.ts'
@@ -23,7 +26,8 @@ interface Host {
   readonly name: string
   readonly data: string
   readonly url: string
-  readonly service: ChildProcess
+  service: ChildProcess
+  readonly start: () => ChildProcess
 }
 
 let directory: string
@@ -66,8 +70,8 @@ async function startHost(name: string, how: string): Promise<string> {
     ...clock,
   }
   const log = path.join(directory, `${name}.log`)
-  const service = spawn('sh', ['-c', `exec "$0" >>"$1" 2>&1`, supervise, log], { env, stdio: 'ignore' })
-  hosts.push({ name, data, url: `http://127.0.0.1:${http}`, service })
+  const start = () => spawn('sh', ['-c', `exec "$0" >>"$1" 2>&1`, supervise, log], { env, stdio: 'ignore' })
+  hosts.push({ name, data, url: `http://127.0.0.1:${http}`, service: start(), start })
   return `127.0.0.1:${tls}`
 }
 
@@ -287,5 +291,68 @@ describe('a rolling upgrade', needs.faketime, () => {
     expect((await versions()).every((version) => version !== newer)).toBe(true)
     const { items } = await client.call('events.list', {})
     expect(items.map(({ code }) => code)).toContain('upgrade.node_failed')
+  }, 240_000)
+})
+
+describe('a release from another publisher', needs.faketime, () => {
+  const version = '8.0.0'
+  const at = (name: string) => path.join(directory, name)
+  const trust = (publisher = 'published', oldKey = 'key.pem') => [
+    `--trust=${at(`${publisher}/submarine-release.pub`)}`,
+    `--old-key=${at(oldKey)}`,
+  ]
+  const cli = (...args: string[]) =>
+    runCli(['cluster', 'upgrade', 'import', at(`published/submarine-release-${version}.tar`), ...args], {
+      env: { SUBMARINE_URL: hosts[0]?.url ?? '', SUBMARINE_TOKEN: frozen.token },
+    })
+
+  beforeAll(async () => {
+    await run('openssl', ['genpkey', '-algorithm', 'ed25519', '-out', at('published.pem')])
+    await packageRelease({
+      outDir: at('published'),
+      keyFile: at('published.pem'),
+      version,
+      say: () => undefined,
+    })
+  }, 600_000)
+
+  it('has checksums that sha256sum and OpenSSL verify, as the guide says', async () => {
+    const guide = await readFile('docs/releasing.md', 'utf8')
+    const [commands = ''] = /^base64 -d SHA256SUMS.sig[^`]+/m.exec(guide) ?? []
+    const { stdout } = await run('sh', ['-ec', commands], { cwd: at('published') })
+    expect(stdout).toContain('Signature Verified Successfully')
+    expect(stdout).toContain(`submarine-release-${version}.tar: OK`)
+  })
+
+  it('refuses the release from an admin who lacks the old key, and names the ways to trust it', async () => {
+    for (const args of [[], trust('published', 'published.pem')])
+      expect((await cli(...args)).stderr).toMatch(/signed with another key.*--old-key.*as root/s)
+    expect((await cli(...trust('old'))).stderr).toContain('The release is not signed with')
+    expect((await client.call('releases.list', {})).items.map((one) => one.version)).not.toContain(version)
+  })
+
+  it('moves all nodes to the new key with the old key, including a node that was down', async () => {
+    const down = hosts[2] as Host
+    down.service.kill('SIGTERM')
+    await once(down.service, 'exit')
+    await eventually('the node is unreachable', async () =>
+      (await client.call('nodes.list', {})).items.some(({ liveness }) => liveness !== 'ready'),
+    )
+    expect(await cli(...trust())).toMatchObject({ code: 0 })
+    await client.call('upgrade.start', { body: { version } })
+    down.service = down.start()
+    expect(await settled()).toMatchObject({ state: 'done', message: null })
+    for (const { url } of hosts) {
+      const importNext = async (keyFile: string) => {
+        const key = createPrivateKey(await readFile(at(keyFile)))
+        return clientOf(() => [url]).raw(
+          'releases.import',
+          {},
+          new Blob([new Uint8Array(releaseBundle({ key }))]),
+        )
+      }
+      await expect(importNext('key.pem')).rejects.toThrow('signed with another key')
+      expect(await (await importNext('published.pem')).json()).toMatchObject({ version: '9.0.0' })
+    }
   }, 240_000)
 })

@@ -72,7 +72,7 @@ describe('release import', () => {
     [
       'signed with an untrusted key',
       { key: generateKeyPairSync('ed25519').privateKey },
-      'not signed with the key',
+      'signed with another key',
     ],
     [
       'with a file that changed after signing',
@@ -88,7 +88,7 @@ describe('release import', () => {
     [
       'with a manifest that changed after signing',
       { changed: { 'manifest.json': '{}' } },
-      'not signed with the key',
+      'signed with another key',
     ],
   ])('refuses to import an agent release %s', async (_, options, error) => {
     await expect(importRelease(options)).rejects.toThrow(error)

@@ -1,13 +1,18 @@
 import { readFileSync } from 'node:fs'
-import { describe, expect, it } from 'vitest'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import os from 'node:os'
+import path from 'node:path'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Gpu } from '../../../contract/index.ts'
 import { checkController } from '../../controllers/checks.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
+import { checkInstaller } from '../../node/environment/installers.ts'
 import { createCa, createKeyAndRequest, signNode } from '../../pki/crypto/ca.ts'
 import { admin, World } from '../testing/world.ts'
 import { readSpec } from '../workloads/submit.ts'
 import { wrongGpus } from './container-checks.ts'
 import { createDoctor } from './doctor.ts'
-import { judgeCertificate } from './host-checks.ts'
+import { judgeCertificate, judgeInstaller } from './host-checks.ts'
 
 describe('the doctor', () => {
   it("fails a node certificate that expires soon or lacks the node's address", async () => {
@@ -17,6 +22,26 @@ describe('the doctor', () => {
     for (const host of ['10.0.0.5', 'gpu-1']) expect(judgeCertificate(pem, host, now).status).toBe('passed')
     expect(judgeCertificate(pem, '10.0.0.6', now).message).toMatch(/not valid for .* 10\.0\.0\.6/)
     expect(judgeCertificate(pem, '10.0.0.5', now + 340 * 86_400_000).message).toMatch(/valid only until/)
+  })
+
+  it.each([
+    ['runs', '#!/bin/sh\necho uv 1.2.3', 'passed', 'uv 1.2.3 runs'],
+    ['does not start', '#!/bin/sh\necho no loader >&2; exit 1', 'failed', 'no loader'],
+    ['is missing', undefined, 'failed', 'need uv, which does not run: not found'],
+  ])('reports a package installer that %s', async (_, script, status, text) => {
+    const directory = await mkdtemp(path.join(os.tmpdir(), 'submarine-doctor-'))
+    onTestFinished(async () => {
+      vi.unstubAllEnvs()
+      await rm(directory, { recursive: true })
+    })
+    const file = path.join(directory, 'uv')
+    if (script) await writeFile(file, script, { mode: 0o755 })
+    using _shipped = vi.spyOn(shippedFiles, 'uv', 'get').mockReturnValue(file)
+    vi.stubEnv('PATH', directory)
+    expect(judgeInstaller(await checkInstaller('uv'))).toMatchObject({
+      status,
+      message: expect.stringContaining(text),
+    })
   })
 
   it('accepts a GPU only if the container can open it and nvidia-smi lists no other', () => {

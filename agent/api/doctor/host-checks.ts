@@ -6,6 +6,7 @@ import { failed, type Finding, passed, skipped } from '../../../contract/cluster
 import { isWithin, type Usage } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { parseAddress } from '../../net/host-port.ts'
+import type { InstallerStatus } from '../../node/environment/installers.ts'
 import { whyUnavailable } from '../../state/host-paths.ts'
 import { policyOf } from '../../state/rules/policy.ts'
 import type { NodeRow, State } from '../../state/state.ts'
@@ -48,6 +49,7 @@ export function checkHost(tell: Tell, state: State, node: NodeRow, facts: HostFa
   tell(node, 'certificate', judgeCertificate(facts.certificate, hostOf(node), Date.now()))
   if (node.tie_breaker) return tell(node, 'container', skipped(message('doctor.tie_breaker')))
   tell(node, 'mount', ...judgeMounts(state, facts))
+  tell(node, 'packages', ...(facts.installers ?? []).map(judgeInstaller))
   const docker = judgeDocker(facts)
   tell(node, 'docker', docker)
   if (docker.status === 'passed' && usage) tell(node, 'network', judgeNetworkRules(usage))
@@ -71,6 +73,14 @@ export function judgeCertificate(pem: string, host: string, now: number): Findin
     ? passed(message('doctor.certificate', { date, host }))
     : failed(message('doctor.certificate_host', { host }), fix)
 }
+
+export const judgeInstaller = (status: InstallerStatus): Finding =>
+  'version' in status
+    ? passed(message('doctor.installer', status))
+    : failed(
+        message('doctor.no_installer', status),
+        message('doctor.fix.installer', { program: status.program }),
+      )
 
 function judgeMounts(state: State, { mounts, unmounted }: HostFacts): Finding[] {
   if (!mounts.length) return [skipped(message('doctor.no_mounts'))]

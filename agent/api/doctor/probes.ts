@@ -7,6 +7,7 @@ import type { DoctorPort } from '../../../contract/cluster/doctor.ts'
 import { dialMs } from '../../../contract/cluster/doctor-results.ts'
 import { portRanges } from '../../../contract/cluster/ports.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { checkInstaller, type InstallerStatus } from '../../node/environment/installers.ts'
 import { within } from '../../node/host/deadline.ts'
 import type { DockerEngine } from '../../node/host/docker-engine.ts'
 import type { PathResolver } from '../../node/host/mounts/resolver.ts'
@@ -43,6 +44,8 @@ export interface HostFacts {
   readonly mounts: readonly { readonly path: string; readonly status: PathStatus }[]
   /** The mount points in /etc/fstab at which nothing is mounted. */
   readonly unmounted: readonly string[]
+  /** Agents before 0.5 do not report this. */
+  readonly installers?: readonly InstallerStatus[]
   /** One open port from each range that is otherwise opened on demand. */
   readonly ports: readonly DoctorPort[]
 }
@@ -93,6 +96,7 @@ function localProbes(host: ProbedHost, certificate: () => string) {
     dial: (targets: readonly { host: string; port: number }[]) => Promise.all(targets.map(dial)),
     /** `paths` are the host paths to examine. */
     async facts(paths: readonly string[]): Promise<HostFacts> {
+      const installers = Promise.all([checkInstaller('uv'), checkInstaller('micromamba')])
       const [{ docker, disk }, mounts] = await Promise.all([dockerFacts(host.engine), statusesOf(paths)])
       return {
         docker,
@@ -100,6 +104,7 @@ function localProbes(host: ProbedHost, certificate: () => string) {
         certificate: certificate(),
         disks: disk ? [...host.disks(), disk] : host.disks(),
         unmounted: await unmountedPoints().catch(() => []),
+        installers: await installers,
         ports: await listen(),
       }
     },

@@ -1,10 +1,8 @@
-import { existsSync } from 'node:fs'
 import { chmod, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { getCACertificates } from 'node:tls'
 import { kernelPath } from '../../../contract/kernels/kernel.ts'
-import { shippedFiles } from '../../daemon/shipped-files.ts'
-import { findBinary } from '../environment/binary.ts'
+import { findInstaller, type Installer } from '../environment/installers.ts'
 import type { Bind, Launch } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 
@@ -51,8 +49,7 @@ async function buildBinds(
   ]
 }
 
-/** An agent that runs from source may have only the program on its PATH. */
-async function programBind(name: 'uv' | 'micromamba'): Promise<Bind[]> {
-  const source = existsSync(shippedFiles[name]) ? shippedFiles[name] : await findBinary(name)
+async function programBind(name: Installer): Promise<Bind[]> {
+  const source = await findInstaller(name)
   return source ? [{ source, target: `/run/submarine/${name}`, readOnly: true }] : []
 }

@@ -32,7 +32,8 @@ export function bundleVerbs(parent: Command, tool: Tool): void {
     })
 }
 
-function publicKey(pem: Buffer, name: string): KeyObject {
+/** Parses the PEM file with this name. Throws UsageError unless it holds an Ed25519 key. */
+export function publicKey(pem: Buffer, name: string): KeyObject {
   try {
     const key = createPublicKey(pem)
     if (key.asymmetricKeyType === 'ed25519') return key

@@ -14,6 +14,7 @@ import { type Column, plain, properties, table } from '../../output/table.ts'
 import { withReadProgress } from '../../connection/read-progress.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../../tool.ts'
 import { describeArguments } from '../help/help.ts'
+import { approvedRelease, type TrustOptions } from './release-trust.ts'
 import { download } from './upgrade-file.ts'
 
 type Waiting = CommonOptions & { wait?: boolean }
@@ -86,12 +87,21 @@ function importVerb(upgrade: Command, tool: Tool): void {
   const { terminal } = tool
   verb(upgrade, 'import', 'Import a release into the cluster')
     .argument('<file>', 'Release archive (submarine-release-VERSION.tar)')
-    .action(async (given: string, options: CommonOptions) => {
+    .option(
+      '--trust <file>',
+      "Trust this public key of the release's publisher, once the nodes run the release",
+    )
+    .option(
+      '--old-key <file>',
+      'Approve --trust with the private key that the nodes trust now; it is not uploaded',
+    )
+    .action(async (given: string, options: CommonOptions & TrustOptions) => {
       const file = path.resolve(terminal.cwd, given)
       if (!(await stat(file).catch(() => undefined))?.isFile())
         throw new UsageError(`File ${given} not found.`)
+      const blob = await approvedRelease(terminal, await openAsBlob(file), options)
       await connected(tool, options, async ({ client }) => {
-        const [blob, progress] = [await openAsBlob(file), new ProgressLine(terminal, 'Uploading')]
+        const progress = new ProgressLine(terminal, 'Uploading')
         const body = withReadProgress(blob, (bytes) => progress.update(bytes, blob.size))
         const response = await client.raw('releases.import', {}, body).finally(() => progress.clear())
         const imported = (await response.json()) as CallOutput<'releases.import'>
@@ -102,6 +112,10 @@ function importVerb(upgrade: Command, tool: Tool): void {
           () =>
             `${plain(imported.version)}: ${counted(imported.files.length, 'file')}, ${formatBytes(imported.bytes)} on ${counted(imported.copies, 'node')}\n`,
         )
+        if (options.trust)
+          terminal.err(
+            `Each node trusts ${options.trust} instead of the old key once it is upgraded. Run: submarine cluster upgrade start ${plain(imported.version)}\n`,
+          )
       })
     })
 }

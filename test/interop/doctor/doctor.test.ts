@@ -83,7 +83,7 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
   it('passes on a healthy cluster without an image, and leaves no job, event or usage behind', async () => {
     const { failed, passed, skipped } = await doctor()
     expect(failed).toEqual([])
-    for (const check of 'agent clock disk certificate mount ports computer docker network container limits'.split(
+    for (const check of 'agent clock disk certificate mount ports computer packages docker network container limits'.split(
       ' ',
     ))
       for (const node of hosts.names)

@@ -86,7 +86,7 @@ export async function startCluster(prepare = ''): Promise<Site> {
   return site
 }
 
-/** Builds a signed bundle without the console and micromamba, which would take a minute more. */
+/** Builds a signed bundle without the console, which would take a minute more. */
 async function buildBundle(directory: string) {
   const name = `submarine-agent-${manifest.version}`
   const tree = path.join(directory, name)

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
+import manifest from '../../../package.json' with { type: 'json' }
 import { condaEnvironment } from '../../setup/conda.ts'
 import { commands } from '../../setup/needs.ts'
 
@@ -31,4 +32,19 @@ it('installs the desktop package before the CI smoke test, which starts it', () 
   expect(workflow).toMatch(
     /package:console -- deb\n.*apt-get install .*\.deb\n.*export SUBMARINE_TEST_APP=\/usr\/bin\/submarine-console\n.*smoke:electron/,
   )
+})
+
+it.each([
+  [
+    'a tag of another version',
+    { GITHUB_REF_NAME: 'v0.0.1', RELEASE_KEY: 'key' },
+    'but package.json has version',
+  ],
+  ['no release key', { GITHUB_REF_NAME: `v${manifest.version}`, RELEASE_KEY: '' }, 'RELEASE_KEY is not set'],
+])('builds no release with %s', (_, env, error) => {
+  const result = spawnSync('.ci/signed', ['package:agent'], {
+    env: { ...process.env, ...env },
+    encoding: 'utf8',
+  })
+  expect(result).toMatchObject({ status: 1, stderr: expect.stringContaining(error) })
 })
