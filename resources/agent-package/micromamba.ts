@@ -16,7 +16,12 @@ export async function stageMicromamba(
 ): Promise<void> {
   const unpacked = await cached(micromambaDownload(arch), (work) => {
     log(`Downloading micromamba ${micromambaVersion} for ${arch} …`)
-    return downloadMicromamba(process.env, work, { arch, glibc: '2.17' })
+    return downloadMicromamba(process.env, work, { arch, glibc: '2.17' }).catch((cause: Error) => {
+      // micromamba reports its errors as JSON.
+      const quoted = /"message": ("[^\n]*")/.exec(cause.message)?.[1]
+      const reason = quoted ? (JSON.parse(quoted) as string) : cause.message
+      throw new Error(`Cannot download micromamba from conda-forge: ${reason}`, { cause })
+    })
   })
   await cp(path.join(unpacked, 'info/licenses'), path.join(tree, 'docs/micromamba-licences'), {
     recursive: true,

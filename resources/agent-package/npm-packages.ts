@@ -1,12 +1,12 @@
 // Gets the npm packages of the agent's platform, which `npm ci` installs only on that platform.
 import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { extract } from 'tar'
 import { npmCommand } from '../../cli/install.js'
-import lock from '../../package-lock.json' with { type: 'json' }
 import { cached } from './download-cache.ts'
 
 export interface Locked {
@@ -15,14 +15,19 @@ export interface Locked {
   readonly integrity?: string
 }
 
+const root = path.join(import.meta.dirname, '../..')
+const lock = JSON.parse(readFileSync(path.join(root, 'package-lock.json'), 'utf8')) as {
+  packages: Record<string, Locked>
+}
+
 /** Returns the directory of a package in its locked version. npm downloads it unless it is installed. */
 export async function lockedPackage(
   name: string,
   log: (line: string) => void,
-  locked = (lock.packages as Record<string, Locked>)[`node_modules/${name}`],
+  locked = lock.packages[`node_modules/${name}`],
 ): Promise<string> {
   if (!locked) throw new Error(`${name} is not in package-lock.json. Restore that file with git.`)
-  const installed = path.join(import.meta.dirname, '../../node_modules', name)
+  const installed = path.join(root, 'node_modules', name)
   const manifest = await readFile(path.join(installed, 'package.json'), 'utf8').catch(() => '{}')
   if ((JSON.parse(manifest) as Partial<Locked>).version === locked.version) return installed
   const spec = `${name}@${locked.version}`

@@ -303,7 +303,7 @@ describe('a release from another publisher', needs.faketime, () => {
   ]
   const cli = (...args: string[]) =>
     runCli(['cluster', 'upgrade', 'import', at(`published/submarine-release-${version}.tar`), ...args], {
-      env: { SUBMARINE_URL: hosts[0]?.url ?? '', SUBMARINE_TOKEN: frozen.token },
+      env: { SUBMARINE_ADDRESS: hosts[0]?.url ?? '', SUBMARINE_TOKEN: frozen.token },
     })
 
   beforeAll(async () => {
