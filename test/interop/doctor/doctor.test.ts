@@ -42,6 +42,10 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
     for (const directory of [data, scratch]) await mkdir(directory, { recursive: true })
     const mounts = [data, scratch].map((one) => ({ path: one, for: ['*'] }))
     await hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ mounts }))
+    // The check of the network rules needs the usage from a node's heartbeat.
+    await eventually('all nodes report their usage', async () =>
+      (await hosts.json<{ items: Node[] }>('node', 'list')).items.every(({ usage }) => usage),
+    )
   }, 240_000)
   afterAll(() => hosts?.stop())
 
