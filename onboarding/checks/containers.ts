@@ -9,7 +9,10 @@ export const gpu: Probe = {
     for device in /sys/bus/pci/devices/*; do
       case "$(cat "$device/vendor" "$device/class" 2>/dev/null | tr '\n' ' ')" in
         '0x10de 0x03'*) nvidia=$((nvidia + 1)) ;;
-        '0x1002 0x03'* | '0x1002 0x12'*) amd=$((amd + 1)) ;;
+        '0x1002 0x12'*) amd=$((amd + 1)) ;;
+        # A Ryzen's integrated graphics and chips that are too old for ROCm need no driver (agent/node/host/detect/pci.ts).
+        '0x1002 0x03'*) grep -qs 0x1022 "\${device%.*}".*/vendor || grep -qs 0x515e "$device/device" ||
+          readlink "$device/driver" | grep -q '/radeon$' || amd=$((amd + 1)) ;;
       esac
     done
     echo "nvidia=$nvidia"; echo "amd=$amd"

@@ -3,6 +3,7 @@ import type { Gpu, GpuProcess, StoredReason } from '../../../../contract/index.t
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import type { Vendor } from './gpus.ts'
+import type { AttachedGpu } from './pci.ts'
 import { busKey, type Found, type GpuReading, type GpuUsage, type RawProcess } from './reading.ts'
 
 /** The detected devices of the node's host. */
@@ -22,7 +23,7 @@ export interface AttachmentReport {
 export interface GpuWatchOptions {
   readonly vendors: Readonly<Partial<Record<Gpu['vendor'], Vendor>>>
   /** Counts the GPUs on the PCI bus. Called once per vendor. */
-  readonly attached?: (vendor: Gpu['vendor']) => Promise<number>
+  readonly attached?: (vendor: Gpu['vendor']) => Promise<readonly AttachedGpu[]>
   /** Finds the owners of each device's processes. */
   readonly owners: (devices: readonly (readonly RawProcess[])[]) => Promise<GpuProcess[][]>
   /** By bus key. */
@@ -72,7 +73,7 @@ export class GpuWatch {
   readonly #options: GpuWatchOptions
   /** Indexes are replaced with UUIDs when first seen, because they shift when a GPU falls off the bus. */
   #shared: readonly string[]
-  readonly #attached: Partial<Record<Gpu['vendor'], number>> = {}
+  readonly #attached: Partial<Record<Gpu['vendor'], readonly AttachedGpu[]>> = {}
   #state: GpuState | undefined
   #reading: Promise<GpuState> | undefined
 
@@ -137,7 +138,7 @@ export class GpuWatch {
       const found = await ask()
       if (!found && known.length) throw new Error("the driver's management tool is no longer installed")
       const readings = found ? this.#judged(found, known) : []
-      const onBus = (this.#attached[vendor] ??= (await this.#options.attached?.(vendor)) ?? 0)
+      const onBus = (this.#attached[vendor] ??= (await this.#options.attached?.(vendor)) ?? [])
       const warnings = [...(found?.warnings ?? []), ...shortfall(vendor, found, onBus)]
       return { vendor, answered: found !== undefined && !found.timedOut, readings, warnings }
     } catch (error) {
@@ -198,10 +199,17 @@ function uuidAt(index: string, readings: readonly GpuReading[]): string | undefi
 }
 
 /** Warns if fewer GPUs were read than are attached. This includes GPUs that failed before the agent started. */
-function shortfall(vendor: Gpu['vendor'], found: Found | undefined, onBus: number): Message[] {
+function shortfall(
+  vendor: Gpu['vendor'],
+  found: Found | undefined,
+  onBus: readonly AttachedGpu[],
+): Message[] {
+  // Integrated graphics is never missing. If it was read, it counts, so that it does not hide a missing card.
+  const listed = new Set(found?.readings.map(({ gpu }) => busKey(gpu.bus_id ?? '')))
+  const expected = onBus.filter(({ bus, isForDisplay }) => !isForDisplay || listed.has(bus)).length
   const read = found?.readings.filter(({ gpu }) => !gpu.mig).length ?? 0
   const reports = [...(found?.lost ?? [])].map(([id, report]) => `${id}: ${report}`)
-  const attached = Math.max(onBus, found?.attached ?? 0, read + reports.length)
+  const attached = Math.max(expected, found?.attached ?? 0, read + reports.length)
   return read < attached
     ? [message('gpu.fewer', { vendor, read, attached, reports: reports.join('; ') })]
     : []

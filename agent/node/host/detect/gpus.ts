@@ -156,7 +156,7 @@ export function amd({
             .then((list) => byGpu(list).size)
             .catch(() => 0)
         : 0
-      const each = await queryEach(indexes(listed || (await attachedGpus('amd', sysfs))), query)
+      const each = await queryEach(indexes(listed || (await attachedGpus('amd', sysfs)).length), query)
       if (!each.readings.length) throw error
       return each
     })

@@ -1,9 +1,11 @@
+import { spawnSync } from 'node:child_process'
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Gpu } from '../../../../contract/index.ts'
 import { render } from '../../../../contract/messages/cluster.ts'
+import { gpu as gpuProbe } from '../../../../onboarding/checks/containers.ts'
 import { usableGpu } from '../../../state/rules/constraints.ts'
 import { GpuWatch } from './gpu-watch.ts'
 import { amd, nvidia } from './gpus.ts'
@@ -41,6 +43,44 @@ async function plug(bus: string, vendor: string, kind = '0x030200', driver = 'an
   await writeFile(`${device}/class`, `${kind}\n`)
   await symlink(`../${driver}`, `${device}/driver`)
 }
+
+/** The functions of a Ryzen 7000's graphics, as `lspci -n` lists them: display, audio, security processor and USB. */
+async function plugRyzen(slot: string) {
+  await plug(`${slot}.0`, '0x1002', '0x030000')
+  await plug(`${slot}.1`, '0x1002', '0x040300')
+  await plug(`${slot}.2`, '0x1022', '0x108000')
+  await plug(`${slot}.3`, '0x1022', '0x0c0330')
+}
+
+/** Runs the install's real script on the same devices, and returns how many AMD GPUs it counts. */
+const amdAtInstall = () =>
+  /^amd=(.*)/m.exec(
+    spawnSync('sh', ['-c', gpuProbe.script.replaceAll('/sys/', `${root}/`)]).stdout.toString(),
+  )?.[1]
+
+test('reports a missing AMD card, but not the integrated graphics or the console beside an NVIDIA card', async () => {
+  await standIn(at('nvidia-smi'), ['rtx-3090.xml'])
+  await plugRyzen('0000:0e:00')
+  await plug('0000:00:02.0', '0x8086', '0x030000')
+  await plug('0000:03:00.0', '0x1a03', '0x030000')
+  await plug('0000:04:03.0', '0x1002', '0x030000', 'radeon')
+  expect((await node()()).warnings).toBe('')
+  expect(amdAtInstall()).toBe('')
+  // A Radeon RX 6900 XT has a USB controller too.
+  await plug('0000:0a:00.0', '0x1002', '0x030000')
+  await plug('0000:0a:00.2', '0x1002', '0x0c0330')
+  expect((await node()()).warnings).toContain('0 of 1 attached AMD GPUs')
+  expect(amdAtInstall()).toBe('1')
+})
+
+test('reports a missing AMD card if ROCm lists only the integrated graphics', async () => {
+  const listing = await fixture('rx6700xt.json')
+  await standIn(at('rocm-smi'), [], { '--showallinfo --showmeminfo vram --showtopo --json': print(listing) })
+  await plugRyzen(/"PCI Bus": "(.*?)\.0"/.exec(listing)?.[1]?.toLowerCase() ?? '')
+  expect(await node()()).toMatchObject({ states: ['0 ok'], warnings: '' })
+  await plug('0000:f1:00.0', '0x1002', '0x030000')
+  expect((await node()()).warnings).toContain('1 of 2 attached AMD GPUs')
+})
 
 test('offers a GB10 GPU of unknown memory size only to tasks with no GPU memory requirement', async () => {
   await standIn(at('nvidia-smi'), ['gb10.xml'])
