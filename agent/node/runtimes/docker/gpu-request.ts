@@ -2,9 +2,10 @@ import type { HostConfig } from 'dockerode'
 
 /**
  * The ways to give a container NVIDIA GPUs, in order of preference: the Container Device Interface, the NVIDIA runtime,
- * and the hook that `docker run --gpus` uses (docs/decisions/0052).
+ * and the hook that `docker run --gpus` uses (docs/decisions/0052). Since Docker 29.2, `--gpus` prefers a CDI
+ * specification, even a stale one, and the hook alone has a driver name that older versions refuse.
  */
-export const gpuMethods = ['cdi', 'runtime', 'hook'] as const
+export const gpuMethods = ['cdi', 'runtime', 'hook', 'named-hook'] as const
 export type GpuMethod = (typeof gpuMethods)[number]
 
 export const deviceOf = (file: string) => ({
@@ -33,5 +34,6 @@ export function gpuRequest(
     return { DeviceRequests: [{ Driver: 'cdi', DeviceIDs: uuids.map((uuid) => `nvidia.com/gpu=${uuid}`) }] }
   const Devices = files.map(deviceOf)
   if (method === 'runtime') return { Runtime: 'nvidia', Devices }
-  return { DeviceRequests: [{ Driver: 'nvidia', DeviceIDs: [...uuids], Capabilities: [['gpu']] }], Devices }
+  const Driver = method === 'hook' ? 'nvidia' : 'nvidia.runtime-hook'
+  return { DeviceRequests: [{ Driver, DeviceIDs: [...uuids], Capabilities: [['gpu']] }], Devices }
 }
