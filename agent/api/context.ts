@@ -29,6 +29,8 @@ import type { Sandboxes } from './data/sandboxes.ts'
 import type { ProbedHost } from './doctor/probes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
 import type { ReplicationStatus } from '../store/upkeep/replication-status.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
+import type { DigestNow } from '../node/runtimes/docker/images/digest-now.ts'
 import type { Upstream } from '../node/runtimes/docker/images/upstream.ts'
 import type { UnsavedAccess } from '../node/outputs/unsaved/access.ts'
 import type { HostModels } from './data/host-models.ts'
@@ -119,8 +121,9 @@ export interface ServiceDeps {
   readonly syncNow?: (task: TaskRow) => Promise<void>
   readonly unsavedAccess?: Pick<UnsavedAccess, 'list' | 'open'>
   readonly liveEventFiles?: Pick<LiveEventFiles, 'list' | 'read'>
-  /** Resolves an image name to its current digest, if the registry responds quickly. */
-  readonly digestNow?: (image: string) => Promise<string | undefined>
+  readonly digestNow?: DigestNow
+  /** Adds a warning to the work that is being submitted. See `collectWarnings`. */
+  readonly warn?: (warning: Message) => void
   /** Writes to the configured registries. */
   readonly upstream?: Pick<Upstream, 'putBlob' | 'putManifest'>
   /** Builds an image from this host's own files, so that the demo needs no registry. */

@@ -143,7 +143,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     ...scriptNotes(row.spec),
     ...(row.model_notes && { model_notes: row.model_notes.map(noteView) }),
     ...(row.resume_notes && { resume_notes: row.resume_notes.map(noteView) }),
-    ...warningsOf(tasks),
+    ...warningsOf([row, ...tasks]),
     ...(row.parent && { parent: row.parent }),
     ...(row.flow && { progress: row.flow.progress }),
     state: row.state,
@@ -166,10 +166,10 @@ export const noteView = (text: Message) => reasonView({ code: text.key, text })
 /** The tasks of an array can each have their own variant of a warning. */
 const maxWarningsOfKind = 3
 
-/** Returns the warnings of a job's tasks, each only once. */
-function warningsOf(tasks: readonly TaskRow[]): Pick<Experiment, 'warnings'> {
+/** Returns the warnings of a job and its tasks, each only once. */
+function warningsOf(rows: readonly Pick<TaskRow, 'warnings'>[]): Pick<Experiment, 'warnings'> {
   const byKind = Map.groupBy(
-    tasks.flatMap(({ warnings = [] }) => warnings),
+    rows.flatMap(({ warnings = [] }) => warnings),
     ({ key }) => key,
   )
   const warnings = [...byKind.values()].flatMap((all) => {

@@ -1,6 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { message } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
+import { addWarnings } from './attempt/notes.ts'
 import { noteOutages } from './watch/outage-notes.ts'
 import { Flushes } from './host/flushes.ts'
 import { AttemptPorts } from './attempt/task-ports.ts'
@@ -181,8 +183,11 @@ export class TaskRunner {
     void watchInputs(attempt, found, this.#context, watching, signal)
     if (!found.exit) {
       side.push(this.#serve(found, watching))
-      if (imageBuilder)
-        side.push(imageBuilder.run(attempt.workload, found, folders.of(found.task, found.attempt), watching))
+      if (imageBuilder) {
+        const directory = folders.of(found.task, found.attempt)
+        const warn = (warning: Message) => addWarnings(attempt, this.#context, [warning])
+        side.push(imageBuilder.run(attempt.workload, found, directory, watching, warn))
+      }
       side.push(endOnWrongDevices(attempt, found, this.#context, watching))
       side.push(watchOom(attempt, found, this.#context, watching))
       side.push(watchHubCommits(attempt, this.#context, watching))

@@ -159,6 +159,7 @@ const rules: Rules<Command> = {
   'image.job': images.ask,
   'image.built': recordBuiltImage,
   'image.done': images.done,
+  'image.resolved': images.setTag,
   'image.policy': images.setPolicy,
   'node.images': images.report,
   'policy.set': policy.set,

@@ -89,6 +89,8 @@ export type Command =
       child?: ChildOf
       flow?: FlowOf
       resume_notes?: readonly Message[]
+      /** Ignored below state level 4. */
+      warnings?: readonly Message[] | undefined
       spec: WorkloadSpec
       owner: string
       idempotency?: Idempotency

@@ -22,7 +22,14 @@ import type {
   CallsRow,
   CallBatchRow,
 } from './rows/queues.ts'
-import type { ImageRow, EngineImagesRow, ImageJobRow, ImagePolicyRow, RegistryRow } from './rows/images.ts'
+import type {
+  ImageRow,
+  EngineImagesRow,
+  ImageJobRow,
+  ImagePolicyRow,
+  ImageTagRow,
+  RegistryRow,
+} from './rows/images.ts'
 import type { ServingRuntimeRow } from './rows/serving-runtimes.ts'
 import type { MirrorImportRow, MirrorMissRow } from './rows/mirror.ts'
 import type { ResourceRow } from './rows/resources.ts'
@@ -75,6 +82,7 @@ export interface Rows {
   engineImages: EngineImagesRow
   imageJobs: ImageJobRow
   imagePolicy: ImagePolicyRow
+  imageTags: ImageTagRow
   registries: RegistryRow
   auditHead: AuditHeadRow
   policy: PolicyRow

@@ -37,6 +37,7 @@ export const tableNames = [
   'engineImages',
   'imageJobs',
   'imagePolicy',
+  'imageTags',
   'registries',
   'teams',
   'auditHead',

@@ -50,6 +50,10 @@ export function urlLines(
 export const sizeNotes = ({ revisions, revision }: Endpoint): string[] =>
   revisions.find((one) => one.revision === revision)?.notes?.map(({ message }) => plain(message)) ?? []
 
+/** Returns the warnings of the last deployment. */
+export const deployWarnings = ({ revisions, revision }: Endpoint): string[] =>
+  revisions.find((one) => one.revision === revision)?.warnings?.map(({ message }) => plain(message)) ?? []
+
 /** Formats what the cluster has read from the model's files, and the size of a replica. */
 export function modelLines({
   model_task,
@@ -90,6 +94,7 @@ export function endpointDetails(endpoint: Endpoint, access: ExampleAccess, stats
       ['Model', plain(model ?? '-')],
       ...modelLines(endpoint),
       ...sizeNotes(endpoint).map((note): [string, string] => ['Note', note]),
+      ...deployWarnings(endpoint).map((text): [string, string] => ['Warning', text]),
       ['Ready', replicaCount(endpoint)],
       [
         'Requests',

@@ -157,6 +157,7 @@ const Revision = z.object({
     .array(Reason)
     .optional()
     .describe('Advice on its size, such as how many GPUs would hold the model.'),
+  warnings: z.array(Reason).optional().describe('The warnings of its last deployment.'),
   traffic_percent: z.int().describe('The share of requests that it is meant to get.'),
   failure: Reason.nullable().describe('Why its last replica failed, until another one is ready.'),
   created_at: Time,

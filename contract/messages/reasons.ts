@@ -256,6 +256,12 @@ export const reasons = templates({
       `Failed to pull ${image} again, so the node keeps its current copy: ${ended(cause)}`,
     ({ image, cause }) => `重新拉取 ${image} 失败，节点将保留现有副本：${endedZh(cause)}`,
   ],
+  'image.last_digest': [
+    ({ image, digest, cause }: Args<'image' | 'digest' | 'cause'>) =>
+      `Using the last known version of ${image} (${digest}), which may be out of date. ${ended(cause)}`,
+    ({ image, digest, cause }) =>
+      `使用 ${image} 最后已知的版本（${digest}），它可能已过时。${endedZh(cause)}`,
+  ],
   'image.in_use': [
     ({ cause }: Cause) => `The image is in use by a container on the node: ${cause}`,
     ({ cause }) => `节点上有容器正在使用该镜像：${cause}`,

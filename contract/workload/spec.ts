@@ -248,7 +248,7 @@ const Role = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Digest that the image name resolved to at submission. All tasks and attempts use it. Set for imported images, and for multi-task experiments if the registry reported one.',
+      'Digest that the image name resolved to at submission. All tasks and attempts use it. Set for imported images, and for jobs with packages or several tasks if the registry has reported one.',
     ),
   image_arch: z
     .array(Architecture)

@@ -9,7 +9,13 @@ import { Readable } from 'node:stream'
 import { buffer, text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { idleImage } from '../../agent/node/runtimes/docker/idle-image.ts'
-import { layerOf, savedArchive, tarOf } from '../../agent/api/testing/image-archives.ts'
+import {
+  layerOf,
+  layoutArchive,
+  manifestDigest,
+  savedArchive,
+  tarOf,
+} from '../../agent/api/testing/image-archives.ts'
 import { findNode } from '../../cli/node24.js'
 import { makeAuthority } from '../../cli/testing/certificates.ts'
 import { imageUploadId } from '../../contract/api/image-upload.ts'
@@ -157,6 +163,35 @@ describe('images without a registry', needs.engine, () => {
       expect(all.map(({ RepoTags }) => RepoTags)).toEqual([['lab/base:v1']])
       expect(all[0]?.RepoDigests?.join() ?? '').not.toContain('127.0.0.1')
     }
+  })
+
+  it("pulls one platform's manifest of an imported image, because Docker 29 would fetch the attestations", async () => {
+    const architecture = process.arch === 'x64' ? 'amd64' : process.arch
+    const native = { architecture, layers: [layerOf('native')] }
+    const annotations = {
+      'vnd.docker.reference.type': 'attestation-manifest',
+      'vnd.docker.reference.digest': manifestDigest(native),
+    }
+    const layout = layoutArchive(
+      [
+        { architecture: 'riscv64', layers: [layerOf('foreign')] },
+        { architecture, variant: 'v9', layers: [layerOf('newer CPUs')] },
+        native,
+        { architecture: 'unknown', annotations, layers: [layerOf('provenance')] },
+      ],
+      'lab/attested:v1',
+    )
+    await send(new Blob([new Uint8Array(layout)]))
+    const events = await engines[2]!.docker.getEvents({ filters: { event: ['pull'] } })
+    const pulled = once(events, 'data')
+    await pull('lab/attested:v1', ['host-3'])
+    await eventually('the pull has ended', async () => {
+      const { engine, job } = (await get('lab/attested:v1')).nodes[2] ?? {}
+      expect(job?.reason?.message).toBeUndefined()
+      return engine
+    })
+    expect(String(await pulled)).toContain(`/cluster/lab/attested@${manifestDigest(native)}`)
+    ;(events as Readable).destroy()
   })
 
   it('does not transfer an image layer to a node that already has it', async () => {

@@ -334,6 +334,15 @@ describe('images on nodes', () => {
     await images.remove(admin, old?.id ?? '')
   })
 
+  it('stores at most 2,000 tags, and forgets first the oldest one whose image is on no node', () => {
+    const digestOf = (at: number) => `sha256:${String(at).padStart(64, '0')}`
+    engineHas('node-2', digestOf(0), [], null)
+    for (let at = 0; at <= 2000; at++)
+      world.log.propose({ type: 'image.resolved', image: `tool:${at}`, digest: digestOf(at) }, admin)
+    const { imageTags } = world.log.state
+    expect([imageTags.size, imageTags.has('tool:0'), imageTags.has('tool:1')]).toEqual([2000, true, false])
+  })
+
   it('gives all tasks of a distributed job the same image digest from the registry', async () => {
     const digest = `sha256:${'ef'.repeat(32)}`
     const calls: string[] = []

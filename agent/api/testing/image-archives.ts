@@ -34,6 +34,8 @@ export interface Made {
   readonly config?: object
   /** Extra fields of the manifest in an OCI layout. */
   readonly manifest?: object
+  /** The annotations of its entry in an index. */
+  readonly annotations?: object
   readonly layers?: readonly Buffer[]
   readonly names?: readonly string[]
 }
@@ -91,7 +93,8 @@ export function layoutArchive(images: readonly Made[], name?: string): Buffer {
       layers: packed,
       ...image.manifest,
     })
-    return { ...addBlob(text, type('manifest.v1+json')), platform: { os: 'linux', architecture, variant } }
+    const platform = { os: architecture === 'unknown' ? 'unknown' : 'linux', architecture, variant }
+    return { ...addBlob(text, type('manifest.v1+json')), platform, annotations: image.annotations }
   })
   const [only] = manifests
   const index = JSON.stringify({ schemaVersion: 2, mediaType: type('index.v1+json'), manifests })

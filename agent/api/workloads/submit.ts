@@ -35,6 +35,7 @@ import { checkRunnable } from './compute.ts'
 import { checkUnsavedTasks } from '../../state/unsaved.ts'
 import { withDownloads } from '../data/downloads.ts'
 import { withJobScripts, withScriptHint } from './job-script/apply.ts'
+import { collectWarnings } from './warnings.ts'
 import { payersFor } from '../../state/quota-team.ts'
 
 export interface CreateOptions {
@@ -102,11 +103,12 @@ async function withCode(deps: ServiceDeps, actor: Actor, requested: ExperimentSp
 }
 
 async function submit(
-  deps: ServiceDeps,
+  shared: ServiceDeps,
   actor: Actor,
   requested: ExperimentSpec,
   { idempotency, ...options }: CreateOptions & { idempotency: Idempotency | undefined },
 ): Promise<Experiment> {
+  const { deps, warnings } = collectWarnings(shared)
   const { cluster, space } = deps
   const owner = userOf(actor)
   const spec = await withResume(deps, actor, await resolveSpec(deps, actor, requested))
@@ -128,6 +130,7 @@ async function submit(
       ...preview(spec, owner, deps),
       ...source,
       ...(quota_team && { quota_team }),
+      ...(warnings.length > 0 && { warnings: warnings.map(noteView) }),
       ...(spec.resume && { resume_notes: (await resumeNotes(deps, actor, spec)).map(noteView) }),
       plan: await explainSpec(deps, actor, { id: 'dry-run', spec, owner }),
     }
@@ -143,6 +146,7 @@ async function submit(
       id,
       spec: exact,
       ...(spec.resume && { resume_notes: await resumeNotes(deps, actor, exact) }),
+      ...(warnings.length > 0 && { warnings }),
       owner,
       ...options.lineage,
       ...(idempotency ? { idempotency } : {}),
@@ -254,11 +258,11 @@ export async function withImportedImages(
 }
 
 /**
- * Pins the registry images of a gang, because a tag can resolve differently on each node. If the registry does not respond
- * quickly, each node resolves the tag itself.
+ * Pins the registry images of a gang, because a tag can resolve differently on each node. Without a current or last
+ * digest, each node resolves the tag itself.
  */
 export async function withRegistryImages(
-  { cluster, digestNow }: ServiceDeps,
+  { cluster, digestNow, warn }: ServiceDeps,
   _actor: Actor,
   spec: ExperimentSpec,
 ): Promise<ExperimentSpec> {
@@ -266,7 +270,7 @@ export async function withRegistryImages(
   const loose = Object.values(spec.roles).flatMap(({ image, image_digest }) =>
     image === undefined || image_digest !== undefined || isMadeOnHost(cluster.state(), image) ? [] : [image],
   )
-  const ask = async (image: string) => [image, await digestNow(image)] as const
+  const ask = async (image: string) => [image, await digestNow(image, warn)] as const
   const digests = new Map(await Promise.all([...new Set(loose)].map(ask)))
   const roles = Object.entries(spec.roles).map(([name, role]) => {
     const image_digest = digests.get(role.image ?? '')

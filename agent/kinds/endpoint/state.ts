@@ -139,6 +139,7 @@ function revisionView(
     notes: template.estimate?.notes.map((text) =>
       reasonView({ code: text.key.replace('sizing.', ''), text }),
     ),
+    warnings: template.warnings?.map((text) => reasonView({ code: text.key, text })),
     traffic_percent: trafficOf(row, revision),
     failure: failure && !failure.recovered ? reasonView(failure.reason) : null,
     created_at,

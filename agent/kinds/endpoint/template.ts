@@ -23,6 +23,7 @@ import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { defaultHasPackage, withEnvironments } from '../environment/service.ts'
 import { withDefaultImage } from '../environment/default-image.ts'
+import { collectWarnings } from '../../api/workloads/warnings.ts'
 import { withKernels } from '../environment/kernels.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { checkSupport, chooseRuntime } from './choose-runtime.ts'
@@ -115,7 +116,12 @@ function gpusOf({ resources }: Deployment): number {
 }
 
 /** Resolves a deployment to what its replicas run. Throws ProblemError `invalid_spec` or `never_fits`. */
-export async function templateOf(deps: ServiceDeps, actor: Actor, request: DeployRequest): Promise<Template> {
+export async function templateOf(
+  shared: ServiceDeps,
+  actor: Actor,
+  request: DeployRequest,
+): Promise<Template> {
+  const { deps, warnings } = collectWarnings(shared)
   const { cluster } = deps
   const { id, owner, source, model } = request
   await cluster.barrier()
@@ -182,6 +188,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
       await withKernels(deps, actor, fetched, owner, preset),
       trained && { kernels: trained.kernels },
     ),
+    ...(warnings.length > 0 && supportsLevel(state, 4) && { warnings }),
   }
 }
 

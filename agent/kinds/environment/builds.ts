@@ -3,6 +3,7 @@ import {
   defaultResources,
   policyFaults,
   ProblemError,
+  type Reason,
   type WorkloadSpec,
 } from '../../../contract/index.ts'
 import type { KernelBuild } from '../../../contract/kernels/kernel.ts'
@@ -18,6 +19,8 @@ import { buildsOf } from '../../state/references.ts'
 import { policyOf } from '../../state/rules/policy.ts'
 import type { State } from '../../state/state.ts'
 import { withEnvironments } from './service.ts'
+import { noteView } from '../../api/views.ts'
+import { collectWarnings } from '../../api/workloads/warnings.ts'
 import { withKernels } from './kernels.ts'
 
 /** Lists and starts kernel builds, and manages the settings that they use. */
@@ -35,8 +38,9 @@ export class BuildService {
   }
 
   /** Returns the builds of an environment's image and kernel, in that order, and starts those that are missing. */
-  async build(actor: Actor, environment: string): Promise<{ items: KernelBuild[] }> {
-    const { cluster } = this.#deps
+  async build(actor: Actor, environment: string): Promise<{ items: KernelBuild[]; warnings?: Reason[] }> {
+    const { deps, warnings } = collectWarnings(this.#deps)
+    const { cluster } = deps
     authorize(actor, 'experiment:create')
     await cluster.barrier()
     findVersion(actor, cluster.state(), 'environment', environment)
@@ -47,8 +51,9 @@ export class BuildService {
       actor,
       await withEnvironments(this.#deps, actor, run),
     )
-    const spec = await withKernels(this.#deps, actor, resolved)
-    return { items: buildsOf(spec).flatMap((build) => this.#views(({ id }) => id === build).items) }
+    const spec = await withKernels(deps, actor, resolved)
+    const items = buildsOf(spec).flatMap((build) => this.#views(({ id }) => id === build).items)
+    return { items, ...(warnings.length > 0 && { warnings: warnings.map(noteView) }) }
   }
 
   async settings(actor: Actor, consistency: Consistency): Promise<EnvironmentSettings> {

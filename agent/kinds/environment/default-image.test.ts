@@ -81,3 +81,13 @@ test('the default image is an approved one', async () => {
   world.log.propose({ type: 'environment.settings', settings }, admin)
   expect(await imageOf()).toBe('registry.lab/python:3.11')
 })
+
+test('an outage of the registry does not change the default image if a node has its last digest', async () => {
+  const [node, id] = ['node-1', `sha256:${'ab'.repeat(32)}`]
+  importImage(admin, 'python:3.12-slim')
+  world.log.propose({ type: 'image.resolved', image: 'python:3.12', digest: id }, admin)
+  expect(await imageOf()).toBe('python:3.12-slim')
+  const image = { id, names: [], bytes: 1, os: 'linux', architecture: 'amd64', brought: null, since: '' }
+  world.log.propose({ type: 'node.images', node, images: [image] }, { kind: 'node', node })
+  expect(await imageOf()).toBe('python:3.12')
+})

@@ -8,7 +8,7 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { suitableNodes } from '../../api/workloads/default-resources.ts'
 import { runtimeFor } from '../../scheduler/fit.ts'
 import { computeOf } from '../../state/computes.ts'
-import { archOf, imageFor, isImageMissing } from '../../state/images.ts'
+import { archOf, hasImage, imageFor, isImageMissing } from '../../state/images.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import { isApproved } from '../../state/rules/policy.ts'
 import type { NodeRow, State } from '../../state/state.ts'
@@ -89,8 +89,12 @@ async function chooseImage(
   )
   const hasNoHub = environmentSettingsOf(state).offline && !state.registries.has('docker.io')
   if (stored && (stored.isIdeal || hasNoHub)) return stored.name
-  if (isApproved(state, official, owner))
-    return !stored || (await digestNow?.(official)) ? official : stored.name
+  if (isApproved(state, official, owner)) {
+    // An outage of the registry must not change the image, and with it the packages, if the nodes have it.
+    const last = state.imageTags.get(official)?.digest
+    const isOnNodes = !!last && nodes.some(({ id }) => hasImage(state, id, last))
+    return !stored || isOnNodes || (await digestNow?.(official)) ? official : stored.name
+  }
   const approved = environmentSettingsOf(state).approved_images ?? []
   return (stored ?? rankImages(approved, python)[0])?.name ?? official
 }

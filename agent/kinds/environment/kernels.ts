@@ -31,7 +31,7 @@ import { runLayer } from './project.ts'
 import { checkVersions, withCommitTime, withGeneration } from './versions.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
 
-interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow' | 'now'> {
+interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow' | 'warn' | 'now'> {
   readonly actor: Actor
   readonly owner: string
   readonly spec: WorkloadSpec
@@ -213,8 +213,8 @@ function chooseNodes(state: State, { constraints = [], queue = defaultQueue }: W
 }
 
 /** A tag can move to an image with another Python, so the kernel and its tasks use the digest if it is known. */
-async function withDigest({ cluster, digestNow }: Request, role: RoleSpec): Promise<RoleSpec> {
+async function withDigest({ cluster, digestNow, warn }: Request, role: RoleSpec): Promise<RoleSpec> {
   if (!role.image || role.image_digest || isMadeOnHost(cluster.state(), role.image)) return role
-  const image_digest = await digestNow?.(role.image)
+  const image_digest = await digestNow?.(role.image, warn)
   return image_digest ? { ...role, image_digest } : role
 }

@@ -1,4 +1,5 @@
 import type { WorkloadSpec } from '../../../contract/index.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { MergeReport } from '../../../contract/notebooks/workspace.ts'
 import type { SessionDefaults } from '../../state/rows/volumes.ts'
 
@@ -16,6 +17,7 @@ export type NotebookCommand =
       spec: WorkloadSpec
       shared: boolean
       tensorboard?: string[]
+      warnings?: readonly Message[]
       /** Gives it a workspace volume. Needs state level 3. */
       workspace?: SessionDefaults
     }

@@ -30,7 +30,7 @@ export const notebookRules: Rules<NotebookCommand> = {
 const tensorBoardOrigin = ':tensorboard'
 
 function createSession(tx: Transaction, command: CommandOf<'session.create'>): void {
-  const { id, owner, spec, shared, tensorboard } = command
+  const { id, owner, spec, shared, tensorboard, warnings } = command
   const { name } = spec
   if (
     sessionsOf(tx.state, 'active').some(
@@ -44,7 +44,14 @@ function createSession(tx: Transaction, command: CommandOf<'session.create'>): v
     command.workspace &&
     !workspaceOf(tx.state, owner, { session: name, shared }) &&
     !spec.inputs?.some(({ target }) => target === earlierFilesTarget)
-  create(tx, { type: 'workload.create', kind: 'session', id, spec: withWorkspace(tx, command), owner })
+  create(tx, {
+    type: 'workload.create',
+    kind: 'session',
+    id,
+    spec: withWorkspace(tx, command),
+    owner,
+    warnings,
+  })
   const workspace = shared
     ? `shared:${name}`
     : (command.workspace ?? spec.code ?? spec.cluster)

@@ -10,6 +10,7 @@ import { authorize, authorizeOwn, checkGuest, mayRead, workloadTarget } from '..
 import type { AuditService } from '../../api/cluster/audit.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { findResource } from '../../api/resources.ts'
+import { collectWarnings } from '../../api/workloads/warnings.ts'
 import { newId } from '../../api/workloads/submit.ts'
 import { forecastOf } from './forecast.ts'
 import { withReuseHint } from './reuse.ts'
@@ -49,13 +50,18 @@ export class SessionService {
     const chosen = await sessionStart(this.#deps, actor, named.owner, input)
     const reused = chosen.start?.reused
     try {
-      const resolved = await sessionSpec(this.#deps, actor, { ...named, ...chosen }, input)
-      await cluster.propose({ type: 'session.create', ...named, ...resolved, shared: input.shared }, actor)
+      const { deps, warnings } = collectWarnings(this.#deps)
+      const resolved = await sessionSpec(deps, actor, { ...named, ...chosen }, input)
+      await cluster.propose(
+        { type: 'session.create', ...named, ...resolved, shared: input.shared, warnings },
+        actor,
+      )
     } catch (error) {
       throw withReuseHint(error, reused)
     }
     const row = cluster.state().workloads.get(named.id) as SessionRow
     const warnings = warningsOf(row.name, await forecastOf(this.#deps, row, chosen.start?.volume))
+    warnings.push(...(row.warnings ?? []).map(noteView))
     return {
       ...sessionView(cluster.state(), row),
       ...(reused && { reused }),
@@ -86,6 +92,7 @@ export class SessionService {
     }))
     // The warnings name files, which only those who can enter the session may see.
     const warnings = mayOpen(actor, row) ? warningsOf(row.name, row.session.notes ?? []) : []
+    warnings.push(...(row.warnings ?? []).map(noteView))
     warnings.push(...(row.model_notes ?? []).filter(({ key }) => key !== 'hub.mounted').map(noteView))
     return {
       ...sessionView(state, row),

@@ -93,7 +93,13 @@ export interface TaskTracking {
 
 /** Does the work of the tasks that build an image. Both methods ignore other tasks. */
 export interface TaskImageBuilder {
-  run(workload: WorkloadRow, found: Found, directory: AttemptFolder, signal: AbortSignal): Promise<void>
+  run(
+    workload: WorkloadRow,
+    found: Found,
+    directory: AttemptFolder,
+    signal: AbortSignal,
+    warn: (warning: Message) => Promise<void>,
+  ): Promise<void>
   footprint(found: Found, signal: AbortSignal): Promise<Footprint> | undefined
 }
 

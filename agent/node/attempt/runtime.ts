@@ -233,6 +233,8 @@ export interface Launch {
   readonly withPeers?: (launch: Launch, addresses: ReadonlyMap<string, string>) => Promise<Launch>
   /** Called when a pull of the image begins, and as it progresses. */
   readonly onPull?: (image: string, progress: { bytes: number; total: number | null }) => void
+  /** Adds a warning to the job. */
+  readonly warn?: (warning: Message) => Promise<void>
 }
 
 export interface Found {

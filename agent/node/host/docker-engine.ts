@@ -26,6 +26,14 @@ export interface EngineFacts {
   readonly Runtimes?: Record<string, unknown>
   readonly DefaultRuntime?: string
   readonly CDISpecDirs?: string[] | null
+  /** Docker hides the password in a proxy's URL. */
+  readonly HttpProxy?: string
+  readonly HttpsProxy?: string
+  readonly NoProxy?: string
+  readonly RegistryConfig?: {
+    readonly Mirrors?: readonly string[] | null
+    readonly IndexConfigs?: Record<string, { readonly Secure: boolean }> | null
+  }
   readonly Labels?: readonly string[] | null
   readonly SecurityOptions?: readonly string[]
   /** The engine's `data-root`. With the containerd image store, layers are elsewhere. */

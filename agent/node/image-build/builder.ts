@@ -10,7 +10,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { DockerEngine } from '../host/docker-engine.ts'
 import { execIn } from '../runtimes/docker/exec.ts'
 import { reaperBinary } from '../runtimes/docker/idle-image.ts'
-import type { EngineImages } from '../runtimes/docker/image.ts'
+import type { EngineImages, EnsureOptions } from '../runtimes/docker/image.ts'
 import { sandboxNode } from '../runtimes/docker/sandbox.ts'
 import type { PulledImages } from '../runtimes/docker/images/pulled.ts'
 import type { Found } from '../attempt/runtime.ts'
@@ -54,6 +54,7 @@ interface Job {
   readonly directory: AttemptFolder
   readonly output: BuildLog
   readonly signal: AbortSignal
+  readonly warn: EnsureOptions['warn']
 }
 
 export class ImageBuilder {
@@ -72,13 +73,14 @@ export class ImageBuilder {
     { handle: container }: Found,
     directory: AttemptFolder,
     signal: AbortSignal,
+    warn?: EnsureOptions['warn'],
   ): Promise<void> {
     const recipe = workload.spec.image_recipe
     if (!recipe) return
     const files = relayFiles(directory.own)
     const output = new BuildLog(files.log)
     try {
-      await this.#build({ workload, recipe, container, directory, output, signal })
+      await this.#build({ workload, recipe, container, directory, output, signal, warn })
       await writeFile(files.status, '0')
     } catch (error) {
       signal.throwIfAborted()
@@ -174,10 +176,10 @@ export class ImageBuilder {
     })
   }
 
-  async #resolve({ workload, output, signal }: Job, name: string): Promise<BaseImage> {
+  async #resolve({ workload, output, signal, warn }: Job, name: string): Promise<BaseImage> {
     const { cluster, docker, engine } = this.#options
     let pulled = 0
-    const pulling = engine.ensure(name, { signal, onPull: ({ bytes }) => (pulled = bytes) })
+    const pulling = engine.ensure(name, { signal, warn, onPull: ({ bytes }) => (pulled = bytes) })
     const id = await output.during(pulling, () => `Pulling ${name} (${formatBytes(pulled)})`)
     const { Config } = await (await docker.client()).getImage(id).inspect()
     checkReader(stateForOwner(cluster.state(), workload), workload.owner, name, Config.Labels)

@@ -17,6 +17,7 @@ import { resume } from './resume-remote.ts'
 import { type Found, type Launch, type Runtime, StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
+import { addWarnings } from '../attempt/notes.ts'
 import { prepareFiles } from '../inputs/files.ts'
 import { attemptBoundary } from '../inputs/gang-outputs.ts'
 import { pullProgressReporter } from './pull-progress.ts'
@@ -163,6 +164,7 @@ async function start(
     ...launchOf(attempt, context),
     onPull,
     ...(checks && { guardStart: (request) => checks.guardStart(request) }),
+    warn: (warning) => addWarnings(attempt, context, [warning]),
     onPending: reportReason,
     claimInstance,
   }

@@ -33,6 +33,8 @@ export type ImageCommand =
   | { type: 'image.built'; id: string; digest: string }
   | { type: 'image.policy'; policy: ImagePolicy }
   /** Replaces the list of images in a node's engine. */
+  /** Stores a tag's digest, or forgets it after the registry has refused. Needs state level 4. */
+  | { type: 'image.resolved'; image: string; digest: string | null }
   | { type: 'node.images'; node: string; images: readonly EngineImage[] }
   | {
       type: 'registry.put'

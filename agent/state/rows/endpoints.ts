@@ -24,6 +24,8 @@ export interface Template {
   /** The longest sequence of a request, in tokens. */
   readonly context?: number
   readonly estimate?: { readonly memory: MemoryEstimate; readonly notes: readonly Message[] }
+  /** The warnings of its last deployment. Needs state level 4. */
+  readonly warnings?: readonly Message[]
   /** The base model as `OWNER/NAME@VERSION`, and its subdirectory to load. */
   readonly base?: { readonly ref: string; readonly file: string | null }
   /** Set if the options depend on the model's files. A version with another fingerprint needs another template. */

@@ -77,6 +77,11 @@ export interface ImageJobRow extends Versioned {
 /** How long unused images are kept. The only row's key is `self`. */
 export interface ImagePolicyRow extends Versioned, ImagePolicy {}
 
+/** The digest that a registry last reported for a tag. The key is the normalized name. Needs state level 4. */
+export interface ImageTagRow extends Versioned {
+  readonly digest: string
+}
+
 /** A registry that needs credentials or a custom CA. The key is its host. */
 export interface RegistryRow extends Versioned {
   readonly host: string

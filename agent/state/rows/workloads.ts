@@ -84,6 +84,8 @@ export interface WorkloadRow extends Versioned {
   /** The upload that those outputs were written on top of. It is deleted with its own job. */
   readonly resumed_upload?: string
   readonly resume_notes?: readonly Message[]
+  /** The warnings of its submission. Its tasks have their own. */
+  readonly warnings?: readonly Message[]
   /** Which commits of its Hugging Face models its tasks got. */
   readonly model_notes?: readonly Message[]
   /** Ids of its tasks, in rank order. */

@@ -1,7 +1,7 @@
-import { limits, normalImage, ProblemError } from '../../../contract/index.ts'
+import { limits, normalImage, parseImage, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
-import { idsOf, isWanted } from '../images.ts'
+import { hasImage, idsOf, isWanted } from '../images.ts'
 import type { ImageRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
@@ -185,6 +185,28 @@ export function report(tx: Transaction, { node, images }: CommandOf<'node.images
   tx.put('engineImages', node, { images })
 }
 
+const maxTags = 2000
+
+/** At the limit, the oldest tag is forgotten. Those whose image is on a node go last. */
+export function setTag(tx: Transaction, { image, digest }: CommandOf<'image.resolved'>): void {
+  if (digest === null) return tx.delete('imageTags', image)
+  const { state } = tx
+  if (state.imageTags.size >= maxTags && !state.imageTags.has(image)) {
+    const oldestFirst = [...state.imageTags].sort(([, a], [, b]) => a.resource_version - b.resource_version)
+    const unused = oldestFirst.find(
+      ([, row]) => !state.nodes.some(({ id }) => hasImage(state, id, row.digest)),
+    )
+    tx.delete('imageTags', (unused ?? oldestFirst[0])?.[0] ?? '')
+  }
+  tx.put('imageTags', image, { digest })
+}
+
+/** Other credentials may not be able to resolve these tags. */
+function forgetTags(tx: Transaction, host: string): void {
+  for (const image of tx.state.imageTags.keys())
+    if ((parseImage(image)?.registry ?? 'docker.io') === host) tx.delete('imageTags', image)
+}
+
 /** Deletes the image list and the image jobs of a removed node. */
 export function forgetNode(tx: Transaction, node: string): void {
   tx.delete('engineImages', node)
@@ -194,6 +216,7 @@ export function forgetNode(tx: Transaction, node: string): void {
 export function putRegistry(tx: Transaction, { type: _, ...given }: CommandOf<'registry.put'>): void {
   checkKey(tx, given.sealed)
   const known = tx.get('registries', given.host) !== undefined
+  forgetTags(tx, given.host)
   tx.put('registries', given.host, { ...given, added_at: tx.at, added_by: tx.actor })
   tx.event(
     known ? 'registry.changed' : 'registry.added',
@@ -205,6 +228,7 @@ export function putRegistry(tx: Transaction, { type: _, ...given }: CommandOf<'r
 export function removeRegistry(tx: Transaction, { host }: CommandOf<'registry.remove'>): void {
   tx.getOrThrow('registries', host, 'registry')
   tx.delete('registries', host)
+  forgetTags(tx, host)
   tx.event(
     'registry.removed',
     { kind: 'registry', id: host },

@@ -44,7 +44,18 @@ const gpuGraceSeconds = 120
 
 export function create(
   tx: Transaction,
-  { id, kind, parent, child, flow, spec, owner, idempotency, resume_notes }: CommandOf<'workload.create'>,
+  {
+    id,
+    kind,
+    parent,
+    child,
+    flow,
+    spec,
+    owner,
+    idempotency,
+    resume_notes,
+    warnings,
+  }: CommandOf<'workload.create'>,
 ): Results['workload.create'] {
   const earlier = replayOf(tx, idempotency, id)
   if (earlier !== undefined) return { id: earlier, made: false }
@@ -80,6 +91,7 @@ export function create(
     ...(parent && child && addChild(tx, parent, child, spec.team)),
     ...(flow && { flow, state: 'Running', started_at: tx.at }),
     ...(resume_notes && { resume_notes }),
+    ...(!!warnings?.length && supportsLevel(tx.state, 4) && { warnings }),
     ...(spec.description ? { description: spec.description } : {}),
     ...(supportsLevel(tx.state, 4) && { named_account: true }),
     ...defaultsOf(tx, { kind, spec, ...(flow && { flow }) }),

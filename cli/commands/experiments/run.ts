@@ -12,6 +12,7 @@ import { kernelField, type KernelOptions, kernelOptions } from '../../kernels/op
 import { previewProject } from '../../kernels/preview.ts'
 import { chosenFilesText } from '../../output/chosen-files.ts'
 import { experimentDetails } from '../../output/describe.ts'
+import { plain } from '../../output/table.ts'
 import { explanationText } from '../../output/explain.ts'
 import { defaultsNote, scriptNotes } from '../../output/defaults.ts'
 import { print } from '../../output/print.ts'
@@ -236,7 +237,9 @@ export async function follow(
   terminal.err(scriptNotes(terminal, experiment) + defaultsNote(experiment.spec.roles))
   terminal.err(chosenFilesText(experiment.spec) + resumeText(terminal, experiment))
   if (detach) {
-    const { id } = experiment
+    const { id, warnings = [] } = experiment
+    // Otherwise they are in the final line.
+    for (const { message } of warnings) terminal.err(`warning: ${plain(message)}\n`)
     print(terminal, output, experiment, () => `${id}\n`)
     if (terminal.interactive)
       terminal.err(`To follow it: submarine logs -f ${id}\nTo wait for its exit code: submarine wait ${id}\n`)

@@ -12,7 +12,7 @@ import { printBuildNotes } from '../../kernels/follow.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../../kernels/options.ts'
 import { previewProject } from '../../kernels/preview.ts'
 import { chosenFilesText } from '../../output/chosen-files.ts'
-import { modelLines, sizeNotes, urlLines } from '../../output/endpoint.ts'
+import { deployWarnings, modelLines, sizeNotes, urlLines } from '../../output/endpoint.ts'
 import { defaultsNote } from '../../output/defaults.ts'
 import { print } from '../../output/print.ts'
 import { properties } from '../../output/table.ts'
@@ -157,6 +157,7 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
     const server = deployed.revisions.find(({ revision }) => revision === deployed.revision) ?? {}
     terminal.err(defaultsNote({ server }))
     for (const note of sizeNotes(deployed)) terminal.err(`note: ${note}\n`)
+    for (const text of deployWarnings(deployed)) terminal.err(`warning: ${text}\n`)
     if (options.detach) return print(terminal, options.output, deployed, () => `${deployed.id}\n`)
     const endpoint = await awaitRollout(terminal, connection, deployed)
     const started = (body.code ?? body.kernel) && (await replicaOf(connection, endpoint))

@@ -188,7 +188,10 @@ async function build(
   connection: Connection,
   environment: string,
 ): Promise<string | undefined> {
-  const { items } = await connection.client.call('environments.build', { params: { environment } })
+  const { items, warnings = [] } = await connection.client.call('environments.build', {
+    params: { environment },
+  })
+  for (const { message } of warnings) terminal.err(`warning: ${plain(message)}\n`)
   for (const { id } of items) {
     const { state, reason } = await orInterrupt(
       (signal) => followBuild(terminal, connection, id, signal),

@@ -10,6 +10,7 @@
   import { sentence } from '../../ui/sentence.ts'
   import Table from '../../ui/Table.svelte'
   import Time from '../../ui/Time.svelte'
+  import Warnings from '../../pages/experiments/Warnings.svelte'
   import Memory from './Memory.svelte'
   import State from './State.svelte'
   import Traffic from './Traffic.svelte'
@@ -66,6 +67,7 @@
     {#snippet aside()}{t.range(`${endpoint.min_replicas}–${endpoint.max_replicas}`)}{/snippet}
     <Table label={t.replicas} rows={replicas} columns={replicaColumns} key={(one) => one.id} />
   </Card>
+  <Warnings warnings={revisions.find((one) => one.revision === endpoint.revision)?.warnings} />
   <Memory {endpoint} />
   <Card title={t.revisions} flush>
     <Table label={t.revisions} rows={revisions} columns={revisionColumns} key={(one) => `${one.revision}`} />

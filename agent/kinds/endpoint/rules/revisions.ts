@@ -55,7 +55,7 @@ export function deploy(tx: Transaction, row: EndpointRow, release: Release): voi
 
 /** How the request was worded does not matter, nor whether the owner has confirmed its alias. */
 function isSame(a: Release, b: Release, owner: string): boolean {
-  const [x, y] = [a, b].map(({ template: { alias_by = owner, ...template }, model }) =>
+  const [x, y] = [a, b].map(({ template: { alias_by = owner, warnings: _, ...template }, model }) =>
     JSON.stringify([{ ...template, source: null }, alias_by, model]),
   )
   return x === y

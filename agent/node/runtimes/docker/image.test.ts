@@ -81,6 +81,7 @@ async function clusterOf() {
     state: () => emptyState,
     registry: { host: '127.0.0.1:1', problemSince: () => undefined },
     upstream: { path: () => undefined },
+    digestNow: async () => undefined,
     pulls: new Pulls(),
     brought,
   } as unknown as ImagesOptions['cluster']

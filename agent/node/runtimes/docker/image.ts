@@ -4,8 +4,9 @@ import { ended } from '../../../../contract/messages/format.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { archOf, bytesOf, idsOf, imageToRun } from '../../../state/images.ts'
-import type { ImageRow, State } from '../../../state/state.ts'
+import type { ImageManifest, ImageRow, State } from '../../../state/state.ts'
 import { refuseLinkLocal } from '../../../external-storage/network.ts'
+import type { DigestNow } from './images/digest-now.ts'
 import type { PulledImages } from './images/pulled.ts'
 import type { Pulls } from './images/pulls.ts'
 import type { LoopbackRegistry } from './images/registry.ts'
@@ -24,6 +25,7 @@ export interface ImagesOptions {
     readonly upstream: Upstream
     readonly pulls: Pulls
     readonly brought: PulledImages
+    readonly digestNow: DigestNow
   }
   /** How long a pull may make no progress, in ms. */
   readonly idleMs?: number
@@ -47,6 +49,8 @@ export interface EnsureOptions {
   readonly signal?: AbortSignal | undefined
   /** Called when a pull begins, and as it progresses. */
   readonly onPull?: ((progress: PullProgress) => void) | undefined
+  /** Allows the tag's last digest during an outage of its registry, and is called if that is used. */
+  readonly warn?: ((warning: Message) => Promise<void>) | undefined
   /** Pulls the tag again even if the engine already has it. */
   readonly anew?: boolean
 }
@@ -112,10 +116,21 @@ export class EngineImages {
     const present = await this.#present(docker, name, row)
     const moves = !row && parseImage(name)?.tag !== undefined && !name.includes('@')
     if (present && !(options.anew && moves)) return present
+    const untagged = moves && !options.anew && (await this.#untagged(docker, name, options))
+    if (untagged) return untagged
     const fetched = this.#shared(row?.digest ?? normalImage(name), options, (signal, progress) =>
       this.#fetchImage(docker, name, signal, progress),
     )
     return present ? fetched.catch((error: unknown) => this.#useLocalImage(name, present, error)) : fetched
+  }
+
+  /** Finds a tag's image if it was pulled by its digest, as for a package build. That needs no pull. */
+  async #untagged(docker: Docker, name: string, { warn }: EnsureOptions): Promise<string | undefined> {
+    let warning: Message | undefined
+    const digest = await this.#options.cluster?.digestNow(name, warn && ((text) => (warning = text)))
+    const id = await withDigest(docker, digest)
+    if (id) await (warning ? warn?.(warning) : tag(docker, id, [name]))
+    return id
   }
 
   /** After a failed pull, uses the local image if it may have been built here: it names no registry and was not pulled. */
@@ -144,6 +159,8 @@ export class EngineImages {
       ? () => true
       : (tag: string) => normalImage(tag) === normalImage(name)
     const names = [...tags, ...(found.RepoDigests ?? [])].filter(isMeant)
+    const loopback = (found.RepoDigests ?? []).filter((one) => /^127\.0\.0\.1:\d+\/upstream\//.test(one))
+    if (tags.length && tags.every(isMeant)) names.push(...loopback)
     // An image with several names cannot be removed by ID. Names that were not requested stay.
     for (const one of names.length || tags.length ? names : [found.Id])
       await docker.getImage(one).remove().catch(gone)
@@ -250,8 +267,12 @@ export class EngineImages {
     if (!cluster) return { source: { kind: 'registry', reference: name } }
     const { host, credentials } = cluster.registry
     if (row) {
-      const reference = `${host}/cluster/${parsed?.repository ?? 'image'}@${row.digest}`
-      return { source: { kind: 'cluster', reference, credentials, total: bytesOf(row) }, row }
+      // Given an index, Docker 29 also fetches its attestations, which an import does not store.
+      const manifest = manifestForThisHost(row)
+      if (!manifest) throw missing(name, message('image.wrong_platform'))
+      const reference = `${host}/cluster/${parsed?.repository ?? 'image'}@${manifest.digest}`
+      const total = bytesOf({ ...row, manifests: [manifest] })
+      return { source: { kind: 'cluster', reference, credentials, total }, row }
     }
     const at = parsed && cluster.upstream.path(parsed)
     if (!parsed || !at) {
@@ -271,7 +292,9 @@ export class EngineImages {
     if (source.credentials) {
       await tag(docker, found.Id, [...new Set([...(row?.names ?? []), name])])
       const named = tagsOf(await inspect(docker, found.Id))
-      if (named.length) await docker.getImage(source.reference).remove().catch(gone)
+      // Without the containerd image store, only this reference lets a pinned job find the image.
+      const holdsDigest = !row && !source.reference.endsWith(found.Id)
+      if (named.length && !holdsDigest) await docker.getImage(source.reference).remove().catch(gone)
     }
     return found.Id
   }
@@ -339,10 +362,18 @@ async function tag(docker: Docker, id: string, names: readonly string[]): Promis
   }
 }
 
+/** Returns the manifest to pull. Of several variants, such as amd64 and amd64/v3, every CPU runs the lowest. */
+function manifestForThisHost(row: ImageRow): ImageManifest | undefined {
+  // The engine may be able to emulate the only platform of an image without an index.
+  const usable = row.manifests.filter((one) => isNative(one) || one.digest === row.digest)
+  return usable.toSorted((a, b) => (a.variant ?? '').localeCompare(b.variant ?? ''))[0]
+}
+
+const isNative = (manifest: ImageManifest) =>
+  archOf({ manifests: [manifest] }).image_arch?.some((arch) => arch === process.arch)
+
 /** Drops the manifests for other architectures, which the engine may have because a user pulled them by digest. */
 function forThisHost(row: ImageRow): ImageRow {
-  const native = row.manifests.filter((one) =>
-    archOf({ manifests: [one] }).image_arch?.some((arch) => arch === process.arch),
-  )
+  const native = row.manifests.filter(isNative)
   return native.length ? { ...row, manifests: native } : row
 }

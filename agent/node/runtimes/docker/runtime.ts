@@ -400,7 +400,11 @@ export class DockerRuntime implements Runtime {
     if (!image) throw new StartFailure('image_missing', message('start.no_image'))
     const id = launch.sandboxBinds
       ? await sandboxImageId(docker)
-      : await this.#images.ensure(image, { signal, onPull: (now) => launch.onPull?.(image, now) })
+      : await this.#images.ensure(image, {
+          signal,
+          warn: launch.warn,
+          onPull: (now) => launch.onPull?.(image, now),
+        })
     signal?.throwIfAborted()
     await checkGrants(launch.asks)
     const host = await this.#host(docker, launch)

@@ -52,7 +52,11 @@ export async function openImages({
     },
     log,
   )
-  const images = new EngineImages({ engine, cluster: { state, registry, upstream, pulls, brought } })
+  const resolve = digestNow({ cluster, engine, upstream })
+  const images = new EngineImages({
+    engine,
+    cluster: { state, registry, upstream, pulls, brought, digestNow: resolve },
+  })
   const reporter = new ImageReporter({ cluster, engine, brought, log })
   const jobs = new ImageJobs({ cluster, images, reporter, log })
   return {
@@ -61,7 +65,7 @@ export async function openImages({
     brought,
     upstream,
     pulls,
-    digestNow: digestNow({ engine, upstream }),
+    digestNow: resolve,
     start() {
       reporter.start()
       jobs.start()

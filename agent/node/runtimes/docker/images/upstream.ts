@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { Readable } from 'node:stream'
-import { Agent, fetch, type Response } from 'undici'
+import { Agent, type Dispatcher, fetch, Response } from 'undici'
 import { z } from 'zod'
 import { type ImageReference, ProblemError } from '../../../../../contract/index.ts'
 import type { BlobReference, RegistryRow, State } from '../../../../state/state.ts'
@@ -23,7 +23,30 @@ const accepted = [
   'application/vnd.docker.distribution.manifest.v2+json',
 ].join(', ')
 const mostManifest = 8 << 20
-const hub = 'docker.io'
+const maxTokenBytes = 1 << 20
+export const hub = 'docker.io'
+
+/** How to reach a registry. */
+export interface Route {
+  readonly dispatcher: Dispatcher
+  /** The next one is tried if there is no connection. */
+  readonly origins: readonly string[]
+  readonly insecure: boolean
+}
+
+/** Returns the URLs of a registry's API, in the order in which Docker tries them. */
+export const originsOf = (host: string, insecure: boolean): string[] =>
+  (insecure ? ['https', 'http'] : ['https']).map(
+    (scheme) => `${scheme}://${host === hub ? 'registry-1.docker.io' : host}`,
+  )
+
+/** A registry or its token server has responded with HTTP 429 or 5xx. */
+export class RegistryBusy extends ProblemError {
+  constructor(host: string, status: number) {
+    super('node_unreachable', `Registry ${host} responded with HTTP ${status}.`)
+  }
+}
+const isBusy = (status: number) => status === 429 || status >= 500
 
 /** A request other than a read. `body` is called for each try. */
 interface Write {
@@ -32,13 +55,13 @@ interface Write {
 }
 
 /** The connections and tokens for one registry. They are recreated when its settings change. */
-interface Session {
-  readonly row: RegistryRow
-  readonly dispatcher: Agent
-  readonly schemes: readonly string[]
+interface Session extends Route {
+  readonly host: string
+  /** Absent if no admin has added the registry. */
+  readonly row?: RegistryRow
   /** The Authorization header for each repository. */
   readonly tokens: Map<string, string>
-  secret: Promise<z.infer<typeof Secret> | null> | undefined
+  secret?: Promise<z.infer<typeof Secret> | null> | undefined
 }
 
 /**
@@ -60,17 +83,36 @@ export class Upstream implements ImageSource {
     return `upstream/${encodeHost(host)}/${repository}`
   }
 
-  /** The digest that a tag has now. */
+  /**
+   * Returns the digest that a tag has now. It asks with HEAD, which Docker Hub does not count as a pull. With a `route`,
+   * it asks anonymously, and the registry need not be configured. Throws ProblemError.
+   */
   async digestOf(
-    { registry, repository, tag = 'latest' }: ImageReference,
+    { registry: host = hub, repository, tag = 'latest' }: ImageReference,
     signal?: AbortSignal,
+    route?: Route,
   ): Promise<string> {
-    return (await this.#manifest(registry ?? hub, repository, tag, signal)).digest
+    const session = route ? { ...route, host, tokens: new Map<string, string>() } : this.#session(host)
+    const head = { method: 'HEAD' } as const
+    const response = await this.#ask(
+      session,
+      repository,
+      `manifests/${tag}`,
+      { accept: accepted },
+      signal,
+      head,
+    )
+    const digest = response.headers.get('docker-content-digest') ?? ''
+    if (response.ok && /^sha256:[0-9a-f]{64}$/.test(digest)) return digest
+    // Some registries omit the header, or do not implement HEAD.
+    if (!response.ok && ![405, 501].includes(response.status))
+      throw refusal(session, repository, response.status)
+    return (await this.#manifest(session, repository, tag, signal)).digest
   }
 
   manifest(path: string, reference: string): Promise<Manifest> {
     const { host, repository } = decode(path)
-    return this.#manifest(host, repository, reference)
+    return this.#manifest(this.#session(host), repository, reference)
   }
 
   async blob(path: string, digest: string, range?: Range): Promise<{ bytes: number; body: Readable }> {
@@ -133,24 +175,25 @@ export class Upstream implements ImageSource {
   }
 
   async #manifest(
-    host: string,
+    session: Session,
     repository: string,
     reference: string,
     signal?: AbortSignal,
   ): Promise<Manifest> {
-    const response = await this.#ask(host, repository, `manifests/${reference}`, { accept: accepted }, signal)
-    const parts: Buffer[] = []
-    let bytes = 0
-    for await (const chunk of response.body ?? []) {
-      bytes += (chunk as Uint8Array).length
-      if (bytes > mostManifest)
-        throw new ProblemError(
-          'invalid_request',
-          `Registry ${host} sent an oversized manifest for ${repository}.`,
-        )
-      parts.push(Buffer.from(chunk as Uint8Array))
-    }
-    const body = Buffer.concat(parts)
+    const { host } = session
+    const response = await this.#ask(
+      session,
+      repository,
+      `manifests/${reference}`,
+      { accept: accepted },
+      signal,
+    )
+    const body = await bodyOf(response, mostManifest)
+    if (!body)
+      throw new ProblemError(
+        'invalid_request',
+        `Registry ${host} sent an oversized manifest for ${repository}.`,
+      )
     const digest = `sha256:${createHash('sha256').update(body).digest('hex')}`
     if (reference.startsWith('sha256:') && reference !== digest)
       throw new ProblemError(
@@ -162,14 +205,14 @@ export class Upstream implements ImageSource {
 
   /** Sends a request, and authenticates if the registry responds with a challenge. */
   async #ask(
-    host: string,
+    registry: string | Session,
     repository: string,
     what: string,
     headers: Record<string, string>,
     signal?: AbortSignal,
     write?: Write,
   ): Promise<Response> {
-    const session = this.#session(host)
+    const session = typeof registry === 'string' ? this.#session(registry) : registry
     const send = async (authorization: string | undefined) =>
       this.#send(
         session,
@@ -180,19 +223,19 @@ export class Upstream implements ImageSource {
       )
     let response = await send(session.tokens.get(repository))
     if (response.status === 401) {
-      const authorization = await this.#prove(session, repository, response)
+      const authorization = await this.#prove(session, repository, response, signal)
       if (authorization) response = await send(authorization)
     }
     if (write ?? !response.ok) await response.body?.cancel()
     if (response.ok || write?.method === 'HEAD') return response
-    throw refusal(session.row, repository, response.status)
+    throw refusal(session, repository, response.status)
   }
 
   #session(host: string): Session {
     const row = this.#options.state().registries.get(host)
     if (!row) throw new ProblemError('not_found', `Registry ${host} not found.`)
     const known = this.#sessions.get(host)
-    if (known?.row.resource_version === row.resource_version) return known
+    if (known?.row?.resource_version === row.resource_version) return known
     void known?.dispatcher.close()
     const connect = {
       timeout: 10_000,
@@ -200,25 +243,24 @@ export class Upstream implements ImageSource {
       rejectUnauthorized: !row.insecure,
     }
     const dispatcher = new Agent({ connect: guarded(connect), headersTimeout: 60_000, bodyTimeout: 60_000 })
-    const schemes = row.insecure ? ['https', 'http'] : ['https']
-    const created = { row, dispatcher, schemes, tokens: new Map<string, string>(), secret: undefined }
+    const route = { dispatcher, origins: originsOf(host, row.insecure), insecure: row.insecure }
+    const created = { ...route, host, row, tokens: new Map<string, string>() }
     this.#sessions.set(host, created)
     return created
   }
 
   async #send(
-    { row, dispatcher, schemes }: Session,
+    { host, dispatcher, origins }: Session,
     path: string,
     headers: Record<string, string>,
     signal?: AbortSignal,
     write?: Write,
   ): Promise<Response> {
-    const host = row.host === hub ? 'registry-1.docker.io' : row.host
     let last: unknown
-    for (const scheme of schemes) {
+    for (const origin of origins) {
       try {
         // A registry may redirect to external storage. fetch drops our credentials on such a redirect.
-        return await fetch(`${scheme}://${host}${path}`, {
+        return await fetch(`${origin}${path}`, {
           headers,
           dispatcher,
           method: write?.method ?? 'GET',
@@ -231,15 +273,16 @@ export class Upstream implements ImageSource {
         last = error
       }
     }
-    const cause = (last as Error).cause
-    const why = cause instanceof Error ? cause.message : String(last)
-    throw new ProblemError('node_unreachable', `Registry ${row.host} is unreachable: ${why}`, {
-      cause: last,
-    })
+    throw unreachable(host, last)
   }
 
   /** Returns the Authorization header that answers a challenge, or undefined if there is none to offer. */
-  async #prove(session: Session, repository: string, refused: Response): Promise<string | undefined> {
+  async #prove(
+    session: Session,
+    repository: string,
+    refused: Response,
+    signal?: AbortSignal,
+  ): Promise<string | undefined> {
     const challenge = refused.headers.get('www-authenticate') ?? ''
     await refused.body?.cancel()
     session.secret ??= this.#secret(session.row)
@@ -251,43 +294,68 @@ export class Upstream implements ImageSource {
       : undefined
     const authorization = /^basic/i.test(challenge)
       ? basic
-      : await this.#bearer(session, repository, challenge, basic)
+      : await this.#bearer(session, repository, challenge, basic, signal)
     if (authorization) session.tokens.set(repository, authorization)
     return authorization
   }
 
-  async #secret(row: RegistryRow): Promise<z.infer<typeof Secret> | null> {
-    return row.sealed === null ? null : Secret.parse(JSON.parse(await this.#options.credentials(row)))
+  async #secret(row: RegistryRow | undefined): Promise<z.infer<typeof Secret> | null> {
+    return row?.sealed ? Secret.parse(JSON.parse(await this.#options.credentials(row))) : null
   }
 
   async #bearer(
-    { dispatcher, row }: Session,
+    { host, dispatcher, insecure }: Session,
     repository: string,
     challenge: string,
     basic: string | undefined,
+    signal: AbortSignal | null = null,
   ): Promise<string | undefined> {
     const part = (name: string) => new RegExp(`${name}="([^"]*)"`).exec(challenge)?.[1]
     const realm = part('realm')
     if (!/^bearer/i.test(challenge) || realm === undefined || !URL.canParse(realm)) return undefined
     const url = new URL(realm)
     // Send the password only over TLS, unless an admin marked the registry as insecure.
-    if (url.protocol !== 'https:' && !row.insecure) return undefined
+    if (url.protocol !== 'https:' && !insecure) return undefined
     const service = part('service')
     if (service !== undefined) url.searchParams.set('service', service)
     url.searchParams.set('scope', part('scope') ?? `repository:${repository}:pull`)
-    const response = await fetch(url, { dispatcher, headers: basic ? { authorization: basic } : {} })
-    const parsed = Token.safeParse(await response.json().catch(() => undefined))
+    const headers = basic ? { authorization: basic } : {}
+    const response = await fetch(url, { dispatcher, headers, signal }).catch((error: unknown) => {
+      throw unreachable(host, error)
+    })
+    const body = await bodyOf(response, maxTokenBytes)
+    if (isBusy(response.status)) throw new RegistryBusy(host, response.status)
+    const parsed = Token.safeParse(await new Response(body).json().catch(() => undefined))
     const token = parsed.data?.token ?? parsed.data?.access_token
     return response.ok && token ? `Bearer ${token}` : undefined
   }
 }
 
-function refusal({ host, user }: RegistryRow, repository: string, status: number): ProblemError {
+/** Returns undefined if the body is longer than `maxBytes`. */
+async function bodyOf(response: Response, maxBytes: number): Promise<Buffer | undefined> {
+  const parts: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
+    bytes += chunk.length
+    if (bytes > maxBytes) return undefined
+    parts.push(chunk)
+  }
+  return Buffer.concat(parts)
+}
+
+function unreachable(host: string, error: unknown): ProblemError {
+  const { cause } = error as Error
+  const why = cause instanceof Error ? cause.message : String(error)
+  return new ProblemError('node_unreachable', `Registry ${host} is unreachable: ${why}`, { cause: error })
+}
+
+function refusal({ host, row }: Session, repository: string, status: number): ProblemError {
+  if (isBusy(status)) return new RegistryBusy(host, status)
   if (status === 404)
     return new ProblemError('not_found', `Image not found in ${repository} on registry ${host}.`)
   if (status !== 401 && status !== 403)
     return new ProblemError('node_unreachable', `Registry ${host} responded with HTTP ${status}.`)
-  const who = user === null ? 'anonymous users' : `user ${user}`
+  const who = row?.user ? `user ${row.user}` : 'anonymous users'
   return new ProblemError('forbidden', `Registry ${host} denied access to ${repository} for ${who}.`, {
     hint: `Set other credentials: \`submarine image registry set ${host} --user NAME --password-stdin\`.`,
   })
