@@ -348,8 +348,12 @@ describe('images without a registry', needs.engine, () => {
         await pull(image, ['host-3'])
         await eventually('it is there', async () => (await reasons())?.every((reason) => reason === 'there'))
         expect(registry.largeAnswers()).toHaveLength(1)
-        const [, second] = await Promise.all(engines.map(({ docker }) => docker.getImage(image).inspect()))
+        const [first, second] = await Promise.all(
+          engines.map(({ docker }) => docker.getImage(image).inspect()),
+        )
         expect(second?.RepoTags).toEqual([image])
+        // A job that is pinned to this digest must find the image without a pull.
+        expect(second?.RepoDigests.join()).toContain(first?.RepoDigests[0]?.split('@')[1])
         // Move the tag while two hosts have the old image. All tasks of a gang must use the new one.
         await registry.push(engines[0] as Engine, image)
         const [now = ''] = (await engines[0]?.docker.getImage(image).inspect())?.RepoDigests ?? []

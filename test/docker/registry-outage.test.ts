@@ -69,9 +69,7 @@ describe('an outage of the registry and the package index', allOf(needs.engine, 
     image = `127.0.0.1:${outside.port}/lab/python:3`
     await loadBaseImage(docker)
     await docker.getImage(baseImageTag).tag({ repo: image.slice(0, -2), tag: '3' })
-    expect(await text(await docker.getImage(image).push({ authconfig: {} as never }))).toContain(
-      'digest: sha256',
-    )
+    expect(await text(await docker.getImage(image).push({ authconfig: {} }))).toContain('digest: sha256')
     for (const name of [image, baseImageTag]) await docker.getImage(name).remove()
     lab = await Lab.start({ agents: 2, memory: 4 * 1024 ** 3, docker: { socket: engine.socket } })
     await mkdir(`${root}/project`)
@@ -124,9 +122,9 @@ describe('an outage of the registry and the package index', allOf(needs.engine, 
   it('runs a job without packages and builds a Dockerfile from the image that was pulled by digest', async () => {
     outside.failure = 429
     expect(succeeded(await run(['--no-kernel']))).toMatch(warning)
-    succeeded(await cli(['image', 'build', '.', '-t', 'lab/built:1']))
-    const { items } = await lab.client().call('experiments.list', { query: { kind: 'build' } as never })
-    expect(items.find(({ name }) => name === 'image')?.warnings?.[0]?.message).toMatch(warning)
+    expect(succeeded(await cli(['image', 'build', '.', '-t', 'lab/built:1']))).toMatch(
+      `warning: Using the last known`,
+    )
   })
 
   it('does not use the last digest after the registry has denied access, even in a later outage', async () => {

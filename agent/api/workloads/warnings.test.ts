@@ -54,7 +54,8 @@ test('a notebook session gets the last digest of its image, with a warning', asy
 })
 
 test('deploying an endpoint again during an outage of the registry warns, and starts no new revision', async () => {
-  const deploy = () => services.endpoints.put(admin, 'api', { image, command: 'serve', kernel })
+  const deploy = () =>
+    services.endpoints.put(admin, 'api', { environment: { image }, command: 'serve', kernel })
   await deploy()
   isDown = true
   expect((await deploy()).revisions).toMatchObject([{ revision: 1, warnings: warned }])

@@ -82,6 +82,7 @@ async function build(tool: Tool, root: string, options: BuildOptions): Promise<v
         exitCode.failure,
         `error: The image was not built. ${plain(ended.reason?.message ?? '')}`,
       )
+    for (const { message } of ended.warnings ?? []) terminal.err(`warning: ${plain(message)}\n`)
     print(terminal, options.output, ended, () => `Built ${name}.\n`)
   })
 }

@@ -5,7 +5,6 @@ import { type AddressInfo, connect } from 'node:net'
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { render } from '../../../../../contract/messages/cluster.ts'
 import { admin, World } from '../../../../api/testing/world.ts'
-import type { EngineFacts } from '../../../host/docker-engine.ts'
 import { digestNow, type DigestNowOptions } from './digest-now.ts'
 import { Upstream } from './upstream.ts'
 
@@ -42,7 +41,7 @@ async function startRegistry() {
 }
 
 /** Returns a function that gives a name's digest, followed by its warnings. */
-function resolver({ facts = {} as Partial<EngineFacts>, timeoutMs = 30_000, ofDocker = '' } = {}) {
+function resolver({ facts = {}, timeoutMs = 30_000, ofDocker = '' } = {}) {
   const distribution = async () => {
     if (!ofDocker) throw Object.assign(new Error('connection refused'), { statusCode: 500 })
     return { Descriptor: { digest: ofDocker } }
@@ -61,7 +60,7 @@ function resolver({ facts = {} as Partial<EngineFacts>, timeoutMs = 30_000, ofDo
     return [await resolve(name, (text) => warnings.push(render(text))), ...warnings]
   }
 }
-const last = (cause: string) => [digest, expect.stringContaining(cause)]
+const last = (cause: string): unknown[] => [digest, expect.stringContaining(cause)]
 
 it('follows a tag with HEAD requests, and uses GET only if the registry omits the digest', async () => {
   const [registry, resolve] = [await startRegistry(), resolver()]

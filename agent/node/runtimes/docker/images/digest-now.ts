@@ -91,9 +91,9 @@ async function ask(
       if (isRefusal(error) || error instanceof RegistryBusy || signal.aborted) throw error
       // Docker may have a way that it does not reveal, such as its proxy's password. Its lookup counts as a pull.
       const lookup = (await engine.client()).getImage(image).distribution({ abortSignal: signal })
-      const found = await lookup.catch((second: unknown) =>
-        Promise.reject(isRefusal(second) ? second : error),
-      )
+      const found = await lookup.catch((second: unknown) => {
+        throw isRefusal(second) ? second : error
+      })
       return found.Descriptor.digest
     })
     return { digest }
