@@ -5,7 +5,7 @@ import { SkipReport } from './test/setup/skips.ts'
 export const extended = [
   'resources/demo/train.system.test.ts',
   'test/{bench,chaos,onboarding}/**/*.test.ts',
-  'test/cluster/{addresses,attempts,certificates,cli,disk,gateway,members,outputs,watchdog}.test.ts',
+  'test/cluster/{addresses,attempts,certificates,cli,disk,gateway,host-names,members,outputs,watchdog}.test.ts',
   'test/cluster/{password-reset,recovery,refusal,remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
   'test/cluster/run-database-copy.test.ts',
   'test/docker/{abandoned,attach,base-image,engine,exec,failures,image-archives,image-setup,images}.test.ts',

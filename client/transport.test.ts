@@ -1,10 +1,13 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { createClient } from '../contract/api/client.ts'
 import { ProblemError } from '../contract/api/problem.ts'
+import { makeAuthority } from '../cli/testing/certificates.ts'
 import { DoubleAgent, DoubleCluster } from '../cli/testing/double-agent.ts'
 import { Transport, type TransportOptions } from './transport.ts'
 
@@ -210,4 +213,19 @@ it('the API client accepts a stale response only if no other agent has a leader'
   }
   expect(await read(isolated, hanging, healthy)).toEqual(['new', []])
   expect(await read(isolated, hanging)).toEqual(['old', [[90]]])
+})
+
+it('says what to do if a trusted certificate is for another host name', async () => {
+  const site = await makeAuthority()
+  const before = getCACertificates('default')
+  onTestFinished(() => setDefaultCACertificates(before))
+  setDefaultCACertificates([site.ca])
+  const server = createTlsServer(await site.issue('ml.example.org')).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const publicOrigin = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const client = clientWith({ addresses: [publicOrigin], publicOrigin, patienceMs: 0 })
+  await expect(client.call('nodes.list', {})).rejects.toMatchObject({
+    hint: expect.stringMatching(/for another host name.*cluster public --cert/),
+  })
 })

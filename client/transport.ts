@@ -267,7 +267,8 @@ export class Transport {
       init.signal?.throwIfAborted()
       failures.reasons.set(origin, reasonOf(error))
       this.#options.onFailure?.(`${origin} did not respond: ${reasonOf(error)}`)
-      if (isCertificateError(error)) failures.untrusted.add(origin)
+      if ((error as NodeJS.ErrnoException).code === 'ERR_TLS_CERT_ALTNAME_INVALID') failures.isMisnamed = true
+      else if (isCertificateError(error)) failures.untrusted.add(origin)
       return undefined
     }
   }
@@ -301,6 +302,8 @@ export class Transport {
 interface Failures {
   readonly reasons: Map<string, string>
   readonly untrusted: Set<string>
+  /** Whether a trusted certificate lacked the host name in the URL. */
+  isMisnamed?: boolean
 }
 
 const isLarge = (body: HttpRequest['body']) => body instanceof Blob && body.size > imagePartBytes
@@ -360,8 +363,10 @@ function once(job: () => void): () => void {
 const whyOf = ({ reasons }: Failures) => [...reasons].map(([origin, why]) => `${origin}: ${why}`).join('; ')
 
 function fail(failures: Failures, { hints = {} }: TransportOptions): never {
-  const hint = failures.untrusted.size
-    ? `An agent's certificate is not signed by this cluster's CA. ${hints.untrusted ?? ''}`
-    : `Check that the agents are running and reachable from this machine. ${hints.unreachable ?? ''}`
+  const hint = failures.isMisnamed
+    ? 'The certificate is for another host name. Log in with a node’s IP address, or ask an admin to install a certificate for this name with `submarine cluster public --cert`.'
+    : failures.untrusted.size
+      ? `An agent's certificate is not signed by this cluster's CA. ${hints.untrusted ?? ''}`
+      : `Check that the agents are running and reachable from this machine. ${hints.unreachable ?? ''}`
   throw new ProblemError('no_leader', `Cannot reach any agent (${whyOf(failures)}).`, { hint: hint.trim() })
 }

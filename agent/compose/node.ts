@@ -44,6 +44,7 @@ import { period } from '../time/time-scale.ts'
 import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
 import { watchFirewall } from './firewall.ts'
+import { watchHostNetwork } from './host-network.ts'
 import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
@@ -89,8 +90,10 @@ export async function openHost(
       ? new GpuAttachment({ engine, probe: new GpuProbe(owner), log, onRecovery: report })
       : undefined
   const gpus = gpuWatch(options, owner.node, runtimes, attachment, report)
-  const detect = () =>
-    detectInventory({
+  const hostNetwork = await watchHostNetwork({ started, address, folder }, cluster, report)
+  const detect = async () => ({
+    ...hostNetwork.inventory(),
+    ...(await detectInventory({
       dataDir: storeDir,
       engine,
       processRuntime,
@@ -99,7 +102,8 @@ export async function openHost(
       stateLevel,
       selfUpgrade: versions !== undefined,
       gpus: async () => (folder.identity.tie_breaker ? [] : (await gpus.read()).gpus),
-    })
+    })),
+  })
   const advertised = () => address.advertise
   const reporter = new NodeReporter({
     cluster,
@@ -220,6 +224,7 @@ export async function openHost(
       images: images.engine,
       devices,
       attachment,
+      subnets: hostNetwork.subnets,
       firewall: () => ({
         network: policyOf(cluster.state()).network,
         agentPorts: [address.port, address.gatewayPort],

@@ -101,10 +101,10 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
 }
 
 function addHooks(app: FastifyInstance, deps: HttpDeps): void {
-  const names = [hostname(), `${hostname()}.local`, ...deps.hosts]
   app.addHook('onRequest', async (request, reply) => {
     const { cluster, publicAccess } = deps.services
     reply.headers({ ...securityHeaders, 'x-request-id': request.id })
+    const names = [hostname(), `${hostname()}.local`, ...deps.hosts, ...cluster.ownNames()]
     guard(request, { hosts: [...names, ...cluster.addresses()], publicUrls: publicAccess.urls() })
     checkAddress(request.url)
     if (!request.url.startsWith('/api/')) return

@@ -23,7 +23,7 @@ export function addressesOf(options: Pick<AgentOptions, 'bind' | 'advertise' | '
 export const isAny = (host: string): boolean => host === '0.0.0.0' || host === '::'
 
 /** The bridges of Docker and libvirt can be up before the network is. */
-const localBridge = /^(docker\d|br-[0-9a-f]{12}$|virbr\d)/
+export const localBridge = /^(docker\d|br-[0-9a-f]{12}$|virbr\d)/
 
 /** Returns the first IPv4 address that other hosts may reach, or the loopback address if there is none. */
 export function ownAddress(): string {

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { Map as ImmutableMap } from 'immutable'
 import { Certificates } from './certificates.ts'
 import { RenewalGate } from './renewal-gate.ts'
-import { hostsOf } from './signer.ts'
+import { hostsOf, type Place } from './signer.ts'
 import { createCa, type Credentials, type Pair, renewNode } from './crypto/ca.ts'
 import type { NodeRow, State } from '../state/state.ts'
 import { emptyState } from '../state/transaction.ts'
@@ -15,11 +15,19 @@ const day = 24 * 3_600_000
 const longAgo = new Date(Date.now() - 400 * day)
 
 /** Returns a cluster state with these members. */
-async function stateOf(members: readonly number[], address = ''): Promise<State> {
+async function stateOf(
+  members: readonly number[],
+  address = '',
+  change: Partial<NodeRow> = {},
+): Promise<State> {
   const { cert: ca } = await theCa()
   const row = { id: cluster, ca } as unknown as NonNullable<ReturnType<State['cluster']['get']>>
   const nodes = members.map(
-    (member) => [`node-${member}`, { member, name: `host-${member}`, address } as NodeRow] as const,
+    (member) =>
+      [
+        `node-${member}`,
+        { member, name: `host-${member}`, address, ...(member === 2 && change) } as NodeRow,
+      ] as const,
   )
   return { ...emptyState, cluster: ImmutableMap([['self', row]]), nodes: ImmutableMap(nodes) }
 }
@@ -40,7 +48,10 @@ async function certificatesOf(
     at = '',
     ca,
     address,
+    change,
   }: {
+    /** Changes to the row of member 2. */
+    change?: Partial<NodeRow> | undefined
     address?: string | undefined
     credentials?: Credentials
     hasKey?: boolean
@@ -50,7 +61,7 @@ async function certificatesOf(
   },
 ): Promise<Fixture> {
   const issuer = ca ?? (await theCa())
-  const state = await stateOf(members, address)
+  const state = await stateOf(members, address, change)
   const own = credentials ?? (await credentialsOf(member))
   const saved: Credentials[] = []
   const lines = new Lines()
@@ -58,8 +69,10 @@ async function certificatesOf(
     self: { cluster, member, credentials: () => own, advertised: () => '' },
     state: () => state,
     signer: {
-      renew: async (cert: string, of: { member: number; name: string; address: string }) =>
-        hasKey ? renewNode(cert, { ca: issuer, cluster, ...of, hosts: hostsOf(of.address) }) : undefined,
+      renew: async (cert: string, of: Place) =>
+        hasKey
+          ? renewNode(cert, { ca: issuer, cluster, ...of, hosts: [...hostsOf(of.address), ...of.hostNames] })
+          : undefined,
     },
     log: lines.log,
   }
@@ -75,8 +88,8 @@ async function certificatesOf(
 }
 
 /** Starts a voter that has the cluster key and serves renewal requests. */
-async function voter(members = [1, 2], address?: string) {
-  const { gate, lines } = await certificatesOf(1, { hasKey: true, members, address })
+async function voter(members = [1, 2], address?: string, change?: Partial<NodeRow>) {
+  const { gate, lines } = await certificatesOf(1, { hasKey: true, members, address, change })
   const agent = await startAgent(1, { listener: { renew: (socket) => gate.answer(socket) } })
   return { at: `127.0.0.1:${agent.port}`, lines, agent }
 }
@@ -130,6 +143,43 @@ describe('certificates', () => {
     await certificates.look()
     expect(saved).toHaveLength(1)
     expect(!!new X509Certificate(certificates.current.cert).checkIP('127.0.0.2')).toBe(isNamed)
+  })
+
+  it('renews the certificate after `node rename`', async () => {
+    const change = { name: 'gpu-9' }
+    const { at } = await voter([1, 2], undefined, change)
+    const { certificates } = await certificatesOf(2, { at, change })
+    await certificates.look()
+    expect(new X509Certificate(certificates.current.cert).checkHost('gpu-9')).toBe('gpu-9')
+  })
+
+  // The resolver reads 0x7f000002 as 127.0.0.2, so it serves as a name that needs no DNS server.
+  it.each([
+    ['certifies a host name at which the member answers', '0x7f000002', true],
+    ['does not certify a host name that leads to another machine', '0x7f000003', false],
+    ['does not certify a host name that does not resolve', 'bank.invalid', false],
+  ])('%s', async (_, name, isNamed) => {
+    const there = await startAgent(2)
+    await there.listener.close()
+    const address = `127.0.0.2:${await there.listener.listen('127.0.0.2', 0)}`
+    const change = { inventory: { hostname: name } } as Partial<NodeRow>
+    const { at } = await voter([1, 2], address, change)
+    const { certificates, saved } = await certificatesOf(2, { at, address, change })
+    await certificates.look()
+    expect(saved).toHaveLength(1)
+    expect(!!new X509Certificate(certificates.current.cert).checkHost(name)).toBe(isNamed)
+  })
+
+  it("leaves another node's name and malformed names out of a voter's own certificate", async () => {
+    const inventory = { hostname: 'HOST-1', dns_names: ['*.lab.example', '10.0.0.9', 'gpu-2.lab.example'] }
+    const { certificates } = await certificatesOf(2, {
+      hasKey: true,
+      change: { inventory } as Partial<NodeRow>,
+    })
+    await certificates.look()
+    const names = new X509Certificate(certificates.current.cert).subjectAltName
+    expect(names).toContain('DNS:gpu-2.lab.example')
+    expect(names).not.toMatch(/host-1|\*|10\.0\.0\.9/i)
   })
 
   it('does not renew the certificate of a removed member', async () => {

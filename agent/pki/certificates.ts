@@ -15,9 +15,10 @@ import { retryDelay } from '../../contract/api/retry-delay.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import { timeLimited } from '../time/time-limit.ts'
+import { hostNamesOf } from './host-names.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { placeOf, trustedBy } from './renewal-gate.ts'
-import { type ClusterSigner, namesAddress } from './signer.ts'
+import { type ClusterSigner, hostsOf, namesHost } from './signer.ts'
 import { type State, theCluster } from '../state/state.ts'
 import type { AddressBook } from '../peers/address-book.ts'
 import { alpn, dial, type Log, type Self } from '../peers/tls.ts'
@@ -56,7 +57,7 @@ const Answer = z.union([z.object({ certificate: pem, ca: pem }), z.object({ refu
 const timeoutMs = 3_000
 
 /**
- * Renews this node's certificate when a third of its lifetime is left, or the CA or the node's address has changed.
+ * Renews this node's certificate when a third of its lifetime is left, or the CA or the node's address or names have changed.
  * A voter signs its own certificate. Other nodes ask a voter, which accepts an expired or outdated certificate if the
  * key is the member's known key. Renewal needs no quorum, so a cluster can start after all its certificates have expired.
  */
@@ -75,8 +76,8 @@ export class Certificates {
   #again = false
   #inOrder: { readonly seen: readonly unknown[]; readonly until: number } | undefined
   #failure = ''
-  /** The address that the certificate lacks, and the renewals that were tried for it. */
-  #unnamed: { readonly address: string; tries: number; nextAt: number } | undefined
+  /** The names that the certificate lacks, and the renewals that were tried for them. `address` is set if it is one. */
+  #unnamed: { readonly names: string; readonly address: string; tries: number; nextAt: number } | undefined
 
   constructor(options: Options) {
     this.#options = options
@@ -92,7 +93,7 @@ export class Certificates {
 
   warnings(): Message[] {
     const { address = '', tries = 0 } = this.#unnamed ?? {}
-    return tries > 2 ? [message('network.address_unproven', { address })] : []
+    return address && tries > 2 ? [message('network.address_unproven', { address })] : []
   }
 
   onRenewed(listener: Renewed): void {
@@ -137,11 +138,12 @@ export class Certificates {
     this.#updateTrust()
     const { log } = this.#options
     try {
-      if (this.#isDue() || this.#triesForAddress()) await this.#renew()
+      if (this.#isDue() || this.#triesForNames()) await this.#renew()
       // The old CA can be removed from disk once the certificate has been replaced.
       if (this.#forDisk(this.#credentials).ca !== this.#onDisk.ca) await this.#save(this.#credentials)
-      const isNamed = !this.#findUnnamed()
-      if (this.#reportIssuer() && isNamed) this.#inOrder = { seen, until: dueAt(this.#credentials.cert) }
+      const retryInMs = (this.#findUnnamed()?.nextAt ?? Infinity) - performance.now()
+      const until = Math.min(dueAt(this.#credentials.cert), this.#now() + retryInMs)
+      if (this.#reportIssuer()) this.#inOrder = { seen, until }
       this.#failure = ''
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
@@ -170,6 +172,8 @@ export class Certificates {
       cluster.get(theCluster),
       own?.certificate,
       own?.address,
+      own?.name,
+      hostNamesOf({ nodes }, own?.id ?? '').join(),
     ]
   }
 
@@ -191,17 +195,24 @@ export class Certificates {
   }
 
   #findUnnamed() {
-    const { address } = placeOf(this.#options.state(), this.#options.self.member)
-    if (namesAddress(new X509Certificate(this.#credentials.cert), address)) this.#unnamed = undefined
-    else if (this.#unnamed?.address !== address) this.#unnamed = { address, tries: 0, nextAt: 0 }
+    const { state, self } = this.#options
+    const { name, address, hostNames } = placeOf(state(), self.member)
+    const cert = new X509Certificate(this.#credentials.cert)
+    const lacks = (host: string) => !namesHost(cert, host)
+    const names = [name, ...hostsOf(address), ...hostNames].filter(lacks).join()
+    // A replica that is catching up does not know this node's name yet.
+    if (!names || !state().nodes.has(nodeIdOf(self.member))) this.#unnamed = undefined
+    else if (this.#unnamed?.names !== names)
+      this.#unnamed = { names, address: hostsOf(address).some(lacks) ? address : '', tries: 0, nextAt: 0 }
     return this.#unnamed
   }
 
-  /** Whether to renew for a new address now. A voter that cannot confirm the address leaves it out, so tries back off. */
-  #triesForAddress(): boolean {
+  /** Whether to renew for a new name or address now. A voter that cannot confirm one leaves it out, so tries back off. */
+  #triesForNames(): boolean {
     const unnamed = this.#findUnnamed()
     if (!unnamed || performance.now() < unnamed.nextAt) return false
-    unnamed.nextAt = performance.now() + retryDelay(unnamed.tries++, { first: 2000, longest: 600_000 })
+    const longest = unnamed.address ? 600_000 : 3_600_000
+    unnamed.nextAt = performance.now() + retryDelay(unnamed.tries++, { first: 2000, longest })
     return true
   }
 

@@ -1,8 +1,10 @@
 import type { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { bundle, certificatesIn, issuerOf, keyFingerprint, memberOf } from './crypto/ca.ts'
+import { formatAddress, parseAddress } from '../net/host-port.ts'
+import { hostNamesOf } from './host-names.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
-import { type ClusterSigner, namesAddress } from './signer.ts'
+import { type ClusterSigner, hostsOf, namesHost, type Place } from './signer.ts'
 import { type ClusterRow, type State, theCluster } from '../state/state.ts'
 import { alpn, dial, type Log, type Self } from '../peers/tls.ts'
 
@@ -22,11 +24,11 @@ export const trustedBy = ({ ca, former_ca }: Pick<ClusterRow, 'ca' | 'former_ca'
   bundle(ca, former_ca ?? '')
 
 /**
- * Returns a member's name and address for its certificate, with defaults if this replica does not know the member yet.
+ * Returns a member's names and address for its certificate, with defaults if this replica does not know the member yet.
  */
-export function placeOf(state: State, member: number): { member: number; name: string; address: string } {
+export function placeOf(state: State, member: number): Place {
   const { name = `member-${member}`, address = '' } = state.nodes.get(nodeIdOf(member)) ?? {}
-  return { member, name, address }
+  return { member, name, address, hostNames: hostNamesOf(state, nodeIdOf(member)) }
 }
 
 /** Serves certificate renewals (see `Certificates`) to members, even if their old certificate is no longer valid. */
@@ -60,24 +62,26 @@ export class RenewalGate {
     if (!state().nodes.has(nodeIdOf(named.member)))
       throw new Error(`member ${named.member} is not in the cluster`)
     const place = placeOf(state(), named.member)
-    const address = (await this.#isAt(cert, row, place)) ? place.address : ''
-    const certificate = await signer.renew(cert.toString(), { ...place, address })
+    const claimed = [...hostsOf(place.address), ...place.hostNames]
+    const proven = await Promise.all(claimed.map((host) => this.#isAt(cert, row, place, host)))
+    const hostNames = claimed.filter((_, at) => proven[at])
+    const certificate = await signer.renew(cert.toString(), { ...place, address: '', hostNames })
     if (certificate === undefined)
       throw new Error('this agent has no cluster key and cannot sign certificates')
     log.info({ member: named.member }, 'signed a new certificate for a member')
     return { certificate, ca: trustedBy(row) }
   }
 
-  /** A node reports its own address, so a new one is certified only if that node answers there. */
+  /** A node reports its own address and host names, so a new one is certified only if that node answers there. */
   async #isAt(
     cert: X509Certificate,
     row: ClusterRow,
-    { member, address }: ReturnType<typeof placeOf>,
+    { member, address }: Place,
+    host: string,
   ): Promise<boolean> {
-    if (issuerOf(cert, certificatesIn(trustedBy(row))) !== undefined && namesAddress(cert, address))
-      return true
+    if (issuerOf(cert, certificatesIn(trustedBy(row))) !== undefined && namesHost(cert, host)) return true
     const target = { member, protocol: alpn.peer, timeoutMs: timeoutMs / 2 }
-    return dial(this.#options.self, [address], target).then(
+    return dial(this.#options.self, [formatAddress(host, parseAddress(address)?.port ?? 0)], target).then(
       (socket) => !!socket.destroy(),
       () => false,
     )

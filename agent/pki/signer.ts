@@ -11,6 +11,14 @@ import { type State, theCluster } from '../state/state.ts'
 
 export { caKeyContext } from '../state/sealed.ts'
 
+/** What a member's certificate names. */
+export interface Place {
+  readonly member: number
+  readonly name: string
+  readonly address: string
+  readonly hostNames: readonly string[]
+}
+
 /** Signs certificates with the cluster's CA. The CA's key is stored encrypted in the state, so only voters can sign. */
 export class ClusterSigner implements Signer {
   readonly sha256Of = sha256Of
@@ -37,14 +45,11 @@ export class ClusterSigner implements Signer {
   }
 
   /** Reissues a certificate. Returns undefined if this agent has no cluster key. */
-  async renew(
-    cert: string,
-    of: { member: number; name: string; address: string },
-  ): Promise<string | undefined> {
+  async renew(cert: string, of: Place): Promise<string | undefined> {
     const signingCa = this.#signingCa()
     if (!signingCa) return undefined
     const { links, ...by } = signingCa
-    const names = { member: of.member, name: of.name, hosts: hostsOf(of.address) }
+    const names = { member: of.member, name: of.name, hosts: [...hostsOf(of.address), ...of.hostNames] }
     return bundle(await renewNode(cert, { ...by, ...names }), ...links)
   }
 
@@ -60,12 +65,11 @@ export class ClusterSigner implements Signer {
   }
 }
 
-/** Whether a certificate is valid for the host of `address`. */
-export function namesAddress(cert: X509Certificate, address: string): boolean {
-  return hostsOf(address).every((host) =>
-    isIP(host) ? cert.checkIP(host) : cert.subjectAltName?.split(', ').includes(`DNS:${host}`),
-  )
-}
+/** Whether a certificate is valid for a host name or an IP address. */
+export const namesHost = (cert: X509Certificate, host: string): boolean =>
+  !!(isIP(host)
+    ? cert.checkIP(host)
+    : cert.subjectAltName?.toLowerCase().split(', ').includes(`dns:${host.toLowerCase()}`))
 
 /** Returns the host names, besides loopback, that the certificate of an agent at `address` needs. */
 export function hostsOf(address: string): string[] {

@@ -1,6 +1,7 @@
 import { failedWith } from '../../contract/api/problem.ts'
 import type { DoctorCheck } from '../../contract/cluster/doctor.ts'
 import { failed } from '../../contract/cluster/doctor-results.ts'
+import { counted } from '../../contract/grammar/counted.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import { loadConfig } from '../connection/config.ts'
 import { connect, type Connection } from '../connection/open.ts'
@@ -46,20 +47,26 @@ export async function runChecks(
   return results
 }
 
-const looks = { passed: ['green', 'PASS'], failed: ['red', 'FAIL'], skipped: ['dim', 'SKIP'] } as const
+const looks = {
+  passed: ['green', 'PASS'],
+  warning: ['yellow', 'WARN'],
+  failed: ['red', 'FAIL'],
+  skipped: ['dim', 'SKIP'],
+} as const
 
 export function resultLine({ paint }: Terminal, { node, check, status, message: text }: DoctorCheck): string {
   const [style, word] = looks[status]
   return `${paint(style, word)}  ${plain(node ?? '-').padEnd(10)}  ${check.padEnd(11)}  ${plain(text)}\n`
 }
 
-/** Repeats the failures with their fixes, because they are easy to miss among many lines, and counts the results. */
+/** Repeats the warnings and failures with their fixes, because they are easy to miss among many lines, and counts the results. */
 export function summary(terminal: Terminal, results: readonly DoctorCheck[]): string {
   const having = (status: string) => results.filter((one) => one.status === status)
-  const failures = having('failed').map(
+  const failures = [...having('warning'), ...having('failed')].map(
     (one) => `${resultLine(terminal, one)}      Fix: ${plain(one.fix ?? '')}\n`,
   )
-  const counts = Object.keys(looks).map((status) => `${having(status).length} ${status}`)
+  const counts = ['passed', 'failed', 'skipped'].map((status) => `${having(status).length} ${status}`)
+  if (having('warning').length) counts.push(counted(having('warning').length, 'warning'))
   return `\n${failures.join('')}${failures.length ? '\n' : ''}Checks: ${counts.join(', ')}.\n`
 }
 

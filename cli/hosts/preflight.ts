@@ -49,8 +49,13 @@ export async function runPreflight(
   const show = (check: Check) => terminal.err(checkLine(terminal, check))
   const checks = await preflight(host, wanted, show)
   const after: Check[] = []
-  for (const check of checks) {
-    const broken = blocksInstall(check, ignore) && check.fixable
+  for (const first of checks) {
+    // Some checks need Docker, which an earlier fix may have started.
+    const isStale = first.state === 'unknown' && after.some((one) => !checks.includes(one))
+    const check = isStale ? await runCheck(host, first.id, wanted) : first
+    if (isStale) show(check)
+    const improves = fix && check.id === 'restore' && !ignore.includes(check.id)
+    const broken = (blocksInstall(check, ignore) || improves) && check.fixable
     const ask = () =>
       confirm(
         terminal,

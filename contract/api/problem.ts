@@ -24,7 +24,7 @@ export const problems = {
   foreign_host: [
     421,
     'Unknown host name',
-    'Use the node’s address, or ask an admin to add this name with `submarine cluster public --add URL`.',
+    'Use the node’s name or address, or ask an admin to add this name with `submarine cluster public --add URL`.',
   ],
   forbidden: [403, 'Permission denied', 'Ask a cluster admin for access.'],
   storage_quota_exceeded: [

@@ -17,6 +17,11 @@ export const failed = (text: Message, fix: Message): Finding => ({
   fix_text: fix,
 })
 
+export const warning = (text: Message, fix: Message): Finding => ({ ...failed(text, fix), status: 'warning' })
+
+/** With less free space for images, the pull of one CUDA image can fail. */
+export const minImageBytes = 10 * 1024 ** 3
+
 /** How long a test connection may take, in ms. */
 export const dialMs = 5000
 

@@ -27,9 +27,9 @@ export const DoctorCheck = z
   .object({
     node: z.string().max(100).nullable().describe('Node name, or null for the whole cluster.'),
     check: z.enum(checkNames),
-    status: z.enum(['passed', 'failed', 'skipped']),
+    status: z.enum(['passed', 'warning', 'failed', 'skipped']),
     message: z.string().max(4000).describe('The finding, or the reason why the check was skipped.'),
-    fix: z.string().max(4000).optional().describe('Set if the check failed.'),
+    fix: z.string().max(4000).optional().describe('Set for a failure or a warning.'),
     text: MessageSchema.optional(),
     fix_text: MessageSchema.optional(),
   })

@@ -100,6 +100,11 @@ export type Architecture = z.infer<typeof Architecture>
 export const Inventory = z
   .object({
     hostname: z.string(),
+    dns_names: z.array(z.string()).optional().describe('Full DNS names of the host.'),
+    admin_subnets: z
+      .array(z.string())
+      .optional()
+      .describe('Subnets from which the host was installed. The Docker networks of all nodes avoid them.'),
     os: z.string(),
     kernel: z.string(),
     arch: Architecture,

@@ -4,6 +4,7 @@ import { catalog } from './catalog.ts'
 import { data } from './data.ts'
 import { devices } from './devices.ts'
 import { doctor } from './doctor.ts'
+import { upkeep } from './upkeep.ts'
 import { endpoints } from './endpoints.ts'
 import { events } from './events.ts'
 import { failures } from './failures.ts'
@@ -61,6 +62,7 @@ export const { message, render } = catalog({
   ...supervision,
   ...warnings,
   ...doctor,
+  ...upkeep,
 })
 
 /** Returns a reason as the API shows it, with its English sentence. */

@@ -100,6 +100,10 @@ export const doctor = templates({
       `${path} has ${formatBytes(free)} free, and needs ${formatBytes(floor)}.`,
     ({ path, free, floor }) => `${path} 剩余 ${formatBytes(free)}，至少需要 ${formatBytes(floor)}。`,
   ],
+  'doctor.image_disk': [
+    ({ path, free }: Args<'path', 'free'>) => `${path} has only ${formatBytes(free)} free.`,
+    ({ path, free }) => `${path} 仅剩余 ${formatBytes(free)}。`,
+  ],
   'doctor.fix.disk': [
     'Free some space, or enlarge the disk. See /docs/admin/disks in the console.',
     '请释放空间或扩容磁盘。参阅控制台中的 /docs/admin/disks。',

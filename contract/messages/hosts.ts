@@ -1,5 +1,6 @@
 import { counted } from '../grammar/counted.ts'
 import { catalog, type Message, templates } from './catalog.ts'
+import { upkeep } from './upkeep.ts'
 
 type Named<K extends string> = Record<K, string>
 
@@ -175,6 +176,43 @@ const checks = templates({
     "Docker confines containers with SELinux, so tasks could not read their files. Remove --selinux-enabled from Docker's options (see `systemctl cat docker`), and restart Docker. SELinux can stay enforcing.",
     'Docker 使用 SELinux 限制容器，任务将无法读取自己的文件。请从 Docker 的选项中删除 --selinux-enabled（参见 `systemctl cat docker`），然后重启 Docker。SELinux 可以保持 enforcing。',
   ],
+  'docker.whyBridge': [
+    "Docker's default network, 172.17.0.0/16, would cut off a machine that this host needs to reach. Set `bip` in /etc/docker/daemon.json to an unused subnet, then check again.",
+    'Docker 的默认网络 172.17.0.0/16 会使此主机无法访问它需要的机器。请在 /etc/docker/daemon.json 中将 `bip` 设为未使用的子网，然后重新检查。',
+  ],
+  'restore.on': ['enabled', '已启用'],
+  'restore.off': ['disabled', '未启用'],
+  'restore.noEngine': ['not checked, because Docker is not responding', '未检查，因为 Docker 无响应'],
+  'restore.why': [
+    ({ cause }: Named<'cause'>) => `Each restart or upgrade of Docker ends the running jobs. ${cause}`,
+    ({ cause }) => `每次重启或升级 Docker 都会终止正在运行的作业。${cause}`,
+  ],
+  'restore.unset': ['The fix (--fix) needs no restart.', '修复（--fix）无需重启。'],
+  'restore.swarm': ['Swarm mode does not allow live-restore.', 'Swarm 模式不允许 live-restore。'],
+  'restore.flag': [
+    "Remove --live-restore=false from Docker's options (see `systemctl cat docker`).",
+    '请从 Docker 的选项中删除 --live-restore=false（参见 `systemctl cat docker`）。',
+  ],
+  'restore.noProcess': [
+    'Set live-restore in daemon.json yourself, because /var/run/docker.pid does not name the Docker process.',
+    '/var/run/docker.pid 未指向 Docker 进程，请自行在 daemon.json 中设置 live-restore。',
+  ],
+  'restore.invalid': [
+    ({ file }: Named<'file'>) =>
+      `${file} is not valid JSON, and was not changed. Fix it before Docker restarts.`,
+    ({ file }) => `${file} 不是有效的 JSON，未作更改。请在 Docker 重启之前修复。`,
+  ],
+  'restore.refused': [
+    ({ file }: Named<'file'>) => `${file} turns live-restore off, and was not changed.`,
+    ({ file }) => `${file} 关闭了 live-restore，未作更改。`,
+  ],
+  'restore.notLoaded': [
+    ({ file }: Named<'file'>) =>
+      `Docker has not loaded live-restore from ${file}. If a reload does not help, see \`journalctl -u docker\`.`,
+    ({ file }) =>
+      `Docker 尚未从 ${file} 加载 live-restore。如果重新加载无效，请查看 \`journalctl -u docker\`。`,
+  ],
+  'updates.none': ['no automatic NVIDIA driver updates', '没有 NVIDIA 驱动自动更新'],
   'gpu.none': ['no GPU detected', '未发现 GPU'],
   'gpu.found': [
     (a: { count: number; vendor: string }) => counted(a.count, `${a.vendor} GPU`),
@@ -499,7 +537,7 @@ const hints = templates({
 export type HostErrorCode = keyof typeof hints
 
 /** Creates and renders the messages about hosts that are checked or installed over SSH. */
-export const { message, render } = catalog({ ...checks, ...errors, ...hints })
+export const { message, render } = catalog({ ...checks, ...upkeep, ...errors, ...hints })
 
 /** Wraps text that is the same in every language, such as a version or the output of a program. */
 export const verbatim = (text: string): Message => message('verbatim', { text })

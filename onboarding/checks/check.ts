@@ -14,8 +14,11 @@ export const checkTitles = {
   firewall: 'Firewall',
   service: 'Service manager',
   docker: 'Docker Engine',
+  restore: 'Docker live restore',
+  images: 'Image disk',
   gpu: 'GPU driver',
   toolkit: 'GPU container support',
+  updates: 'Driver updates',
   agent: 'Agent',
 } as const
 export type CheckId = keyof typeof checkTitles

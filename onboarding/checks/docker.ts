@@ -1,5 +1,13 @@
+import {
+  defaultRanges,
+  freeSubnet,
+  hostNetworkFiles,
+  overlaps,
+  parseHostNetwork,
+} from '../../contract/cluster/subnets.ts'
 import { message, verbatim } from '../../contract/messages/hosts.ts'
 import type { Finding, Probe } from './check.ts'
+import { daemonEdit, daemonScript, daemonSettings } from './daemon-json.ts'
 import { type Facts, factsOf } from './facts.ts'
 import { installFix, isLike, packageScript } from './packages.ts'
 
@@ -22,8 +30,10 @@ export const docker: Probe = {
     fi
     [ "$(getenforce 2>/dev/null)" = Enforcing ] &&
       timeout 15 docker info --format '{{.SecurityOptions}}' 2>/dev/null | grep -q selinux && echo labels=yes
-    [ -d /run/systemd/system ] && echo systemd=yes`,
-  evaluate: (output) => {
+    [ -d /run/systemd/system ] && echo systemd=yes
+    ${daemonScript}
+    [ -n "$options" ] || [ -e /sys/class/net/docker0 ] || cat ${hostNetworkFiles.join(' ')} 2>/dev/null`,
+  evaluate: (output, { nodes = [] }) => {
     const fact = factsOf(output)
     const why = message('docker.why')
     if (fact('snap') || fact('podman')) return otherEngine(fact)
@@ -31,15 +41,37 @@ export const docker: Probe = {
     if (fact('labels')) return { state: 'failed', what, why: message('docker.whySelinux') }
     if (fact('version')) return { state: 'ok', what }
     const start = fact('systemd') ? 'systemctl enable --now docker' : 'service docker start'
-    if (fact('partial') || (!fact('installed') && !fact('socket'))) return missing(fact, start)
+    if (fact('partial') || (!fact('installed') && !fact('socket')))
+      return withSafeBridge(missing(fact, start), output, nodes)
     if (!fact('socket') || /(cannot|failed to) connect/i.test(fact('error')))
-      return { state: 'failed', what: message('docker.stopped'), why, command: start, fixable: true }
+      return withSafeBridge(
+        { state: 'failed', what: message('docker.stopped'), why, command: start, fixable: true },
+        output,
+        nodes,
+      )
     return {
       state: 'unknown',
       what: fact('error') ? verbatim(fact('error')) : message('docker.noVersion'),
       why,
     }
   },
+}
+
+/**
+ * Docker's first start takes 172.17.0.0/16, which could end the admin's SSH connection. The fix then sets another subnet
+ * first. That setting stays after an uninstall, as Docker does.
+ */
+function withSafeBridge(finding: Finding, output: string, nodes: readonly string[]): Finding {
+  const fact = factsOf(output)
+  const { routes, resolvers, peers, clients } = parseHostNetwork(output)
+  const used = [...routes.map(({ subnet }) => subnet), ...resolvers, ...peers, ...nodes]
+  const settings = daemonSettings(fact)
+  const isChosen = ['bip', 'bridge', 'default-address-pools'].some((name) => settings?.[name])
+  if (!finding.command || isChosen || !used.some((one) => overlaps(one, '172.17.0.0/16'))) return finding
+  const subnet = settings && freeSubnet(defaultRanges, { used, clients })
+  if (!subnet) return { state: 'failed', what: finding.what, why: message('docker.whyBridge') }
+  const { add } = daemonEdit(fact, 'bip', subnet.replace('.0/', '.1/'))
+  return { ...finding, command: `${add} && { ${finding.command}; }` }
 }
 
 /** Removing either one would delete containers, or break the scripts that use it, so the admin must decide. */

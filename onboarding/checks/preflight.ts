@@ -16,6 +16,7 @@ import { architecture, clock, cpu, disk, memory, platformOf, system } from './ma
 import { port } from './network.ts'
 import { agent, service } from './presence.ts'
 import { storage } from './storage.ts'
+import { images, restore, updates } from './upkeep.ts'
 import { quoted } from '../install/on-host.ts'
 
 const probes: Readonly<Record<Exclude<CheckId, 'sudo'>, Probe>> = {
@@ -30,12 +31,24 @@ const probes: Readonly<Record<Exclude<CheckId, 'sudo'>, Probe>> = {
   firewall,
   service,
   docker,
+  restore,
+  images,
   gpu,
   toolkit,
+  updates,
   agent,
 }
 const all = (Object.keys(checkTitles) as CheckId[]).filter((id) => id !== 'sudo')
-const forTasks: readonly CheckId[] = ['cpu', 'storage', 'docker', 'gpu', 'toolkit']
+const forTasks: readonly CheckId[] = [
+  'cpu',
+  'storage',
+  'docker',
+  'restore',
+  'images',
+  'gpu',
+  'toolkit',
+  'updates',
+]
 
 /**
  * Runs all checks, and passes each result to `show` as soon as it is known, in the order of `checkTitles`. All checks share

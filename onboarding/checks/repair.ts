@@ -32,8 +32,8 @@ export async function repair(
     const { code, out } = await runFix(host, fixScript(command, undo), onLine)
     found = await findingOf(host, id, wanted)
     if (code !== 0 && found.state !== 'ok') throw failure(command, code, out)
-    // A service that was started takes a moment to answer.
-    for (let tries = 0; found.state === 'failed' && found.command === command && tries < 20; tries++) {
+    // A service that was started or reloaded takes a moment to answer.
+    for (let tries = 0; found.state !== 'ok' && found.command === command && tries < 20; tries++) {
       await delay(1_000)
       found = await findingOf(host, id, wanted)
     }

@@ -11,7 +11,7 @@ const deleteData = (glob: string) => `rm -rf ${data}${glob} 2>/dev/null || [ -z 
 const log = '/var/log/submarine.log'
 /** The output of the last fix. */
 export const fixLog = '/var/log/submarine-fix.log'
-/** The commands that remove the firewall rules of fixes. */
+/** The commands that revert fixes: their firewall rules and Docker's live-restore. */
 export const undoFile = '/etc/submarine/undo-fixes.sh'
 const supervisor = '/run/submarine.pid'
 
@@ -131,7 +131,7 @@ export const deleteStoreScript = `sed -n 's/^ *"path": "\\(.*\\)",$/\\1/p' "$dat
   fi
 done`
 
-/** Uninstalls the agent, and closes the ports that fixes have opened. With `whole`, it also deletes the data and store directories. */
+/** Uninstalls the agent, and reverts what `undoFile` lists. With `whole`, it also deletes the data and store directories. */
 export const removeScript = (uploadDirectory: string, whole: boolean): string => `${withLock}
 ${stopped}
 [ ! -e ${undoFile} ] || sh ${undoFile} >/dev/null || true

@@ -19,13 +19,15 @@ export const t = texts({
   report: ['Save report', '保存报告'],
   incomplete: ['The checks did not finish.', '检查未完成。'],
   counts: [
-    (passed: number, failed: number, skipped: number) =>
-      `${passed} passed, ${failed} failed, ${skipped} skipped`,
-    (passed, failed, skipped) => `${passed} 项通过，${failed} 项失败，${skipped} 项跳过`,
+    (passed: number, failed: number, skipped: number, warnings: number) =>
+      `${passed} passed, ${failed} failed, ${skipped} skipped${warnings ? `, ${warnings} with a warning` : ''}`,
+    (passed, failed, skipped, warnings) =>
+      `${passed} 项通过，${failed} 项失败，${skipped} 项跳过${warnings ? `，${warnings} 项警告` : ''}`,
   ],
   wholeCluster: ['Cluster', '集群'],
   fix: ['Fix:', '修复方法：'],
   passed: ['Passed', '通过'],
+  warning: ['Warning', '警告'],
   failed: ['Failed', '失败'],
   skipped: ['Skipped', '已跳过'],
 })

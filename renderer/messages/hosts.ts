@@ -183,8 +183,11 @@ export const checkNames = texts({
   firewall: ['Firewall', '防火墙'],
   service: ['Service manager', '服务管理器'],
   docker: ['Docker Engine', 'Docker 引擎'],
+  restore: ['Docker live restore', 'Docker 实时恢复'],
+  images: ['Image disk', '镜像磁盘'],
   gpu: ['GPU driver', 'GPU 驱动'],
   toolkit: ['GPU container support', '容器 GPU 支持'],
+  updates: ['Driver updates', '驱动更新'],
   agent: ['Agent', 'Agent'],
 })
 

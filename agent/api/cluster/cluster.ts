@@ -73,6 +73,11 @@ export function createClusterService(deps: ServiceDeps) {
     },
     /** Returns the HOST:PORT of every node. */
     addresses,
+    /** Returns this node's name and its host's DNS names. */
+    ownNames: (): string[] => {
+      const node = cluster.state().nodes.get(cluster.self.node)
+      return node ? [node.name, ...(node.inventory?.dns_names ?? [])] : []
+    },
     join: (request: JoinRequest) => admit(request),
     async backup(actor: Actor, request: BackupRequest): Promise<AsyncIterable<Uint8Array>> {
       authorize(actor, 'cluster:admin')

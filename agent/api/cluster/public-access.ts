@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { createSecureContext } from 'node:tls'
+import { createSecureContext, getCACertificates } from 'node:tls'
 import type { PublicAccess, PublicAccessChange } from '../../../contract/cluster/public-access.ts'
 import { type Actor, invalidField } from '../../../contract/index.ts'
 import { bundle, certificatesIn } from '../../pki/crypto/ca.ts'
@@ -53,7 +53,33 @@ function readCertificate(text: string, key: string, now: number) {
   if (!names.length) throw invalidField(at, 'expected a DNS name as a subject alternative name')
   const expires_at = leaf.validToDate.toISOString()
   if (Date.parse(expires_at) < now) throw invalidField(at, `expired at ${expires_at}`)
+  checkChain(
+    leaf,
+    certificatesIn(pem).map((one) => new X509Certificate(one)),
+  )
   return { pem, names, expires_at }
+}
+
+/** Throws unless the chain leads to a CA of this host, or includes its own root. Unlike browsers, curl fetches no intermediates. */
+function checkChain(leaf: X509Certificate, chain: readonly X509Certificate[]): void {
+  const roots = [...getCACertificates('default'), ...getCACertificates('system')].map(
+    (one) => new X509Certificate(one),
+  )
+  const isRoot = (one: X509Certificate) => one.subject === one.issuer && one.verify(one.publicKey)
+  const issued = (one: X509Certificate) => (by: X509Certificate) =>
+    one.checkIssued(by) && one.verify(by.publicKey)
+  // The set grows during the loop, and visits each certificate once.
+  const reached = new Set([leaf])
+  for (const one of reached) {
+    if (isRoot(one) || roots.filter(issued(one)).some(isRoot)) return
+    for (const issuer of chain.filter(issued(one))) reached.add(issuer)
+  }
+  const issuer = [...reached].at(-1)?.issuer.replaceAll('\n', ', ')
+  throw invalidField(
+    '/tls/certificate',
+    `lacks the certificate of the issuer "${issuer}", so clients would report "unable to get local issuer certificate"; ` +
+      'use the full chain (fullchain.pem), and for a private CA also append its root certificate',
+  )
 }
 
 function parse<T>(pointer: string, expected: string, read: () => T): T {

@@ -2,7 +2,15 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { DoctorCheck } from '../../../contract/cluster/doctor.ts'
-import { failed, type Finding, passed, skipped } from '../../../contract/cluster/doctor-results.ts'
+import {
+  failed,
+  type Finding,
+  minImageBytes,
+  passed,
+  skipped,
+  warning,
+} from '../../../contract/cluster/doctor-results.ts'
+import { driverUpdatesWarning } from '../../../contract/cluster/driver-updates.ts'
 import { isWithin, type Usage } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { parseAddress } from '../../net/host-port.ts'
@@ -12,7 +20,7 @@ import { policyOf } from '../../state/rules/policy.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { openWarnings } from '../../state/rules/warnings.ts'
 import { storageRoots } from '../../state/volumes.ts'
-import type { HostFacts } from './probes.ts'
+import type { Disk, HostFacts } from './probes.ts'
 import { unhealthyText } from '../../state/rules/node-health.ts'
 
 /** Records results. `node` is null for the whole cluster. */
@@ -39,10 +47,7 @@ export function checkHost(tell: Tell, state: State, node: NodeRow, facts: HostFa
   ].map((text) => failed(text, message('doctor.fix.node', { name })))
   const responds = passed(message('doctor.agent', { version: inventory?.agent_version ?? '' }))
   tell(node, 'agent', ...(faults.length ? faults : [responds]))
-  for (const disk of facts.disks) {
-    const text = message('doctor.disk', disk)
-    tell(node, 'disk', disk.free < disk.floor ? failed(text, message('doctor.fix.disk')) : passed(text))
-  }
+  tell(node, 'disk', ...facts.disks.map(judgeDisk))
   for (const { kind, id, text } of openWarnings(state))
     if (kind === 'disk_filling' && id === node.id)
       tell(node, 'disk', failed(text, message('doctor.fix.disk')))
@@ -53,6 +58,15 @@ export function checkHost(tell: Tell, state: State, node: NodeRow, facts: HostFa
   const docker = judgeDocker(facts)
   tell(node, 'docker', docker)
   if (docker.status === 'passed' && usage) tell(node, 'network', judgeNetworkRules(usage))
+  const updates = driverUpdatesWarning(facts.driverUpdates ?? '')
+  if (updates) tell(node, 'gpu', warning(updates.text, updates.fix))
+}
+
+export function judgeDisk({ images, ...disk }: Disk): Finding {
+  const text = message('doctor.disk', disk)
+  const fix = images ? message('upkeep.image_space', images) : message('doctor.fix.disk')
+  if (disk.free < disk.floor) return failed(text, fix)
+  return images && disk.free < minImageBytes ? warning(message('doctor.image_disk', disk), fix) : passed(text)
 }
 
 /** `offsetMs` is the node's time minus the cluster's. */

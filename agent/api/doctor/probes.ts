@@ -4,6 +4,7 @@ import { statfs } from 'node:fs/promises'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { json } from 'node:stream/consumers'
 import type { DoctorPort } from '../../../contract/cluster/doctor.ts'
+import { driverUpdatesScript } from '../../../contract/cluster/driver-updates.ts'
 import { dialMs } from '../../../contract/cluster/doctor-results.ts'
 import { portRanges } from '../../../contract/cluster/ports.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -12,6 +13,9 @@ import { within } from '../../node/host/deadline.ts'
 import type { DockerEngine } from '../../node/host/docker-engine.ts'
 import type { PathResolver } from '../../node/host/mounts/resolver.ts'
 import { dialTcp } from '../../node/host/sockets.ts'
+import { ask } from '../../node/host/tool.ts'
+import { usesContainerd } from '../../node/runtimes/docker/containerd.ts'
+import { layersDirectory } from '../../node/runtimes/docker/layer.ts'
 import type { PathStatus } from '../../state/rows/cluster.ts'
 import { unmountedPoints } from '../../store/data-directory/mount-table.ts'
 import { floorOf } from '../../store/space.ts'
@@ -35,6 +39,8 @@ export interface Disk {
   readonly path: string
   readonly free: number
   readonly floor: number
+  /** Set if Docker's images are there. It says whether they are in containerd's image store. */
+  readonly images?: { readonly containerd: boolean }
 }
 
 export interface HostFacts {
@@ -46,6 +52,8 @@ export interface HostFacts {
   readonly unmounted: readonly string[]
   /** Agents before 0.5 do not report this. */
   readonly installers?: readonly InstallerStatus[]
+  /** The output of `driverUpdatesScript`. Version 0.4 does not send it. */
+  readonly driverUpdates?: string | undefined
   /** One open port from each range that is otherwise opened on demand. */
   readonly ports: readonly DoctorPort[]
 }
@@ -97,12 +105,17 @@ function localProbes(host: ProbedHost, certificate: () => string) {
     /** `paths` are the host paths to examine. */
     async facts(paths: readonly string[]): Promise<HostFacts> {
       const installers = Promise.all([checkInstaller('uv'), checkInstaller('micromamba')])
-      const [{ docker, disk }, mounts] = await Promise.all([dockerFacts(host.engine), statusesOf(paths)])
+      const [{ docker, disks = [] }, mounts, driverUpdates] = await Promise.all([
+        dockerFacts(host.engine),
+        statusesOf(paths),
+        ask('sh', ['-c', driverUpdatesScript], 10_000).catch(() => undefined),
+      ])
       return {
         docker,
         mounts,
         certificate: certificate(),
-        disks: disk ? [...host.disks(), disk] : host.disks(),
+        driverUpdates,
+        disks: [...host.disks(), ...disks],
         unmounted: await unmountedPoints().catch(() => []),
         installers: await installers,
         ports: await listen(),
@@ -117,20 +130,24 @@ const dial = ({ host, port }: { host: string; port: number }): Promise<string | 
     ({ code = 'ETIMEDOUT' }: NodeJS.ErrnoException) => (code === 'ABORT_ERR' ? 'ETIMEDOUT' : code),
   )
 
-async function dockerFacts(
+/** Returns the engine's version, and the disks of its data and its images. */
+export async function dockerFacts(
   engine: DockerEngine | null,
-): Promise<Pick<HostFacts, 'docker'> & { disk?: Disk }> {
+): Promise<Pick<HostFacts, 'docker'> & { disks?: Disk[] }> {
   if (!engine) return { docker: null }
   async function query(of: DockerEngine) {
     const docker = { version: (await (await of.client()).version()).Version }
-    const { DockerRootDir: path = '' } = await of.facts()
-    // The agent may not see the engine's files.
-    const stats = await statfs(path).catch(() => undefined)
-    if (!stats) return { docker }
-    return {
-      docker,
-      disk: { path, free: stats.bavail * stats.bsize, floor: floorOf(stats.blocks * stats.bsize) },
+    const facts = await of.facts()
+    const layers = await layersDirectory(facts)
+    const disks: Disk[] = []
+    for (const path of new Set([facts.DockerRootDir ?? '', layers ?? ''])) {
+      // The agent may not see the engine's files.
+      const stats = await statfs(path).catch(() => undefined)
+      if (!stats) continue
+      const disk = { path, free: stats.bavail * stats.bsize, floor: floorOf(stats.blocks * stats.bsize) }
+      disks.push(path === layers ? { ...disk, images: { containerd: usesContainerd(facts) } } : disk)
     }
+    return { docker, disks }
   }
   return within(10_000, query(engine), 'the Docker Engine').catch((error: Error) => ({
     docker: { error: error.message },

@@ -101,7 +101,8 @@
         <Button kind="primary" type="submit" busy={!!running}>{t.run}</Button>
         {#if running}<Button onclick={() => running?.abort()}>{t.stop}</Button>{/if}
         <p role="status">
-          {#if results.length}<strong>{t.counts(count('passed'), count('failed'), count('skipped'))}</strong
+          {#if results.length}<strong
+              >{t.counts(count('passed'), count('failed'), count('skipped'), count('warning'))}</strong
             >{/if}
           {#if running}<span class="muted">{step} …</span>{/if}
         </p>

@@ -6,14 +6,14 @@
   import RichText from '../../ui/RichText.svelte'
 
   const { result }: { result: DoctorCheck } = $props()
-  const tones = { passed: 'good', failed: 'bad', skipped: 'neutral' } as const
+  const tones = { passed: 'good', warning: 'warn', failed: 'bad', skipped: 'neutral' } as const
 </script>
 
 <li>
   <span><Badge tone={tones[result.status]}>{t[result.status]}</Badge></span>
   <strong>{checkNames[result.check]}</strong>
   <div>
-    <p class:muted={result.status !== 'failed'}><RichText text={localized(result)} /></p>
+    <p class:muted={!result.fix}><RichText text={localized(result)} /></p>
     {#if result.fix}
       <p>
         <strong>{t.fix}</strong>

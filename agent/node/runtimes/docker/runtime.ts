@@ -56,6 +56,7 @@ import { checkUnfilteredPort, servesLowPort } from './low-ports.ts'
 import { networkName, Networks } from './network.ts'
 import { OomKills } from './oom.ts'
 import { pauseContainer, signalProcesses } from './pause.ts'
+import type { SubnetSettings } from './subnets.ts'
 import { withSupervisor } from './supervisor.ts'
 import { networkOf } from './task-network.ts'
 import { homeOf, makePerson, personFiles } from '../../environment/task-user.ts'
@@ -93,6 +94,7 @@ export interface DockerOptions {
   readonly binds?: readonly Bind[]
   /** Returns the current settings. Without it, the default rules apply. */
   readonly firewall?: () => FirewallSettings
+  readonly subnets?: () => SubnetSettings
 }
 
 /** Runs attempts as Docker containers. All its state is in the engine, where it is found by labels. */
@@ -113,7 +115,7 @@ export class DockerRuntime implements Runtime {
     this.#options = options
     this.#images = options.images ?? new EngineImages({ engine: options.engine })
     this.#imageFiles = new ImageReaders(options.owner)
-    this.#networks = new Networks(options.owner, options.formerly)
+    this.#networks = new Networks(options.owner, options.formerly, options.subnets)
     this.#firewall = new TaskFirewall(options.engine, this.#networks, options.firewall)
     this.#logs = new ContainerLogs(options.engine.socketPath)
     this.selfTest = new SelfTest({
@@ -148,6 +150,7 @@ export class DockerRuntime implements Runtime {
 
   /** Repairs the network rules. Returns why they are not enforced, or null if they are. Throws if Docker is down. */
   async enforceFirewall(): Promise<Message | null> {
+    void this.#networks.removeMisplaced(this.#options.engine, (docker) => this.#ready?.forget(docker))
     const fault = await this.#firewall.enforce()
     return this.#bridges(await this.#options.engine.facts()) ? fault : message('network.no_bridge')
   }
