@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream'
 import type {
   Actor,
   AgentLog,
@@ -85,6 +86,12 @@ export interface ServiceDeps {
   readonly authority: Pick<CaRotation, 'rotate' | 'finish'>
   /** Returns the public key (PEM) that verifies releases, or undefined if this agent has none. */
   readonly releaseKey: () => Promise<string | undefined>
+  /** The running agent's package. `pack` streams it as a .tar.gz file, or throws ProblemError. */
+  readonly ownPackage: {
+    readonly version: string
+    readonly platform: string
+    readonly pack: () => Promise<Readable>
+  }
   /** Returns the certificate (PEM) that this agent presents to new connections. */
   readonly certificate: () => string
   /** Returns the current metrics of this agent. */

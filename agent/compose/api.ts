@@ -25,7 +25,7 @@ import type { Host } from './node.ts'
 import type { BlobStores } from './blob-stores.ts'
 import { createServices } from './services.ts'
 import type { Stores } from './stores.ts'
-import { releaseKey } from './upgrade.ts'
+import { ownPackage, releaseKey } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 import { HostModels } from '../api/data/host-models.ts'
 import { Sandboxes } from '../api/data/sandboxes.ts'
@@ -138,6 +138,7 @@ export async function openApi(
     families: () => monitor.families(),
     traffic: meter,
     releaseKey: () => releaseKey,
+    ownPackage,
     load: (query) => load.read(query),
     agentLog: (query) => recent.read(query),
     host: {

@@ -3,6 +3,7 @@ import { shippedFiles } from '../daemon/shipped-files.ts'
 import { levelOf } from '../state/rules/upgrade.ts'
 import { formatAtLevel, raiseFormat } from '../store/data-directory/data-folder.ts'
 import { NodeUpgrade } from '../upgrade/node.ts'
+import { packOwnPackage } from '../upgrade/own-package.ts'
 import { agentVersion } from '../daemon/version.ts'
 import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
@@ -10,6 +11,13 @@ import type { BlobStores } from './blob-stores.ts'
 
 /** The public key that verifies releases. Undefined in a source checkout that has never been packaged. */
 export const releaseKey = readFile(shippedFiles.releaseKey, 'utf8').catch(() => undefined)
+
+/** The package of the running agent, for hosts that join. */
+export const ownPackage = {
+  version: agentVersion,
+  platform: `linux-${process.arch}`,
+  pack: () => packOwnPackage(shippedFiles.packScript),
+}
 
 /** Starts upgrade handling. `replaced` resolves when the agent must restart as another version. */
 export async function openUpgrade(

@@ -52,6 +52,8 @@ export const shippedFiles = {
   templates: here('../../resources/templates'),
   /** The demo experiment and its data. */
   demo: here('../../resources/demo'),
+  /** Packs the agent's own files for a new host. It is empty unless the agent is packaged. */
+  packScript: '',
   /** The CLI that users install from the cluster, and the directory of its installers. */
   cli: here('../../dist/cli/submarine.mjs'),
   cliInstallers: here('../../resources/cli-installer'),

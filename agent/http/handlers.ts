@@ -250,6 +250,10 @@ export function coreHandlers(services: CoreServices) {
       const { sha256, ...file } = await upgrade.file(actor, params.release, params.file)
       return { ...file, ...inert, etag: sha256 }
     },
+    'agentPackage.download': async ({ actor, params }) => {
+      const { sha256, ...file } = await upgrade.agentPackage(actor, params.platform)
+      return { ...file, ...inert, etag: sha256 }
+    },
     'upgrade.get': ({ actor, query }) => upgrade.get(actor, query),
     'upgrade.start': ({ actor, body }) => upgrade.start(actor, body),
     'upgrade.pause': ({ actor }) => upgrade.pause(actor),

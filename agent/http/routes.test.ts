@@ -212,6 +212,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     provider: id === 'identityProviders.delete' ? 'former' : 'lab',
     asset: 'install.sh',
     release: '9.0.0',
+    platform: 'linux-x64',
     file: 'agent-x64.tar.gz',
     upload: 'upload-1',
     shell: '0b8f6a9e-2f6c-4c47-8d5a-5f2f0e1c9a11',

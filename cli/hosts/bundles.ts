@@ -1,9 +1,25 @@
-import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+// Where the agent that is installed on hosts comes from.
+import { spawn } from 'node:child_process'
+import { createHash, createPublicKey } from 'node:crypto'
+import { once } from 'node:events'
+import { createWriteStream, existsSync } from 'node:fs'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { createPublicKey } from 'node:crypto'
-import { type Bundles, findBundles, openBundles } from '../../onboarding/index.ts'
+import { text } from 'node:stream/consumers'
+import { pipeline } from 'node:stream/promises'
+import type { Client } from '../../contract/api/client.ts'
+import {
+  type Bundle,
+  type Bundles,
+  findBundles,
+  type Host,
+  openBundles,
+  platformOn,
+} from '../../onboarding/index.ts'
 import { UsageError } from '../failure.ts'
+import { ProgressLine } from '../output/progress.ts'
+import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { buildBundles } from './build-bundles.ts'
 
@@ -12,49 +28,135 @@ export interface BundleOptions {
   readonly key?: string
 }
 
-/** The root of the source tree, if this program runs from source. */
-const source = path.resolve(import.meta.dirname, '../..')
-const packager = path.join(source, 'resources/agent-package/package.ts')
-
-/**
- * Returns the agent packages to install, by platform: those given with --bundle, or else the newest next to this
- * program or in the working directory. When run from source, it builds them if there are none.
- */
-export async function bundlesFor(terminal: Terminal, options: BundleOptions): Promise<Bundles> {
-  const isSource = existsSync(packager)
-  const dist = path.join(source, 'dist')
-  let files = options.bundle?.map((file) => path.resolve(terminal.cwd, file))
-  if (files === undefined) {
-    const directories = isSource
-      ? [dist]
-      : [path.dirname(process.execPath), import.meta.dirname, terminal.cwd]
-    let found = await findBundles(directories)
-    if (found.size === 0 && isSource) {
-      await buildBundles(terminal, ['x64', 'arm64'])
-      found = await findBundles(directories)
-    }
-    files = [...found.values()]
-  }
-  if (!files.length)
-    throw new UsageError('No agent package found.', 'Use --bundle submarine-agent-VERSION-linux-x64.tar.gz.')
-  return openBundles(files, () => releaseKey(terminal, options.key, isSource))
+export interface BundleRequest extends BundleOptions {
+  readonly hosts: readonly Host[]
+  /** The cluster that the hosts join. Absent if they create one. */
+  readonly client?: Client
 }
 
-/** Returns the key that signs agent packages: the one given with --key, or else this program's release key. */
-async function releaseKey(terminal: Terminal, key: string | undefined, isSource: boolean): Promise<string> {
-  const file =
-    key === undefined
-      ? path.join(
-          isSource
-            ? path.join(source, '.submarine/release-key.pem')
-            : path.join(import.meta.dirname, 'release.pub'),
-        )
-      : path.resolve(terminal.cwd, key)
-  const pem = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+type Architecture = 'x64' | 'arm64'
+
+/** The root of the source tree, if this program runs from source. */
+const source = path.resolve(import.meta.dirname, '../..')
+const isSource = existsSync(path.join(source, 'resources/agent-package/package.ts'))
+/** The unpacked or installed agent package, if this program is part of one. */
+const ownPackage = path.dirname(import.meta.dirname)
+const isPackaged = process.execPath === path.join(ownPackage, 'bin/node')
+
+/**
+ * Runs `work` with the agent packages for the hosts' architectures: those given with --bundle, or else the cluster's.
+ * A new cluster gets this program's own agent, which a clone builds first.
+ */
+export async function withBundles<T>(
+  terminal: Terminal,
+  request: BundleRequest,
+  work: (bundles: Bundles) => Promise<T>,
+): Promise<T> {
+  const { hosts, client, bundle, key } = request
+  const given = bundle?.map((file) => path.resolve(terminal.cwd, file))
+  if (given) return work(await verified(terminal, given, key))
+  const platforms = await Promise.all(hosts.map(platformOn))
+  // The checks report any other architecture.
+  const wanted = (['x64', 'arm64'] as const).filter((name) => platforms.includes(`linux-${name}`))
+  if (!client && isSource) return work(await verified(terminal, await buildBundles(terminal, wanted), key))
+  const directory = await mkdtemp(path.join(tmpdir(), 'submarine-agent-'))
+  try {
+    const bundles: Bundle[] = []
+    for (const name of wanted) {
+      const file = path.join(directory, `submarine-agent-linux-${name}.tar.gz`)
+      if (client) bundles.push(await download(terminal, client, name, file))
+      else if (isPackaged && name === process.arch) bundles.push(await packOwn(terminal, name, file))
+      else bundles.push(...(await verified(terminal, [await findArchive(terminal, name)], key)).values())
+    }
+    return await work(new Map(bundles.map((one) => [one.platform, one])))
+  } finally {
+    await rm(directory, { recursive: true, force: true })
+  }
+}
+
+/** The connection authenticates the node. The ETag of an imported release's archive is its signed digest. */
+async function download(terminal: Terminal, client: Client, name: Architecture, file: string) {
+  const platform = `linux-${name}` as const
+  terminal.err(`Downloading the cluster's agent for ${platform} …\n`)
+  const { body, headers } = await client.raw('agentPackage.download', { params: { platform } })
+  const progress = new ProgressLine(terminal, 'Downloading')
+  const total = Number(headers.get('content-length')) || undefined
+  const saved = await save(body ?? [], file, (bytes) => progress.update(bytes, total))
+    .catch((error: Error) => {
+      throw new UsageError(`Failed to download the agent: ${error.message}.`, 'Run the command again.')
+    })
+    .finally(() => progress.clear())
+  const signed = headers.get('etag')
+  if (signed !== null && !signed.includes(saved.sha256))
+    throw new UsageError('The downloaded agent does not match its signed digest.', 'Run the command again.')
+  return { ...saved, platform }
+}
+
+/** This program is already trusted with root, so its own files need no signature. */
+async function packOwn(terminal: Terminal, name: Architecture, file: string): Promise<Bundle> {
+  terminal.err(`Preparing the agent in ${plain(ownPackage)} …\n`)
+  const packer = spawn('/bin/sh', [path.join(ownPackage, 'pack.sh')])
+  const [saved, errors] = await Promise.all([
+    save(packer.stdout, file),
+    text(packer.stderr),
+    once(packer, 'exit'),
+  ])
+  if (packer.exitCode === 0) return { ...saved, platform: `linux-${name}` }
+  throw new UsageError(
+    `Cannot use the agent in ${ownPackage}: ${errors.split('\n')[0]}`,
+    'Unpack the archive again, or use --bundle FILE.',
+  )
+}
+
+async function save(
+  content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  file: string,
+  progress?: (bytes: number) => void,
+): Promise<Omit<Bundle, 'platform'>> {
+  const hash = createHash('sha256')
+  let bytes = 0
+  async function* counted() {
+    for await (const chunk of content) {
+      hash.update(chunk)
+      bytes += chunk.length
+      progress?.(bytes)
+      yield chunk
+    }
+  }
+  await pipeline(counted, createWriteStream(file))
+  return { file, bytes, sha256: hash.digest('hex') }
+}
+
+async function findArchive(terminal: Terminal, name: Architecture): Promise<string> {
+  const file = (await findBundles([terminal.cwd])).get(`linux-${name}`)
+  if (!file)
     throw new UsageError(
-      `Cannot read the package signing key ${file}: ${error.code ?? error.message}.`,
-      'Use --key submarine-release.pub.',
+      `This CLI has no agent for linux-${name}.`,
+      `Use --bundle submarine-agent-VERSION-linux-${name}.tar.gz, once for each architecture of the hosts.`,
     )
-  })
-  return createPublicKey(pem).export({ type: 'spki', format: 'pem' }).toString()
+  terminal.err(`Using ${plain(file)}.\n`)
+  return file
+}
+
+const verified = (terminal: Terminal, files: readonly string[], key: string | undefined): Promise<Bundles> =>
+  openBundles(files, () => publicKey(terminal, key))
+
+/** Returns the public key that verifies agent packages: the one given with --key, or else this program's release key. */
+async function publicKey(terminal: Terminal, key: string | undefined): Promise<string> {
+  const own = isSource
+    ? path.join(source, 'dist/submarine-release.pub')
+    : path.join(import.meta.dirname, 'release.pub')
+  const file = key === undefined ? own : path.resolve(terminal.cwd, key)
+  try {
+    const pem = await readFile(file, 'utf8')
+    return createPublicKey(pem).export({ type: 'spki', format: 'pem' }).toString()
+  } catch (error) {
+    const reason = (error as NodeJS.ErrnoException).code
+    throw new UsageError(
+      key === undefined
+        ? 'This CLI has no public key to verify the agent package with.'
+        : `Cannot read the public key ${file}: ${reason}.`,
+      'Use --key submarine-release.pub, the public key that came with the package. For an SSH key, use -i.',
+    )
+  }
 }

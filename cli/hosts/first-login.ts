@@ -34,7 +34,7 @@ export async function firstLogin(
   const context = saved ?? (await logIn(terminal, created))
   if (chosen === undefined) {
     // The summary repeats it, but a host that fails to join ends the command before the summary.
-    terminal.err(`Password for admin: ${password}\n`)
+    terminal.err(`Created the user admin with the password ${password} (save it now).\n`)
     return
   }
   const { client, transport } = connect(terminal, context)

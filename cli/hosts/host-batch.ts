@@ -1,6 +1,7 @@
 import { render } from '../../contract/messages/hosts.ts'
 import {
   type AskCluster,
+  type Bundles,
   type Check,
   check,
   type CreatedCluster,
@@ -21,11 +22,12 @@ import { plain } from '../output/table.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 import { installAgent } from './install.ts'
-import { type BundleOptions, bundlesFor } from './bundles.ts'
+import { type BundleOptions, withBundles } from './bundles.ts'
 import { readCredentials, sshLogin, type SshCredentials, type SshOptions, firstLine } from './ssh-login.ts'
 import { savedLogin, firstLogin } from './first-login.ts'
 import { type HostPlan, planInstall, runPreflight, requireChecksPassed } from './preflight.ts'
 import { openMemberFirewalls } from './member-firewalls.ts'
+import { localLogin, withAddress } from './this-machine.ts'
 
 export interface HostBatchOptions extends SshOptions, BundleOptions {
   readonly fix?: boolean
@@ -34,6 +36,8 @@ export interface HostBatchOptions extends SshOptions, BundleOptions {
   readonly yes?: boolean
   readonly ignore?: readonly string[]
   readonly name?: string
+  /** This machine's IP address, if no hosts are given. */
+  readonly advertise?: string
   readonly adminPasswordFile?: string
 }
 
@@ -49,7 +53,10 @@ export interface CreateResult {
   readonly nodes: readonly Installed[]
 }
 
-/** Connects to all hosts first, so that every prompt comes before the work starts, and disconnects at the end. */
+/**
+ * Connects to all hosts first, so that every prompt comes before the work starts, and disconnects at the end. Without
+ * targets, the host is this machine.
+ */
 async function withHosts<T>(
   terminal: Terminal,
   targets: readonly string[],
@@ -61,11 +68,29 @@ async function withHosts<T>(
   const hosts: Host[] = []
   const answers = { current: await readCredentials(terminal, options) }
   try {
+    if (!targets.length) hosts.push(await localLogin(terminal, answers))
     for (const target of targets) hosts.push(await sshLogin(terminal, target, options, answers))
     return await work(hosts, answers.current)
   } finally {
     for (const host of hosts) host.close()
   }
+}
+
+/** Like `withHosts`, for work that needs the address of each host. */
+function withAddressedHosts<T>(
+  terminal: Terminal,
+  targets: readonly string[],
+  options: HostBatchOptions,
+  work: (hosts: readonly Host[]) => Promise<T>,
+): Promise<T> {
+  if (targets.length && options.advertise !== undefined)
+    throw new UsageError(
+      '--advertise applies only to this machine.',
+      'Remove it. A host advertises the address at which SSH reaches it.',
+    )
+  const addressed = async (host: Host) =>
+    host.isLocal ? withAddress(terminal, host, options.advertise) : host
+  return withHosts(terminal, targets, options, async (hosts) => work(await Promise.all(hosts.map(addressed))))
 }
 
 const addressesOf = (hosts: readonly Host[]): string[] => hosts.map(({ address }) => address)
@@ -79,7 +104,7 @@ export const checkAll = (
   targets: readonly string[],
   options: HostBatchOptions,
 ): Promise<{ host: string; checks: Check[] }[]> =>
-  withHosts(terminal, targets, options, async (hosts) => {
+  withAddressedHosts(terminal, targets, options, async (hosts) => {
     const { contexts } = await loadConfig(terminal)
     const checked = []
     for (const host of hosts) {
@@ -112,43 +137,55 @@ export async function createAll(
 ): Promise<CreateResult> {
   const chosen = options.adminPasswordFile
   const password = chosen === undefined ? undefined : await firstLine(terminal, chosen)
-  const bundles = await bundlesFor(terminal, options)
-  return withHosts(terminal, targets, options, async (hosts) => {
-    const [first, ...rest] = hosts
-    if (!first) throw new UsageError('No host specified.')
-    const there = await nodeOn(first)
-    // If the first host is installed and its login is saved, an earlier run created the cluster.
-    const done = there && !there.unfinished && (await savedLogin(terminal, there.cluster.id))
-    const members = done ? await membersOf(terminal, there.cluster.id) : undefined
-    const common = { platforms: [...bundles.keys()], nodes: [...addressesOf(hosts), ...(members ?? [])] }
-    const wanted = { ...common, ...(there ? { cluster: there.cluster.id } : {}) }
-    // The first host is checked again, because its firewall must admit hosts that the earlier run did not have.
-    const { checks, storeDir } = await planInstall(terminal, first, done ? wanted : common, options)
-    const plans: HostPlan[] = []
-    for (const host of rest) plans.push(await planInstall(terminal, host, wanted, options))
-    requireChecksPassed([...checks, ...plans.flatMap((plan) => plan.checks)], options)
-    const result: { created?: CreatedCluster } = {}
-    const logIn = async (created: CreatedCluster) => {
-      await firstLogin(terminal, created, password)
-      result.created = created
-    }
-    const installFirst = (mode: InstallMode) => installAgent(terminal, first, { bundles, mode, storeDir })
-    const founder = done
-      ? await withJoinMode(terminal, there.cluster.id, installFirst)
-      : await installFirst({ kind: 'create', clusterName: options.name ?? 'lab', logIn })
-    const others = await withJoinMode(terminal, founder.cluster.id, (mode, connection) =>
-      joinEach(terminal, connection, plans, { mode, bundles }),
+  return withAddressedHosts(terminal, targets, options, (hosts) => {
+    if (hosts[0]?.isLocal)
+      terminal.err(`Creating a cluster on this machine, with the address ${hosts[0].address}.\n`)
+    return withBundles(terminal, { ...options, hosts }, (bundles) =>
+      createOn(terminal, hosts, { bundles, password }, options),
     )
-    const { ca = '', name, ssh } = await savedContext(terminal, founder.cluster.id)
-    return {
-      cluster: founder.cluster,
-      origin: `https://${founder.address}`,
-      ssh,
-      ca_sha256: readCa(ca, `Context ${name}`).sha256,
-      password: password === undefined ? (result.created?.password ?? null) : null,
-      nodes: [founder, ...others],
-    }
   })
+}
+
+async function createOn(
+  terminal: Terminal,
+  hosts: readonly Host[],
+  { bundles, password }: { bundles: Bundles; password: string | undefined },
+  options: HostBatchOptions,
+): Promise<CreateResult> {
+  const [first, ...rest] = hosts
+  if (!first) throw new UsageError('No host specified.')
+  const there = await nodeOn(first)
+  // If the first host is installed and its login is saved, an earlier run created the cluster.
+  const done = there && !there.unfinished && (await savedLogin(terminal, there.cluster.id))
+  const members = done ? await membersOf(terminal, there.cluster.id) : undefined
+  const common = { platforms: [...bundles.keys()], nodes: [...addressesOf(hosts), ...(members ?? [])] }
+  const wanted = { ...common, ...(there ? { cluster: there.cluster.id } : {}) }
+  // The first host is checked again, because its firewall must admit hosts that the earlier run did not have.
+  const { checks, storeDir } = await planInstall(terminal, first, done ? wanted : common, options)
+  const plans: HostPlan[] = []
+  for (const host of rest) plans.push(await planInstall(terminal, host, wanted, options))
+  requireChecksPassed([...checks, ...plans.flatMap((plan) => plan.checks)], options)
+  const result: { created?: CreatedCluster } = {}
+  const logIn = async (created: CreatedCluster) => {
+    await firstLogin(terminal, created, password)
+    result.created = created
+  }
+  const installFirst = (mode: InstallMode) => installAgent(terminal, first, { bundles, mode, storeDir })
+  const founder = done
+    ? await withJoinMode(terminal, there.cluster.id, installFirst)
+    : await installFirst({ kind: 'create', clusterName: options.name ?? 'lab', logIn })
+  const others = await withJoinMode(terminal, founder.cluster.id, (mode, connection) =>
+    joinEach(terminal, connection, plans, { mode, bundles }),
+  )
+  const { ca = '', name, ssh } = await savedContext(terminal, founder.cluster.id)
+  return {
+    cluster: founder.cluster,
+    origin: `https://${founder.address}`,
+    ssh,
+    ca_sha256: readCa(ca, `Context ${name}`).sha256,
+    password: password === undefined ? (result.created?.password ?? null) : null,
+    nodes: [founder, ...others],
+  }
 }
 
 /** Installs the agent on the hosts and joins them to the cluster that `connection` is logged in to. */
@@ -163,10 +200,9 @@ export async function joinAll(
     throw new UsageError('A cluster has one tie-breaker. Specify one host.')
   if (tieBreaker && options.storeDir)
     throw new UsageError('A tie-breaker stores no files. Remove --store-dir.')
-  const bundles = await bundlesFor(terminal, options)
   const { id } = await connection.client.call('cluster.get', { query: {} })
   const mode = joinMode(id, (job) => job(connection.client))
-  return withHosts(terminal, targets, options, async (hosts, credentials) => {
+  const joinTo = async (hosts: readonly Host[], credentials: SshCredentials, bundles: Bundles) => {
     const { items } = await connection.client.call('nodes.list', {})
     const [members, added] = [await nodeAddresses(connection.client), addressesOf(hosts)]
     const wanted = { platforms: [...bundles.keys()], cluster: id, nodes: [...members, ...added], tieBreaker }
@@ -187,7 +223,12 @@ export async function joinAll(
         options,
       })
     return joined
-  })
+  }
+  return withHosts(terminal, targets, options, (hosts, credentials) =>
+    withBundles(terminal, { ...options, hosts, client: connection.client }, (bundles) =>
+      joinTo(hosts, credentials, bundles),
+    ),
+  )
 }
 
 /** Installs in parallel, because uploads take most of the time. A failure is thrown once all hosts have finished. */

@@ -24,7 +24,7 @@ export const installAgent = (
     print(event)
     if (hasBegun && event.type === 'step' && event.state === 'failed')
       terminal.err(
-        `  ${plain(host.target)}  ${stepTitles[event.step]}: failed. To resume, run this command again. To undo, run: submarine cluster host clean ${plain(host.target)}\n`,
+        `  ${plain(host.target)}  ${stepTitles[event.step]}: failed. To resume, run this command again. To undo, run: submarine cluster host clean${host.isLocal ? '' : ` ${plain(host.target)}`}\n`,
       )
   })
 }

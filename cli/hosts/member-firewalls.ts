@@ -6,6 +6,7 @@ import { confirm } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { checkLine, type HostPlan } from './preflight.ts'
 import { type SshCredentials, sshLogin, type SshOptions } from './ssh-login.ts'
+import { isOwnAddress, localLogin } from './this-machine.ts'
 
 export interface Join {
   /** The nodes before the join. */
@@ -63,13 +64,17 @@ async function isAllowed(
 async function fixMember(terminal: Terminal, join: Join, member: Member): Promise<boolean> {
   const title = `${terminal.paint('bold', plain(member.name))}\n`
   const failures = new Set<string>()
-  for (const target of new Set(join.plans.flatMap(({ host }) => targetsOf(member, host)))) {
+  // The node on which this command runs may have no SSH server.
+  const isLocal = isOwnAddress(hostOf(member))
+  const targets = isLocal ? [member.name] : join.plans.flatMap(({ host }) => targetsOf(member, host))
+  const answers = { current: join.credentials }
+  for (const target of new Set(targets)) {
     let host: Host | undefined
     try {
       // Without prompts, credentials go only to hosts whose keys the user already trusts.
-      host = await sshLogin({ ...terminal, interactive: false }, target, join.options, {
-        current: join.credentials,
-      })
+      host = isLocal
+        ? await localLogin(terminal, answers)
+        : await sshLogin({ ...terminal, interactive: false }, target, join.options, answers)
       if ((await nodeOn(host))?.node === member.id) {
         const check = await repair(host, 'firewall', { nodes: join.nodes })
         terminal.err(title + checkLine(terminal, check))

@@ -47,21 +47,24 @@ export async function runPreflight(
 ): Promise<Check[]> {
   terminal.err(`${terminal.paint('bold', plain(host.target))}\n`)
   const show = (check: Check) => terminal.err(checkLine(terminal, check))
-  const checks = await preflight(host, wanted, show)
+  const improves = ({ id }: Check) => fix && id === 'restore' && !ignore.includes(id)
+  const isBroken = (check: Check) => (blocksInstall(check, ignore) || improves(check)) && check.fixable
+  // The user must not be told to run a command that --fix is about to run.
+  const checks = await preflight(host, wanted, (check) =>
+    show(fix && isBroken(check) ? { ...check, command: null } : check),
+  )
   const after: Check[] = []
   for (const first of checks) {
     // Some checks need Docker, which an earlier fix may have started.
     const isStale = first.state === 'unknown' && after.some((one) => !checks.includes(one))
     const check = isStale ? await runCheck(host, first.id, wanted) : first
     if (isStale) show(check)
-    const improves = fix && check.id === 'restore' && !ignore.includes(check.id)
-    const broken = (blocksInstall(check, ignore) || improves) && check.fixable
     const ask = () =>
       confirm(
         terminal,
         `${check.title}: ${plain(render(check.what))}. Run \`${plain(check.command ?? '')}\` on the host?`,
       )
-    if (broken && (fix || (terminal.interactive && !yes && (await ask())))) {
+    if (isBroken(check) && (fix || (terminal.interactive && !yes && (await ask())))) {
       terminal.err(`  Fixing: ${plain(check.command ?? '')}\n`)
       const repaired = await repair(host, check.id, wanted, progressOf(terminal))
       show(repaired)

@@ -38,7 +38,7 @@ const questions = {
 } as const
 
 /** Connects to a host over SSH, and prompts up to three times for missing credentials. Throws HostError. */
-export async function sshLogin(
+export function sshLogin(
   terminal: Terminal,
   target: string,
   options: SshOptions,
@@ -48,24 +48,37 @@ export async function sshLogin(
   const identity =
     options.identity === undefined ? {} : { identity: path.resolve(terminal.cwd, options.identity) }
   let hostKey: string | undefined
-  for (let tries = 0; ;) {
+  const logIn = () =>
+    connect({ target, ...identity, ...answers.current, ...(hostKey ? { hostKey } : {}) }, knownHosts)
+  return withPrompts(terminal, target, answers, () =>
+    logIn().catch(async (error: unknown) => {
+      const isNewHost = error instanceof HostError && error.code === 'host_key_unknown'
+      if (!isNewHost || !error.hostKey || hostKey !== undefined) throw error
+      hostKey = await confirmHostKey(terminal, error, error.hostKey, options.hostKey ?? [])
+      return logIn()
+    }),
+  )
+}
+
+/** Calls `logIn`, and on a terminal up to three more times, each after adding the missing credential to `answers`. */
+export async function withPrompts(
+  terminal: Terminal,
+  target: string,
+  answers: { current: SshCredentials },
+  logIn: () => Promise<Host>,
+): Promise<Host> {
+  for (let tries = 0; ; tries++) {
     try {
-      return await connect(
-        { target, ...identity, ...answers.current, ...(hostKey ? { hostKey } : {}) },
-        knownHosts,
-      )
+      return await logIn()
     } catch (error) {
-      if (!(error instanceof HostError)) throw error
-      if (error.code === 'host_key_unknown' && error.hostKey && hostKey === undefined)
-        hostKey = await confirmHostKey(terminal, error, error.hostKey, options.hostKey ?? [])
-      else if (error.code in questions && terminal.interactive && tries++ < 3) {
-        terminal.err(`${plain(error.message)}\n`)
-        const field = questions[error.code as keyof typeof questions]
-        answers.current = {
-          ...answers.current,
-          [field]: await askPassword(terminal, questionFor(error, target)),
-        }
-      } else throw error
+      const canAsk = error instanceof HostError && error.code in questions && terminal.interactive
+      if (!canAsk || tries === 3) throw error
+      terminal.err(`${plain(error.message)}\n`)
+      const field = questions[error.code as keyof typeof questions]
+      answers.current = {
+        ...answers.current,
+        [field]: await askPassword(terminal, questionFor(error, target)),
+      }
     }
   }
 }

@@ -7,7 +7,6 @@ import { HostError } from '../../client/host-error.ts'
 /** A verified agent archive for one platform. */
 export interface Bundle {
   readonly file: string
-  readonly version: string
   /** Such as `linux-x64`. */
   readonly platform: string
   readonly bytes: number
@@ -33,15 +32,14 @@ export async function openBundles(
  * Throws HostError `bundle_unreadable` or `bundle_not_signed`.
  */
 async function openBundle(file: string, key: string): Promise<Bundle> {
-  const [, version, platform] = named.exec(path.basename(file)) ?? []
-  if (version === undefined || platform === undefined)
-    throw new HostError('bundle_unreadable', message('bundle.badName', { file }))
+  const platform = named.exec(path.basename(file))?.[2]
+  if (platform === undefined) throw new HostError('bundle_unreadable', message('bundle.badName', { file }))
   const [content, signature] = await Promise.all([read(file), read(`${file}.sig`)])
   const bytes = Buffer.from(signature.toString(), 'base64')
   if (!verify(null, content, createPublicKey(key), bytes))
     throw new HostError('bundle_not_signed', message('bundle.badSignature', { file }))
   const sha256 = createHash('sha256').update(content).digest('hex')
-  return { file, version, platform, bytes: content.length, sha256 }
+  return { file, platform, bytes: content.length, sha256 }
 }
 
 const read = (file: string): Promise<Buffer> =>

@@ -164,7 +164,7 @@ const newPassword = (): string =>
 
 async function addressOf(host: Host): Promise<string> {
   let address = host.address
-  if (/^(127\.|::1$|::ffff:127\.)/.test(address))
+  if (!host.isLocal && /^(127\.|::1$|::ffff:127\.)/.test(address))
     address = (await host.run('hostname -I', { asUser: true })).out.trim().split(' ')[0] || address
   return address.includes(':') ? `[${address}]:7460` : `${address}:7460`
 }

@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns/promises'
 import https from 'node:https'
+import { isIP } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Client } from '../../contract/api/client.ts'
 import { failedWith } from '../../contract/api/problem.ts'
@@ -39,6 +40,14 @@ export async function nodeOn(host: Host): Promise<NodeOnHost | undefined> {
     unfinished: fact('unfinished') !== '',
     ...(fact('tie_breaker') !== '' && { tieBreaker: true }),
   }
+}
+
+/** Returns the IP address that an installation gave the host's node, or undefined if the host is not in a cluster. */
+export async function advertisedAddress(host: Host): Promise<string | undefined> {
+  if (!(await nodeOn(host))) return undefined
+  const saved = factsOf((await host.run(stateScript)).out)('advertise')
+  const address = saved.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
+  return isIP(address) ? address : undefined
 }
 
 /** Returns the mode that joins hosts to the cluster with this ID. `withClient` runs a job as an admin of that cluster. */
@@ -161,14 +170,14 @@ function routeFinder(host: Host, origin: string, ca: string): () => Promise<{ ss
     })
     if (listening.code !== 0) return undefined
     const reasons: string[] = []
-    for (const ssh of new Set([undefined, host.jump, host.target])) {
+    for (const ssh of host.isLocal ? [undefined] : new Set([undefined, host.jump, host.target])) {
       const status = await statusOf(origin, ca, ssh)
       if (status === 200) return ssh === undefined ? {} : { ssh }
       if (!(status instanceof Error)) return undefined
       reasons.push(status.message)
     }
     // Many failed SSH logins could get this computer banned.
-    if (++failures < 3) return undefined
+    if (host.isLocal || ++failures < 3) return undefined
     throw new HostError('step_failed', message('ssh.noTunnel', { origin, reasons: reasons.join('; ') }), {
       hint: message('ssh.noTunnelHint'),
     })

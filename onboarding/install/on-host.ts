@@ -50,6 +50,7 @@ export const stateScript = `sed 's/^/installed=/' ${lib}/bundle.sha256 2>/dev/nu
 grep -qs '^started' ${marker} && echo started=yes
 dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1 && echo packaged=yes
 sed -n 's/^SUBMARINE_ADMIN_PASSWORD="\\(.*\\)"$/password=\\1/p' ${settings} 2>/dev/null
+sed -n 's/^SUBMARINE_OPTIONS=.*--advertise \\([^ "]*\\).*/advertise=\\1/p' ${settings} 2>/dev/null
 true`
 
 export interface Settings {

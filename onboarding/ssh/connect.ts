@@ -12,10 +12,11 @@ import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../../client/host-error.ts'
 import { resolveTarget, type Target } from './config.ts'
 import { type HostKeyVerifier, hostKeyVerifier } from './host-key.ts'
-import { type Host, type Link, type Rights, runOn, tryPassword } from './host.ts'
+import { type Host, type Link, runOn } from './host.ts'
 import { keysOf } from './known-hosts.ts'
 import { authMethods, type Login } from './login.ts'
 import { openSshLink } from './openssh.ts'
+import { rightsOf } from './rights.ts'
 import { forward, streamOf } from '../../client/ssh-tunnel.ts'
 import { upload } from './upload.ts'
 
@@ -33,7 +34,8 @@ export async function connect(login: Login, knownHosts: string): Promise<Host> {
     return fallback
   })
   try {
-    const rights = await rightsOf(link, target, login.sudoPassword ?? login.password)
+    const at = { user: target.user, host: target.host }
+    const rights = await rightsOf(link, at, login.sudoPassword ?? login.password)
     const run: Host['run'] = (script, options) => runOn(link, rights, script, options)
     const { out } = await run('echo "$SSH_CONNECTION"', { asUser: true })
     const address = out.trim().split(' ')[2] ?? ''
@@ -177,24 +179,3 @@ const unreachable = ({ host, port, proxyJump }: Target, reason: Message | string
     cause,
     ...(proxyJump && { hint: message('ssh.jumpHint', { host: proxyJump }) }),
   })
-
-/** Finds out how to become root, and uses the password only if sudo requires it. */
-async function rightsOf(link: Link, target: Target, password: string | undefined): Promise<Rights> {
-  const who = await runOn(link, { kind: 'root' }, 'id -u')
-  if (who.out.trim() === '0') return { kind: 'root' }
-  const free = await runOn(link, { kind: 'sudo' }, 'id -u')
-  if (free.out.trim() === '0') return { kind: 'sudo' }
-  const at = { user: target.user, host: target.host }
-  if (free.code === 127)
-    throw new HostError('sudo_refused', message('sudo.missing', at), { hint: message('sudo.missingHint') })
-  if (password === undefined) throw new HostError('sudo_password_needed', message('sudo.passwordNeeded', at))
-  const asked = await tryPassword(link, password)
-  if (asked.out.trim() === '0') return { kind: 'sudo password', password }
-  if (/not in the sudoers|may not run sudo|not allowed/i.test(asked.err))
-    throw new HostError('sudo_refused', message('sudo.denied', at), {
-      command: `usermod -aG sudo '${target.user}'`,
-    })
-  if (/tty/i.test(asked.err))
-    throw new HostError('sudo_refused', message('sudo.tty', at), { hint: message('sudo.ttyHint') })
-  throw new HostError('sudo_password_needed', message('sudo.wrongPassword', at))
-}

@@ -6,7 +6,7 @@ import type { File } from './upload.ts'
 /** A remote command's stdin and stdout. It emits `exit` with the exit code. */
 type Channel = Duplex & { readonly stderr: Readable; close(): void }
 
-/** An SSH login, through ssh2 or the `ssh` program. */
+/** An SSH login, through ssh2 or the `ssh` program, or this machine's shell. */
 export interface Link {
   readonly exec: (command: string, opened: (error: Error | undefined, channel: Channel) => void) => void
   /** Uploads a file as the login user and reports the bytes sent. Throws HostError. */
@@ -34,10 +34,12 @@ export interface RunOptions {
 export type Rights =
   { readonly kind: 'root' | 'sudo' } | { readonly kind: 'sudo password'; readonly password: string }
 
-/** An open SSH connection to a host, with root access. */
+/** An open SSH connection to a host, or this machine, with root access. */
 export interface Host extends Omit<Link, 'exec'> {
-  /** The address as the user gave it, such as `lab@10.0.0.5`. */
+  /** The address as the user gave it, such as `lab@10.0.0.5`. For this machine, its host name. */
   readonly target: string
+  /** Whether the host is this machine, whose commands run without SSH. */
+  readonly isLocal?: true
   readonly user: string
   readonly rights: Rights['kind']
   /** The host's own address in the network in which it was reached. */

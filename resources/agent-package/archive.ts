@@ -25,8 +25,8 @@ export async function filesBelow(directory: string): Promise<string[]> {
 
 /** Returns a file's mode from its name and content, because Windows and some shared disks have no modes. */
 export function modeOf(name: string, content: Buffer): number {
-  // The settings may hold a join token.
-  if (name.endsWith('agent.env')) return 0o600
+  // The settings may hold a join token. The copy among the installed files is only the template.
+  if (name.endsWith('agent.env') && !name.startsWith('usr/lib/')) return 0o600
   const start = content.toString('latin1', 0, 4)
   const isProgram = start === '\x7fELF' && !/\.(node|so)$/.test(name)
   return isProgram || start.startsWith('#!') ? 0o755 : 0o644

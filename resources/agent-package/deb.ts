@@ -7,9 +7,8 @@ import { type Files, writeAr, writeTar } from './archive.ts'
 const scripts = path.join(import.meta.dirname, 'deb')
 const doc = 'usr/share/doc/submarine-agent'
 
-/** Returns where Debian's layout has a file of the archive, or undefined if the package lacks it. */
+/** Returns where Debian's layout expects a second copy of a file of the archive, if anywhere. */
 function placeOf(name: string): string | undefined {
-  if (/^(bin|lib|console)\//.test(name)) return `usr/lib/submarine/${name}`
   if (name.startsWith('docs/')) return name.replace('docs', doc)
   if (name === 'submarine.service') return `usr/lib/systemd/system/${name}`
   return name === 'agent.env' ? `etc/submarine/${name}` : undefined
@@ -25,6 +24,8 @@ export async function packDeb(
   const debian = arch === 'x64' ? 'amd64' : arch
   const data = new Map<string, Buffer>()
   for (const [name, content] of tree) {
+    // A node keeps the whole package, because it passes it on to the hosts that join.
+    data.set(`usr/lib/submarine/${name}`, content)
     const place = placeOf(name)
     if (place) data.set(place, content)
   }

@@ -26,6 +26,8 @@ export interface BareHost {
   readonly hostKey: string
   /** Runs a shell command on the host as root, without SSH. Returns its stdout, and throws if it fails. */
   readonly run: (line: string) => Promise<string>
+  /** The path, on this machine, of the host's root directory. */
+  readonly root: string
   /** Copies a local file to the host. */
   readonly put: (file: string, to: string) => Promise<void>
   /** Stops the host and removes its files and cgroup. */
@@ -89,6 +91,7 @@ export async function startHost({
       identity,
       hostKey: keyInfo.split(' ')[1] ?? '',
       run,
+      root: `/proc/${await initOf(machine)}/root`,
       put,
       close,
     }

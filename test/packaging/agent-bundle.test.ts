@@ -173,6 +173,12 @@ describe('the agent bundle', () => {
       })
       const version = await run(at('usr/bin/submarine'), ['--version'])
       expect(version.code).toBe(0)
+      // A node from this package gives new hosts the same agent as one from the archive.
+      const packed = (tree: string) => run('bash', ['-o', 'pipefail', '-c', `"${tree}/pack.sh" | sha256sum`])
+      expect(await packed(at('usr/lib/submarine'))).toEqual({
+        ...(await packed(path.join(submarine, '../..'))),
+        code: 0,
+      })
       const settings = `${await readFile(at('etc/submarine/agent.env'), 'utf8')}# of this host\n`
       await writeFile(at('etc/submarine/agent.env'), settings)
       await mkdir(at('var/lib/submarine'), { recursive: true })

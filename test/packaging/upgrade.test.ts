@@ -1,6 +1,6 @@
 // Packaged agents, started as their service starts them, are upgraded while tasks run and writes continue.
 // The cluster starts from the data directory that the oldest supported release wrote.
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { type ChildProcess, execFile, spawn, execFileSync } from 'node:child_process'
 import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -265,6 +265,15 @@ describe('a rolling upgrade', needs.faketime, () => {
   }, 240_000)
 
   it('retains the data of the old release after the upgrade', verifyEachHost)
+
+  it('gives new hosts the version to which the cluster was upgraded', async () => {
+    const response = await client.raw('agentPackage.download', {
+      params: { platform: `linux-${process.arch}` },
+    })
+    const input = Buffer.from(await response.arrayBuffer())
+    const manifest = execFileSync('tar', ['-xzO', 'submarine-agent/lib/package.json'], { input })
+    expect(JSON.parse(String(manifest))).toMatchObject({ version: newer })
+  })
 
   it("the cluster offers the desktop app's installer for download", async () => {
     const response = await client.raw('releases.file', { params: { release: newer, file: installer } })

@@ -45,6 +45,31 @@ function upgradeAll(version: string): string[] {
   return order
 }
 
+describe('the agent for a new host', () => {
+  const onArm = () =>
+    createUpgrade(
+      world.deps(world.cluster, { ownPackage: { ...world.deps().ownPackage, platform: 'linux-arm64' } }),
+    )
+  const content = async (service: UpgradeService) =>
+    text(await (await service.agentPackage(admin, 'linux-x64')).open())
+
+  it("serves another architecture only from the release of the cluster's version", async () => {
+    await importRelease()
+    await expect(content(onArm())).rejects.toMatchObject({
+      code: 'not_found',
+      hint: expect.stringContaining('--bundle submarine-agent-1.0.0-linux-x64.tar.gz'),
+    })
+    await importRelease({ version: '1.0.0' })
+    expect([await content(onArm()), await content(upgrade)]).toEqual(['agent', 'own files'])
+  })
+
+  it('refuses to serve an agent during an upgrade', async () => {
+    await importRelease()
+    await upgrade.start(admin, { version: '2.0.0' })
+    await expect(content(upgrade)).rejects.toThrow('An upgrade is in progress')
+  })
+})
+
 describe('release import', () => {
   it('stores an agent release for upgrades if the trusted release key signed it', async () => {
     expect(

@@ -25,6 +25,9 @@ export interface ReleaseFileView {
   open(range?: { readonly start: number; readonly end: number }): Promise<Readable>
 }
 
+/** The size and the digest are known only for the archive of an imported release. */
+type AgentPackageView = Pick<ReleaseFileView, 'name' | 'open'> & Partial<ReleaseFileView>
+
 export type UpgradeService = ReturnType<typeof createUpgrade>
 
 export function createUpgrade(deps: ServiceDeps) {
@@ -78,6 +81,36 @@ export function createUpgrade(deps: ServiceDeps) {
       const file = manifestOf(row).files.find((one) => one.name === name)
       if (!file) throw new ProblemError('not_found', `File ${name} not found in release ${release}.`)
       return { ...file, open: async (range) => (await blobs.open(file.sha256, row.holders, range)).body }
+    },
+    /** Returns this agent's version for a new host: its own files, or for another platform the imported release's archive. */
+    async agentPackage(actor: Actor, platform: string): Promise<AgentPackageView> {
+      authorize(actor, 'cluster:admin')
+      await cluster.barrier()
+      const state = cluster.state()
+      if (['running', 'paused'].includes(upgradeOf(state)?.state ?? ''))
+        throw new ProblemError(
+          'conflict',
+          'An upgrade is in progress, so the nodes run different versions.',
+          {
+            hint: 'Finish the upgrade or roll it back first.',
+          },
+        )
+      const { version, platform: own, pack } = deps.ownPackage
+      const name = `submarine-agent-${version}-${platform}.tar.gz`
+      // An imported release of the same version may trust another key than this agent does.
+      if (platform === own) return { name, open: pack }
+      const row = state.releases.get(version)
+      const file =
+        row && manifestOf(row).files.find((one) => one.kind === 'agent' && one.platform === platform)
+      if (file)
+        return { ...file, open: async (range) => (await blobs.open(file.sha256, row.holders, range)).body }
+      throw new ProblemError(
+        'not_found',
+        `The cluster has no agent for ${platform}: the node that responded runs ${own}.`,
+        {
+          hint: `Import a release that includes it with \`submarine cluster upgrade import submarine-release-${version}.tar\`, or use --bundle ${name}.`,
+        },
+      )
     },
     async get(actor: Actor, { consistency }: ReadQuery): Promise<Upgrade> {
       authorize(actor, 'cluster:admin')

@@ -158,6 +158,7 @@ export class World {
         stats: async () => ({ in_flight: 0, step_seconds: 10, points: [], missing_nodes: [] }),
       },
       releaseKey: async () => releaseKey,
+      ownPackage: { version: '1.0.0', platform: 'linux-x64', pack: async () => Readable.from(['own files']) },
       load: async () => ({ every_seconds: 60, points: [] }),
       agentLog: () => ({ lines: [], next: '' }),
       host: {

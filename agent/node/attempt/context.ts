@@ -24,7 +24,6 @@ import { period } from '../../time/time-scale.ts'
 import type { UnsavedDirectories } from './unsaved-directories.ts'
 import type { Footprint } from '../host/disk/usage.ts'
 import type { TransferMeter } from '../host/transfer-meter.ts'
-import type { NodeHealth } from '../watch/node-health.ts'
 
 /** The current resource usage of a task. */
 export interface TaskUse {
@@ -136,7 +135,14 @@ export interface NodeServices {
   /** Enforces this node's leases, if it uses any. */
   readonly leases?: Leases | undefined
   /** Tests the node after a container has failed to start. */
-  readonly health?: Pick<NodeHealth, 'check' | 'fault' | 'imageDisk'> | undefined
+  readonly health?: Health | undefined
+}
+
+/** The node's ability to start containers. `NodeHealth` describes the methods. */
+export interface Health {
+  check(options?: { lacksSpace?: boolean }): Promise<Message | undefined>
+  fault(): Message | undefined
+  imageDisk(): 'ok' | 'low' | 'full'
 }
 
 /** The dependencies of a task runner. */

@@ -2,10 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { unhealthyCode } from '../../state/rules/node-health.ts'
 import { isDiskFull } from '../../store/space.ts'
-import type { RunnerContext } from '../attempt/context.ts'
+import type { Health } from '../attempt/context.ts'
 import { StartFailure } from '../attempt/runtime.ts'
-
-type Health = NonNullable<RunnerContext['health']>
 
 /** A start that fails for a passing reason is repeated every few seconds, and needs no self-test each time. */
 const testEveryMs = 10_000

@@ -9,6 +9,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { unhealthyText } from '../../state/rules/node-health.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { floorOf } from '../../store/space.ts'
+import type { Health } from '../attempt/context.ts'
 
 export interface NodeHealthOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>
@@ -25,7 +26,7 @@ const confirmMs = 6000
 const fullShare = 1 / 16
 
 /** Closes the node to new tasks while its self-test fails, and opens it again when the test passes. */
-export class NodeHealth {
+export class NodeHealth implements Health {
   readonly #options: NodeHealthOptions
   #checking: Promise<Message | undefined> | undefined
   #isWatching = false

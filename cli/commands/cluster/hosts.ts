@@ -19,21 +19,25 @@ type HostOptions = HostBatchOptions & CommonOptions
 /** Loaded on demand, because no other command needs the SSH client. */
 const load = () => import('../../hosts/host-batch.ts')
 
-/** Adds the commands that work over SSH: `cluster create`, `cluster join` and `cluster host`. */
+/** Adds the commands that work on hosts: `cluster create`, `cluster join` and `cluster host`. */
 export function hostVerbs(cluster: Command, tool: Tool): void {
-  installOptions(withOutput(cluster.command('create <hosts...>')))
+  installOptions(withOutput(cluster.command('create [hosts...]')))
     .description(
-      'Create a cluster by installing the agent on hosts over SSH\n\nThe first host creates the cluster and the others join it. After a failure, run the command again to resume, or `cluster host clean` to undo.',
+      'Create a cluster on this machine, or on hosts over SSH\n\nWithout hosts, the agent is installed on this machine. Otherwise the first host creates the cluster and the others join it. After a failure, run the command again to resume, or `cluster host clean` to undo.',
     )
+    .option(...advertiseOption)
     .option('--name <name>', 'Cluster name (default: lab)', nameOption)
     .option(
       '--admin-password-file <file>',
       'Read the admin password from the first line of this file (default: generate one and show it)',
     )
-    .addHelpText('after', '\nExample:\n  submarine cluster create ana@gpu-1 ana@gpu-2 ana@gpu-3')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  sudo submarine cluster create --fix\n  submarine cluster create ana@gpu-1 ana@gpu-2 ana@gpu-3',
+    )
     .action((targets: string[], options: HostOptions) => create(tool, targets, options))
   installOptions(
-    verb(cluster, 'join <hosts...>', 'Add hosts to the cluster by installing the agent over SSH'),
+    verb(cluster, 'join <hosts...>', 'Add hosts to the cluster by installing its agent over SSH'),
   )
     .option(
       '--tie-breaker',
@@ -45,25 +49,30 @@ export function hostVerbs(cluster: Command, tool: Tool): void {
         print(tool.terminal, options.output, { items: nodes }, () => nodeLines(nodes))
       }),
     )
-  const host = cluster.command('host').description('Check and clean up hosts over SSH')
-  sshOptions(withOutput(host.command('check <hosts...>')))
+  const host = cluster.command('host').description('Check and clean up this machine, or hosts over SSH')
+  sshOptions(withOutput(host.command('check [hosts...]')))
     .description('Check that hosts meet the requirements for a node, and suggest fixes')
+    .option(...advertiseOption)
     .option(...fixOption)
     .option(...storeOption)
     .option('--tie-breaker', 'Check only the requirements for a tie-breaker')
     .action((targets: string[], options: HostOptions) => checkHosts(tool, targets, options))
-  sshOptions(host.command('clean <hosts...>'))
+  sshOptions(host.command('clean [hosts...]'))
     .description('Uninstall the agent from hosts, and delete its settings, data and firewall rules')
     .option(...yesOption)
     .option('--keep-data', 'Keep the data and store directories for a later installation')
     .action((targets: string[], options: HostOptions) => clean(tool, targets, options))
-  const targets = {
-    hosts: 'SSH destinations, such as user@host or an alias from ~/.ssh/config',
-  }
-  for (const group of [cluster, host]) describeArguments(group, targets)
+  const hosts = 'SSH destinations, such as user@host or an alias from ~/.ssh/config'
+  describeArguments(cluster, { hosts })
+  describeArguments(host, { hosts: `${hosts} (default: this machine)` })
 }
 
 const fixOption = ['--fix', 'Fix failed checks automatically where this does not interrupt anything'] as const
+
+const advertiseOption = [
+  '--advertise <ip>',
+  'Without hosts: the address at which users and other nodes reach this machine (default: its only one)',
+] as const
 
 const storeOption = [
   '--store-dir <dir>',
@@ -92,17 +101,23 @@ const installOptions = (command: Command): Command =>
   sshOptions(command)
     .option(
       '--bundle <file>',
-      'Agent package to install, one per platform (repeatable; default: look next to this program and in the working directory, or build from source)',
+      "Agent package to install, one per platform (repeatable; default: the cluster's agent, or for a new cluster this program's)",
       repeated,
     )
-    .option('--key <file>', "Public key that verifies the package (default: this program's release key)")
+    .option(
+      '--key <file>',
+      "Public key that verifies --bundle, such as submarine-release.pub (default: this program's release key)",
+    )
     .option(...storeOption)
     .option(...fixOption)
     .option('--ignore <check>', 'Continue even if this check fails (repeatable)', repeated)
     .option(...yesOption)
 
-async function create({ terminal }: Tool, targets: string[], options: HostOptions): Promise<void> {
+async function create(tool: Tool, targets: string[], options: HostOptions): Promise<void> {
+  const { shareLogin, withOwnConfig } = await import('../../hosts/sudo-user.ts')
+  const terminal = withOwnConfig(tool.terminal)
   const made = await (await load()).createAll(terminal, targets, options)
+  await shareLogin(terminal, made.cluster.id)
   print(terminal, options.output, made, () => nodeLines(made.nodes))
   await (await import('../../doctor/checks.ts')).checkNewCluster(terminal, made.cluster.id)
   terminal.err(createdSummary(made, options.adminPasswordFile))

@@ -4,12 +4,13 @@ set -eu
 here=$(dirname "$(readlink -f "$0")")
 root=${ROOT:-}
 (cd "$here" && sha256sum --check --quiet SHA256SUMS)
-lib=$root/usr/lib/submarine
+lib=$(readlink -m "$root/usr/lib")/submarine
 mkdir -p "$lib" "$root/usr/local/bin" "$root/etc/submarine"
 # Copy first, then rename, so that a running agent keeps its files and a partial copy is never started.
 rm -rf "$lib.new" "$lib.old"
 mkdir "$lib.new"
-cp -R "$here/bin" "$here/lib" "$here/console" "$here/docs" "$here/uninstall.sh" "$here/LICENSE" "$here/LICENCES.txt" "$lib.new/"
+# A node keeps the whole package, because it passes it on to the hosts that join.
+(cd "$here" && cut -c 67- SHA256SUMS | cut -d / -f 1 | sort -u | xargs cp -R -t "$lib.new" SHA256SUMS)
 chmod -R a+rX "$lib.new"
 # After a power failure, the new files would otherwise be empty.
 sync --file-system "$lib.new"

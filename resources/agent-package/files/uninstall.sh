@@ -2,6 +2,10 @@
 # Uninstalls the agent. Run it as root. Running tasks are not stopped, and the data and configuration are not deleted.
 set -eu
 root=${ROOT:-}
+if [ -z "$root" ] && dpkg-query -S /usr/lib/submarine/bin/submarine >/dev/null 2>&1; then
+  echo "The agent was installed from a Debian package. Run: apt remove submarine-agent" >&2
+  exit 1
+fi
 if [ -z "$root" ] && [ -d /run/systemd/system ]; then
   systemctl disable --now submarine.service 2>/dev/null || true
   rm -f /etc/systemd/system/submarine.service

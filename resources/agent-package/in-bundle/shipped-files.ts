@@ -31,6 +31,7 @@ export const shippedFiles = {
   uv: path.join(lib, 'uv'),
   templates: path.join(lib, 'templates'),
   demo: path.join(lib, 'demo'),
+  packScript: path.join(lib, '../pack.sh'),
   cli: path.join(lib, 'cli/submarine.mjs'),
   cliInstallers: path.join(lib, 'cli'),
   cliBuilder: '',

@@ -163,6 +163,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'kerberos.set': () => ({ body: { realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc.lab.example'] }] } }),
   'releases.import': () => ({ bytes: releaseBundle() }),
   'releases.file': () => ({ params: { release: '9.0.0', file: 'agent-x64.tar.gz' } }),
+  'agentPackage.download': () => ({ params: { platform: 'linux-x64' } }),
   'upgrade.start': () => ({ body: { version: '9.0.0' } }),
   watch: () => ({ query: { kinds: 'experiment,usage' } }),
   'auth.can_i': () => ({ body: { action: 'experiment:read' } }),

@@ -211,6 +211,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'releases.import': '401 401 403 403 403 403 403 +   403 403',
   'releases.list': '401 401 +   +   +   +   +   +   403 403',
   'releases.file': '401 401 +   +   +   +   +   +   403 403',
+  'agentPackage.download': '401 401 403 403 403 403 403 +   403 403',
   'upgrade.get': '401 401 403 403 403 403 403 +   403 403',
   'upgrade.start': '401 401 403 403 403 403 403 +   403 403',
   'upgrade.pause': '401 401 403 403 403 403 403 +   403 403',
