@@ -188,6 +188,16 @@ const checks = templates({
     ({ cause }) => `每次重启或升级 Docker 都会终止正在运行的作业。${cause}`,
   ],
   'restore.unset': ['The fix (--fix) needs no restart.', '修复（--fix）无需重启。'],
+  'restore.unsetFaulty': [
+    'The fix (--fix) reloads Docker. Until its next restart, this version then refuses containers with `--add-host NAME:host-gateway`.',
+    '修复（--fix）会重新加载 Docker。在下次重启之前，此版本将拒绝使用 `--add-host NAME:host-gateway` 的容器。',
+  ],
+  'restore.faultyReload': [
+    ({ file }: Named<'file'>) =>
+      `A reload would make this Docker version forget \`host-gateway\` or \`dns\`, which this host uses. Set "live-restore": true in ${file}, and restart Docker when nothing runs.`,
+    ({ file }) =>
+      `重新加载会使此版本的 Docker 丢失本机正在使用的 \`host-gateway\` 或 \`dns\`。请在 ${file} 中设置 "live-restore": true，并在没有容器运行时重启 Docker。`,
+  ],
   'restore.swarm': ['Swarm mode does not allow live-restore.', 'Swarm 模式不允许 live-restore。'],
   'restore.flag': [
     "Remove --live-restore=false from Docker's options (see `systemctl cat docker`).",

@@ -10,11 +10,16 @@ import { type Facts, factsOf, size } from './facts.ts'
 /** `systemctl reload docker` sends the same signal. */
 const reload = 'kill -HUP "$(cat /var/run/docker.pid)"'
 const isRestoring = `${engineInfo} | grep -q '"LiveRestoreEnabled":true'`
+const docker = 'timeout 15 docker -H unix:///var/run/docker.sock'
+const usesHostGateway = `${docker} ps -aq 2>/dev/null | xargs -r ${docker} inspect -f '{{.HostConfig.ExtraHosts}}' | grep -q host-gateway`
+/** A reload makes these versions forget `host-gateway`, and 29 also `dns`, until their next restart (moby#52060). */
+const hasFaultyReload = (fact: Facts) => /^(28\.|29\.[012]\.)/.test(fact('ServerVersion'))
 
 /** Checks that containers survive a restart of Docker, which each of its upgrades causes. */
 export const restore: Probe = {
   script: `${daemonScript}
-    ${engineInfo} | grep -Eo '"(LiveRestoreEnabled|LocalNodeState)":"?\\w+' | tr -d '"' | tr : =`,
+    ${engineInfo} | grep -Eo '"(LiveRestoreEnabled|LocalNodeState|ServerVersion)":"?[[:alnum:].]+' | tr -d '"' | tr : =
+    if ${usesHostGateway}; then echo gateway=used; fi`,
   evaluate: (output) => {
     const fact = factsOf(output)
     if (fact('LiveRestoreEnabled') === 'true') return { state: 'ok', what: message('restore.on') }
@@ -31,13 +36,26 @@ export const restore: Probe = {
     if (!fact('options')) return off('noProcess')
     const settings = daemonSettings(fact)
     if (!settings) return off('invalid')
-    if (settings['live-restore'] === true) return off('notLoaded', { command: reload, fixable: true })
-    return 'live-restore' in settings ? off('refused') : off('unset', enabling(fact))
+    if ('live-restore' in settings && settings['live-restore'] !== true) return off('refused')
+    const hasOwnDns = 'dns' in settings || / --dns[= ]/.test(fact('options'))
+    const needsLostSetting = !!fact('gateway') || (hasOwnDns && fact('ServerVersion').startsWith('29'))
+    if (hasFaultyReload(fact) && needsLostSetting) return off('faultyReload')
+    if (settings['live-restore']) return off('notLoaded', { command: reload, fixable: true })
+    return off(hasFaultyReload(fact) ? 'unsetFaulty' : 'unset', enabling(fact))
   },
 }
 
 const explain = (
-  cause: 'swarm' | 'flag' | 'noProcess' | 'invalid' | 'notLoaded' | 'refused' | 'unset',
+  cause:
+    | 'swarm'
+    | 'flag'
+    | 'noProcess'
+    | 'invalid'
+    | 'notLoaded'
+    | 'refused'
+    | 'unset'
+    | 'unsetFaulty'
+    | 'faultyReload',
   file: string,
 ) => message('restore.why', { cause: message(`restore.${cause}`, { file }) })
 
@@ -46,7 +64,7 @@ function enabling(fact: Facts): Partial<Finding> {
   const { add, remove, sed } = daemonEdit(fact, 'live-restore', true)
   const undo = `if grep -Eqs '"live-restore"\\s*:\\s*true' ${quoted(fact('file'))}; then
   ${sed('s/("live-restore"\\s*:\\s*)true/\\1false/')}
-  ${isRestoring} && ${reload} && for _ in $(seq 50); do ${isRestoring} || break; sleep 0.2; done
+  ${isRestoring} && ${hasFaultyReload(fact) ? `! ${usesHostGateway} && ` : ''}${reload} && for _ in $(seq 50); do ${isRestoring} || break; sleep 0.2; done
   ${remove}
 fi`
   return { command: `${add} && ${reload}`, undo, fixable: true }

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { judgeDisk } from '../../agent/api/doctor/host-checks.ts'
 import { dockerFacts } from '../../agent/api/doctor/probes.ts'
 import { DockerEngine } from '../../agent/node/host/docker-engine.ts'
+import { sandboxImageId } from '../../agent/node/runtimes/docker/sandbox.ts'
 import { render } from '../../contract/messages/hosts.ts'
 import { check, type Host, repair } from '../../onboarding/index.ts'
 import { needs } from '../setup/needs.ts'
@@ -100,6 +101,17 @@ describe("Docker's settings", needs.engine, () => {
     writeFileSync(at('daemon.json'), original.replace('{', start))
     await expectSkipped(reason)
     writeFileSync(at('daemon.json'), original)
+  })
+
+  it('does not reload a Docker that would then refuse the containers of the host (moby#52060)', async () => {
+    await engine.restart()
+    const HostConfig = { ExtraHosts: ['host.docker.internal:host-gateway'] }
+    const Image = await sandboxImageId(engine.docker)
+    const container = await engine.docker.createContainer({ Image, Cmd: ['/idle'], HostConfig })
+    if (/^(28|29\.[012])\./.test((await engine.docker.version()).Version)) await expectSkipped('host-gateway')
+    else expect(await repair(host, 'restore').finally(undo)).toMatchObject({ state: 'ok' })
+    await container.start()
+    await container.remove({ force: true })
   })
 
   it('skips live-restore under Swarm (docker/docs#16059)', async () => {

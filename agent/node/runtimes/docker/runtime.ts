@@ -121,10 +121,9 @@ export class DockerRuntime implements Runtime {
     this.selfTest = new SelfTest({
       ...options,
       firewall: this.#firewall,
-      network: async (docker, facts) => {
-        this.#networks.forget()
-        return this.#bridges(facts) ? this.#networks.of(docker, undefined) : 'host'
-      },
+      network: async (docker, facts) =>
+        this.#bridges(facts) ? this.#networks.of(docker, undefined) : 'host',
+      forgetNetwork: () => this.#networks.forget(),
     })
   }
 

@@ -26,6 +26,8 @@ export interface SelfTestOptions {
   readonly firewall: Pick<TaskFirewall, 'enforce' | 'dockerFault'>
   /** Returns the name of the tasks' network, or `host`. Creates the network if it is missing. */
   readonly network: (docker: Docker, facts: EngineFacts) => Promise<string>
+  /** Called after a failure, because the network may have been removed. */
+  readonly forgetNetwork: () => void
 }
 
 /** What a test container shows about the engine. */
@@ -85,6 +87,7 @@ export class SelfTest {
       await within(60_000, test(), 'the Docker Engine')
       return firewall.dockerFault
     } catch (error) {
+      this.#options.forgetNetwork()
       // Without its chains, Docker cannot create a network.
       const lacksChains = causeOf(error).includes('No chain/target/match')
       return lacksChains ? message('health.docker_rules') : message(step, { cause: causeOf(error) })
