@@ -109,7 +109,7 @@ test('lists the free GPUs of all nodes, and who has the others until when', () =
     'gpu-1 | 3 | A100 | ana: job unet | no time limit',
     'gpu-1 | 6 | A100 | external process of eva | -',
     'gpu-1 | 7 | A100 | unavailable: xid | -',
-    'gpu-2 | 0 | A100 | unavailable: node is cordoned | -',
+    'gpu-2 | 0 | A100 | unavailable: node is cordoned or unhealthy | -',
   ])
 })
 

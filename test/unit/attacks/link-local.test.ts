@@ -21,6 +21,7 @@ const images = new EngineImages({
     brought: { recover: () => undefined },
     registry: { problemSince: () => undefined },
     upstream: { path: () => undefined },
+    digestNow: async () => undefined,
   },
 } as unknown as ImagesOptions)
 

@@ -31,7 +31,7 @@ export class DockerRules {
     const hasRules = bridges.every(isAccepted)
     // A flush leaves the empty chains, which tell an agent that started after it.
     const isFlushed =
- rules.includes('-N DOCKER') && !rules.some((rule) => rule.startsWith('-A FORWARD -j DOCKER-'))
+      rules.includes('-N DOCKER') && !rules.some((rule) => rule.startsWith('-A FORWARD -j DOCKER-'))
     const isForwarding = this.#isForwarding()
     this.#hadRules ||= hasRules
     this.#wasForwarding ||= isForwarding
