@@ -94,6 +94,14 @@ describe('cluster status', () => {
 })
 
 describe('nodes', () => {
+  it("shows the subnets of the admins' computers only to admins", async () => {
+    await start(1)
+    world.report('node-1', { admin_subnets: ['172.18.5.0/24'] })
+    const seenBy = async (actor: Actor) => (await services.nodes.get(actor, 'node-1', strong)).inventory
+    expect(await seenBy(admin)).toHaveProperty('admin_subnets')
+    expect(await seenBy({ kind: 'user', name: 'eve', role: 'member' })).not.toHaveProperty('admin_subnets')
+  })
+
   it("fetches a node's resource usage history from the agent on that node", async () => {
     await start(2)
     const points: LoadPoint[] = [[1_772_352_000, 40, 25, null]]

@@ -13,6 +13,7 @@ describe('image names', () => {
     ['localhost/tool', 'localhost/tool:latest'],
     ['registry.lab:5000/a/b/tool:v1', 'registry.lab:5000/a/b/tool:v1'],
     ['[::1]:5000/tool:v1', '[::1]:5000/tool:v1'],
+    ['docker.io/nvcr.io/nvidia/pytorch:1', 'docker.io/nvcr.io/nvidia/pytorch:1'],
     [`python@${digest}`, `python@${digest}`],
     [`python:3.12@${digest}`, `python:3.12@${digest}`],
   ])('normalizes the image name %s to %s', (given, normal) => {

@@ -23,13 +23,16 @@ export interface ImageReference {
   readonly digest?: string
 }
 
+/** The first segment is a registry only if it looks like a host. In `ana/tool`, it is not. */
+function startsWithHost(name: string): boolean {
+  const first = name.split('/', 1)[0] ?? ''
+  return first !== name && (/[.:[]/.test(first) || first === 'localhost')
+}
+
 /** Parses an image name as Docker does. Returns undefined if it is invalid. */
 export function parseImage(name: string): ImageReference | undefined {
   if (name.length > 512) return undefined
-  // The first segment is a registry only if it looks like a host. In `ana/tool`, it is not.
-  const first = name.split('/', 1)[0] ?? ''
-  const isHost = first !== name && (/[.:[]/.test(first) || first === 'localhost')
-  const found = reference.exec(isHost ? name : `docker.io/${name}`)
+  const found = reference.exec(startsWithHost(name) ? name : `docker.io/${name}`)
   const [, registry = '', repository = '', tag, digest] = found ?? []
   if (!found) return undefined
   const hub = registry === 'docker.io' || registry === 'index.docker.io'
@@ -50,8 +53,9 @@ export function isReachable(image: string): boolean {
 
 /** Formats an image name in its usual short form: `python:3.12`, `ana/tool:latest`, `host:5000/tool@sha256:…`. */
 export function formatImage({ registry, repository, tag, digest }: ImageReference): string {
-  const short =
-    registry === undefined ? repository.replace(/^library\/(?=[^/]*$)/, '') : `${registry}/${repository}`
+  // Without its registry, `docker.io/nvcr.io/nvidia/pytorch` would be the name of another image.
+  const host = registry ?? (startsWithHost(repository) ? 'docker.io' : undefined)
+  const short = host === undefined ? repository.replace(/^library\/(?=[^/]*$)/, '') : `${host}/${repository}`
   return short + (tag === undefined ? '' : `:${tag}`) + (digest === undefined ? '' : `@${digest}`)
 }
 

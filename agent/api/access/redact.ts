@@ -117,7 +117,10 @@ export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'workloads
     const row = state.workloads.get(id)
     return row && mayRead(actor, row)
   })
-  return { ...liveSeenBy(actor, state, node), gpus_held, workloads }
+  const inventory = node.inventory && { ...node.inventory }
+  // These would tell an attacker where the admins' computers are.
+  if (!permits(actor, 'cluster:admin')) delete inventory?.admin_subnets
+  return { ...liveSeenBy(actor, state, node), gpus_held, workloads, inventory }
 }
 
 /** Redacts task IDs in live usage data, such as the task of a GPU process. */

@@ -127,8 +127,13 @@ async function factsOf(docker: Docker): Promise<EngineFacts> {
     docker.info() as Promise<Omit<EngineFacts, 'bridged'>>,
     docker.getNetwork('bridge').inspect().catch(gone),
   ])
-  const gateway = bridge?.IPAM?.Config?.map(({ Gateway = '' }) => Gateway).find((one) => isIPv4(one))
-  return { ...info, bridged: bridge !== undefined, gateway }
+  return { ...info, bridged: bridge !== undefined, gateway: bridge && gatewayOf(bridge) }
+}
+
+/** An older engine omits the gateway of a bridge that it has just created. It is then the subnet's first address. */
+export function gatewayOf({ IPAM }: Pick<Docker.NetworkInspectInfo, 'IPAM'>): string | undefined {
+  const first = (subnet = '') => subnet.replace(/(\d+)\/\d+$/, (_, last) => String(Number(last) + 1))
+  return IPAM?.Config?.map(({ Gateway, Subnet }) => Gateway || first(Subnet)).find((one) => isIPv4(one))
 }
 
 /** Returns the newest API version that both the agent and the engine support. */

@@ -179,8 +179,8 @@ async function start(
         remaining.delete(step)
       }
       await leases?.begin(attempt.task)
-      const begin = () => unlessStuck(runtime.start(launch, either), either)
-      attempt.found = await (checks?.run(begin, either) ?? begin())
+      const begin = (cancel: AbortSignal) => unlessStuck(runtime.start(launch, cancel), either)
+      attempt.found = await (checks?.run(begin, either) ?? begin(either))
       return attempt.found
     } catch (error) {
       signal.throwIfAborted()

@@ -19,7 +19,8 @@ export class StartChecks {
   #progressAt = performance.now()
   #hasRepeated = false
   #mayBeRunning = false
-  #hasLeft = false
+  /** Aborts when the attempt leaves the node, which ends its pull. */
+  readonly #left = new AbortController()
 
   constructor(health: Health) {
     this.#health = health
@@ -33,7 +34,7 @@ export class StartChecks {
 
   /** Makes the request that starts the command. Throws instead if the attempt has left the node. */
   async guardStart(request: () => Promise<void>): Promise<void> {
-    if (this.#hasLeft) throw new Error('the attempt has left this node')
+    this.#left.signal.throwIfAborted()
     this.#mayBeRunning = true
     await request().catch((error: unknown) => {
       if (error instanceof StartFailure) this.#mayBeRunning = false
@@ -45,10 +46,10 @@ export class StartChecks {
    * Calls the runtime's `start`, and tests the node if that fails or stalls. Throws StartFailure `node_unhealthy` if the
    * node is at fault. Like `start`, it throws an error that is no StartFailure if it should be repeated.
    */
-  async run<T>(start: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  async run<T>(start: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
     if (this.#health.imageDisk() === 'full') await this.#test()
     this.progressed()
-    const starting = start()
+    const starting = start(AbortSignal.any([signal, this.#left.signal]))
     const settled = Promise.allSettled([starting])
     while (!(await Promise.race([settled, delay(1000, undefined, { ref: false })]))) {
       this.#leaveFor(this.#health.fault())
@@ -84,7 +85,7 @@ export class StartChecks {
   #leaveFor(fault: Message | undefined): void {
     // Without the engine's answer, the command may be running, and must not start a second time elsewhere.
     if (!fault || this.#mayBeRunning) return
-    this.#hasLeft = true
+    this.#left.abort(new Error('the attempt has left this node'))
     throw new StartFailure(unhealthyCode, fault)
   }
 }

@@ -1,6 +1,5 @@
 // Decides whether this node can start containers. A failed start only prompts a self-test, which takes nothing from
 // the job. A user's bad jobs therefore cannot make a node unhealthy.
-import { statfsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import type { Message } from '../../../contract/messages/catalog.ts'
@@ -8,8 +7,8 @@ import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { unhealthyText } from '../../state/rules/node-health.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
-import { floorOf } from '../../store/space.ts'
 import type { Health } from '../attempt/context.ts'
+import { freeFloors } from '../host/disk/image-disk.ts'
 
 export interface NodeHealthOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>
@@ -66,15 +65,8 @@ export class NodeHealth implements Health {
 
   /** Returns the state of the disk with the images. Containers can still start on a full one, but then cannot write. */
   imageDisk(): 'ok' | 'low' | 'full' {
-    try {
-      const { bavail, bsize, blocks, ffree, files } = statfsSync(this.#imageDirectory ?? '')
-      // A small disk could never reach the usual floor.
-      const floor = Math.min(0.1, floorOf(blocks * bsize) / (blocks * bsize))
-      const free = Math.min(bavail / blocks, files ? ffree / files : 1)
-      return free < floor * fullShare ? 'full' : free < floor ? 'low' : 'ok'
-    } catch {
-      return 'ok'
-    }
+    const free = freeFloors(this.#imageDirectory)
+    return free < fullShare ? 'full' : free < 1 ? 'low' : 'ok'
   }
 
   async #check(): Promise<Message | undefined> {

@@ -187,12 +187,19 @@ export function report(tx: Transaction, { node, images }: CommandOf<'node.images
 
 const maxTags = 2000
 
-/** At the limit, the oldest tag is forgotten. Those whose image is on a node go last. */
+const hostOf = (image: string) => (parseImage(image)?.registry ?? 'docker.io').replace(/:\d+$/, '')
+
+/**
+ * At the limit, the oldest tag of the registry with the most tags is forgotten, so that a user's own registry cannot
+ * push out the others. Tags whose image is on a node go last.
+ */
 export function setTag(tx: Transaction, { image, digest }: CommandOf<'image.resolved'>): void {
   if (digest === null) return tx.delete('imageTags', image)
   const { state } = tx
   if (state.imageTags.size >= maxTags && !state.imageTags.has(image)) {
-    const oldestFirst = [...state.imageTags].sort(([, a], [, b]) => a.resource_version - b.resource_version)
+    const all = [...state.imageTags].sort(([, a], [, b]) => a.resource_version - b.resource_version)
+    const byHost = [...Map.groupBy(all, ([name]) => hostOf(name)).values()]
+    const oldestFirst = byHost.reduce((most, tags) => (tags.length > most.length ? tags : most))
     const unused = oldestFirst.find(
       ([, row]) => !state.nodes.some(({ id }) => hasImage(state, id, row.digest)),
     )

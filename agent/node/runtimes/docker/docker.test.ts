@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { resources } from '../../testing/rows.ts'
 import type { Launch } from '../../attempt/runtime.ts'
-import { negotiated } from '../../host/docker-engine.ts'
+import { gatewayOf, negotiated } from '../../host/docker-engine.ts'
 import { FrameParser, skipReceived } from './frames.ts'
 import { gpuRequest } from './gpu-request.ts'
 import { containerName, containerSpec, labelFilter, type Host } from './spec.ts'
@@ -236,4 +236,17 @@ describe('the container configuration', () => {
       'submarine.attempt=1',
     ])
   })
+})
+
+test.each([
+  [
+    [
+      { Subnet: 'fd00::/64', Gateway: 'fd00::1' },
+      { Subnet: '10.9.0.0/24', Gateway: '10.9.0.254' },
+    ],
+    '10.9.0.254',
+  ],
+  [[{ Subnet: '172.17.0.0/16' }], '172.17.0.1'],
+])("finds the host's address on a bridge with %j", (Config, gateway) => {
+  expect(gatewayOf({ IPAM: { Driver: 'default', Config } })).toBe(gateway)
 })

@@ -32,7 +32,7 @@ const images = (cluster?: ImagesOptions['cluster']) => {
       return Readable.from(['{"status":"Status: Downloaded newer image"}\n'])
     },
   }
-  const engine = { client: async () => docker } as unknown as DockerEngine
+  const engine = { client: async () => docker, facts: docker.info } as unknown as DockerEngine
   return new EngineImages({ engine, ...(cluster ? { cluster } : {}) })
 }
 const train = 'registry:5000/train:latest'

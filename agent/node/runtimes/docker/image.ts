@@ -15,6 +15,8 @@ import { StartFailure } from '../../attempt/runtime.ts'
 import { type DockerEngine, gone, messageOf, statusOf } from '../../host/docker-engine.ts'
 import { flushImages } from './flush.ts'
 import { pull, PullError } from './pull.ts'
+import { layersDirectory } from './layer.ts'
+import { pullWithinSpace } from './pull-space.ts'
 
 export interface ImagesOptions {
   readonly engine: DockerEngine
@@ -229,7 +231,7 @@ export class EngineImages {
     signal: AbortSignal,
     onProgress: (progress: PullProgress) => void,
   ): Promise<string> {
-    const { cluster, idleMs } = this.#options
+    const { cluster, engine, idleMs } = this.#options
     const begun = performance.now()
     const figures = cluster?.pulls.begin(this.#called(name))
     const progress = (now: PullProgress) => {
@@ -241,7 +243,14 @@ export class EngineImages {
       const before = cluster ? (await docker.listImages()).map(({ Id }) => Id) : []
       const timing = idleMs === undefined ? {} : { idleMs }
       const pullToDisk = async () => {
-        await pull(docker, source.reference, { ...source, ...timing, signal, progress })
+        await pullWithinSpace(docker, await layersDirectory(await engine.facts()), (full) =>
+          pull(docker, source.reference, {
+            ...source,
+            ...timing,
+            signal: AbortSignal.any([signal, full]),
+            progress,
+          }),
+        )
         await flushImages(docker)
       }
       // An image that the host already has may exist nowhere else, so a crash must not remove it.

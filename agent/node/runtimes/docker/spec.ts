@@ -50,7 +50,7 @@ export const taskHost = 'host.docker.internal'
 
 /**
  * Returns the extra entries for the container's /etc/hosts. Docker's own `host-gateway` is the last resort: after
- * `systemctl reload docker`, version 28 refuses every container that uses it.
+ * `systemctl reload docker`, version 28 refuses every container that uses it, and 20.10 loses it in a live restore.
  */
 export const hostNames = ({ network, gateway }: Pick<Host, 'network' | 'gateway'>): string[] => [
   `${taskHost}:${network === 'bridge' ? (gateway ?? 'host-gateway') : '127.0.0.1'}`,

@@ -151,6 +151,22 @@ it("asks through Docker's proxy, and asks Docker if the proxy wants its password
   expect(await through('xxxxx:xxxxx@')).toEqual([digestOf('of Docker')])
 })
 
+it('follows no redirect of a registry that no admin has added', async () => {
+  let isAsked = false
+  const inside = await listen((_, response) => response.end(String((isAsked = true))))
+  const location = `http://127.0.0.1:${inside.port}/secret`
+  const { port } = await listen((_, response) => response.writeHead(302, { location }).end())
+  expect(await resolver({ ofDocker: digest })(`127.0.0.1:${port}/tool:1`)).toEqual([digest])
+  expect(isAsked).toBe(false)
+})
+
+it("keeps a last digest when another registry's tags fill the table", () => {
+  const resolved = (image: string) => world.log.propose({ type: 'image.resolved', image, digest }, admin)
+  resolved('python:3.12')
+  for (let at = 0; at < 2001; at++) resolved(`evil.test:${1000 + at}/tool:1`)
+  expect(world.log.state.imageTags.has('python:3.12')).toBe(true)
+})
+
 it('stores no digest while a node has version 0.4', async () => {
   await world.close()
   world = await World.create(1)

@@ -6,6 +6,7 @@ import { type ImageReference, ProblemError } from '../../../../../contract/index
 import type { BlobReference, RegistryRow, State } from '../../../../state/state.ts'
 import { guarded } from '../../../../net/link-local-guard.ts'
 import type { Manifest, Range, ImageSource } from './registry.ts'
+import { refuseLinkLocal } from '../../../../external-storage/network.ts'
 
 export interface UpstreamOptions {
   readonly state: () => Pick<State, 'registries'>
@@ -250,7 +251,7 @@ export class Upstream implements ImageSource {
   }
 
   async #send(
-    { host, dispatcher, origins }: Session,
+    { host, dispatcher, origins, row }: Session,
     path: string,
     headers: Record<string, string>,
     signal?: AbortSignal,
@@ -264,6 +265,7 @@ export class Upstream implements ImageSource {
           headers,
           dispatcher,
           method: write?.method ?? 'GET',
+          redirect: redirectsOf(row),
           // To follow a redirect, fetch would hold the whole body in memory.
           ...(write?.body && { body: write.body(), duplex: 'half', redirect: 'error', window: null }),
           ...(signal ? { signal } : {}),
@@ -304,7 +306,7 @@ export class Upstream implements ImageSource {
   }
 
   async #bearer(
-    { host, dispatcher, insecure }: Session,
+    { host, dispatcher, insecure, row }: Session,
     repository: string,
     challenge: string,
     basic: string | undefined,
@@ -316,13 +318,17 @@ export class Upstream implements ImageSource {
     const url = new URL(realm)
     // Send the password only over TLS, unless an admin marked the registry as insecure.
     if (url.protocol !== 'https:' && !insecure) return undefined
+    // A proxy would connect to any address.
+    await refuseLinkLocal(url.host)
     const service = part('service')
     if (service !== undefined) url.searchParams.set('service', service)
     url.searchParams.set('scope', part('scope') ?? `repository:${repository}:pull`)
     const headers = basic ? { authorization: basic } : {}
-    const response = await fetch(url, { dispatcher, headers, signal }).catch((error: unknown) => {
-      throw unreachable(host, error)
-    })
+    const response = await fetch(url, { dispatcher, headers, signal, redirect: redirectsOf(row) }).catch(
+      (error: unknown) => {
+        throw unreachable(host, error)
+      },
+    )
     const body = await bodyOf(response, maxTokenBytes)
     if (isBusy(response.status)) throw new RegistryBusy(host, response.status)
     const parsed = Token.safeParse(await new Response(body).json().catch(() => undefined))
@@ -330,6 +336,9 @@ export class Upstream implements ImageSource {
     return response.ok && token ? `Bearer ${token}` : undefined
   }
 }
+
+/** Any user can name a registry. Only one that an admin has added may send the agent to other addresses. */
+const redirectsOf = (row: RegistryRow | undefined) => (row ? 'follow' : 'error')
 
 /** Returns undefined if the body is longer than `maxBytes`. */
 async function bodyOf(response: Response, maxBytes: number): Promise<Buffer | undefined> {
