@@ -157,7 +157,7 @@ function closedByRow(row: NodeRow): StoredReason | null {
     const text = message('fit.cordoned', { who: by, note: reason, drain: drain !== null })
     return { code: 'node_cordoned', text }
   }
-  if (unhealthyText(row)) return { code: unhealthyCode, text: message('health.pending', { name: row.name }) }
+  if (unhealthyText(row)) return { code: unhealthyCode, text: message('health.pending') }
   return row.inventory ? null : { code: 'node_unknown', text: message('fit.unreported') }
 }
 

@@ -50,15 +50,14 @@ export async function runPreflight(
   const improves = ({ id }: Check) => fix && id === 'restore' && !ignore.includes(id)
   const isBroken = (check: Check) => (blocksInstall(check, ignore) || improves(check)) && check.fixable
   // The user must not be told to run a command that --fix is about to run.
-  const checks = await preflight(host, wanted, (check) =>
-    show(fix && isBroken(check) ? { ...check, command: null } : check),
-  )
+  const showBeforeFix = (check: Check) => show(fix && isBroken(check) ? { ...check, command: null } : check)
+  const checks = await preflight(host, wanted, showBeforeFix)
   const after: Check[] = []
   for (const first of checks) {
     // Some checks need Docker, which an earlier fix may have started.
     const isStale = first.state === 'unknown' && after.some((one) => !checks.includes(one))
     const check = isStale ? await runCheck(host, first.id, wanted) : first
-    if (isStale) show(check)
+    if (isStale) showBeforeFix(check)
     const ask = () =>
       confirm(
         terminal,

@@ -25,6 +25,7 @@ import type { Replication } from '../../contract/cluster/data.ts'
 import { replicationText } from './replication.ts'
 import { categoryLabel, formatAmount } from '../../contract/cluster/data.ts'
 import { unsavedIn, unsavedSummary } from './unsaved.ts'
+import { nodeState } from '../../contract/cluster/nodes.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
 function oomWarning({ tasks }: Experiment): string | undefined {
@@ -208,9 +209,6 @@ function earlierTable({ tasks }: Experiment): string {
 
 const percent = (value: number | undefined) => (value === undefined ? '-' : `${Math.round(value)}%`)
 
-const nodeState = ({ liveness, unhealthy_since }: Node) =>
-  liveness === 'ready' && unhealthy_since ? 'unhealthy' : liveness
-
 /** Returns the suffix of a node's state that shows a cordon or a drain. */
 function cordonSuffix({ cordon, tasks }: Node): string {
   if (!cordon) return ''
@@ -295,7 +293,7 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
     ['role', roleText(n)],
     [
       'state',
-      n.liveness +
+      nodeState(n) +
         (n.unreachable_since === null ? '' : ` since ${n.unreachable_since}`) +
         // A new leader measures `silent_ms` only from its election.
         (n.silent_ms === null || n.unreachable_since !== null

@@ -198,6 +198,10 @@ const checks = templates({
     ({ file }) =>
       `重新加载会使此版本的 Docker 丢失本机正在使用的 \`host-gateway\` 或 \`dns\`。请在 ${file} 中设置 "live-restore": true，并在没有容器运行时重启 Docker。`,
   ],
+  'restore.oldGateway': [
+    'With live-restore, Docker before version 25 can break the containers of this host that use `host-gateway`. Upgrade Docker first.',
+    '启用 live-restore 后，25 之前的 Docker 可能导致本机使用 `host-gateway` 的容器无法工作。请先升级 Docker。',
+  ],
   'restore.swarm': ['Swarm mode does not allow live-restore.', 'Swarm 模式不允许 live-restore。'],
   'restore.flag': [
     "Remove --live-restore=false from Docker's options (see `systemctl cat docker`).",

@@ -15,10 +15,7 @@ export const nodeHealth = templates({
     ({ name }: Args<'name'>) => `${name} passed its self-test, and takes jobs again.`,
     ({ name }) => `${name} 已通过自检，恢复接收任务。`,
   ],
-  'health.pending': [
-    ({ name }: Args<'name'>) => `unhealthy, see \`submarine node get ${name}\``,
-    ({ name }) => `状态异常，请查看 \`submarine node get ${name}\``,
-  ],
+  'health.pending': ['unhealthy, cannot start containers', '状态异常，无法启动容器'],
   'health.no_engine': [
     ({ cause }: Args<'cause'>) =>
       `Docker is not responding: ${ended(cause)} On the node, run \`${restartBoth}\`.`,

@@ -37,7 +37,7 @@ export function daemonEdit(fact: Facts, name: string, value: string | boolean) {
   if (textOf(fact)) return { add: insert, remove, sed }
   const reset = fact('content') ? `: >${file}` : `rm ${file}`
   return {
-    add: `mkdir -p "$(dirname ${file})" && echo '{}' >${file} && ${insert}`,
+    add: `mkdir -p "$(dirname ${file})" && { grep -qsF '{' ${file} || echo '{}' >${file}; } && ${insert}`,
     remove: `${remove}; [ "$(tr -d ' \\n' <${file})" != '{}' ] || ${reset}`,
     sed,
   }

@@ -40,6 +40,8 @@ export const restore: Probe = {
     const hasOwnDns = 'dns' in settings || / --dns[= ]/.test(fact('options'))
     const needsLostSetting = !!fact('gateway') || (hasOwnDns && fact('ServerVersion').startsWith('29'))
     if (hasFaultyReload(fact) && needsLostSetting) return off('faultyReload')
+    // These versions lose `host-gateway` when they restart with running containers.
+    if (fact('gateway') && parseInt(fact('ServerVersion')) < 25) return off('oldGateway')
     if (settings['live-restore']) return off('notLoaded', { command: reload, fixable: true })
     return off(hasFaultyReload(fact) ? 'unsetFaulty' : 'unset', enabling(fact))
   },
@@ -55,7 +57,8 @@ const explain = (
     | 'refused'
     | 'unset'
     | 'unsetFaulty'
-    | 'faultyReload',
+    | 'faultyReload'
+    | 'oldGateway',
   file: string,
 ) => message('restore.why', { cause: message(`restore.${cause}`, { file }) })
 

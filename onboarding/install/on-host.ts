@@ -132,9 +132,20 @@ export const deleteStoreScript = `sed -n 's/^ *"path": "\\(.*\\)",$/\\1/p' "$dat
   fi
 done`
 
+/** Removes the tasks' networks that no task uses, which gives their subnets back to the host, and their firewall chains. */
+const removeNetworks = `d='timeout 60 docker -H unix:///var/run/docker.sock'
+for id in $($d network ls -q --filter label=submarine.cluster 2>/dev/null); do
+  $d network rm "$id" >/dev/null 2>&1 || continue
+  for table in iptables ip6tables; do
+    $table -S | sed -n "s/^-A \\(.* -j SUBMARINE-br-$id\\)$/-D \\1/p" | xargs -r -L 1 $table &&
+      $table -F "SUBMARINE-br-$id" && $table -X "SUBMARINE-br-$id" || true
+  done 2>/dev/null
+done`
+
 /** Uninstalls the agent, and reverts what `undoFile` lists. With `whole`, it also deletes the data and store directories. */
 export const removeScript = (uploadDirectory: string, whole: boolean): string => `${withLock}
 ${stopped}
+${removeNetworks}
 [ ! -e ${undoFile} ] || sh ${undoFile} >/dev/null || true
 if dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1; then apt-get purge -y submarine-agent
 elif [ -x ${lib}/uninstall.sh ]; then ${lib}/uninstall.sh >/dev/null; fi

@@ -7,9 +7,10 @@
   import { getConsole } from './context.ts'
   import { href } from './routes.ts'
   import ProgressItem from './ProgressItem.svelte'
+  import { nodeState } from '../../contract/cluster/nodes.ts'
 
   const { batches, cluster, login, uploads } = getConsole()
-  const ready = $derived(cluster.nodes.filter((node) => node.liveness === 'ready').length)
+  const ready = $derived(cluster.nodes.filter((node) => nodeState(node) === 'ready').length)
   const withheld = $derived(
     cluster.nodes.flatMap((node) => node.inventory?.gpus.filter((gpu) => gpuFault(node, gpu)) ?? []).length,
   )

@@ -42,7 +42,6 @@ export const t = texts({
   draining: ['draining', '排空中'],
   drained: ['drained', '已排空'],
   cordoned: ['cordoned', '已停止调度'],
-  unhealthy: ['unhealthy', '异常'],
   diskLow: ['low disk space', '磁盘不足'],
 
   load: ['Utilization', '使用率'],

@@ -74,6 +74,7 @@ export const states = texts({
   Failed: ['Failed', '失败'],
   Stopped: ['Stopped', '已停止'],
   ready: ['Ready', '就绪'],
+  unhealthy: ['Unhealthy', '异常'],
   suspect: ['Not responding', '无响应'],
   unreachable: ['Unreachable', '不可达'],
   unknown: ['Unknown', '未知'],

@@ -15,7 +15,7 @@
   import { states } from '../messages/ui.ts'
 
   interface Props {
-    state: RunState | 'Saving' | Liveness
+    state: RunState | 'Saving' | Liveness | 'unhealthy'
     large?: boolean
     note?: string
     /** Shows only the icon. */
@@ -25,7 +25,7 @@
 
   type Look = [tone: string, icon: Component<{ size?: number }>]
   /** Each state has a colour, an icon and a word, because colour alone is not accessible. */
-  const looks: Record<RunState | 'Saving' | Liveness, Look> = {
+  const looks: Record<Props['state'], Look> = {
     Accepted: ['idle', CircleDashed],
     Queued: ['idle', Clock],
     Starting: ['busy', Rocket],
@@ -36,6 +36,7 @@
     Stopped: ['warn', CircleStop],
     ready: ['good', CircleCheck],
     suspect: ['warn', CircleAlert],
+    unhealthy: ['bad', CircleAlert],
     unreachable: ['bad', CircleX],
     unknown: ['idle', CircleHelp],
   }

@@ -1,10 +1,12 @@
 // An admin tidies, restarts and breaks Docker on one of two nodes, with Docker's own commands.
 import { execFile } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
-import { rm } from 'node:fs/promises'
+import { rm, statfs } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { baseImageTag } from '../../agent/api/images/base-image.ts'
@@ -18,6 +20,36 @@ import { defaultDocker } from './engine.ts'
 
 const exec = promisify(execFile)
 const image = 'lab:1'
+
+/** Serves an image whose layer never ends, at about 100 MB/s. */
+async function endlessRegistry(address: string) {
+  const digestOf = (text: string) => `sha256:${hash('sha256', text)}`
+  const type = (name: string) => `application/vnd.oci.image.${name}`
+  const rootfs = { type: 'layers', diff_ids: [digestOf('layer')] }
+  const config = JSON.stringify({ architecture: 'amd64', os: 'linux', rootfs })
+  const manifest = JSON.stringify({
+    schemaVersion: 2,
+    mediaType: type('manifest.v1+json'),
+    config: { mediaType: type('config.v1+json'), digest: digestOf(config), size: config.length },
+    layers: [{ mediaType: type('layer.v1.tar'), digest: digestOf('layer'), size: 50e9 }],
+  })
+  const server = createServer(async ({ url = '' }, response) => {
+    const headers = {
+      'content-type': type('manifest.v1+json'),
+      'content-length': manifest.length,
+      'docker-content-digest': digestOf(manifest),
+    }
+    if (url.includes('/manifests/')) return void response.writeHead(200, headers).end(manifest)
+    if (!url.endsWith(digestOf('layer'))) return void response.end(config)
+    while (!response.destroyed) {
+      await new Promise((resolve) => response.write(Buffer.alloc(1 << 20), resolve))
+      await delay(10)
+    }
+  })
+  await once(server.listen(0, address), 'listening')
+  const host = `${address}:${(server.address() as AddressInfo).port}`
+  return { host, close: () => server.close().closeAllConnections() }
+}
 
 describe("an admin's meddling with Docker", { ...needs.engine, timeout: 240_000 }, () => {
   let hosts: Hosts
@@ -73,8 +105,9 @@ describe("an admin's meddling with Docker", { ...needs.engine, timeout: 240_000 
     return job(id)
   }
   const ask = () => `__import__('urllib.request').request.urlopen('${url}', timeout=5).read()`
-  /** The job succeeds only if it has a network. */
-  const submitNext = (from = image) => submit(ask(), from)
+  /** The job succeeds only if it reaches another host, and its agent. */
+  const submitNext = (from = image) =>
+    submit(`${ask()}; __import__('socket').create_connection(('host.docker.internal', 7460), 5)`, from)
   async function expectSuccess(id: string, on = 'gpu-1'): Promise<Experiment> {
     const done = await ended(id)
     expect(done.state, JSON.stringify([done.tasks[0]?.reason, await linesOf(id)])).toBe('Succeeded')
@@ -170,6 +203,20 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
     expect((await node()).unhealthy_since).toBeUndefined()
   })
 
+  it("stays healthy through a user's endless image, and frees what was downloaded", async () => {
+    const registry = await endlessRegistry(new URL(url).hostname)
+    await engine().reload({ 'insecure-registries': [registry.host] })
+    await eventually('Docker has reloaded', async () => (await onHost('docker info')).includes(registry.host))
+    const free = async () => (await statfs(engine().imageDirectory)).bavail
+    const before = await free()
+    const { tasks } = await ended(await submitNext(`${registry.host}/endless:1`)).finally(registry.close)
+    expect(tasks).toMatchObject([
+      { attempt: 1, reason: { message: expect.stringContaining('does not fit') } },
+    ])
+    await eventually('the space is free again', async () => (await free()) > before * 0.9)
+    expect((await node()).unhealthy_since).toBeUndefined()
+  })
+
   it('does not remember a file as missing from an image after a prune during the lookup', async () => {
     const readers = new ImageReaders({ cluster: 'other', node: 'node' })
     const read = (meanwhile: string) =>
@@ -192,16 +239,15 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
 
     it('creates containers after the reload, which makes Docker 28 forget `host-gateway`', async () => {
       await onHost('docker ps --quiet | xargs -r docker rm --force || true')
-      await expectSuccess(
-        await submit(`__import__('socket').create_connection(('host.docker.internal', 7460))`),
-      )
+      await expectSuccess(await submitNext())
     })
 
     it('keeps a job and its whole log through restarts and prunes, and runs the next after each', async () => {
       const { finish } = await startCounter()
       await engine().restart(printMore)
       await onHost('docker container prune --force')
-      await expectSuccess(await submitNext())
+      // One of these needs a new network namespace.
+      for (const id of await Promise.all([1, 2, 3].map(() => submitNext()))) await expectSuccess(id)
       await onHost('docker system prune --all --force')
       await expectSuccess(await submitNext())
       await engine().stopContainerd()

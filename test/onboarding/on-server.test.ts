@@ -171,6 +171,7 @@ describe('a cluster that is created on the server', { ...needs.bareHosts, timeou
     })
     await succeed(second, 'lab', `${clean} --sudo-password-file /etc/lab-password`)
     expect(await second.run('ls -d /usr/lib/submarine /etc/submarine 2>/dev/null || true')).toBe('')
+    expect(await second.run('docker network ls; iptables -S')).not.toMatch(/sdc-|SUBMARINE/)
   })
 
   it("refuses to pass on a changed agent, and joins a host from the console's CLI", async () => {

@@ -30,7 +30,6 @@
   {#if node.cordon}<Badge tone="warn" title={node.cordon.reason}
       >{!node.cordon.drain ? t.cordoned : node.tasks ? t.draining : t.drained}</Badge
     >{/if}
-  {#if node.unhealthy_since}<Badge tone="bad">{t.unhealthy}</Badge>{/if}
   {#if node.usage?.disk_low}<Badge tone="bad">{t.diskLow}</Badge>{/if}
 </span>
 

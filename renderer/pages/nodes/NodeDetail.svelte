@@ -22,6 +22,7 @@
   import GpuProcesses from './GpuProcesses.svelte'
   import NodeActions from './NodeActions.svelte'
   import NodeNotices from './NodeNotices.svelte'
+  import { nodeState } from '../../../contract/cluster/nodes.ts'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router, login } = getConsole()
@@ -55,7 +56,7 @@
 {#if node}
   <PageHead title={node.name} {parent}>
     {#snippet beside()}
-      <Status state={node.liveness} large {...silence ? { note: silence } : {}} />
+      <Status state={nodeState(node)} large {...silence ? { note: silence } : {}} />
       <NodeBadges {node} role />
     {/snippet}
     {#snippet actions()}{#if login.may('nodes.edit')}<NodeActions {node} />{/if}{/snippet}

@@ -2,7 +2,7 @@
   import Plus from '@lucide/svelte/icons/plus'
   import Server from '@lucide/svelte/icons/server'
   import Stethoscope from '@lucide/svelte/icons/stethoscope'
-  import type { Node } from '../../../contract/cluster/nodes.ts'
+  import { type Node, nodeState } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { pages } from '../../messages/app.ts'
@@ -30,7 +30,7 @@
 
   const columns: Column<Node>[] = [
     { key: 'name', title: words.name, text: (node) => node.name, by: (node) => node.name, link: true },
-    { key: 'state', title: words.state, cell: state, by: (node) => node.liveness },
+    { key: 'state', title: words.state, cell: state, by: nodeState },
     { key: 'cpu', title: words.cpu, cell: cpu, by: (node) => cpuLevel(node).value },
     { key: 'memory', title: words.memory, cell: memory, by: (node) => memoryLevel(node).value },
     { key: 'disk', title: words.disk, cell: disk, by: (node) => diskLevel(node).value, wideOnly: true },
@@ -40,7 +40,7 @@
 </script>
 
 {#snippet state(node: Node)}
-  <span class="state"><Status state={node.liveness} /> <NodeBadges {node} role /></span>
+  <span class="state"><Status state={nodeState(node)} /> <NodeBadges {node} role /></span>
 {/snippet}
 {#snippet cpu(node: Node)}
   {@render bar(node.inventory ? t.cpus(node.inventory.cpu.cores) : 'CPU', cpuLevel(node))}

@@ -1,7 +1,7 @@
 <script lang="ts">
   import Crown from '@lucide/svelte/icons/crown'
   import { gpuGroups } from '../../../contract/cluster/gpu-use.ts'
-  import type { Node } from '../../../contract/cluster/nodes.ts'
+  import { type Node, nodeState } from '../../../contract/cluster/nodes.ts'
   import type { Reservation } from '../../../contract/workload/scheduling.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
@@ -31,7 +31,7 @@
     <span class="quiet model"
       >{models.length === 1 ? models[0] : node.inventory && !models.length ? t.noGpu : ''}</span
     >
-    <Status state={node.liveness} compact={node.liveness === 'ready'} />
+    <Status state={nodeState(node)} compact={nodeState(node) === 'ready'} />
   </header>
   {#if groups.length}
     <ul>
