@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { rm, statfs } from 'node:fs/promises'
-import { createServer } from 'node:http'
+import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -33,7 +33,7 @@ async function endlessRegistry(address: string) {
     config: { mediaType: type('config.v1+json'), digest: digestOf(config), size: config.length },
     layers: [{ mediaType: type('layer.v1.tar'), digest: digestOf('layer'), size: 50e9 }],
   })
-  const server = createServer(async ({ url = '' }, response) => {
+  async function respond(url: string, response: ServerResponse) {
     const headers = {
       'content-type': type('manifest.v1+json'),
       'content-length': manifest.length,
@@ -45,7 +45,8 @@ async function endlessRegistry(address: string) {
       await new Promise((resolve) => response.write(Buffer.alloc(1 << 20), resolve))
       await delay(10)
     }
-  })
+  }
+  const server = createServer(({ url = '' }, response) => void respond(url, response))
   await once(server.listen(0, address), 'listening')
   const host = `${address}:${(server.address() as AddressInfo).port}`
   return { host, close: () => server.close().closeAllConnections() }

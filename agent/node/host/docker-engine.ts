@@ -132,7 +132,7 @@ async function factsOf(docker: Docker): Promise<EngineFacts> {
 
 /** An older engine omits the gateway of a bridge that it has just created. It is then the subnet's first address. */
 export function gatewayOf({ IPAM }: Pick<Docker.NetworkInspectInfo, 'IPAM'>): string | undefined {
-  const first = (subnet = '') => subnet.replace(/(\d+)\/\d+$/, (_, last) => String(Number(last) + 1))
+  const first = (subnet = '') => subnet.replace(/\.(\d+)\/\d+$/, (_, last) => `.${Number(last) + 1}`)
   return IPAM?.Config?.map(({ Gateway, Subnet }) => Gateway || first(Subnet)).find((one) => isIPv4(one))
 }
 

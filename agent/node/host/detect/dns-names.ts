@@ -15,7 +15,7 @@ export async function dnsNames(address: string, signal?: AbortSignal): Promise<s
   const domains = /^(?:search|domain)\s+(.*)/m.exec(settings)?.[1]?.match(/\w[\w.-]*/g) ?? []
   const asked = [hostname(), address, ...domains.map((domain) => `${hostname()}.${domain}`)]
   const interfaces = Object.values(networkInterfaces()).flatMap((all = []) => all)
-  const resolvers = settings.match(/(?<=^nameserver\s+)[\d.]+$/gm) ?? []
+  const resolvers = [...settings.matchAll(/^nameserver\s+([\d.]+)$/gm)].map(([, ip = '']) => ip)
   const isNear = (resolver: string) => interfaces.some(({ cidr }) => cidr && overlaps(cidr, resolver))
   // Without a sign of the site's own DNS, the query could go to the internet, which an idle agent never contacts.
   const sources = domains.length || resolvers.some(isNear) ? [] : ['--service=files']
