@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createCa, createKeyAndRequest, type Pair, signNode } from '../../pki/crypto/ca.ts'
+import { stateLevel } from '../../daemon/version.ts'
 import {
   checkUnused,
   formatAtLevel,
@@ -113,6 +114,8 @@ test('writes the format that version 0.2 opens, until the format is raised', asy
   expect(await stored()).toEqual({ version: 2, ...identity })
   await raiseFormat({ path: data, identity }, formatAtLevel(3))
   expect(await stored()).toEqual({ version: 3, ...identity })
+  // Each new state level needs a format that the previous release refuses.
+  expect(formatAtLevel(stateLevel)).toBe(stateLevel)
   await (await openFolder(data)).close()
 })
 
@@ -180,8 +183,8 @@ test.each([
   ],
   [
     'a newer format',
-    /format 4, but this agent supports formats up to 3/,
-    inDirectory(() => writeFile(join(data, 'identity.json'), '{"version":4,"all":"new"}')),
+    /format 5, but this agent supports formats up to 4/,
+    inDirectory(() => writeFile(join(data, 'identity.json'), '{"version":5,"all":"new"}')),
   ],
   [
     "another cluster's identity",

@@ -11,7 +11,7 @@ import { chooseStore, isPresent, layoutFile, readLayout, storeParts } from './st
 /** Version 0.3 must refuse a directory whose store is elsewhere, because it would find no files. */
 export const separateStoreFormat = 3
 /** The newest format. A directory has format 1 for as long as version 0.2 may have to open it again. */
-const formatVersion = separateStoreFormat
+const formatVersion = 4
 
 /** Returns the oldest format that all versions without this state level refuse. */
 export const formatAtLevel = (level: number): number => Math.min(level, formatVersion)
