@@ -11,7 +11,7 @@ import { type State, theCluster } from '../state/state.ts'
 
 export { caKeyContext } from '../state/sealed.ts'
 
-/** What a member's certificate names. */
+/** The names and addresses in a member's certificate. */
 export interface Place {
   readonly member: number
   readonly name: string

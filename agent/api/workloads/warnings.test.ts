@@ -5,7 +5,8 @@ import { createServices, type Services } from '../../compose/services.ts'
 import type { DigestNow } from '../../node/runtimes/docker/images/digest-now.ts'
 import { admin, World } from '../testing/world.ts'
 
-const [image, digest] = ['python:3.12', `sha256:${'ab'.repeat(32)}`]
+const image = 'python:3.12'
+const digest = `sha256:${'ab'.repeat(32)}`
 const warned = [{ code: 'image.last_digest' }]
 const kernel = { pip: ['six'] }
 let world: World

@@ -83,7 +83,8 @@ test('the default image is an approved one', async () => {
 })
 
 test('an outage of the registry does not change the default image if a node has its last digest', async () => {
-  const [node, id] = ['node-1', `sha256:${'ab'.repeat(32)}`]
+  const node = 'node-1'
+  const id = `sha256:${'ab'.repeat(32)}`
   importImage(admin, 'python:3.12-slim')
   world.log.propose({ type: 'image.resolved', image: 'python:3.12', digest: id }, admin)
   expect(await imageOf()).toBe('python:3.12-slim')

@@ -20,7 +20,7 @@ export class TaskFirewall {
   readonly #settings: () => FirewallSettings
   readonly #tables = { 4: new FilterTable(4), 6: new FilterTable(6) }
   readonly #dockerRules = new DockerRules()
-  /** What the last `enforce` found missing of Docker's own rules, which the agent never writes. */
+  /** The fault in Docker's own rules at the last `enforce`, or null. The agent never writes those rules. */
   dockerFault: Message | null = null
   #last: Promise<unknown> = Promise.resolve()
   #queued: Promise<Message | null> | undefined

@@ -116,9 +116,9 @@ export class EngineImages {
     this.#isRecovered = true
     const row = this.#row(name)
     const present = await this.#present(docker, name, row)
-    const moves = !row && parseImage(name)?.tag !== undefined && !name.includes('@')
-    if (present && !(options.anew && moves)) return present
-    const untagged = moves && !options.anew && (await this.#untagged(docker, name, options))
+    const isMutableTag = !row && parseImage(name)?.tag !== undefined && !name.includes('@')
+    if (present && !(options.anew && isMutableTag)) return present
+    const untagged = isMutableTag && !options.anew && (await this.#untagged(docker, name, options))
     if (untagged) return untagged
     const fetched = this.#shared(row?.digest ?? normalImage(name), options, (signal, progress) =>
       this.#fetchImage(docker, name, signal, progress),

@@ -30,7 +30,7 @@ export interface SelfTestOptions {
   readonly forgetNetwork: () => void
 }
 
-/** What a test container shows about the engine. */
+/** Facts about the engine, read from a running test container. */
 interface Findings {
   /** Whether the engine's PIDs are those of this host. */
   readonly seesProcesses: boolean

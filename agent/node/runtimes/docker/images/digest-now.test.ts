@@ -63,7 +63,8 @@ function resolver({ facts = {}, timeoutMs = 30_000, ofDocker = '' } = {}) {
 const last = (cause: string): unknown[] => [digest, expect.stringContaining(cause)]
 
 it('follows a tag with HEAD requests, and uses GET only if the registry omits the digest', async () => {
-  const [registry, resolve] = [await startRegistry(), resolver()]
+  const registry = await startRegistry()
+  const resolve = resolver()
   expect(await resolve(registry.image)).toEqual([digest])
   registry.manifest = 'second'
   expect(await resolve(registry.image)).toEqual([digestOf('second')])
@@ -77,7 +78,8 @@ it('follows a tag with HEAD requests, and uses GET only if the registry omits th
 it.each(['status', 'tokenStatus'] as const)(
   'uses the last digest after a %s of 429 or 5xx, but not after 401, 403 or 404',
   async (field) => {
-    const [registry, resolve] = [await startRegistry(), resolver()]
+    const registry = await startRegistry()
+    const resolve = resolver()
     const after = (status: number) => ((registry[field] = status), resolve(registry.image))
     for (const refusal of [401, 403, 404]) {
       await after(200)
@@ -89,7 +91,8 @@ it.each(['status', 'tokenStatus'] as const)(
 )
 
 it('uses the last digest if the registry refuses connections', async () => {
-  const [registry, resolve] = [await startRegistry(), resolver()]
+  const registry = await startRegistry()
+  const resolve = resolver()
   await resolve(registry.image)
   registry.close()
   expect(await resolve(registry.image)).toEqual(last('ECONNREFUSED'))
@@ -110,7 +113,8 @@ it('uses the last digest after a timeout, sends one request at a time, and notic
 })
 
 it("forgets a registry's digests when an admin changes or removes its credentials", async () => {
-  const [registry, resolve] = [await startRegistry(), resolver()]
+  const registry = await startRegistry()
+  const resolve = resolver()
   const { host, image } = registry
   const put = { type: 'registry.put', host, user: null, sealed: null, ca: null, insecure: true } as const
   for (const change of [put, { type: 'registry.remove', host } as const]) {
@@ -131,7 +135,8 @@ it("asks for a Docker Hub image at Docker's mirror", async () => {
 })
 
 it("asks through Docker's proxy, and asks Docker if the proxy wants its password", async () => {
-  const [registry, proxy] = [await startRegistry(), await listen()]
+  const registry = await startRegistry()
+  const proxy = await listen()
   proxy.server.on('connect', ({ headers }, socket) => {
     if (headers['proxy-authorization']) return void socket.end('HTTP/1.1 407 Wrong password\r\n\r\n')
     socket.write('HTTP/1.1 200 OK\r\n\r\n')
