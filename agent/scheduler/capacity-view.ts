@@ -229,8 +229,8 @@ export class CapacityView {
   }
 
   readonly #kindOf = (gpu: Gpu | undefined): number => {
-    const { model, memory, driver, cuda, mig, shared } = gpu ?? {}
-    const key = JSON.stringify([model, memory, driver, cuda, mig?.profile, shared])
+    const { model, memory, driver, cuda, compute_capability, mig, shared } = gpu ?? {}
+    const key = JSON.stringify([model, memory, driver, cuda, compute_capability, mig?.profile, shared])
     const known = this.#kinds.get(key) ?? this.#kinds.size
     this.#kinds.set(key, known)
     return known

@@ -19,6 +19,7 @@ import { sharingOf } from './visibility.ts'
 import { forTeamVolumes, isPinned, volumeConstraint, type VolumeRow, volumesOf } from './volumes.ts'
 import type { WorkloadRow, QueueRow, State, TaskRow } from './state.ts'
 import { cacheAffinities } from './datasets.ts'
+import { codeConstraints } from './gpu-code.ts'
 import { cudaConstraints } from './image-cuda.ts'
 
 /** The image and resources of each task of a role. */
@@ -180,6 +181,7 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
       ...(spec.constraints ?? []),
       ...impliedBy(spec),
       ...cudaConstraints(Object.values(spec.roles)),
+      ...codeConstraints(Object.values(spec.roles)),
       ...pathKeysOf(row).map(pathConstraint),
     ],
     affinities: [...(spec.affinities ?? []), ...cacheAffinities(spec)],

@@ -30,6 +30,7 @@ export const Gpu = z
       .describe('Memory of the GPU or MIG instance, in bytes. Null if unknown, as with unified memory.'),
     driver: z.string().optional(),
     cuda: z.string().optional(),
+    compute_capability: z.string().optional().describe('CUDA compute capability, such as 8.6.'),
     bus_id: z.string().optional().describe('PCI bus ID.'),
     numa: z.int().optional().describe('NUMA node of the GPU, if known.'),
     links: z.record(z.string(), GpuLink).optional().describe('Links to the node’s other GPUs, by UUID.'),

@@ -12,6 +12,7 @@ import {
   parseResourceRequest,
 } from '../grammar/resource-request.ts'
 import { versionedRefPattern } from '../kinds/define.ts'
+import { CudaCode } from '../cluster/cuda.ts'
 import { ImageInput } from '../cluster/images.ts'
 import { limits } from '../api/limits.ts'
 import { fieldErrors, type FieldError } from '../api/problem-schema.ts'
@@ -260,6 +261,9 @@ const Role = z.strictObject({
     .describe(
       'GPU drivers that the image needs, in the syntax of NVIDIA_REQUIRE_CUDA. Applies if the role has GPUs.',
     ),
+  gpu_code: CudaCode.optional().describe(
+    'The CUDA code of the role’s PyTorch or serving image. Tasks get only GPUs that can run it.',
+  ),
   image_build: z
     .string()
     .optional()

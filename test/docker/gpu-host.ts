@@ -3,7 +3,28 @@
 import { chmod, mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 
+/** The names and compute capabilities that nvidia-smi prints. */
+export const gpuModels = {
+  pascal: { name: 'NVIDIA GeForce GTX 1080 Ti', generation: 'Pascal', capability: '6.1' },
+  volta: { name: 'Tesla V100-SXM2-32GB', generation: 'Volta', capability: '7.0' },
+  ampere: { name: 'NVIDIA GeForce RTX 3090', generation: 'Ampere', capability: '8.6' },
+  ada: { name: 'NVIDIA L4', generation: 'Ada Lovelace', capability: '8.9' },
+  blackwell: { name: 'NVIDIA GeForce RTX 5090', generation: 'Blackwell', capability: '12.0' },
+} as const
+
+/** Each branch's full version, and the newest CUDA version that it supports. */
+export const gpuDrivers = {
+  535: { version: '535.183.01', cuda: '12.2' },
+  550: { version: '550.90.07', cuda: '12.4' },
+  570: { version: '570.133.07', cuda: '12.8' },
+  580: { version: '580.95.05', cuda: '13.0' },
+} as const
+
 export interface DoubleGpu {
+  /** The default is an L4. */
+  readonly model?: keyof typeof gpuModels
+  /** The host has the driver of its first GPU. The default is 550. */
+  readonly driver?: keyof typeof gpuDrivers
   readonly uuid: string
   readonly minor: number
   readonly memoryMiB?: number
@@ -27,7 +48,8 @@ export async function gpuHost(root: string, all: readonly DoubleGpu[]): Promise<
   }
   await program(
     'nvidia-smi',
-    `case "$*" in "-q -x") cat '${root}/log.xml' ;; "topo -m") cat '${root}/topology' ;; *) exit 2 ;; esac`,
+    `case "$*" in "-q -x") cat '${root}/log.xml' ;; "topo -m") cat '${root}/topology' ;;
+"--query-gpu=uuid,compute_cap --format=csv,noheader") cat '${root}/capabilities' ;; *) exit 2 ;; esac`,
   )
   // The engine runs this hook before the container's first process. It creates the device files.
   await program(
@@ -54,6 +76,8 @@ exit 0`,
   const host: GpuHost = {
     bin,
     async show(gpus) {
+      const capabilities = gpus.map(({ uuid, model = 'ada' }) => `${uuid}, ${gpuModels[model].capability}\n`)
+      await writeFile(path.join(root, 'capabilities'), capabilities.join(''))
       await writeFile(path.join(root, 'log.new'), logOf(gpus))
       await rename(path.join(root, 'log.new'), path.join(root, 'log.xml'))
     },
@@ -70,14 +94,23 @@ function logOf(gpus: readonly DoubleGpu[]): string {
   const process = ({ pid, memory, type }: NonNullable<DoubleGpu['processes']>[number]) =>
     `<process_info><pid>${pid}</pid><type>${type}</type><process_name>train</process_name><used_memory>${memory}</used_memory></process_info>`
   const each = gpus.map(
-    ({ uuid, minor, memoryMiB = 23_034, processes = [] }) => `<gpu id="00000000:0${minor + 1}:00.0">
-<product_name>NVIDIA L4</product_name><uuid>${uuid}</uuid><minor_number>${minor}</minor_number>
+    ({
+      uuid,
+      minor,
+      model = 'ada',
+      memoryMiB = 23_034,
+      processes = [],
+    }) => `<gpu id="00000000:0${minor + 1}:00.0">
+<product_name>${gpuModels[model].name}</product_name>
+<product_architecture>${gpuModels[model].generation}</product_architecture>
+<uuid>${uuid}</uuid><minor_number>${minor}</minor_number>
 <fb_memory_usage><total>${memoryMiB} MiB</total><used>4 MiB</used></fb_memory_usage>
 <gpu_power_readings><instant_power_draw>34.10 W</instant_power_draw></gpu_power_readings>
 <utilization><gpu_util>0 %</gpu_util></utilization><temperature><gpu_temp>31 C</gpu_temp></temperature>
 <processes>${processes.map(process).join('')}</processes></gpu>`,
   )
+  const { version, cuda } = gpuDrivers[gpus[0]?.driver ?? 550]
   return `<?xml version="1.0" ?>
-<nvidia_smi_log><driver_version>550.90.07</driver_version><cuda_version>12.4</cuda_version>
+<nvidia_smi_log><driver_version>${version}</driver_version><cuda_version>${cuda}</cuda_version>
 <attached_gpus>${gpus.length}</attached_gpus>${each.join('')}</nvidia_smi_log>`
 }

@@ -1,9 +1,10 @@
-import { type Constraint, type Gpu, type GpuNeed, parseBytes } from '../../../contract/index.ts'
+import { canRunCuda, type Constraint, type Gpu, type GpuNeed, parseBytes } from '../../../contract/index.ts'
 import { isPathConstraint, pathStatusOn } from '../host-paths.ts'
 import type { NodeRow } from '../state.ts'
 import { isVolumeConstraint } from '../volumes.ts'
 import { isKind } from './capacity.ts'
 import { hasCached, isCacheConstraint } from '../datasets.ts'
+import { codeIn, isCodeConstraint } from '../gpu-code.ts'
 import { isCudaConstraint, meetsCuda } from '../image-cuda.ts'
 
 /**
@@ -21,9 +22,11 @@ export function meets(node: NodeRow, constraint: Constraint): boolean {
   if (!constraint.attribute.startsWith('gpu.'))
     return holds(constraint, attributeOf(node, constraint.attribute))
   const gpus = node.inventory?.gpus ?? []
+  // A role without GPUs, such as a parameter server, may run on a node that has none.
+  if (isCodeConstraint(constraint) && !gpus.length) return true
   if (constraint.operator === 'not exists')
     return !gpus.some((gpu) => gpuAttribute(gpu, constraint.attribute) !== undefined)
-  return gpus.some((gpu) => holds(constraint, gpuAttribute(gpu, constraint.attribute)))
+  return gpus.some((gpu) => holdsFor(gpu, constraint))
 }
 
 /** Returns whether a device meets a task's request and constraints. The planner and `apply` both use it. */
@@ -33,11 +36,12 @@ export function usableGpu(
   constraints: readonly Constraint[],
 ): boolean {
   if (!isKind(gpu, need ?? {})) return false
-  return constraints.every(
-    (constraint) =>
-      !constraint.attribute.startsWith('gpu.') ||
-      holds(constraint, gpu && gpuAttribute(gpu, constraint.attribute)),
-  )
+  return constraints.every((one) => !one.attribute.startsWith('gpu.') || holdsFor(gpu, one))
+}
+
+function holdsFor(gpu: Gpu | undefined, constraint: Constraint): boolean {
+  if (isCodeConstraint(constraint)) return !gpu || canRunCuda(gpu, codeIn(constraint))
+  return holds(constraint, gpu && gpuAttribute(gpu, constraint.attribute))
 }
 
 function attributeOf(node: NodeRow, attribute: string): string | undefined {

@@ -29,6 +29,8 @@ export interface HostsOptions {
   /** The host that has stand-in GPUs: one, unless `gpus` lists them. */
   readonly gpu?: string
   readonly gpus?: readonly DoubleGpu[]
+  /** The stand-in GPUs of several hosts, by name. */
+  readonly gpusByHost?: Readonly<Record<string, readonly DoubleGpu[]>>
   readonly sharesGpus?: boolean
   readonly withoutDefaultImage?: boolean
   /** The CPUs and memory that each node offers. */
@@ -154,8 +156,9 @@ export class Hosts {
     const isFirst = this.#machines.size === 0
     const root = path.join(this.directory, name)
     await mkdir(root)
-    const gpus = options.gpus ?? [{ uuid: 'GPU-11111111-aaaa-4bbb-8ccc-000000000001', minor: 0 }]
-    const standIn = options.gpu === name ? await gpuHost(root, gpus) : undefined
+    const usual = options.gpus ?? [{ uuid: 'GPU-11111111-aaaa-4bbb-8ccc-000000000001', minor: 0 }]
+    const gpus = options.gpu === name ? usual : options.gpusByHost?.[name]
+    const standIn = gpus && (await gpuHost(root, gpus))
     // Programs in this directory replace the machine's.
     const bin = path.join(root, 'bin')
     const engine = await startEngine({

@@ -15,6 +15,7 @@ import { fixture, standIn } from './testing/stand-in.ts'
 import { because } from '../../../cluster/testing/reasons.ts'
 
 const MiB = 1024 ** 2
+const capabilityQuery = '--query-gpu=uuid,compute_cap --format=csv,noheader'
 const parsed = async (name: string) => parseNvidia(await fixture(`${name}.xml`))
 
 let directory: string
@@ -271,7 +272,27 @@ describe('GPU detection on a host', () => {
     const found = await read()
     expect(found?.readings.map(({ gpu }) => gpu.numa)).toEqual([1, 1, 1])
     await read()
-    expect(await readFile(`${smi}.calls`, 'utf8')).toBe('-q -x\n-L\ntopo -m\n-q -x\n-L\n')
+    expect(await readFile(`${smi}.calls`, 'utf8')).toBe(`-q -x\n-L\ntopo -m\n${capabilityQuery}\n-q -x\n-L\n`)
+  })
+
+  test('takes the compute capability from nvidia-smi, also for MIG instances, or else from the generation', async () => {
+    const [{ gpu } = { gpu: undefined }] = (await parsed('a100-mig')).readings
+    const capabilities = async (more: Record<string, string>) => {
+      const nvidiaSmi = await standIn(
+        path.join(directory, 'nvidia-smi'),
+        ['a100-mig.xml', 'a100-mig.txt'],
+        more,
+      )
+      return (await nvidia({ nvidiaSmi })())?.readings.map((one) => one.gpu.compute_capability)
+    }
+    expect(await capabilities({ [capabilityQuery]: `echo '${gpu?.uuid}, 8.1'` })).toEqual([
+      '8.1',
+      '8.1',
+      '8.1',
+    ])
+    expect((await parsed('h100')).readings[0]?.gpu.compute_capability).toBe('9.0')
+    expect((await parsed('a5000')).readings[0]?.gpu.compute_capability).toBe('8.6')
+    expect((await parsed('k80')).readings[0]?.gpu.compute_capability).toBeUndefined()
   })
 
   test('finds no GPUs without a driver, and throws when the driver hangs or fails', async () => {

@@ -4,6 +4,7 @@ import path from 'node:path'
 import type { GpuLink } from '../../../../contract/index.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import { byGpu, parseAmd } from './amd.ts'
+import { parseCapabilities } from './compute-capability.ts'
 import { hasSlices, parseNvidia } from './nvidia.ts'
 import { parseTopology, type Topology } from './nvidia-topology.ts'
 import { kfdProcesses } from './kfd.ts'
@@ -37,7 +38,7 @@ export type Vendor = () => Promise<Found | undefined>
  * large hosts.
  */
 export function nvidia(tools: Tools = {}): Vendor {
-  let known: { of: string; topology: Topology } | undefined
+  let known: { of: string; topology: Topology; capabilities: Map<string, string> } | undefined
   let listing = ''
   return async () => {
     const { nvidiaSmi = 'nvidia-smi', root = '', timeoutMs } = tools
@@ -56,12 +57,20 @@ export function nvidia(tools: Tools = {}): Vendor {
     const of = readings.map(({ gpu }) => gpu.uuid).join()
     if (known?.of !== of) {
       // The topology is optional. Without it, all sets of devices rank equally.
-      const topologyText = readings.length && !lost.size ? await smi('topo', '-m').catch(() => '') : ''
-      known = { of, topology: parseTopology(topologyText) }
+      const optional = (...words: string[]) =>
+        readings.length && !lost.size ? smi(...words).catch(() => '') : ''
+      const topology = parseTopology(await optional('topo', '-m'))
+      const csv = await optional('--query-gpu=uuid,compute_cap', '--format=csv,noheader')
+      known = { of, topology, capabilities: parseCapabilities(csv) }
     }
+    const { topology, capabilities } = known
+    const described = readings.map(({ gpu, ...reading }) => {
+      const capability = capabilities.get(gpu.mig?.parent ?? gpu.uuid)
+      return { ...reading, gpu: capability ? { ...gpu, compute_capability: capability } : gpu }
+    })
     return {
       ...found,
-      readings: await placed(readings, known.topology, tools.sysfs),
+      readings: await placed(described, topology, tools.sysfs),
       warnings: readings.length > 1 && existsSync(wsl) ? [...warnings, message('gpu.wsl')] : warnings,
     }
   }

@@ -1,5 +1,6 @@
 import type { Gpu } from '../../../../contract/index.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
+import { capabilityOfGeneration } from './compute-capability.ts'
 import { faultOf } from './nvidia-health.ts'
 import { cutIntoSlices } from './nvidia-mig.ts'
 import { bytes, child, children, type Element, number, parseLog, processesOf, text } from './nvidia-xml.ts'
@@ -52,14 +53,17 @@ function readingOf(gpu: Element, index: number, log: Element): GpuReading | unde
   const [driver, cuda, bus] = [text(log['driver_version']), text(log['cuda_version']), busOf(gpu)]
   const fault = faultOf(gpu)
   const minor = number(gpu['minor_number'])
+  const model = text(gpu['product_name']) ?? 'NVIDIA GPU'
+  const capability = capabilityOfGeneration(text(gpu['product_architecture']) ?? '', model)
   const description: Gpu = {
     uuid,
     index,
     vendor: 'nvidia',
-    model: text(gpu['product_name']) ?? 'NVIDIA GPU',
+    model,
     memory: total,
     ...(driver ? { driver } : {}),
     ...(cuda ? { cuda } : {}),
+    ...(capability ? { compute_capability: capability } : {}),
     ...(bus ? { bus_id: bus } : {}),
     ...(fault ? { fault } : {}),
   }

@@ -1,0 +1,34 @@
+// The GPUs and drivers that PyTorch's wheels on PyPI support, on x64. `npm run test:interop -- gpu-facts` compares this
+// table with the index. No real GPU has confirmed it.
+// Sources: the wheels' requirements for CUDA, and TORCH_CUDA_ARCH_LIST in .ci/manywheel/build_cuda.sh of pytorch/pytorch.
+import { canRunCuda, type CudaCode, type CudaGpu } from '../cluster/cuda.ts'
+
+/** Consecutive releases that support the same GPUs. `program` and `cuda` are those of the last one. */
+export interface TorchReleases extends CudaCode {
+  /** The first later release, so that `torch<BELOW` selects these. The newest releases have none. */
+  readonly below?: string
+}
+
+const machineCode = (...capabilities: number[]) => capabilities.map((one) => `sm_${one}`)
+
+/** Newest first. */
+// prettier-ignore
+export const torchReleases: readonly TorchReleases[] = [
+  { program: 'torch 2.16', cuda: '13.2', architectures: machineCode(75, 80, 86, 90, 100, 120) },
+  { program: 'torch 2.10', cuda: '12.8', architectures: machineCode(70, 75, 80, 86, 90, 100, 120), below: '2.11' },
+  { program: 'torch 2.7', cuda: '12.6', architectures: machineCode(50, 60, 70, 75, 80, 86, 90), below: '2.8' },
+]
+
+/** Returns the newest releases among those that run on the most of these GPUs, or undefined if none runs on any. */
+export function bestTorchFor(gpus: readonly CudaGpu[]): TorchReleases | undefined {
+  const nvidia = gpus.filter(({ vendor }) => vendor === 'nvidia')
+  const counts = torchReleases.map((releases) => nvidia.filter((gpu) => canRunCuda(gpu, releases)).length)
+  const most = Math.max(...counts)
+  return most ? torchReleases[counts.indexOf(most)] : undefined
+}
+
+/** Returns the requirement that selects these releases, such as `torch<2.11`. */
+export function torchRequirement(releases: TorchReleases): string {
+  const older = torchReleases[torchReleases.indexOf(releases) + 1]
+  return releases.below ? `torch<${releases.below}` : `torch>=${older?.below}`
+}
