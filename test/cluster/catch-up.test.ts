@@ -11,6 +11,8 @@ import { SlowLink } from './slow-link.ts'
 const missedPoints = 400_000
 /** A point is three doubles, so this is 9.2 MiB. */
 const missedBytes = 24 * missedPoints
+/** The newest batches travel in a Raft snapshot, which is sent again if the kill comes before it is installed. */
+const snapshotBytes = 8 << 20
 const links = new Map<Agent, SlowLink>()
 let lab: Lab
 
@@ -60,7 +62,7 @@ async function answersOf(agent: Agent, run: string) {
   return { items, lines: csv.split('\n').length, digest: hash('sha256', csv) }
 }
 
-it('sends a returning node at most twice the metrics that it missed, although it is killed meanwhile', async () => {
+it('sends a returning node only the metrics that it missed, although it is killed meanwhile', async () => {
   const older = await logRun(missedPoints)
   const leader = await lab.leader()
   const [other, away] = lab.agents.filter((agent) => agent !== leader) as [Agent, Agent]
@@ -71,6 +73,7 @@ it('sends a returning node at most twice the metrics that it missed, although it
   expect(expected.lines).toBe(missedPoints + 2)
 
   const receivedBefore = receivedBy(away)
+  const loggedBefore = (await away.log()).length
   const storedBefore = databaseBytes(away)
   const hasStored = (bytes: number) => databaseBytes(away) > storedBefore + bytes
   // Otherwise the kill could lose up to 8 MiB of entries that have arrived, but are not on disk yet.
@@ -83,7 +86,8 @@ it('sends a returning node at most twice the metrics that it missed, although it
     using db = new DatabaseSync(join(away.data, 'tracking/runs.db'), { readOnly: true, timeout: 5000 })
     return db.prepare('SELECT sum(count) AS points FROM series').get()?.['points'] === 2 * missedPoints
   })
-  expect(receivedBy(away) - receivedBefore).toBeLessThan(2 * missedBytes)
+  expect(receivedBy(away) - receivedBefore).toBeLessThan(2 * missedBytes + snapshotBytes)
+  expect((await away.log()).slice(loggedBefore)).not.toContain('copying the run database')
 
   await Promise.all([leader.kill(), other.kill()])
   expect(await answersOf(away, run)).toEqual(expected)
