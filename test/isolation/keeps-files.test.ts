@@ -255,9 +255,15 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
   })
 
   it("deletes no files of a member when another member's task fills the disk within its request", async () => {
+    // Space that is freed during a later test would let that test's files be saved. A stored file would be freed at any
+    // time, so the large ones are in /tmp, and go with their containers.
+    const free = freeIn(agent(0).data)
+    onTestFinished(async () => {
+      await eventually('the space is free again', () => freeIn(agent(0).data) > free - 60 * MiB)
+    })
     const other = await site.submit(
       'mallory',
-      `echo started; ${untilReleased}; fallocate -l 750M flood; sleep 600`,
+      `echo started; ${untilReleased}; fallocate -l 750M /tmp/flood; sleep 600`,
       agent(0),
       {
         resources: 'cpu=0.5, memory=128Mi, disk=800Mi',
