@@ -15,6 +15,9 @@ import { type Entry, nextInLine } from './lanes.ts'
 import type { Shape } from './shape.ts'
 import type { NodeCapacity } from './node-capacity.ts'
 import { namesTeamVolume } from '../../contract/kinds/volume.ts'
+import { codeIn, isCodeConstraint } from '../state/gpu-code.ts'
+import { misfitText } from '../state/rules/gpu-fit.ts'
+import type { NodeRow } from '../state/state.ts'
 import { isCudaConstraint, mainRequirement } from '../state/image-cuda.ts'
 
 /** The rule that keeps a gang pending. */
@@ -185,7 +188,10 @@ function likeliest(view: CapacityView, shape: Shape, nodeCaps: readonly NodeCapa
   return [...could, ...others].slice(0, mostNodes)
 }
 
-function unmetWords(constraint: Constraint): Message {
+function unmetWords({ inventory }: NodeRow, constraint: Constraint): Message {
+  const [gpu] = inventory?.gpus ?? []
+  const misfit = gpu && isCodeConstraint(constraint) && misfitText(gpu, codeIn(constraint))
+  if (misfit) return misfit
   if (isVolumeConstraint(constraint))
     return constraint.operator === 'exists'
       ? message('fit.no_mapped_mounts')
@@ -214,7 +220,7 @@ export function reasonsOn(
   if (unmet.length)
     return unmet.map((one) => ({
       code: 'constraint',
-      text: (isPathConstraint(one) && whyNoPath(row, one)) || unmetWords(one),
+      text: (isPathConstraint(one) && whyNoPath(row, one)) || unmetWords(row, one),
     }))
   const reasons: StoredReason[] = []
   if (shape.backlogged?.includes(row.id))

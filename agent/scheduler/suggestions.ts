@@ -20,6 +20,7 @@ import { Calendar } from './reservations.ts'
 import { protectedWorkloadHints } from './protected.ts'
 import type { Surroundings } from './surroundings.ts'
 import type { Verdict } from './pending-reasons.ts'
+import { isCodeConstraint } from '../state/gpu-code.ts'
 import { isCudaConstraint } from '../state/image-cuda.ts'
 
 interface SuggestionInput {
@@ -159,9 +160,8 @@ function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean)
   const same = (task: TaskRow) => task
   const help: Message[] = []
   const { constraints } = gang.workload
-  for (const one of constraints.filter(
-    (each) => !isPathConstraint(each) && !isVolumeConstraint(each) && !isCudaConstraint(each),
-  ))
+  const implied = [isPathConstraint, isVolumeConstraint, isCudaConstraint, isCodeConstraint]
+  for (const one of constraints.filter((each) => !implied.some((is) => is(each))))
     if (fits(changed(index, gang, same, { constraints: constraints.filter((other) => other !== one) })))
       help.push(message('help.constraint', { constraint: formatConstraint(one) }))
   const model = gang.tasks.find(({ gpu }) => gpu?.model)?.gpu?.model

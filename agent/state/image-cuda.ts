@@ -1,6 +1,6 @@
 // The GPU driver that an image needs (docs/decisions/0123-cuda-requirements.md). The syntax is that of NVIDIA_REQUIRE_CUDA:
 // https://docs.nvidia.com/datacenter/cloud-native/container-toolkit/latest/docker-specialized.html#constraints
-import type { Constraint, Gpu, RoleSpec } from '../../contract/index.ts'
+import { type Constraint, type Gpu, type RoleSpec, skipsCudaChecks } from '../../contract/index.ts'
 import { memoize } from './memoize.ts'
 import type { NodeRow } from './state.ts'
 
@@ -19,7 +19,7 @@ const brandOf = (name: string) => (/geforce|titan/i.test(name) ? 'brand=geforce'
 export function cudaOf(variables: readonly string[] | null | undefined): { cuda?: string } {
   const valueOf = (name: string) =>
     variables?.findLast((one) => one.startsWith(`${name}=`))?.slice(name.length + 1) ?? ''
-  if (/^(1|t|T|true|True|TRUE)$/.test(valueOf('NVIDIA_DISABLE_REQUIRE'))) return {}
+  if (skipsCudaChecks({ NVIDIA_DISABLE_REQUIRE: valueOf('NVIDIA_DISABLE_REQUIRE') })) return {}
   const version = /^\d+(\.\d+)?(?=\.|$)/.exec(valueOf('CUDA_VERSION'))?.[0]
   const text = valueOf('NVIDIA_REQUIRE_CUDA') || (version ? `cuda>=${version}` : '')
   if (text.length > maxInputLength) return {}

@@ -121,7 +121,7 @@ function fromRow(state: State, row: WorkloadRow): Workload {
   const before = known.get(row)
   if (before?.queues === queues && (before.resources ?? resources) === resources) return before.made
   const volumes = volumesOf(state, row).map((use) => use.row)
-  const made = withVolumes(make(row, queueOf(state, row.spec.queue ?? defaultQueue)), volumes)
+  const made = withVolumes(make(state, row), volumes)
   known.set(row, { queues, made, ...(volumeUses(row.spec).length ? { resources } : {}) })
   return made
 }
@@ -149,8 +149,9 @@ export const limitOf = (state: State, row: WorkloadRow): number | null => fromRo
 const noRetries: Retries = { limit: 0, backoff_seconds: 0, max_backoff_seconds: 0 }
 const untilStopped: Retries = { limit: Infinity, backoff_seconds: 10, max_backoff_seconds: 300 }
 
-function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Workload {
+function make(state: State, row: WorkloadRow): Workload {
   const { spec } = row
+  const queue = queueOf(state, spec.queue ?? defaultQueue)
   const { restart = 'never' } = spec
   const retries = spec.retries ?? (restart === 'never' ? noRetries : untilStopped)
   const priority = spec.priority ?? queue.priority
@@ -181,7 +182,8 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
       ...(spec.constraints ?? []),
       ...impliedBy(spec),
       ...cudaConstraints(Object.values(spec.roles)),
-      ...codeConstraints(Object.values(spec.roles)),
+      // The row changes when its builds have ended, so a cached result is never older than they are.
+      ...(row.awaits ? [] : codeConstraints(state, spec)),
       ...pathKeysOf(row).map(pathConstraint),
     ],
     affinities: [...(spec.affinities ?? []), ...cacheAffinities(spec)],

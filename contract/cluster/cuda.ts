@@ -4,7 +4,10 @@ import { z } from 'zod'
 import type { Gpu } from './nodes.ts'
 
 export const CudaCode = z.object({
-  program: z.string().max(100).describe('The program that has the code, such as "torch 2.10.0".'),
+  program: z
+    .string()
+    .regex(/^[ -~]{1,100}$/)
+    .describe('The program that has the code, such as "torch 2.10.0".'),
   cuda: z
     .string()
     .regex(/^\d{1,2}\.\d{1,2}$/)

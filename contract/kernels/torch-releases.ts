@@ -27,8 +27,13 @@ export function bestTorchFor(gpus: readonly CudaGpu[]): TorchReleases | undefine
   return most ? torchReleases[counts.indexOf(most)] : undefined
 }
 
-/** Returns the requirement that selects these releases, such as `torch<2.11`. */
-export function torchRequirement(releases: TorchReleases): string {
-  const older = torchReleases[torchReleases.indexOf(releases) + 1]
-  return releases.below ? `torch<${releases.below}` : `torch>=${older?.below}`
+/**
+ * Returns the requirement that selects these releases, such as `torch<2.11`. It excludes older releases only if it has to
+ * move a project away from one. `current` is that project's program, such as "torch 2.2.1".
+ */
+export function torchRequirement(releases: TorchReleases, current?: string): string {
+  const first = torchReleases[torchReleases.indexOf(releases) + 1]?.below
+  if (!releases.below) return `torch>=${first}`
+  const isOlder = first && current && current.localeCompare(`torch ${first}`, 'en', { numeric: true }) < 0
+  return `torch${isOlder ? `>=${first},` : ''}<${releases.below}`
 }

@@ -202,6 +202,31 @@ export const scheduler = templates({
       `its GPU driver does not meet the image's requirement ${requirement}`,
     ({ requirement }) => `GPU 驱动不满足镜像的要求 ${requirement}`,
   ],
+  'gpu_code.driver': [
+    ({ program, needed, driver }: Args<'program' | 'needed' | 'driver'>) =>
+      `${program} needs GPU driver ${needed} or newer, but the node has ${driver}`,
+    ({ program, needed, driver }) => `${program} 需要 ${needed} 或更新的 GPU 驱动，但节点上是 ${driver}`,
+  ],
+  'gpu_code.architecture': [
+    ({ program, model, capability }: Args<'program' | 'model' | 'capability'>) =>
+      `${program} does not support the ${model}, which has compute capability ${capability}`,
+    ({ program, model, capability }) => `${program} 不支持计算能力为 ${capability} 的 ${model}`,
+  ],
+  'gpu_code.unschedulable': [
+    (
+      a: Nodes &
+        Args<'program' | 'cuda'> & { someFit: boolean; needsDriver: boolean; pin: string | undefined },
+    ) =>
+      `${a.someFit ? 'Too few suitable GPUs' : 'No suitable GPU'} can run ${a.program} with CUDA ${a.cuda}${perNode(a)}. ` +
+      (a.pin ? `Require "${a.pin}" from PyPI instead, and update your lock file if you have one. ` : '') +
+      (a.needsDriver ? `${a.pin ? 'Or ask' : 'Ask'} an admin to update the driver. ` : '') +
+      'To try anyway, add `--env NVIDIA_DISABLE_REQUIRE=1`.',
+    (a) =>
+      `${a.someFit ? '没有足够的可用 GPU' : '没有可用的 GPU'} 能运行基于 CUDA ${a.cuda} 的 ${a.program}${perNodeZh(a)}。` +
+      (a.pin ? `请改用 PyPI 上的 "${a.pin}"；如有锁文件，请一并更新。` : '') +
+      (a.needsDriver ? `${a.pin ? '或者' : ''}请管理员更新驱动。` : '') +
+      '若仍要尝试，请添加 `--env NVIDIA_DISABLE_REQUIRE=1`。',
+  ],
   'fit.constraint': [
     ({ constraint }: Args<'constraint'>) => `does not meet ${constraint}`,
     ({ constraint }) => `不满足 ${constraint}`,

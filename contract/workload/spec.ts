@@ -262,7 +262,7 @@ const Role = z.strictObject({
       'GPU drivers that the image needs, in the syntax of NVIDIA_REQUIRE_CUDA. Applies if the role has GPUs.',
     ),
   gpu_code: CudaCode.optional().describe(
-    'The CUDA code of the role’s PyTorch or serving image. Tasks get only GPUs that can run it.',
+    'The CUDA code of the role’s serving image. Tasks get only GPUs that can run it.',
   ),
   image_build: z
     .string()

@@ -1,5 +1,6 @@
-import { existsSync } from 'node:fs'
-import { rename, stat } from 'node:fs/promises'
+import { constants, existsSync } from 'node:fs'
+import { lstat, open, rename, stat } from 'node:fs/promises'
+import { CudaCode } from '../../../contract/index.ts'
 import { isBelow } from '../../../contract/trees/path.ts'
 import { listBlobs } from '../../state/kernel-storage.ts'
 import { kernelTreeOf } from '../../state/kernels.ts'
@@ -28,6 +29,22 @@ const mostWastedBytes = 64 * 1024 ** 2
 export const breaksKernel = (note: string): boolean =>
   !note.startsWith('Not saved: /code/') || /(storage quota(;[^)]*)?|disk space)\)$/.test(note)
 
+/**
+ * Reads the record of container/builds/kernel_build/torch_cuda.py. The build's own code could have written anything
+ * there, so symlinks are not followed, and a bad record counts as none.
+ */
+async function readCudaCode(kernel: string): Promise<CudaCode | undefined> {
+  try {
+    if (!(await lstat(`${kernel}/.submarine`)).isDirectory()) return undefined
+    const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
+    await using file = await open(`${kernel}/.submarine/cuda.json`, flags)
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(4096))
+    return CudaCode.parse(JSON.parse(buffer.toString('utf8', 0, bytesRead)))
+  } catch {
+    return undefined
+  }
+}
+
 /** Saves the output of an ended build, at a cost that depends on its changes. See docs/decisions/0047-kernel-reuse.md. */
 export class KernelSaver {
   readonly #attempt: Attempt
@@ -47,7 +64,7 @@ export class KernelSaver {
   }
 
   /** Calls `save` with the files that the base already has, and once more without them if that fails. */
-  async save<T>(save: (options: KernelSaveOptions) => Promise<T>): Promise<T> {
+  async save<T extends SavedKernel>(save: (options: KernelSaveOptions) => Promise<T>): Promise<T> {
     const { dev } = await stat(this.#output)
     const done = new AbortController()
     try {
@@ -60,7 +77,9 @@ export class KernelSaver {
       const options = { digests, sharesInodes: true }
       const saved =
         reused && (await save({ ...options, reused }).catch(this.#warn('failed to reuse a package build')))
-      return saved ?? (await save(options))
+      const result = saved ?? (await save(options))
+      const gpu_code = supportsLevel(this.#context.cluster.state(), 4) && (await readCudaCode(this.#output))
+      return gpu_code ? { ...result, tree: { ...result.tree, gpu_code } } : result
     } finally {
       done.abort()
     }

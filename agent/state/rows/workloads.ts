@@ -3,6 +3,7 @@ import type { Expired } from '../../../contract/cluster/retention.ts'
 import type {
   WorkloadKind,
   WorkloadSpec,
+  CudaCode,
   GpuNeed,
   PolicySubject,
   StoredReason,
@@ -173,6 +174,8 @@ export interface StoredOutput {
   readonly stored?: number
   /** For kernels: the largest blobs, as `DIGEST_PREFIX:BYTES`. See kernel-storage.ts. */
   readonly blobs?: readonly string[]
+  /** For kernels: the PyTorch that their tasks import, if it has CUDA. Needs state level 4. */
+  readonly gpu_code?: CudaCode
   /** For trees: all changes up to this time are included, by the clock of the saving node. */
   readonly as_of?: string
   /** For trees: the previous sync, retained while the task runs or this tree has a single replica. */
@@ -182,7 +185,7 @@ export interface StoredOutput {
 }
 
 /** A tree that a node has saved. */
-export type StoredTree = Required<Omit<StoredOutput, 'previous' | 'blobs' | 'original'>>
+export type StoredTree = Required<Omit<StoredOutput, 'previous' | 'gpu_code' | 'blobs' | 'original'>>
 
 interface TaskTree {
   readonly task: string

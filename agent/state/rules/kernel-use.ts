@@ -4,6 +4,7 @@ import { isBuilt } from '../kernels.ts'
 import { buildsOf } from '../references.ts'
 import type { Transaction } from '../transaction.ts'
 import { waits } from './gangs.ts'
+import { whyNoGpuFits } from './gpu-fit.ts'
 import { tasksOf, updateStatus } from './status.ts'
 
 /** Marks the kernels of a spec as used. Throws ProblemError `conflict` if one was deleted. */
@@ -16,17 +17,22 @@ export function useKernels(tx: Transaction, spec: WorkloadSpec): void {
   }
 }
 
-/** Holds a new workload back while one of its kernels is being built, and fails it if one was not built. */
+/**
+ * Holds a new workload back while one of its kernels is being built. Fails it if one was not built, or if no GPU can run
+ * its PyTorch.
+ */
 export function awaitKernels(tx: Transaction, { id }: { id: string }): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
   const missing = buildsOf(row.spec).find((build) => !isBuilt(tx.state, build))
-  if (row.awaits === null || isFinal(row.state) || (!missing && !row.awaits)) return
+  if (row.awaits === null || isFinal(row.state)) return
+  const misfit = missing ? undefined : whyNoGpuFits(tx.state, row)
+  if (!missing && !misfit && !row.awaits) return
   const build = missing === undefined ? undefined : tx.getOrThrow('workloads', missing, 'build')
-  const hasFailed = !!build && isFinal(build.state)
+  const hasFailed = build ? isFinal(build.state) : !!misfit
   const kind = build?.spec.image_recipe ? 'image_build' : 'kernel'
   const cause = build?.reason?.text ?? message(`${kind}.incomplete`)
   const reason = !build
-    ? null
+    ? (misfit ?? null)
     : hasFailed
       ? { code: 'kernel_failed', text: message(`${kind}.failed`, { build: build.id, cause }) }
       : { code: 'kernel_building', text: message(`${kind}.building`, { build: build.id }) }

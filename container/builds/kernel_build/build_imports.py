@@ -15,7 +15,8 @@ from compiled_packages import is_compiled
 from installers import Installer, Pip, install_aside, uv_pip
 from requirements import pin_in
 from site_packages import Package, normalize, packages_in, site_of
-from tool_output import Failure, run, say
+from tool_output import Failure, say
+from torch_cuda import architectures_of
 
 # An extension must be compiled against the version that it will run with, so these go into the kernel.
 LINKED = ["torch", "numpy"]
@@ -102,10 +103,7 @@ def target_gpus() -> None:
     """A build has no GPU, so PyTorch's extensions would leave out CUDA, or not know which GPUs to compile for."""
     if not shutil.which("nvcc"):
         return
-    flags = run(
-        [prefix / "bin/python3", "-c", "import torch; print(torch.version.cuda and torch._C._cuda_getArchFlags())"],
-        True,
-    )
+    flags = " ".join(architectures_of(prefix / "bin/python3"))
     versions = ["%s.%s" % version for version in re.findall(r"sm_(\d+)(\d)\b", flags) if int(version[0]) >= 6]
     if versions:
         os.environ.setdefault("FORCE_CUDA", "1")

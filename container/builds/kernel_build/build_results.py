@@ -11,6 +11,7 @@ from typing import Any
 import compiled_packages
 import dates
 import python_choice
+import torch_cuda
 from build_plan import (
     as_of,
     conda_definition,
@@ -88,11 +89,14 @@ def finish(build: Any) -> None:
     """`build` is the Build of __main__.py, after it has run."""
     own = build.own()
     _write_lock(build, own)
+    cuda = torch_cuda.describe(own.get("torch") or build.provided.get("torch"), build.earlier.get("cuda"))
     if is_image_python and not (own or is_conda or is_locked or as_of or build.warnings or "uvOptions" in project):
         say("All requirements are already satisfied. Nothing was installed.")
         for path in set(prefix.iterdir()) - {work, prefix / "kernel.lock.yml"}:
             shutil.rmtree(str(path)) if path.is_dir() and not path.is_symlink() else path.unlink()
+        torch_cuda.save(cuda)
         return
+    torch_cuda.save(cuda)
     scripts = _write_programs(build) if prefix.name == "project" else []
     scripts += adopt_scripts(prefix / "bin", prefix / "bin/python3") if build.below and not is_conda else []
     _write_notes(build, own)
@@ -106,5 +110,5 @@ def finish(build: Any) -> None:
     record.update({"packages": {name: package.version for name, package in own.items()}, "wanted": build.wanted})
     record.update({"replaced": [str(build.provided[name].info) for name in own if name in build.provided]})
     record.update({"with": project["with"], "scripts": scripts, "sources": project.get("sources")})
-    record.update({"asOf": as_of, "torch": build.torch.record()})
+    record.update({"asOf": as_of, "torch": build.torch.record(), "cuda": cuda})
     write(records / "build.json", json.dumps(record))
