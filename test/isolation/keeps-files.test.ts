@@ -3,7 +3,9 @@
 import { existsSync, statfsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { remeasureMs } from '../../agent/store/space.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { type Agent, eventually } from '../cluster/lab.ts'
 import { allOf, needs } from '../setup/needs.ts'
@@ -60,8 +62,11 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
   const freeIn = (directory: string) => statfsSync(directory).bavail * statfsSync(directory).bsize
   const tasksOf = (at: number) => path.join(agent(at).data, 'tasks')
   const fillerOf = (at: number) => path.join(site.disks[at] ?? '', 'filler')
-  const leaveFree = (at: number, bytes: number) =>
-    exec('fallocate', ['-l', String(freeIn(agent(at).data) - bytes), fillerOf(at)])
+  async function leaveFree(at: number, bytes: number): Promise<void> {
+    await exec('fallocate', ['-l', String(freeIn(agent(at).data) - bytes), fillerOf(at)])
+    // Until its reading of the free space expires, which no event shows, the agent would still save files.
+    await delay(remeasureMs)
+  }
   const printed = (id: string, line: string) =>
     eventually(`${id} prints ${line}`, async () => (await site.lab.logOf(id)).includes(line))
   const release = (id: string, at: number) => mkdir(path.join(tasksOf(at), `${id}-worker-0/1/code/.cache`))
