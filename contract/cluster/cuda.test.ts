@@ -21,6 +21,8 @@ test.for([
   ['code for one architecture on its successor',        'sm_120a compute_120a',   gpu('12.1', '13.0'), architecture],
   ['code for a family within that family',              'compute_100f',           gpu('10.3', '13.0'), undefined],
   ['code for a family on another family',               'compute_100f',           gpu('12.0', '13.0'), architecture],
+  ['a GB10 with code for sm_120 (pytorch#172629)',       'sm_80 sm_90 sm_120',     gpu('12.1', '13.0'), undefined],
+  ['a GTX 1070 Ti in a gap of the list (pytorch#53164)',   'sm_50 sm_70 sm_80',      gpu('6.1', '12.8'),  architecture],
   ['an unknown GPU',                                    'sm_86 compute_86',       gpu(),               undefined],
   ['unknown architectures',                             '',                       gpu('3.7', '12.0'),  undefined],
   ['unknown architectures with an old driver',          '',                       gpu('3.7', '11.4'),  driver('12.0')],

@@ -7,6 +7,8 @@ const tables = [
   'agent/external-storage/network.ts',
   'cli/serving/settings.ts',
   'contract/api/{events,routes,routes/*}.ts',
+  'contract/cluster/cuda{,.test}.ts',
+  'contract/kernels/torch-releases.ts',
   'contract/messages/format.ts',
   'contract/workload/{distributed,spec.bad}.test.ts',
   'test/interop/tracking/mlflow-calls.ts',

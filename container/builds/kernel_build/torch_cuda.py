@@ -24,8 +24,10 @@ def architectures_of(python: Path) -> "list[str]":
 
 def describe(torch: "Package | None", earlier: "dict[str, Any] | None") -> "dict[str, Any] | None":
     """Returns the CudaCode of contract/cluster/cuda.ts, or None if no need is known. `earlier` is an earlier result."""
-    version_file = torch and torch.info.parent / "torch/version.py"
-    if not torch or not version_file or not version_file.is_file():
+    if not torch:
+        return None
+    version_file = torch.info.parent / "torch/version.py"
+    if not version_file.is_file():
         return None
     cuda = re.search(r"(?m)^cuda\b.*= *['\"](\d+\.\d+)", read(version_file))
     kernel = next((one for one in torch.info.parents if one.parent == prefix.parent), None)
@@ -33,8 +35,8 @@ def describe(torch: "Package | None", earlier: "dict[str, Any] | None") -> "dict
     if not cuda or (not kernel and glob.glob("/usr/local/cuda/compat/**/libcuda.so*", recursive=True)):
         return None
     code = {"program": "torch " + torch.version, "cuda": cuda.group(1)}
-    below = kernel and kernel / records.name / FILE_NAME
-    for known in earlier, below and below.is_file() and json.loads(read(below)):
+    lower_file = (kernel or prefix) / records.name / FILE_NAME
+    for known in earlier, json.loads(read(lower_file)) if lower_file.is_file() else None:
         if known and known["architectures"] and all(known[key] == code[key] for key in code):
             return known
     python = prefix / "bin/python3"
