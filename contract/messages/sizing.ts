@@ -1,11 +1,11 @@
 import { formatBytes } from '../grammar/bytes.ts'
 import { counted } from '../grammar/counted.ts'
 import { templates } from './catalog.ts'
-import type { Args } from './format.ts'
+import { type Args, listed, listedZh } from './format.ts'
 
 const eightBits = '`-- --cache-type-k q8_0 --cache-type-v q8_0`'
 
-/** Notes on the memory of an endpoint's replicas. */
+/** Notes on the memory and the GPUs of an endpoint's replicas. */
 export const sizing = templates({
   'sizing.on_cpus': [
     ({ advice }: Args<'advice'>) => `This model runs on CPUs, which is slow. ${advice}`,
@@ -41,6 +41,26 @@ export const sizing = templates({
   'sizing.no_projector': [
     'Only text is served, because no projector was found. If the model takes images, import it again, or register it with its projector beside it, named mmproj-MODEL_FILE.',
     '未找到投影器，因此仅支持文本。如果该模型支持图像，请重新导入，或将投影器命名为 mmproj-模型文件名 并放在模型旁边后重新注册。',
+  ],
+  'sizing.unsupported_gpu': [
+    ({ model, capability }: Args<'model' | 'capability'>) =>
+      `${model} has compute capability ${capability}, which is not supported.`,
+    ({ model, capability }) => `${model} 的计算能力为 ${capability}，不受支持。`,
+  ],
+  'sizing.old_driver': [
+    ({ model, driver, needed }: Args<'model' | 'driver', 'needed'>) =>
+      `${model} needs NVIDIA driver ${needed} or newer, but has ${driver}.`,
+    ({ model, driver, needed }) => `${model} 需要 ${needed} 或更新的 NVIDIA 驱动，当前为 ${driver}。`,
+  ],
+  'sizing.cannot_run': [
+    ({ programs, nodes, causes }: Record<'programs' | 'nodes' | 'causes', readonly string[]>) =>
+      `${listed(programs)} cannot use GPUs of ${listed(nodes)}. ${causes.join(' ')}`,
+    ({ programs, nodes, causes }) =>
+      `${listedZh(programs)} 无法使用 ${listedZh(nodes)} 上的 GPU。${causes.join('')}`,
+  ],
+  'sizing.instead_of_vllm': [
+    ({ cause }: Args<'cause'>) => `Runtime transformers is used, which is slower than vLLM. ${cause}`,
+    ({ cause }) => `已改用 transformers 运行时，其速度慢于 vLLM。${cause}`,
   ],
   'sizing.no_prompt_cache': [
     'The prompt cache is off, because no memory is left for it. Raise --memory to turn it on.',

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import type { Gpu } from '../cluster/nodes.ts'
 import { formatBytes } from '../grammar/bytes.ts'
 
 const MemoryUse = z
@@ -42,3 +43,14 @@ export function gpuFraction(share: number | undefined, total: number | undefined
   if (!share || !total) return '1'
   return String(Math.max(1, Math.floor((1000 * Math.max(share / 2, share - contextBytes)) / total)) / 1000)
 }
+
+/** Whether a GPU uses the host's memory. Other GPUs can lack a size too. These capabilities are Orin, Thor and GB10. */
+export const hasUnifiedMemory = ({ memory, compute_capability = '' }: Gpu): boolean =>
+  memory === null && ['8.7', '11.0', '12.1'].includes(compute_capability)
+
+/** The bytes that vLLM's own processes need of a replica's memory. */
+export const vllmHostBytes = 6 * 1024 ** 3
+
+/** Returns the fraction of a host's unified memory that vLLM may allocate within a request. Both sizes are in bytes. */
+export const unifiedFraction = (request: number, total: number | undefined): string =>
+  gpuFraction(Math.max(request / 2, request - vllmHostBytes), total)

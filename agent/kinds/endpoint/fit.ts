@@ -11,7 +11,7 @@ import { MiB, type Sizing } from './sizing/estimator.ts'
 import { LlamaEstimator } from './sizing/llama.ts'
 import { contextNear, MemoryPlan, memoryStep } from './sizing/plan.ts'
 import { noPromptCache } from './sizing/prompt-cache.ts'
-import { vllmCommand } from './sizing/vllm.ts'
+import { needsUnifiedLimit, vllmCommand } from './sizing/vllm.ts'
 
 interface Sized {
   readonly role: RoleSpec
@@ -38,6 +38,7 @@ export function sizedFor(sizing: Sizing): Sized {
   const perGpu =
     plan.device && !role.gpu?.mig && Math.min(plan.gpuLimit, Math.ceil(totalBytes(gpu) / MiB) * MiB)
   const fraction = fractionOf(sizing)
+  const isLimited = needsUnifiedLimit(sizing)
   // Repacked weights are copies, which the kernel cannot drop and read again.
   const paging = totalBytes(bare) > memory && { LLAMA_ARG_REPACK: '0' }
   const llama = runtime.name === 'llama.cpp' && { ...(cache?.env ?? noPromptCache), ...paging }
@@ -46,7 +47,10 @@ export function sizedFor(sizing: Sizing): Sized {
       ...role,
       resources: { ...role.resources, cpu: defaultCpus(sizing, memory), memory },
       ...(perGpu && { gpu: { ...role.gpu, memory: perGpu } }),
-      ...(runtime.name === 'vllm' && usesRuntime(source) && { command: vllmCommand(sizing, fraction) }),
+      ...(runtime.name === 'vllm' &&
+        usesRuntime(source) && { command: vllmCommand(sizing, isLimited ? '{gpu_fraction}' : fraction) }),
+      // The default for a GPU job is most of the node, which vLLM would fill and can exceed while it starts.
+      ...(isLimited && { defaulted: (role.defaulted ?? []).filter((field) => field !== 'memory') }),
       env: { ...placement, ...llama, ...present({ MODEL_GPU_FRACTION: fraction }), ...role.env },
     },
     context: (measuresContext(plan) ? contextNear(plan.estimator, Infinity) : plan.context) || undefined,

@@ -7,6 +7,8 @@ import {
   type WorkloadSpec,
 } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
 import { scriptWith } from '../../../contract/workload/command-text.ts'
 import type { ServiceDeps } from '../../api/context.ts'
@@ -29,6 +31,7 @@ import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { checkSupport, chooseRuntime } from './choose-runtime.ts'
 import { refusal } from './refusal.ts'
 import { sizedFor } from './fit.ts'
+import { codeOf, imageMisfit } from './image-fit.ts'
 import { noPromptCache } from './sizing/prompt-cache.ts'
 import { availableImage } from './runtime-image.ts'
 import { withPreset } from './preset.ts'
@@ -51,11 +54,16 @@ export interface DeployRequest {
   readonly model: ServedModel | undefined
 }
 
+interface Plan extends Pick<Template, 'task' | 'context' | 'estimate'> {
+  readonly runtime: ServingRuntime
+  readonly spec: WorkloadSpec
+}
+
 /**
  * Chooses the runtime, the resources and the context, and changes nothing. Throws ProblemError `invalid_spec` or
  * `never_fits`.
  */
-export function planOf(whole: State, actor: Actor, request: DeployRequest) {
+export function planOf(whole: State, actor: Actor, request: DeployRequest): Plan {
   const { owner, model } = request
   const source = withoutSeparators(request)
   // Defaults that suit a node without the model's files could leave a replica pending forever.
@@ -85,7 +93,9 @@ export function planOf(whole: State, actor: Actor, request: DeployRequest) {
     prefersDefault && defaultHasPackage(state, actor, 'mlflow') ? { ...chosen, image: null } : chosen
   if (model && usesRuntime(source)) checkSupport(runtime, source, model)
   const spec = specOf(state, { ...request, source }, runtime, compute)
-  if (!model) return { runtime, spec, task: source.task }
+  const misfit = imageMisfit(state, spec)
+  if (misfit && !misfit.hasOthers) return planWithoutImage(whole, actor, request, runtime, misfit.text)
+  if (!model) return { runtime, spec, ...present({ task: source.task }) }
   const task = taskFor(source, model)
   const requested = spec.roles['server'] as RoleSpec
   const { role, context, estimate } = sizedFor({
@@ -99,7 +109,38 @@ export function planOf(whole: State, actor: Actor, request: DeployRequest) {
     task,
   })
   const server = withModelOptions(role, { source, runtime, model, task, context })
-  return { runtime, spec: { ...spec, roles: { server } }, task, context, estimate }
+  return { runtime, spec: { ...spec, roles: { server } }, ...present({ task, context }), estimate }
+}
+
+/** Uses Transformers instead of a vLLM that the user has not asked for. Otherwise throws ProblemError `never_fits`. */
+function planWithoutImage(
+  state: State,
+  actor: Actor,
+  request: DeployRequest,
+  runtime: ServingRuntime,
+  cause: Message,
+): Plan {
+  const { source, model } = request
+  let other: Plan | undefined
+  try {
+    if (runtime.name === 'vllm' && model?.profile && usesRuntime(source) && !source.environment)
+      other = planOf(state, actor, { ...request, source: { ...source, runtime: 'transformers', args: [] } })
+  } catch (error) {
+    if (!(error instanceof ProblemError)) throw error
+  }
+  // The arguments are those of vLLM, which no other runtime accepts.
+  if (other?.estimate && !source.runtime && !source.args?.length) {
+    const notes = [message('sizing.instead_of_vllm', { cause }), ...other.estimate.notes]
+    return { ...other, estimate: { ...other.estimate, notes } }
+  }
+  const hints = [
+    other && "Use --runtime transformers, without vLLM's arguments.",
+    !runtime.needs_gpu && 'To run on CPUs, omit --gpu.',
+    'To use a build for these GPUs, add --image. To try anyway, add `--env NVIDIA_DISABLE_REQUIRE=1`.',
+  ]
+  throw new ProblemError('never_fits', `Unschedulable: ${render(cause)}`, {
+    hint: hints.filter(Boolean).join(' '),
+  })
 }
 
 /** Hints give a runtime's options after "--". Following two of them repeats that word, which llama.cpp refuses. */
@@ -238,7 +279,9 @@ function specOf(
     ...present({ image: environment ? image : !cluster && hasOnlyProcesses(state) ? undefined : own }),
   }
   const limit = queueOf(state, queue ?? defaultQueue).max_runtime_seconds
-  return { ...parsed.spec, ...present({ timeout_seconds: limit ?? undefined }), roles: { server } }
+  const gpu_code = !cluster && supportsLevel(state, 4) ? codeOf(server) : undefined
+  const roles = { server: { ...server, ...present({ gpu_code }) } }
+  return { ...parsed.spec, ...present({ timeout_seconds: limit ?? undefined }), roles }
 }
 
 /** These servers only read files of the code, such as a chat template. A project's packages could break them. */

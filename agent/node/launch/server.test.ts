@@ -7,7 +7,7 @@ import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import pino from 'pino'
 import { afterEach, expect, test, vi } from 'vitest'
-import { isFinal } from '../../../contract/index.ts'
+import { type Gpu, isFinal } from '../../../contract/index.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import type { Server } from '../../../contract/workload/server.ts'
 import { cleanUp, later } from '../../peers/testing/agent.ts'
@@ -15,9 +15,12 @@ import { TaskPorts } from '../attempt/task-ports.ts'
 import { ProcessRuntime } from '../runtimes/process/runtime.ts'
 import { NodeReconciler } from '../reconcile.ts'
 import { DoubleCluster } from '../testing/cluster.ts'
-import { resources, workloadRow } from '../testing/rows.ts'
+import { resources, taskRow, workloadRow } from '../testing/rows.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../testing/store.ts'
-import type { RunnerTiming } from '../attempt/context.ts'
+import type { RunnerContext, RunnerTiming } from '../attempt/context.ts'
+import type { Attempt } from '../attempt/attempt.ts'
+import type { Launch } from '../attempt/runtime.ts'
+import { withServer } from './server.ts'
 
 afterEach(cleanUp)
 
@@ -193,3 +196,21 @@ test('fails a server task with port_taken when another process listens on its po
   expect((await after.ended()).reason?.code).toBe('port_taken')
   expect(after.cluster.task()?.server).toBeUndefined()
 })
+
+test.each([
+  ['unified memory', { memory: null, compute_capability: '12.1' }, '0.279'],
+  ['its own memory', { memory: 24 * 2 ** 30, compute_capability: '8.6' }, '0.92'],
+])(
+  'a server task with 40 GiB of 120 gets a fraction of a GPU with %s',
+  async (_, gpu: Partial<Gpu>, fraction) => {
+    const inventory = { memory: 120 * 2 ** 30, gpus: [{ uuid: 'GPU-0', ...gpu }] }
+    const cluster = { state: () => ({ nodes: new Map([['node-1', { inventory }]]) }) }
+    const row = taskRow({ gpus: ['GPU-0'], resources: { ...resources, memory: 40 * 2 ** 30 } })
+    const launch = await withServer(
+      { command: ['{gpu_fraction}'], env: {} } as unknown as Launch,
+      { task: row, server: {}, record: { port: 1 } } as Attempt,
+      { cluster, node: 'node-1', runtime: {} } as unknown as RunnerContext,
+    )
+    expect(launch.command).toEqual([fraction])
+  },
+)

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { message } from '../../../contract/messages/cluster.ts'
-import { gpuFraction } from '../../../contract/serving/memory.ts'
+import { gpuFraction, hasUnifiedMemory, unifiedFraction } from '../../../contract/serving/memory.ts'
 import { isFree } from '../host/sockets.ts'
 import { type Launch, StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
@@ -34,11 +34,16 @@ export async function withServer(launch: Launch, attempt: Attempt, context: Runn
   }
 }
 
-/** The shared GPUs of a cluster can differ in size, so only the placement decides a share's fraction. */
+/** vLLM's own default, for a replica that could have been placed on unified memory but was not. */
+const usualFraction = '0.92'
+
+/** The GPUs of a cluster can differ in size and kind, so only the placement decides the fraction. */
 function fractionOf({ task }: Attempt, { cluster, node }: RunnerContext): string {
-  const gpus = cluster.state().nodes.get(node)?.inventory?.gpus ?? []
-  const sizes = gpus.map(({ uuid, memory }) => (task.gpus.includes(uuid) && memory) || 0)
-  return gpuFraction(task.gpu?.share, Math.max(0, ...sizes))
+  const inventory = cluster.state().nodes.get(node)?.inventory
+  const gpus = inventory?.gpus.filter(({ uuid }) => task.gpus.includes(uuid)) ?? []
+  if (gpus.some(hasUnifiedMemory)) return unifiedFraction(task.resources.memory, inventory?.memory)
+  const size = Math.max(0, ...gpus.map(({ memory }) => memory ?? 0))
+  return task.gpu?.share ? gpuFraction(task.gpu.share, size) : usualFraction
 }
 
 /** Stays below Linux's ephemeral ports, one of which an outgoing connection could take while the model loads. */

@@ -1,3 +1,5 @@
+import type { CudaCode } from '../../../../contract/index.ts'
+import { vllmHostBytes } from '../../../../contract/serving/memory.ts'
 import type { ServingRuntime, ServingRuntimeSettings } from '../../../../contract/serving/runtimes.ts'
 import type { State } from '../../../state/state.ts'
 
@@ -22,13 +24,38 @@ const defaults: ServingRuntimeSettings = {
 
 const words = (line: string) => line.split(' ')
 
+const code = (program: string, cuda: string, list: string) => ({ program, cuda, architectures: words(list) })
+
+const gpuImages = {
+  llama: 'ghcr.io/ggml-org/llama.cpp:server-cuda-b11960',
+  vllm: 'vllm/vllm-openai:v0.36.0',
+  triton: 'nvcr.io/nvidia/tritonserver:26.08-py3',
+}
+
+/** The CUDA code in each default image, by its name. It was read from the projects' sources, and has not run on a GPU. */
+export const imageCode: ReadonlyMap<string, CudaCode> = new Map([
+  // See CUDA_VERSION in .devops/cuda.Dockerfile, and the defaults in ggml/src/ggml-cuda/CMakeLists.txt.
+  [
+    gpuImages.llama,
+    code(
+      'llama.cpp b11960',
+      '12.8',
+      'compute_50 compute_61 compute_70 compute_75 compute_80 sm_86 sm_89 compute_90 sm_120a',
+    ),
+  ],
+  // See torch_cuda_arch_list in docker/Dockerfile.
+  [gpuImages.vllm, code('vLLM 0.36', '13.0', 'sm_75 sm_80 sm_86 sm_89 sm_90 sm_100 sm_110 sm_120')],
+  // The backends differ, so these are only lower bounds: CUDA 13, and TRITON_MIN_COMPUTE_CAPABILITY in CMakeLists.txt.
+  [gpuImages.triton, code('Triton 26.08', '13.0', 'compute_75')],
+])
+
 /** docs/guide/serving-runtimes.md describes each of them. */
 export const builtInRuntimes = new Map(
   Object.entries<Partial<ServingRuntimeSettings>>({
     'llama.cpp': {
       description: 'Language models in GGUF format, on CPUs or GPUs',
       image: 'ghcr.io/ggml-org/llama.cpp:server-b11960',
-      gpu_image: 'ghcr.io/ggml-org/llama.cpp:server-cuda-b11960',
+      gpu_image: gpuImages.llama,
       // The official images have the program and its libraries in /app, which is in no search path.
       entrypoint: [
         '/bin/sh',
@@ -57,7 +84,7 @@ export const builtInRuntimes = new Map(
     },
     vllm: {
       description: 'Language models in Hugging Face format, on GPUs',
-      image: 'vllm/vllm-openai:v0.36.0',
+      image: gpuImages.vllm,
       entrypoint: [],
       command: words(
         'vllm serve {model} --served-model-name {name} {owner}/{name} --host {host} --port {port} --tensor-parallel-size {gpus} --max-model-len auto',
@@ -67,7 +94,7 @@ export const builtInRuntimes = new Map(
       protocols: ['openai'],
       formats: ['transformers'],
       memory_factor: 1,
-      memory_overhead: 6 * GiB,
+      memory_overhead: vllmHostBytes,
       needs_gpu: true,
     },
     transformers: {
@@ -94,7 +121,7 @@ export const builtInRuntimes = new Map(
     },
     triton: {
       description: 'Model repositories of NVIDIA Triton Inference Server',
-      image: 'nvcr.io/nvidia/tritonserver:26.08-py3',
+      image: gpuImages.triton,
       command: words(
         'tritonserver --model-repository={model} --http-address={host} --http-port={port} --allow-grpc=false --allow-metrics=false',
       ),

@@ -4,10 +4,12 @@ import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message, render } from '../../../../contract/messages/cluster.ts'
 import { type MemoryUse, memoryText, totalBytes } from '../../../../contract/serving/memory.ts'
 import { chooseRuntime } from '../choose-runtime.ts'
+import { imageMisfit } from '../image-fit.ts'
 import { devicesOf } from './capacity.ts'
 import { GiB, type Sizing, usualContext } from './estimator.ts'
 import { LlamaEstimator } from './llama.ts'
 import { ampleContext, contextNear, estimatorOf, type MemoryPlan } from './plan.ts'
+import { needsUnifiedLimit } from './vllm.ts'
 
 /** From this size in bytes, a model is too slow on CPUs for most uses. */
 const largeModel = 4e9
@@ -33,12 +35,16 @@ function gpuAdvice(sizing: Sizing): Message[] {
   return [message('sizing.too_few_gpus', { gpus: Math.max(gpus, present + 1), bytes })]
 }
 
+/** Names the GPUs that the estimate leaves out, because they cannot run the image. */
+const excludedGpus = ({ state, spec, role }: Sizing): Message[] =>
+  role.gpu_code ? [imageMisfit(state, spec)?.text ?? []].flat() : []
+
 /** Returns what the user should know about a replica that is accepted with `host` as its use of host memory. */
 export function notesOf(plan: MemoryPlan, host: MemoryUse): Message[] {
   const { sizing, estimator, context, hostMemory, gpuLimit } = plan
   const notes =
     sizing.role.resources.gpu || !sizing.model.profile
-      ? []
+      ? excludedGpus(sizing)
       : gpuAdvice(sizing).map((advice) => message('sizing.on_cpus', { advice }))
   const checkLimit = (option: string, use: MemoryUse, given: number) => {
     const needed = Math.ceil(totalBytes(use))
@@ -61,7 +67,7 @@ export function notesOf(plan: MemoryPlan, host: MemoryUse): Message[] {
 
 /** vLLM uses the longest context that fits, also on a GPU whose size the cluster does not know. */
 export const measuresContext = ({ sizing, gpuLimit }: MemoryPlan): boolean =>
-  sizing.runtime.name === 'vllm' && gpuLimit === Infinity
+  sizing.runtime.name === 'vllm' && gpuLimit === Infinity && !needsUnifiedLimit(sizing)
 
 const gpuOption = ({ role }: Sizing) => (role.gpu?.share ? '--gpu-share' : '--gpu-memory')
 
@@ -98,6 +104,7 @@ export function tooLarge(plan: MemoryPlan, kind: 'host' | 'gpu', use: MemoryUse)
     ...(isTooLong ? ['Set a shorter context, or none to get the longest that fits.'] : []),
     ...((isGpu ? !isGiven : !role.resources.gpu) ? gpuAdvice(sizing).map((one) => render(one)) : []),
     ...(isGpu ? offloadHint(plan) : []),
+    ...excludedGpus(sizing).map((one) => render(one)),
     isGiven
       ? `Request more, or omit ${option} to use the estimate.`
       : `A smaller or quantized model needs less. To override the estimate, set ${option}.`,

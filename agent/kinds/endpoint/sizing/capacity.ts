@@ -1,15 +1,21 @@
 // The nodes and GPUs that a replica could get, whether or not they are free.
 import { resourceOf } from '../../../../contract/grammar/resources.ts'
 import { defaultOf, suitableNodes } from '../../../api/workloads/default-resources.ts'
+import { codeConstraints } from '../../../state/gpu-code.ts'
 import { versionOf } from '../../../state/models.ts'
 import { subjectsOf } from '../../../state/rules/billing.ts'
-import { isKind } from '../../../state/rules/capacity.ts'
+import { usableGpu } from '../../../state/rules/constraints.ts'
 import { quotaOf } from '../../../state/rules/fair-share.ts'
 import { GiB, type Sizing } from './estimator.ts'
 import { payersFor } from '../../../state/quota-team.ts'
 
-const nodesOf = ({ state, spec, role }: Sizing, gpu = role.resources.gpu) =>
-  spec.cluster ? [] : suitableNodes(state, spec, { ...role, resources: { ...role.resources, gpu } })
+const constraintsOf = ({ spec, role }: Sizing) => [...(spec.constraints ?? []), ...codeConstraints([role])]
+
+function nodesOf(sizing: Sizing, gpu = sizing.role.resources.gpu) {
+  const { state, role } = sizing
+  const spec = { ...sizing.spec, constraints: constraintsOf(sizing) }
+  return spec.cluster ? [] : suitableNodes(state, spec, { ...role, resources: { ...role.resources, gpu } })
+}
 
 const quotaFor = ({ state, spec, owner }: Sizing, kind: 'cpu' | 'memory') =>
   Math.min(
@@ -23,9 +29,9 @@ export function devicesOf(sizing: Sizing) {
   return nodesOf(sizing, 1)
     .flatMap(({ name: node, gpus, inventory }) =>
       (inventory?.gpus ?? [])
-        .filter((gpu) => gpus.includes(gpu.uuid) && isKind(gpu, sizing.role.gpu ?? {}))
+        .filter((gpu) => gpus.includes(gpu.uuid) && usableGpu(gpu, sizing.role.gpu, constraintsOf(sizing)))
         .sort((a, b) => (b.memory ?? 0) - (a.memory ?? 0))
-        .map(({ model, memory }, at) => ({ node, model, bytes: memory ?? 0, count: at + 1 })),
+        .map((gpu, at) => ({ ...gpu, node, bytes: gpu.memory ?? 0, count: at + 1 })),
     )
     .sort((a, b) => a.bytes - b.bytes)
 }

@@ -1,6 +1,10 @@
 // See https://docs.vllm.ai/en/latest/serving/parallelism_scaling/
+import { hasUnifiedMemory } from '../../../../contract/serving/memory.ts'
+import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import { vllmHas } from '../../model/inspect/supported.ts'
+import { usesRuntime } from '../served-model.ts'
 import { decimalIn, numberIn, optionIn } from './arguments.ts'
+import { devicesOf } from './capacity.ts'
 import {
   cacheBytesOf,
   type Estimator,
@@ -87,7 +91,15 @@ export function vllmEstimator(sizing: Sizing): Estimator {
   }
 }
 
-/** Returns the role's command with its split and its fraction of a shared GPU. The user's arguments stay last. */
+/** Whether vLLM could take the memory of a whole host. A container's limit does not count a GPU's allocations. */
+export const needsUnifiedLimit = (sizing: Sizing): boolean =>
+  sizing.runtime.name === 'vllm' &&
+  usesRuntime(sizing.source) &&
+  !optionIn(sizing.role, fractionOption) &&
+  supportsLevel(sizing.state, 4) &&
+  devicesOf(sizing).some(hasUnifiedMemory)
+
+/** Returns the role's command with its split and its fraction of the GPU. The user's arguments stay last. */
 export function vllmCommand(sizing: Sizing, fraction: string | undefined): string[] {
   const { role, runtime, source } = sizing
   const words = [...runtime.command]

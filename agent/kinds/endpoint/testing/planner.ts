@@ -1,3 +1,4 @@
+import type { RoleSpec } from '../../../../contract/index.ts'
 import type { Deployment } from '../../../../contract/kinds/endpoint.ts'
 import { render } from '../../../../contract/messages/cluster.ts'
 import { admin, type World } from '../../../api/testing/world.ts'
@@ -36,5 +37,5 @@ export function planFor(world: World, profile: ModelProfile, source: Deployment)
     model,
   })
   const notes = estimate?.notes.map((note) => render(note)).join(' ')
-  return { role: spec.roles['server'], context, ...estimate?.memory, notes }
+  return { role: spec.roles['server'] as RoleSpec, context, ...estimate?.memory, notes }
 }
