@@ -270,8 +270,9 @@ const gpuSummary = ({ inventory, allocatable }: Node): string => {
   if (!gpus.length) return 'none'
   const driver = gpus.find((gpu) => gpu.driver)
   const cuda = driver?.cuda ? `, CUDA ${driver.cuda}` : ''
+  const capabilities = [...new Set(gpus.flatMap((gpu) => gpu.compute_capability ?? []))].join(', ')
   return plain(
-    `${gpus.length} (${allocatable?.gpu ?? 0} allocatable)${driver?.driver ? `; driver ${driver.driver}${cuda}` : ''}`,
+    `${gpus.length} (${allocatable?.gpu ?? 0} allocatable)${driver?.driver ? `; driver ${driver.driver}${cuda}` : ''}${capabilities && `; compute capability ${capabilities}`}`,
   )
 }
 

@@ -106,6 +106,7 @@ export const t = texts({
     (version, node) => `${version}，运行于 Node.js ${node}`,
   ],
   driver: ['GPU driver', 'GPU 驱动'],
+  capability: ['Compute capability', '计算能力'],
   driverAnd: [
     (driver: string, cuda: string | undefined) => driver + (cuda ? `, CUDA ${cuda}` : ''),
     (driver, cuda) => driver + (cuda ? `，CUDA ${cuda}` : ''),

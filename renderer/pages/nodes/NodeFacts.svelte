@@ -14,6 +14,7 @@
   const { login } = getConsole()
   const found = $derived(node.inventory)
   const driver = $derived(found?.gpus.find((gpu) => gpu.driver !== undefined))
+  const capabilities = $derived([...new Set(found?.gpus.flatMap((gpu) => gpu.compute_capability ?? []))])
   const facts = $derived<Fact[]>([
     { name: t.hostName, value: found?.hostname ?? unknown },
     { name: t.address, value: address },
@@ -36,6 +37,7 @@
         : unknown,
     },
     ...(driver ? [{ name: t.driver, value: t.driverAnd(driver.driver ?? '', driver.cuda) }] : []),
+    ...(capabilities.length ? [{ name: t.capability, value: capabilities.join(', ') }] : []),
     { name: t.runtimes, value: found?.runtimes.join(', ') || t.noRuntime },
     { name: t.defaultImage, value: found?.default_image ?? unknown },
     { name: t.agent, value: agent },
