@@ -3,6 +3,7 @@ import type {
   Actor,
   AgentLog,
   AgentLogQuery,
+  CudaCode,
   Experiment,
   ExperimentSpec,
   JoinReply,
@@ -50,6 +51,8 @@ export interface Features {
   readonly resolveSteps: readonly SpecStep[]
   /** These steps fetch and build what a resolved spec needs. A dry run skips them. */
   readonly provisionSteps: readonly SpecStep[]
+  /** The CUDA code in the default images of the serving runtimes. */
+  readonly servingCode: readonly CudaCode[]
   /** Submits a pipeline, a sweep or the call of a template. */
   readonly submitDocument: (
     deps: ServiceDeps,

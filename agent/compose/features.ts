@@ -15,6 +15,7 @@ import {
 import { withData } from '../kinds/dataset/spec.ts'
 import { withDefaultImage } from '../kinds/environment/default-image.ts'
 import { checkCallEndpoints } from '../kinds/endpoint/call-endpoints.ts'
+import { imageCode } from '../kinds/endpoint/rules/runtime-catalog.ts'
 import { withKernels } from '../kinds/environment/kernels.ts'
 import { checkRemoteProject } from '../kinds/environment/project.ts'
 import { withEnvironments } from '../kinds/environment/service.ts'
@@ -50,5 +51,6 @@ export const features: Features = {
   ],
   // The files of code at a URL are known only after the download.
   provisionSteps: [withDownloads, checkRemoteProject, withRegistryImages, withKernels],
+  servingCode: [...imageCode.values()],
   submitDocument,
 }

@@ -6,10 +6,12 @@ import { message } from '../../contract/messages/cluster.ts'
 import { loadConfig } from '../connection/config.ts'
 import { connect, type Connection } from '../connection/open.ts'
 import { plain } from '../output/table.ts'
+import { confirm } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { checkThisComputer } from './this-computer.ts'
 
 interface CheckOptions {
+  readonly pytorch?: boolean | undefined
   readonly image?: string | undefined
   readonly signal?: AbortSignal
   readonly onResult?: (result: DoctorCheck) => void
@@ -19,7 +21,7 @@ interface CheckOptions {
 export async function runChecks(
   terminal: Terminal,
   { client, transport }: Connection,
-  { image, signal, onResult }: CheckOptions,
+  { pytorch, image, signal, onResult }: CheckOptions,
 ): Promise<DoctorCheck[]> {
   const results: DoctorCheck[] = []
   const add = (result: DoctorCheck) => {
@@ -30,7 +32,10 @@ export async function runChecks(
   try {
     // A read finds a responding agent sooner than a write, which waits for a minute.
     await transport.findAgent(signal)
-    for await (const { data } of client.events('doctor.run', { body: { image }, ...(signal && { signal }) }))
+    for await (const { data } of client.events('doctor.run', {
+      body: { pytorch, image },
+      ...(signal && { signal }),
+    }))
       if (data.type === 'check') add(data.result)
       else if (data.type === 'ports') (await checkThisComputer(transport, data)).forEach(add)
       else if (data.type === 'progress') terminal.live?.([`${data.message} …`])
@@ -70,17 +75,38 @@ export function summary(terminal: Terminal, results: readonly DoctorCheck[]): st
   return `\n${failures.join('')}${failures.length ? '\n' : ''}Checks: ${counts.join(', ')}.\n`
 }
 
-/** Runs the checks that need no image on a new cluster, and prints only the summary. Never throws. */
-export async function checkNewCluster(terminal: Terminal, cluster: string): Promise<void> {
+/** Checks a new cluster, prints only the summary, and returns the results. Never throws. */
+export async function checkNewCluster(
+  terminal: Terminal,
+  cluster: string,
+  options: CheckOptions = {},
+): Promise<DoctorCheck[]> {
   const target = (await loadConfig(terminal)).contexts.find((one) => one.cluster.id === cluster && one.token)
-  if (!target) return
+  if (!target) return []
   terminal.err('\nChecking the cluster with `submarine doctor` …\n')
   const connection = connect(terminal, target)
   try {
-    terminal.err(summary(terminal, await runChecks(terminal, connection, {})))
+    const results = await runChecks(terminal, connection, options)
+    terminal.err(summary(terminal, results))
+    return results
   } catch (error) {
     terminal.err(`The checks did not run: ${plain((error as Error).message)}\n`)
+    return []
   } finally {
     connection.transport.close()
   }
+}
+
+/** Offers to test PyTorch if `results` show a working GPU. Returns whether the user wants that now. */
+export async function offerPytorch(
+  terminal: Terminal,
+  results: readonly DoctorCheck[],
+  yes = false,
+): Promise<boolean> {
+  if (!results.some(({ check, status }) => check === 'gpu' && status === 'passed')) return false
+  terminal.err(
+    '\nTo test the GPUs with PyTorch, run `submarine doctor --pytorch`. It downloads several GB.\n',
+  )
+  // --yes turns questions off, and is no consent to such a download.
+  return terminal.interactive && !yes && confirm(terminal, 'Run it now?')
 }

@@ -18,9 +18,12 @@ const checkNames = [
   'container',
   'limits',
   'gpu',
+  'cuda',
   'pytorch',
   'all-reduce',
 ] as const
+
+export const maxDetailLength = 240
 
 /** One line of the doctor's results. */
 export const DoctorCheck = z
@@ -30,6 +33,13 @@ export const DoctorCheck = z
     status: z.enum(['passed', 'warning', 'failed', 'skipped']),
     message: z.string().max(4000).describe('The finding, or the reason why the check was skipped.'),
     fix: z.string().max(4000).optional().describe('Set for a failure or a warning.'),
+    details: z
+      .array(z.string().max(maxDetailLength))
+      .max(100)
+      .optional()
+      .describe(
+        'The versions of PyTorch, CUDA and NCCL. After a failure, also the end of the test job’s log.',
+      ),
     text: MessageSchema.optional(),
     fix_text: MessageSchema.optional(),
   })
@@ -60,9 +70,13 @@ export type DoctorEvent = z.infer<typeof DoctorEvent>
 
 export const DoctorRequest = z
   .strictObject({
-    image: ImageInput.optional().describe(
-      'An image with PyTorch, for a computation on each free GPU and an all-reduce between the nodes.',
-    ),
+    pytorch: z
+      .boolean()
+      .optional()
+      .describe(
+        'Install PyTorch as a job would, compute on each free GPU, and run all-reduces in and between the nodes.',
+      ),
+    image: ImageInput.optional().describe('Run the same tests with the PyTorch of this image instead.'),
   })
   .meta({ id: 'DoctorRequest' })
 export type DoctorRequest = z.infer<typeof DoctorRequest>

@@ -1,6 +1,6 @@
 import { formatBytes } from '../grammar/bytes.ts'
 import { templates } from './catalog.ts'
-import { type Args, ended, listed, listedZh, lookup } from './format.ts'
+import { type Args, detail, detailZh, ended, listed, listedZh, lookup } from './format.ts'
 
 type Cause = Args<'cause'>
 type Gpu = Args<'gpu'>
@@ -32,6 +32,11 @@ export const doctor = templates({
   'doctor.running_image': [
     ({ image }: Args<'image'>) => `Pulling and testing ${image}`,
     ({ image }) => `正在拉取并测试 ${image}`,
+  ],
+  'doctor.installing': [
+    ({ nodes, line }: Names<'nodes'> & Args<'line'>) =>
+      `Installing and testing PyTorch on ${listed(nodes)}${detail(line)}`,
+    ({ nodes, line }) => `正在 ${listedZh(nodes)} 上安装并测试 PyTorch${detailZh(line)}`,
   ],
   'doctor.running_all_reduce': ['Running an all-reduce', '正在运行 all-reduce'],
   'doctor.about': [
@@ -267,7 +272,16 @@ export const doctor = templates({
     ({ command }: Args<'command'>) => `Run \`${command}\` on the node.`,
     ({ command }) => `请在节点上运行 \`${command}\`。`,
   ],
-  'doctor.no_image': ['No PyTorch image was given.', '未指定 PyTorch 镜像。'],
+  'doctor.fix.cuda': [
+    ({ isDriver, torch }: Args<'torch'> & { isDriver: boolean }) =>
+      `${isDriver ? 'Update the driver, or use' : 'No driver changes this. Use'} other builds on this node.${torch && ` It can run ${torch}.`}`,
+    ({ isDriver, torch }) =>
+      `${isDriver ? '请更新驱动，或' : '更新驱动无法解决。请'}在此节点上使用其他版本。${torch && `它可以运行 ${torch}。`}`,
+  ],
+  'doctor.no_pytorch': [
+    'PyTorch was not tested. `submarine doctor --pytorch` installs and tests it.',
+    '未测试 PyTorch。`submarine doctor --pytorch` 可安装并测试它。',
+  ],
   'doctor.pytorch': [
     ({ version, device }: Args<'version' | 'device'>) =>
       `${device}: PyTorch ${version} multiplied two matrices correctly.`,
@@ -277,6 +291,37 @@ export const doctor = templates({
     "Use an image that the node can pull, with `python3` and a PyTorch build that supports the node's GPUs and driver.",
     '请使用节点能够拉取的镜像，其中须有 `python3` 以及支持该节点 GPU 和驱动的 PyTorch。',
   ],
+  'doctor.fix.installed_pytorch': [
+    'Jobs with `--with torch` would fail too. `submarine doctor --pytorch --report FILE` saves the details. Without internet access, see /docs/guide/kernels in the console.',
+    '使用 `--with torch` 的作业也会失败。`submarine doctor --pytorch --report FILE` 可保存详情。没有互联网时，请参阅控制台中的 /docs/guide/kernels。',
+  ],
+  'doctor.all_reduce_gpus': [
+    ({ count, rate }: Args<never, 'count' | 'rate'>) =>
+      `An all-reduce with NCCL between ${count} GPUs was correct, at ${formatBytes(rate)}/s.`,
+    ({ count, rate }) =>
+      `${count} 块 GPU 之间使用 NCCL 的 all-reduce 结果正确，速度为 ${formatBytes(rate)}/s。`,
+  ],
+  'doctor.all_reduce_failed': [
+    ({ count, cause }: Cause & Args<never, 'count'>) =>
+      `An all-reduce between ${count} GPUs failed. ${ended(cause)}`,
+    ({ count, cause }) => `${count} 块 GPU 之间的 all-reduce 失败。${ended(cause, '。')}`,
+  ],
+  'doctor.hung': [
+    ({ seconds }: Args<never, 'seconds'>) => `It hung for ${seconds} s.`,
+    ({ seconds }) => `它卡住了 ${seconds} 秒。`,
+  ],
+  'doctor.fix.p2p': [
+    'It worked with NCCL_P2P_DISABLE=1, so peer-to-peer transfers are broken. Turn off PCIe ACS or the IOMMU on this host. Until then, add `--env NCCL_P2P_DISABLE=1` to jobs with several GPUs.',
+    '设置 NCCL_P2P_DISABLE=1 后成功，说明点对点传输有故障。请在此主机上关闭 PCIe ACS 或 IOMMU。在此之前，请为多 GPU 作业添加 `--env NCCL_P2P_DISABLE=1`。',
+  ],
+  'doctor.fix.not_p2p': [
+    "It also failed with NCCL_P2P_DISABLE=1. Save a report, which has NCCL's output, and look for Xid errors in `dmesg` on the node.",
+    '设置 NCCL_P2P_DISABLE=1 后仍然失败。请保存报告（其中有 NCCL 的输出），并在节点的 `dmesg` 中查找 Xid 错误。',
+  ],
+  'doctor.fix.p2p_untested': [
+    'Try a job with `--env NCCL_P2P_DISABLE=1`. That test could not start now.',
+    '请尝试为作业添加 `--env NCCL_P2P_DISABLE=1`。该测试目前无法启动。',
+  ],
   'doctor.all_reduce': [
     ({ backend, nodes, rate }: Args<'backend', 'rate'> & Names<'nodes'>) =>
       `An all-reduce with ${backend} between ${listed(nodes)} was correct, at ${formatBytes(rate)}/s.`,
@@ -284,8 +329,8 @@ export const doctor = templates({
       `${listedZh(nodes)} 之间使用 ${backend} 的 all-reduce 结果正确，速度为 ${formatBytes(rate)}/s。`,
   ],
   'doctor.too_few_nodes': [
-    'An all-reduce needs two free nodes on which PyTorch works.',
-    'all-reduce 需要两个空闲且能运行 PyTorch 的节点。',
+    'An all-reduce needs two free nodes on which the same PyTorch works.',
+    'all-reduce 需要两个空闲且能运行同一 PyTorch 的节点。',
   ],
   'doctor.fix.all_reduce': [
     'Open all TCP ports above 1023 between the nodes. See /docs/guide/distributed-training in the console.',

@@ -9,10 +9,11 @@ export const t = texts({
     'Checks every node with small test jobs. Running work is not disturbed.',
     '用小型测试作业检查每个节点，不会影响正在运行的任务。',
   ],
+  pytorch: ['Test PyTorch on and between the free GPUs', '在空闲 GPU 上及 GPU 之间测试 PyTorch'],
   image: ['PyTorch image', 'PyTorch 镜像'],
   imageHint: [
-    'Adds a computation on each free GPU, and an all-reduce between the nodes.',
-    '额外在每块空闲 GPU 上执行一次计算，并在节点之间执行 all-reduce。',
+    'Without an image, PyTorch is installed as for a job. That downloads several GB.',
+    '未指定镜像时，会像作业一样安装 PyTorch，需要下载数 GB。',
   ],
   run: ['Run checks', '运行检查'],
   stop: ['Stop', '停止'],
@@ -47,6 +48,7 @@ export const checkNames = texts({
   container: ['Container', '容器'],
   limits: ['Limits', '资源限制'],
   gpu: ['GPU', 'GPU'],
+  cuda: ['CUDA', 'CUDA'],
   pytorch: ['PyTorch', 'PyTorch'],
   'all-reduce': ['All-reduce', 'All-reduce'],
 })

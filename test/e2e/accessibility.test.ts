@@ -20,7 +20,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/nodes', 'Nodes', 'host-3'],
   ['/nodes/host-1', 'host-1', 'Load average'],
   ['/add-hosts', 'Add hosts', ''],
-  ['/doctor', 'Doctor', 'PyTorch image'],
+  ['/doctor', 'Doctor', 'Test PyTorch'],
   ['/experiments', 'Experiments', 'gone-wrong'],
   // This text is in the editor, which is loaded lazily.
   ['/experiments/new', 'New experiment', 'resources:'],

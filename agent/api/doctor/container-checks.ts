@@ -59,9 +59,10 @@ export const gpuName = ({ index, model, mig }: Gpu): string =>
   `GPU ${index} (${mig ? `${model}, ${mig.profile}` : model})`
 
 /** Puts the name of a GPU in front of a finding. */
-export function about(name: string | Message, { status, text, fix_text }: Finding): Finding {
+export function about(name: string | Message, { status, text, fix_text, details }: Finding): Finding {
   const named = message('doctor.about', { name, cause: text ?? '' })
-  return fix_text ? failed(named, fix_text) : status === 'passed' ? passed(named) : skipped(named)
+  if (fix_text) return { ...failed(named, fix_text), ...(details && { details }) }
+  return status === 'passed' ? passed(named) : skipped(named)
 }
 
 /** Returns whether a task or another process uses a GPU now. */
@@ -107,8 +108,8 @@ export async function checkContainers(
 
 const jobOn = (node: NodeRow, gpu?: Gpu): Job => ({
   nodes: [node],
-  gpu,
-  image: sandboxImage,
+  gpus: gpu ? [gpu] : [],
+  software: { image: sandboxImage },
   command: [sandboxNode, '-e', program],
   resources: { cpu: 0.25, memory: `${memoryBytes / 1024 ** 2}Mi`, gpu: gpu ? 1 : 0 },
   seconds: 120,

@@ -12,7 +12,26 @@ import { admin, World } from '../testing/world.ts'
 import { readSpec } from '../workloads/submit.ts'
 import { wrongGpus } from './container-checks.ts'
 import { createDoctor } from './doctor.ts'
-import { judgeCertificate, judgeInstaller } from './host-checks.ts'
+import { judgeCertificate, judgeCuda, judgeInstaller } from './host-checks.ts'
+import { buildGroups } from './pytorch-checks.ts'
+
+/** Returns a cluster with one node for each GPU, given as its compute capability and its driver's CUDA version. */
+async function clusterWith(...hosts: string[]) {
+  const world = await World.create(hosts.length)
+  for (const [at, host] of hosts.entries()) {
+    const [compute_capability, cuda] = host.split(' ')
+    const gpu: Gpu = {
+      uuid: `GPU-${at}`,
+      index: 0,
+      vendor: 'nvidia',
+      model: 'Card',
+      memory: 1,
+      driver: '5xx',
+    }
+    world.report(`node-${at + 1}`, { gpus: host ? [{ ...gpu, compute_capability, cuda }] : [] })
+  }
+  return { world, nodes: [...world.cluster.state().nodes.values()].sort((a, b) => a.member - b.member) }
+}
 
 describe('the doctor', () => {
   it("fails a node certificate that expires soon or lacks the node's address", async () => {
@@ -58,6 +77,39 @@ describe('the doctor', () => {
       'EPERM',
     )
     expect(wrongGpus({ devices, smi: null }, undefined)?.message).toContain('/dev/nvidia0')
+  })
+
+  it('warns of what a node cannot run, with the driver that would fix it', async () => {
+    const { world, nodes } = await clusterWith('7.0 12.4', '8.6 12.4', '8.6 13.0', '')
+    const lines = nodes.map((node) =>
+      judgeCuda(node, world.deps().features.servingCode).map(
+        (one) => `${one.status}: ${one.message} ${one.fix}`,
+      ),
+    )
+    expect(lines).toEqual([
+      [
+        expect.stringMatching(
+          /^warning: torch 2.16, vLLM 0.36 and Triton 26.08 .* capability 7.0.* No driver .* torch 2.10/,
+        ),
+        expect.stringMatching(/^warning: llama.cpp .* driver 570 .* Update the driver/),
+      ],
+      [expect.stringMatching(/^warning: torch 2.16, vLLM 0.36 and Triton 26.08 .* driver 580/)],
+      [],
+      [],
+    ])
+  })
+
+  it.each([
+    [['8.6 12.4', '12.0 13.0', ''], ['host-1 host-2 host-3']],
+    [
+      ['6.1 12.4', '12.0 13.0', '12.0 12.8', ''],
+      ['host-1', 'host-2 host-3 host-4'],
+    ],
+    [['', ''], ['host-1 host-2']],
+  ])('builds PyTorch for the GPUs %j only as often as needed', async (hosts, groups) => {
+    const { nodes } = await clusterWith(...hosts)
+    const found = buildGroups(nodes.map((node) => ({ node, gpus: [] })))
+    expect(found.map((group) => group.map(({ node }) => node.name).join(' '))).toEqual(groups)
   })
 
   it('limits the reports and runs in progress on an agent', async () => {

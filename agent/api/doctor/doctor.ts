@@ -34,19 +34,19 @@ export function createDoctor(deps: ServiceDeps, audit: Pick<ReturnType<typeof cr
   }
   return {
     /** Starts the checks and returns their events. `signal` ends the run and stops its jobs. */
-    run(actor: Actor, { image }: DoctorRequest, signal: AbortSignal): AsyncIterable<{ data: DoctorEvent }> {
+    run(actor: Actor, request: DoctorRequest, signal: AbortSignal): AsyncIterable<{ data: DoctorEvent }> {
       authorize(actor, 'cluster:admin')
-      if (image) authorize(actor, 'experiment:create')
+      if (request.image ?? request.pytorch) authorize(actor, 'experiment:create')
       const events = new Readable({ objectMode: true, read: () => undefined }).on('error', () => undefined)
       const run = new DoctorRun(cluster, ask, new TestJobs(deps, actor, signal), (data) => {
         if (!signal.aborted) events.push({ data })
       })
-      limited(() => run.run(image)).then(
+      limited(() => run.run(request, deps.features.servingCode)).then(
         () => events.push(null),
         (error: Error) => (signal.aborted ? events.push(null) : events.destroy(error)),
       )
       // One record stands for all test jobs. Without a leader there is none, but then no job runs either.
-      const text = message('doctor.started', { image: image ?? '' })
+      const text = message('doctor.started', { image: request.image ?? '' })
       audit
         .note(actor, { action: 'doctor.run', object: { kind: 'cluster', id: null }, text })
         .catch(() => undefined)

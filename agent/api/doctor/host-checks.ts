@@ -1,6 +1,7 @@
 // Judges the state and the measurements of one node. These checks need no leader and no job.
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
+import { whyCannotRun } from '../../../contract/cluster/cuda-advice.ts'
 import type { DoctorCheck } from '../../../contract/cluster/doctor.ts'
 import {
   failed,
@@ -11,8 +12,9 @@ import {
   warning,
 } from '../../../contract/cluster/doctor-results.ts'
 import { driverUpdatesWarning } from '../../../contract/cluster/driver-updates.ts'
-import { isWithin, type Usage } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
+import { type CudaCode, isWithin, type Usage } from '../../../contract/index.ts'
+import { bestTorchFor, torchReleases } from '../../../contract/kernels/torch-releases.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import { parseAddress } from '../../net/host-port.ts'
 import type { InstallerStatus } from '../../node/environment/installers.ts'
 import { whyUnavailable } from '../../state/host-paths.ts'
@@ -60,6 +62,26 @@ export function checkHost(tell: Tell, state: State, node: NodeRow, facts: HostFa
   if (docker.status === 'passed' && usage) tell(node, 'network', judgeNetworkRules(usage))
   const updates = driverUpdatesWarning(facts.driverUpdates ?? '')
   if (updates) tell(node, 'gpu', warning(updates.text, updates.fix))
+}
+
+/** Warns of the newest PyTorch and the serving images that a node's GPUs cannot run, once for each cause. */
+export function judgeCuda({ name, inventory }: NodeRow, servingCode: readonly CudaCode[]): Finding[] {
+  const misfits = (inventory?.gpus ?? []).flatMap((gpu) =>
+    [...torchReleases.slice(0, 1), ...servingCode].flatMap((code) => {
+      const cause = whyCannotRun(gpu, code)
+      return cause ? { gpu, cause, program: code.program } : []
+    }),
+  )
+  return [...Map.groupBy(misfits, ({ cause }) => render(cause)).values()].map((same) => {
+    const programs = [...new Set(same.map(({ program }) => program))]
+    const causes = same.slice(0, 1).map(({ cause }) => cause)
+    const torch = bestTorchFor(same.map(({ gpu }) => gpu))?.program ?? ''
+    const isDriver = causes[0]?.key === 'sizing.old_driver'
+    return warning(
+      message('sizing.cannot_run', { programs, nodes: [name], causes }),
+      message('doctor.fix.cuda', { isDriver, torch }),
+    )
+  })
 }
 
 export function judgeDisk({ images, ...disk }: Disk): Finding {

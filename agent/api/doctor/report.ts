@@ -44,13 +44,14 @@ export async function createReport(
     return { ...status, faults: await cleanAll(faults), log: await cleanAll(log) }
   })
   const results: DoctorCheck[] = []
-  for (const { node, check, status, message, fix } of checks)
+  for (const { node, check, status, message, fix, details } of checks)
     results.push({
       node,
       check,
       status,
       message: await clean(message),
       ...(fix && { fix: await clean(fix) }),
+      ...(details && { details: await cleanAll(details) }),
     })
   const warnings = await cleanAll(warningsOf(cluster, false).map((text) => render(text)))
   return {
@@ -67,8 +68,12 @@ function nodeStatus(cluster: Cluster, row: NodeRow) {
   const { id, name, address, role, liveness, allocatable, allocated, tasks, inventory, usage, ...view } =
     nodeView(cluster, cluster.state(), row)
   const { os, kernel, arch, cpu, memory, docker, runtimes, agent_version, node_version } = inventory ?? {}
-  const gpus = inventory?.gpus.map(({ index, model, driver, cuda, fault }) => {
-    return { index, model, driver, cuda, fault: fault?.code }
+  const gpus = inventory?.gpus.map((gpu, _, all) => {
+    const { index, model, compute_capability, driver, cuda, bus_id, numa } = gpu
+    // This is the GPU's row in `nvidia-smi topo -m`.
+    const links = all.map(({ uuid }) => (uuid === gpu.uuid ? 'X' : (gpu.links?.[uuid] ?? '?'))).join(' ')
+    const state = { memory: gpu.memory, mig: gpu.mig?.profile, fault: gpu.fault?.code }
+    return { index, model, compute_capability, driver, cuda, bus_id, numa, links, ...state }
   })
   return {
     ...{ id, name, address, role, liveness, cordoned: !!row.cordon, allocatable, allocated, tasks },
@@ -94,6 +99,7 @@ async function privateWords({ users, teams, resources, workloads, nodes }: State
       add(shortestValue, Object.values(env).join(' '), command.join(' '))
     await setImmediate()
   }
-  for (const name of ['admin', 'submarine', ...nodes.valueSeq().map((node) => node.name)]) words.delete(name)
+  for (const name of ['admin', 'submarine', 'doctor', 'torch', ...nodes.valueSeq().map((node) => node.name)])
+    words.delete(name)
   return words
 }

@@ -1,7 +1,8 @@
 // One run of the doctor. A node that fails or hangs costs its own lines only.
 import { setTimeout as delay } from 'node:timers/promises'
-import type { DoctorEvent, DoctorPort } from '../../../contract/cluster/doctor.ts'
+import type { DoctorEvent, DoctorPort, DoctorRequest } from '../../../contract/cluster/doctor.ts'
 import { type Dialed, failed, judgePorts, passed, skipped } from '../../../contract/cluster/doctor-results.ts'
+import type { CudaCode } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -15,10 +16,10 @@ import { missingStoreOf } from '../../store/data-directory/missing-stores.ts'
 import { aboutCertificate } from '../cluster/warnings.ts'
 import { livenessOf } from '../views.ts'
 import { checkContainers } from './container-checks.ts'
-import { checkHost, hostOf, hostPathsOf, judgeClock, type Tell } from './host-checks.ts'
+import { checkHost, hostOf, hostPathsOf, judgeClock, judgeCuda, type Tell } from './host-checks.ts'
 import type { TestJobs } from './jobs.ts'
 import type { Ask, HostFacts } from './probes.ts'
-import { checkAllReduce, checkPytorch, type Working } from './pytorch-checks.ts'
+import { buildGroups, checkAllReduce, checkPytorch, type Working } from './pytorch-checks.ts'
 
 interface Inspected {
   readonly node: NodeRow
@@ -42,16 +43,17 @@ export class DoctorRun {
   }
 
   /** Emits all results. Rejects if the jobs are aborted. */
-  async run(image: string | undefined): Promise<void> {
+  async run({ image, pytorch }: DoctorRequest, servingCode: readonly CudaCode[]): Promise<void> {
     this.#progress(message('doctor.checking'))
     const obstacle = await this.#checkCluster()
     const nodes = [...this.#cluster.state().nodes.values()].toSorted((a, b) => a.member - b.member)
     const all = await Promise.all(nodes.map((node) => this.#inspect(node)))
     await this.#checkPorts(all, this.#checkClocks(all))
+    for (const node of nodes) this.#tell(node, 'cuda', ...judgeCuda(node, servingCode))
     this.#progress(message('doctor.running_jobs'))
     const working = (await Promise.all(all.map((one) => this.#checkJobs(one, obstacle)))).flat()
-    if (image) await this.#checkImage(image, working)
-    else this.#tell(null, 'pytorch', skipped(message('doctor.no_image')))
+    if (image ?? pytorch) await this.#checkPytorch(image, working)
+    else this.#tell(null, 'pytorch', skipped(message('doctor.no_pytorch')))
     this.#emit({ type: 'done' })
   }
 
@@ -185,19 +187,39 @@ export class DoctorRun {
     return gpus ? [{ node, gpus }] : []
   }
 
-  async #checkImage(image: string, working: readonly Working[]): Promise<void> {
-    this.#progress(message('doctor.running_image', { image }))
-    const able = await Promise.all(working.map((one) => checkPytorch(this.#tell, this.#jobs, image, one)))
-    this.#progress(message('doctor.running_all_reduce'))
+  /** The ranks of an all-reduce need the same NCCL, so each group of nodes that shares a build has its own. */
+  async #checkPytorch(image: string | undefined, working: readonly Working[]): Promise<void> {
+    if (image) this.#progress(message('doctor.running_image', { image }))
+    const check = async (group: readonly Working[]) => {
+      const software = image ? { image } : await this.#install(group.map(({ node }) => node))
+      if (!software) return []
+      const able = await Promise.all(group.map((one) => checkPytorch(this.#tell, this.#jobs, software, one)))
+      this.#progress(message('doctor.running_all_reduce'))
+      return [
+        await checkAllReduce(
+          this.#jobs,
+          software,
+          able.filter((one) => !!one),
+        ),
+      ]
+    }
+    const findings = await Promise.all((image ? [working] : buildGroups(working)).map(check))
+    const distinct = new Map(findings.flat().map((one) => [one.message, one]))
     this.#tell(
       null,
       'all-reduce',
-      await checkAllReduce(
-        this.#jobs,
-        image,
-        able.filter((one) => !!one),
-      ),
+      ...(distinct.size ? distinct.values() : [skipped(message('doctor.too_few_nodes'))]),
     )
+  }
+
+  async #install(nodes: readonly NodeRow[]) {
+    const show = (line: string) =>
+      this.#progress(message('doctor.installing', { nodes: nodes.map(({ name }) => name), line }))
+    show('')
+    return this.#jobs.install(nodes, show).catch(({ message: cause }: Error) => {
+      const finding = failed(message('doctor.job_failed', { cause }), message('doctor.fix.installed_pytorch'))
+      for (const node of nodes) this.#tell(node, 'pytorch', finding)
+    })
   }
 }
 

@@ -12,6 +12,7 @@ import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { orInterrupt } from '../experiments/follow.ts'
 
 interface DoctorOptions extends CommonOptions {
+  pytorch?: boolean
   image?: string
   report?: string
 }
@@ -22,12 +23,16 @@ export function doctorVerb(program: Command, tool: Tool): void {
     'doctor',
     'Check the cluster with test jobs (admins only)\n\nEach failure comes with its fix. Running work is not disturbed. The exit code is 1 if a check fails.',
   )
-    .option('--image <image>', 'Image with PyTorch, to also compute on each free GPU and between the nodes')
+    .option(
+      '--pytorch',
+      'Also install PyTorch as a job would (several GB), and compute on and between the free GPUs',
+    )
+    .option('--image <image>', 'Test the PyTorch of this image, instead of installing it')
     .option(
       '--report <file>',
       'Save versions, status and agent logs for a bug report, without secrets or user data',
     )
-    .addHelpText('after', '\nExample:\n  submarine doctor --image pytorch/pytorch --report report.json')
+    .addHelpText('after', '\nExample:\n  submarine doctor --pytorch --report report.json')
     .action((options: DoctorOptions) =>
       connected(tool, options, (connection) =>
         orInterrupt(
@@ -41,12 +46,12 @@ export function doctorVerb(program: Command, tool: Tool): void {
 async function diagnose(
   terminal: Terminal,
   connection: Connection,
-  { image, report, output }: DoctorOptions,
+  { pytorch, image, report, output }: DoctorOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const onResult = (result: DoctorCheck) =>
     void (output === 'table' && terminal.out(resultLine(terminal, result)))
-  const items = await runChecks(terminal, connection, { image, signal, onResult })
+  const items = await runChecks(terminal, connection, { pytorch, image, signal, onResult })
   print(terminal, output, { items }, () => summary(terminal, items))
   if (report !== undefined) {
     const content = JSON.stringify(await collectReport(connection, items, signal), null, 2)
@@ -60,7 +65,7 @@ async function diagnose(
 
 /** Only an agent can remove user data from the messages. If none responds, the report has the results without them. */
 async function collectReport({ client }: Connection, items: readonly DoctorCheck[], signal: AbortSignal) {
-  const checks = items.map(({ node, check, status, message, fix }) => ({ node, check, status, message, fix }))
+  const checks = items.map((one) => ({ ...one, text: undefined, fix_text: undefined }))
   const report = await client.call('doctor.report', { body: { checks }, signal }).catch((error: Error) => {
     signal.throwIfAborted()
     return { error: error.message, checks: items.map(({ node, check, status }) => ({ node, check, status })) }

@@ -119,8 +119,12 @@ async function create(tool: Tool, targets: string[], options: HostOptions): Prom
   const made = await (await load()).createAll(terminal, targets, options)
   await shareLogin(terminal, made.cluster.id)
   print(terminal, options.output, made, () => nodeLines(made.nodes))
-  await (await import('../../doctor/checks.ts')).checkNewCluster(terminal, made.cluster.id)
+  const { checkNewCluster, offerPytorch } = await import('../../doctor/checks.ts')
+  const results = await checkNewCluster(terminal, made.cluster.id)
+  // The password comes first, so that interrupting the long test does not lose it.
   terminal.err(createdSummary(made, options.adminPasswordFile))
+  if (await offerPytorch(terminal, results, options.yes))
+    await checkNewCluster(terminal, made.cluster.id, { pytorch: true })
 }
 
 const nodeLines = (nodes: readonly Installed[]): string =>

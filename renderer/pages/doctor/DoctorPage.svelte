@@ -20,6 +20,7 @@
   const { api, login } = getConsole()
   const saved = new Drafts(login.user ?? '', ':doctor')
   const last = JSON.parse(saved.read() ?? '{}') as { results?: DoctorCheck[]; error?: string }
+  let pytorch = $state(false)
   let image = $state('')
   let results = $state.raw<DoctorCheck[]>(last.results ?? [])
   let step = $state('')
@@ -49,7 +50,7 @@
     results = []
     error = ''
     try {
-      const body = image.trim() ? { image: image.trim() } : {}
+      const body = !pytorch ? {} : image.trim() ? { image: image.trim() } : { pytorch }
       for await (const { data } of api.events('doctor.run', { body, signal }))
         if (data.type === 'progress') step = localized(data)
         else if (data.type === 'done') outcome = ''
@@ -65,13 +66,7 @@
   async function saveReport() {
     isSaving = true
     try {
-      const checks = results.map(({ node, check, status, message, fix }) => ({
-        node,
-        check,
-        status,
-        message,
-        fix,
-      }))
+      const checks = results.map((one) => ({ ...one, text: undefined, fix_text: undefined }))
       save(
         'submarine-report.json',
         JSON.stringify(await api.call('doctor.report', { body: { checks } }), null, 2),
@@ -96,7 +91,8 @@
 <div class="cards">
   <Card>
     <form onsubmit={submit}>
-      <TextField label={t.image} hint={t.imageHint} example="pytorch/pytorch" optional bind:value={image} />
+      <label><input type="checkbox" bind:checked={pytorch} /> {t.pytorch}</label>
+      {#if pytorch}<TextField label={t.image} hint={t.imageHint} optional bind:value={image} />{/if}
       <div class="toolbar">
         <Button kind="primary" type="submit" busy={!!running}>{t.run}</Button>
         {#if running}<Button onclick={() => running?.abort()}>{t.stop}</Button>{/if}

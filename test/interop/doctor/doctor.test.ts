@@ -82,6 +82,24 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
     })
     await eventually(`${name} runs`, async () => (await jobOf(name)).state === 'Running')
   }
+  /** Creates the image torch:cpu. `change` is passed to `changeContainers`. */
+  async function addPytorchImage(change = ''): Promise<void> {
+    // Mounting the environment avoids three copies of a 2 GB image.
+    const mount = JSON.stringify({
+      source: pytorch,
+      destination: pytorch,
+      type: 'bind',
+      options: ['rbind', 'ro'],
+    })
+    for (const node of hosts.names) {
+      await changeContainers(hosts, node, `spec["mounts"].append(${mount}); ${change}`)
+      const container = await hosts
+        .machine(node)
+        .engine.docker.createContainer({ Image: baseImageTag, Cmd: ['true'] })
+      await container.commit({ repo: 'torch', tag: 'cpu', changes: `ENV PATH=${pytorch}/bin:/usr/bin:/bin` })
+      await container.remove()
+    }
+  }
   const jobOf = (name: string) => hosts.json<Experiment>('experiment', 'get', name)
 
   it('passes on a healthy cluster without an image, and leaves no job, event or usage behind', async () => {
@@ -95,7 +113,7 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
     expect(passed.filter((line) => line.includes(' gpu:'))).toEqual(
       lines(/^gpu-2 gpu: GPU 0/, /^gpu-2 gpu: GPU 1/),
     )
-    expect(skipped).toEqual(lines(/^gpu-1 gpu: .*no GPUs/, /^gpu-3 gpu: .*no GPUs/, /No PyTorch image/))
+    expect(skipped).toEqual(lines(/^gpu-1 gpu: .*no GPUs/, /^gpu-3 gpu: .*no GPUs/, /PyTorch was not tested/))
     await expect.poll(leftovers).toEqual([])
     for (const command of ['experiment list', 'cluster event list', 'cluster usage'])
       expect(await hosts.cli([...command.split(' '), '-o', 'json'])).not.toMatch(/check-|doctor/)
@@ -224,21 +242,7 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
   })
 
   it('runs PyTorch on each node and an all-reduce, names GPUs that it cannot use, and cleans up after Ctrl-C', async () => {
-    // Mounting the environment avoids three copies of a 2 GB image.
-    const mount = JSON.stringify({
-      source: pytorch,
-      destination: pytorch,
-      type: 'bind',
-      options: ['rbind', 'ro'],
-    })
-    for (const node of hosts.names) {
-      await changeContainers(hosts, node, `spec["mounts"].append(${mount})`)
-      const container = await hosts
-        .machine(node)
-        .engine.docker.createContainer({ Image: baseImageTag, Cmd: ['true'] })
-      await container.commit({ repo: 'torch', tag: 'cpu', changes: `ENV PATH=${pytorch}/bin:/usr/bin:/bin` })
-      await container.remove()
-    }
+    await addPytorchImage()
     const { failed, passed } = await doctor('--image', 'torch:cpu')
     expect(failed).toEqual(lines(/^gpu-2 pytorch: GPU 0 .*not compiled with CUDA/, /^gpu-2 pytorch: GPU 1 /))
     expect(passed.filter((line) => / pytorch: CPU: PyTorch 2\.14/.test(line))).toHaveLength(3)
@@ -256,6 +260,44 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
     cli.interrupt()
     expect((await cli.ended).code).toBe(130)
     await expect.poll(leftovers).toEqual([])
+  })
+
+  it('builds PyTorch once, and finds that an all-reduce between the GPUs of a host needs NCCL_P2P_DISABLE', async () => {
+    // The GPU jobs compute on CPUs. As in https://github.com/NVIDIA/nccl/issues/2079, the ranks of one host start, and
+    // then hang unless the variable is set.
+    const hang = `os.write(1, b'host:1:1 [0] NCCL INFO Channel 00 via P2P/IPC\\\\n'); faulthandler.dump_traceback_later(1, exit=True); time.sleep(600)`
+    await addPytorchImage(
+      [
+        'args = spec["process"]["args"]',
+        'hangs = "--standalone" in args and "NCCL_P2P_DISABLE=1" not in spec["process"]["env"]',
+        `args[:] = ["cpu" if one == "cuda" else one.replace("dist.all_reduce(values)", "${hang}") if hangs else one for one in args]`,
+      ].join('; '),
+    )
+    await hosts.cli(['environment', 'set', 'lab', '--image', 'torch:cpu'])
+    await hosts.cli(['environment', 'default', 'lab'])
+    onTestFinished(async () => void (await hosts.cli(['environment', 'default', '--unset'])))
+    const file = path.join(hosts.directory, 'pytorch.json')
+    const { failed, passed } = await doctor('--pytorch', '--report', file)
+    expect(failed).toEqual(
+      lines(/^gpu-2 all-reduce: .* 2 GPUs failed\. It hung .* worked with NCCL_P2P_DISABLE=1/),
+    )
+    expect(passed.filter((line) => line.includes(' pytorch: '))).toHaveLength(5)
+    expect(passed).toContainEqual(expect.stringMatching(/Gloo between gpu-1, gpu-2 and gpu-3 was correct/))
+    expect((await hosts.json<{ items: unknown[] }>('environment', 'kernel', 'list')).items).toHaveLength(1)
+    const { checks, nodes } = JSON.parse(await readFile(file, 'utf8')) as DoctorReport
+    expect(checks.find(({ status }) => status === 'failed')?.details?.join('\n')).toMatch(
+      /^Versions: torch 2\.14.*, CUDA None, NCCL None, architectures None\n.*via P2P\/IPC.*Timeout/s,
+    )
+    expect(nodes.find(({ name }) => name === 'gpu-2')?.['gpus']).toMatchObject([
+      {
+        model: 'NVIDIA L4',
+        compute_capability: '8.9',
+        driver: '550.90.07',
+        links: expect.stringMatching(/^X \w+$/),
+      },
+      { links: expect.stringMatching(/^\w+ X$/) },
+    ])
+    expect(await hosts.cli(['node', 'get', 'gpu-2'])).toContain('compute capability 8.9')
   })
 
   it('shows the results and their fixes in the console, in English and Chinese, and saves the report', async () => {
