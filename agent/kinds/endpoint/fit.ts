@@ -48,7 +48,7 @@ export function sizedFor(sizing: Sizing): Sized {
       resources: { ...role.resources, cpu: defaultCpus(sizing, memory), memory },
       ...(perGpu && { gpu: { ...role.gpu, memory: perGpu } }),
       ...(runtime.name === 'vllm' &&
-        usesRuntime(source) && { command: vllmCommand(sizing, isLimited ? '{gpu_fraction}' : fraction) }),
+        usesRuntime(source) && { command: vllmCommand(sizing, isLimited ? '{vllm_fraction}' : fraction) }),
       // The default for a GPU job is most of the node, which vLLM would fill and can exceed while it starts.
       ...(isLimited && { defaulted: (role.defaulted ?? []).filter((field) => field !== 'memory') }),
       env: { ...placement, ...llama, ...present({ MODEL_GPU_FRACTION: fraction }), ...role.env },

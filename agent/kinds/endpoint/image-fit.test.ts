@@ -167,7 +167,7 @@ describe('vLLM on unified memory', () => {
     const request = { id: 'admin/m', owner: 'admin', team: null, source: { resources: 'gpu=1' }, model }
     const { spec, context } = await templateOf(world.deps(), admin, request)
     const { command = [], resources } = spec.roles['server'] ?? {}
-    expect(limitOf(command)).toEqual(['{gpu_fraction}'])
+    expect(limitOf(command)).toEqual(['{vllm_fraction}'])
     const gib = 119 * Number(unifiedFraction(resources?.memory ?? 0, 119 * GiB))
     // The KV cache of 8,192 tokens takes 1 GiB.
     expect(gib).toBeGreaterThan(48 + (context ?? Infinity) / 8192 + 2)

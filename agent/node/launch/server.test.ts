@@ -207,7 +207,7 @@ test.each([
     const cluster = { state: () => ({ nodes: new Map([['node-1', { inventory }]]) }) }
     const row = taskRow({ gpus: ['GPU-0'], resources: { ...resources, memory: 40 * 2 ** 30 } })
     const launch = await withServer(
-      { command: ['{gpu_fraction}'], env: {} } as unknown as Launch,
+      { command: ['{vllm_fraction}'], env: {} } as unknown as Launch,
       { task: row, server: {}, record: { port: 1 } } as Attempt,
       { cluster, node: 'node-1', runtime: {} } as unknown as RunnerContext,
     )

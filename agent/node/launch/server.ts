@@ -6,6 +6,8 @@ import { type Launch, StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 
+const vllmDefaultFraction = '0.92'
+
 export const portTaken = (port: number) =>
   new StartFailure('port_taken', message('server.port_taken', { port }))
 
@@ -21,9 +23,13 @@ export async function withServer(launch: Launch, attempt: Attempt, context: Runn
   }
   // On the host's network, any other address would let the LAN bypass the gateway.
   const host = isOwn ? '0.0.0.0' : '127.0.0.1'
-  const fraction = () => fractionOf(attempt, context)
+  const fractions = () => fractionsOf(attempt, context)
   const fill = (text: string) =>
-    text.replaceAll('{host}', host).replaceAll('{port}', String(port)).replaceAll('{gpu_fraction}', fraction)
+    text
+      .replaceAll('{host}', host)
+      .replaceAll('{port}', String(port))
+      .replaceAll('{gpu_fraction}', () => fractions().share)
+      .replaceAll('{vllm_fraction}', () => fractions().vllm)
   const env = Object.entries(launch.env).map(([name, value]) => [name, fill(value)] as const)
   return {
     ...launch,
@@ -34,16 +40,13 @@ export async function withServer(launch: Launch, attempt: Attempt, context: Runn
   }
 }
 
-/** vLLM's own default, for a replica that could have been placed on unified memory but was not. */
-const usualFraction = '0.92'
-
-/** The GPUs of a cluster can differ in size and kind, so only the placement decides the fraction. */
-function fractionOf({ task }: Attempt, { cluster, node }: RunnerContext): string {
+/** The GPUs of a cluster can differ in size and kind, so only the placement decides the fractions. */
+function fractionsOf({ task }: Attempt, { cluster, node }: RunnerContext) {
   const inventory = cluster.state().nodes.get(node)?.inventory
   const gpus = inventory?.gpus.filter(({ uuid }) => task.gpus.includes(uuid)) ?? []
-  if (gpus.some(hasUnifiedMemory)) return unifiedFraction(task.resources.memory, inventory?.memory)
-  const size = Math.max(0, ...gpus.map(({ memory }) => memory ?? 0))
-  return task.gpu?.share ? gpuFraction(task.gpu.share, size) : usualFraction
+  const share = gpuFraction(task.gpu?.share, Math.max(0, ...gpus.map(({ memory }) => memory ?? 0)))
+  const unified = gpus.some(hasUnifiedMemory) && unifiedFraction(task.resources.memory, inventory?.memory)
+  return { share, vllm: unified || vllmDefaultFraction }
 }
 
 /** Stays below Linux's ephemeral ports, one of which an outgoing connection could take while the model loads. */
