@@ -7,6 +7,8 @@ import { canRunCuda, type CudaCode, type CudaGpu } from '../cluster/cuda.ts'
 export interface TorchReleases extends CudaCode {
   /** The first later release, so that `torch<BELOW` selects these. The newest releases have none. */
   readonly below?: string
+  /** Constraints for the compiled packages that do not declare their `torch`. The source is torchcodec's README. */
+  readonly companions?: readonly string[]
 }
 
 const machineCode = (...capabilities: number[]) => capabilities.map((one) => `sm_${one}`)
@@ -15,8 +17,10 @@ const machineCode = (...capabilities: number[]) => capabilities.map((one) => `sm
 // prettier-ignore
 export const torchReleases: readonly TorchReleases[] = [
   { program: 'torch 2.16', cuda: '13.2', architectures: machineCode(75, 80, 86, 90, 100, 120) },
-  { program: 'torch 2.10', cuda: '12.8', architectures: machineCode(70, 75, 80, 86, 90, 100, 120), below: '2.11' },
-  { program: 'torch 2.7', cuda: '12.6', architectures: machineCode(50, 60, 70, 75, 80, 86, 90), below: '2.8' },
+  { program: 'torch 2.10', cuda: '12.8', architectures: machineCode(70, 75, 80, 86, 90, 100, 120), below: '2.11',
+    companions: ['torchaudio<2.11', 'torchcodec<0.11'] },
+  { program: 'torch 2.7', cuda: '12.6', architectures: machineCode(50, 60, 70, 75, 80, 86, 90), below: '2.8',
+    companions: ['torchaudio<2.8', 'torchcodec<0.6'] },
 ]
 
 /** Returns the newest releases among those that run on the most of these GPUs, or undefined if none runs on any. */

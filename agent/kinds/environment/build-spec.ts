@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import type { Resources, RoleSpec, WorkloadSpec } from '../../../contract/index.ts'
 import { asOfTime } from '../../../contract/kernels/as-of.ts'
+import { lastCuda12, oldestCuda } from '../../../contract/kernels/gpu-limits.ts'
 import { type Kernel, type KernelUse, packagesOf, toolsPath } from '../../../contract/kernels/kernel.ts'
 import type { Project } from '../../../contract/kernels/project.ts'
 import { present } from '../../api/present.ts'
@@ -16,6 +17,13 @@ import type { NodeRow, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { indexOption, type ProjectInputs } from './project-inputs.ts'
+
+/** Each `gpu` names a GPU that needs the limit. It is only for the build's note, and not part of its key. */
+export interface GpuLimits {
+  readonly torch?: { readonly constraints: readonly string[]; readonly gpu: string } | undefined
+  /** Conda packages must be those for CUDA 12. */
+  readonly conda?: { readonly gpu: string } | undefined
+}
 
 /** One kernel of a task. */
 export interface Layer {
@@ -50,6 +58,7 @@ export interface Layer {
   readonly needsPython?: boolean
   /** How often it was built again because the mirror got more packages of its date. */
   readonly generation?: number
+  readonly limits?: GpuLimits
 }
 
 /** A kernel's build target: a role with its image and architecture, on top of the kernels in `below`. */
@@ -66,7 +75,13 @@ const buildSeconds = 2 * 3600
 
 /** Package sources are not part of the key, so that a new mirror does not discard every kernel. */
 export function buildKey(layer: Layer, base: Base): string {
-  const key = dependenciesKey(layer, base)
+  const { torch, conda } = layer.limits ?? {}
+  // The limits are not in the key of the dependencies, so that a project without PyTorch keeps its versions.
+  const dependencies = dependenciesKey(layer, base)
+  const key =
+    (torch ?? conda)
+      ? hash('sha256', JSON.stringify([dependencies, torch?.constraints, !!conda]))
+      : dependencies
   return layer.project ? hash('sha256', key + layer.project.inputs.sources) : key
 }
 
@@ -151,8 +166,11 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
     KERNEL_PIP: pip.join('\n'),
     KERNEL_CONSTRAINTS: constraints.join('\n'),
     KERNEL_NEEDS_PYTHON: layer.needsPython ? '1' : undefined,
+    KERNEL_TORCH_LIMITS: layer.limits?.torch?.constraints.join('\n'),
+    KERNEL_TORCH_GPU: layer.limits?.torch?.gpu,
+    KERNEL_CONDA_GPU: layer.limits?.conda?.gpu,
     // A build has no GPU, so the solver would choose packages for CPUs.
-    CONDA_OVERRIDE_CUDA: layer.cuda ?? oldestCuda(state),
+    CONDA_OVERRIDE_CUDA: layer.cuda ?? (layer.limits?.conda ? lastCuda12 : clusterCuda(state)),
     CONDA_OVERRIDE_GLIBC: layer.packages ? undefined : layer.glibc,
   })
   const { image, image_digest, image_arch, image_build } = role
@@ -219,10 +237,9 @@ function resourcesOf(
   return { cpu, memory: Math.min(memory, largest?.memory ?? Infinity), gpu: 0, disk: 0 }
 }
 
-const oldestCuda = ({ nodes }: State): string | undefined =>
-  [...nodes.values()]
-    .flatMap(({ inventory }) => inventory?.gpus.flatMap(({ cuda }) => cuda ?? []) ?? [])
-    .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))[0]
+/** Returns the newest CUDA version that all drivers of the cluster support. */
+export const clusterCuda = ({ nodes }: State): string | undefined =>
+  oldestCuda([...nodes.values()].flatMap(({ inventory }) => inventory?.gpus ?? []))
 
 type Sources = Pick<WorkloadSpec, 'code' | 'mounts' | 'secrets'> & { env: Record<string, string | undefined> }
 

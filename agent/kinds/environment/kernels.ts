@@ -27,6 +27,7 @@ import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { type Base, buildKey, buildSpec, type Layer } from './build-spec.ts'
 import { codeSearches } from './code-files.ts'
 import { withEarlierBuild } from './earlier-build.ts'
+import { withGpuLimits } from './gpu-limits.ts'
 import { runLayer } from './project.ts'
 import { checkVersions, withCommitTime, withGeneration } from './versions.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
@@ -78,7 +79,8 @@ async function roleWithKernels(request: Request, requested: RoleSpec): Promise<R
   const kernels: KernelUse[] = []
   for (const layer of layers) {
     const withApt = await withSystemPackages(request, role, !!layer.environment)
-    kernels.push(await use(request, layer, { ...base, role: withApt, below: kernels }))
+    const limited = withGpuLimits(cluster.state(), layer, { spec, role, nodes })
+    kernels.push(await use(request, limited, { ...base, role: withApt, below: kernels }))
   }
   if (editor) {
     const built = await use(request, editor.layer, { ...base, role: { ...role, ...editor.image }, below: [] })

@@ -14,7 +14,7 @@ import dates
 import indexes
 import missing
 import python_choice
-from build_imports import LINKED, TOOLS, BuildImports
+from build_imports import LINKED, TOOLS, BuildImports, first_arguments, requirement_of
 from build_plan import (
     START_AGAIN,
     as_of,
@@ -22,6 +22,7 @@ from build_plan import (
     earlier_build,
     is_conda,
     is_locked,
+    main_file,
     prefix,
     project,
     records,
@@ -29,7 +30,17 @@ from build_plan import (
     write,
 )
 from build_results import finish, interpreter, is_image_python
-from installers import WITHOUT_DATE, Pip, UvPip, choose_installer, install_editable, is_readable_by_pip, uv_pip
+from gpu_fit import GpuFit
+from installers import (
+    WITHOUT_DATE,
+    Pip,
+    UvPip,
+    choose_installer,
+    constraint_options,
+    install_editable,
+    is_readable_by_pip,
+    uv_pip,
+)
 from site_packages import (
     advertised,
     create_environment,
@@ -50,6 +61,7 @@ NOT_A_PACKAGE = r"Multiple top-level|Unable to determine which files|No file/fol
 OFFLINE = {"UV_OFFLINE": "1", "UV_NO_BUILD_ISOLATION": "1"}
 
 site = site_of(prefix)
+has_lock = is_locked and main_file.name != "pyproject.toml"
 
 
 class Build:
@@ -75,6 +87,7 @@ class Build:
         is_complete = is_locked or is_conda or project.get("script")
         self.lost = image_packages() if (hides_image or not is_image_python) and not is_complete else {}
         self.torch = TorchSet({**self.lost, **self.provided}, self.provided, earlier)
+        self.fit = GpuFit(earlier, self.python)
 
     def own(self):
         """Returns the kernel's packages, without those that conda installed."""
@@ -106,6 +119,9 @@ class Build:
     def install(self):
         if not is_locked and not self.wanted:
             with advertised(prefix, self.provided.values() if self.imports.seen else []):
+                # Extensions are compiled for the GPUs of the first PyTorch that is installed.
+                if "torch" in self.imports.seen:
+                    self.installer.limits = self.fit.limits_for(first_arguments([requirement_of("torch")]))
                 self.imports.install_first(self.installer, {})
         self.wanted = self.resolve()
         self.remove_unwanted()
@@ -115,7 +131,8 @@ class Build:
                 self.install_by_hashes()
             self.imports.install_first(self.installer, self.wanted)
             pins = [pin for name, pin in self.wanted.items() if name not in self.compiled]
-            self.installer.install(sorted(self.compiled), pins)
+            if not (isinstance(self.installer, Pip) and self.fit.install_with_pip(self.installer, self.provided)):
+                self.installer.install(sorted(self.compiled), pins)
         if not is_locked and self.torch.finds_mismatch(self.wanted, self.own()):
             return self.install()
         if self.compiled:
@@ -123,7 +140,8 @@ class Build:
         elif project.get("editable"):
             self.install_project()
         if is_locked and project["with"]:
-            uv_pip(project["with"])
+            limits = [] if "torch" in self.wanted else self.fit.limits_for(project["with"])
+            uv_pip(project["with"] + constraint_options("fit", limits))
         self.add_setuptools()
 
     def install_by_hashes(self):
@@ -153,15 +171,21 @@ class Build:
     def resolve(self):
         # An edit of a C file must not update the dependencies.
         is_same = self.earlier.get("wanted") and self.earlier["key"] == project.get("dependencies")
-        if is_same and not is_locked and not self.wanted:
+        if is_same and self.fit.is_unchanged and not is_locked and not self.wanted:
             self.torch.restore(self.installer, self.earlier)
+            self.fit.restore(self.installer)
             return self.earlier["wanted"]
         say("Resolving dependencies")
         if is_locked or not isinstance(self.installer, UvPip):
-            wanted = self.dry_run()
+            wanted = self.dry_run() if has_lock else self.fit.resolve(self.installer, self.dry_run)
         else:
-            self.python.check_start(self.installer.arguments())
-            wanted = self.torch.resolve(self.installer, lambda: self.dry_run_with_pkg_resources(self.installer))
+            installer = self.installer
+            # A Python that was chosen for the limits must be checked with them.
+            self.fit.restore(installer)
+            self.python.check_start(installer.arguments())
+            wanted = self.fit.resolve(
+                installer, lambda: self.torch.resolve(installer, lambda: self.dry_run_with_pkg_resources(installer))
+            )
         self.python.check_pins(wanted, self.earlier.get("wanted", {}))
         return wanted
 
@@ -186,6 +210,7 @@ class Build:
     def remove_unwanted(self):
         installed, before = self.own(), self.earlier.get("wanted", {})
         keeps_added = is_locked and self.earlier.get("with") and set(self.earlier["with"]) <= set(project["with"])
+        keeps_added = keeps_added and self.fit.is_unchanged
 
         def is_wanted(name, package):
             if package.origin.get("url", "").startswith("file:"):

@@ -12,7 +12,7 @@ import shutil
 import indexes
 from build_plan import definition, prefix, project, work, write
 from compiled_packages import is_compiled
-from installers import Installer, Pip, install_aside, uv_pip
+from installers import Installer, Pip, constraint_options, install_aside, uv_pip
 from requirements import pin_in
 from site_packages import Package, normalize, packages_in, site_of
 from tool_output import Failure, say
@@ -73,7 +73,7 @@ class BuildImports:
         # A package in a directory has no known name before it is built, so it cannot be left out.
         missing = [wanted.get(name) or requirement_of(name) for name in self._missing(wanted)]
         if missing:
-            uv_pip(["-r", write(work / "first.txt", "\n".join(project["indexes"] + missing))] + indexes.pip_options())
+            uv_pip(first_arguments(missing) + constraint_options("fit", installer.limits))
         if "torch" in self.seen:
             target_gpus()
 
@@ -92,6 +92,10 @@ class BuildImports:
     def _missing(self, wanted):
         available = set(packages_in(site_of(prefix))) | (set(packages_in(*self.below)) - set(wanted))
         return [name for name in LINKED if name in self.seen and name not in available]
+
+
+def first_arguments(requirements: "list[str]") -> "list[str]":
+    return ["-r", write(work / "first.txt", "\n".join(project["indexes"] + requirements))] + indexes.pip_options()
 
 
 def requirement_of(name: str) -> str:

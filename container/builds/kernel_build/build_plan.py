@@ -32,6 +32,9 @@ is_locked = project["tool"] != "pip"
 directory = Path("/code", project["directory"])
 main_file = Path("/code", project["files"][0]) if project["files"] else work / "none"
 conda_definition = [os.environ.get("KERNEL_" + name) for name in ("CHANNELS", "CONDA", "PYTHON")]
+# Names a GPU for which CONDA_OVERRIDE_CUDA is lower than the drivers allow, if there is one.
+old_gpu = os.environ.get("KERNEL_CONDA_GPU")
+conda_definition += [os.environ.get("CONDA_OVERRIDE_CUDA")] if old_gpu else []
 
 
 def earlier_build() -> "dict[str, Any]":

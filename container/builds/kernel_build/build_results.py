@@ -79,6 +79,7 @@ def _write_notes(build, own):
     if set(build.lost) - set(own) - {"pip", "setuptools", "wheel"}:
         cause = "--as-of" if as_of else "Python 3.%d" % sys.version_info[1]
         notes.append("With %s, the Python packages of the image or environment are not used." % cause)
+    notes += build.fit.notes(own)
     warnings = build.warnings + build.torch.warnings(build.wanted, own) + (dates.exceptions(own) if as_of else [])
     warnings += build.imports.warnings(own)
     notes += ["Warning: " + warning for warning in dict.fromkeys(warnings)]
@@ -110,5 +111,5 @@ def finish(build: Any) -> None:
     record.update({"packages": {name: package.version for name, package in own.items()}, "wanted": build.wanted})
     record.update({"replaced": [str(build.provided[name].info) for name in own if name in build.provided]})
     record.update({"with": project["with"], "scripts": scripts, "sources": project.get("sources")})
-    record.update({"asOf": as_of, "torch": build.torch.record(), "cuda": cuda})
+    record.update({"asOf": as_of, "torch": build.torch.record(), "fit": build.fit.record(), "cuda": cuda})
     write(records / "build.json", json.dumps(record))

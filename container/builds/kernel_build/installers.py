@@ -81,6 +81,10 @@ def install_old_gym(pin: str) -> None:
         write(file, read(file).replace("(>=3.)", "(>=3)"))
 
 
+def constraint_options(name: str, lines: "list[str]") -> "list[str]":
+    return ["-c", write(work / (name + ".txt"), "\n".join(lines))] if lines else []
+
+
 def pins_in(output: str) -> "dict[str, str]":
     return {normalize(name): normalize(name) + rest for name, rest in re.findall(r"^ \+ ([\w.-]+)(.*)", output, re.M)}
 
@@ -109,6 +113,8 @@ class UvPip:
         self.constraints = []
         # The requirements and constraints that torch_set.py adds.
         self.added, self.preferred = [], []
+        # The constraints that gpu_fit.py adds.
+        self.limits = []
         if project["tool"] != "pip":
             return
         # Relative paths in a list start at the file that holds it.
@@ -130,12 +136,11 @@ class UvPip:
         self.constraints = os.environ.get("KERNEL_CONSTRAINTS", "").splitlines()
 
     def arguments(self) -> "list[str]":
-        constraints = ["-c", write(work / "constraints.txt", "\n".join(self.constraints))] if self.constraints else []
-        return self.args + constraints
+        return self.args + constraint_options("constraints", self.constraints) + constraint_options("fit", self.limits)
 
     def _run(self, more, environment=prefix, quiet=False):
         options = indexes.pip_options() if project["tool"] == "pip" else []
-        options += ["-c", write(work / "preferred.txt", "\n".join(self.preferred))] if self.preferred else []
+        options += constraint_options("preferred", self.preferred)
         args = self.arguments() + self.added
         # uv's --no-editable still asks the backend for an editable build. `install` makes these editable.
         for at, arg in enumerate(args if has_old_backends else []):
@@ -166,6 +171,7 @@ class UvPip:
 class UvSync:
     def __init__(self) -> None:
         self.args = [arg for arg in project["args"] if arg != "--frozen"]
+        self.limits = []
 
     def _run(self, more, environment, quiet=False, **variables):
         command = [UV, "sync", "--active", "--inexact", "--python", environment / "bin/python3"]
@@ -173,7 +179,7 @@ class UvSync:
 
     def resolve(self, empty: Path) -> "dict[str, str]":
         if main_file.suffix != ".lock":
-            run([UV, "lock", "--python", sys.executable], True)
+            run([UV, "lock", "--python", sys.executable] + ["--upgrade-package=" + one for one in self.limits], True)
         check = ["--dry-run", "--frozen" if "--frozen" in project["args"] else "--locked"]
         # A date would make the lock stale.
         variables = WITHOUT_DATE if main_file.suffix == ".lock" else {}
@@ -208,7 +214,7 @@ class Poetry:
         # The newest version that supports the project's Python is chosen.
         run([UV, "venv", "--directory", "/", "--python", sys.executable, work / "poetry"], True)
         run([UV, "pip", "install", "--directory", "/", "--python", work / "poetry", POETRY], True, **WITHOUT_DATE)
-        self.args = list(project["args"])
+        self.args, self.limits = list(project["args"]), []
 
     def _run(self, words, environment, quiet=False):
         command = [work / "poetry/bin/poetry", "--no-interaction", "--no-ansi"] + words
@@ -232,7 +238,7 @@ class Pip:
     """Installs the requirements that uv does not support, such as an editable git repository. It reuses no packages."""
 
     def __init__(self, args: "list[str]") -> None:
-        self.args = args
+        self.args, self.limits = args, []
 
     def resolve(self, empty: Path) -> "dict[str, str]":
         return {}

@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Generator
 
 from build_plan import START_AGAIN, UV, as_of, is_locked, main_file, pack, prefix, project, read, work, write
+from installers import constraint_options
 from requirements import allows, applies, is_newer, name_of
 from resolutions import NoAnswer, look_up, resolve
 from site_packages import normalize
@@ -127,6 +128,15 @@ class PythonChoice:
             if self._direct_gaps(current) is not None:
                 self._improve(self._all_gaps(current), self._all_gaps)
 
+    def check_limits(self, limits: "list[str]") -> None:
+        """Looks for a Python that has wheels for `limits[0]`, which this one lacks, and a solution within the limits."""
+        for minor in candidates if self._is_open() and self.args else []:
+            if str(minor) not in left and has_wheel(limits[0], minor):
+                with asking_uv():
+                    if resolve(self.args + constraint_options("fit", limits), minor=minor) is not None:
+                        switch(minor, "because Python 3.%d has no wheels for %s" % (current, limits[0]))
+                return
+
     def _confirm(self, fits):
         """Drops an inherited choice if the best or the next better version fits now."""
         better = candidates[: candidates.index(current)] if self.is_inherited and current in candidates else []
@@ -175,6 +185,12 @@ class PythonChoice:
 
         with ThreadPoolExecutor(4) as pool:
             return {pin for pin, found in zip(index_pins(pins), pool.map(is_gap, index_pins(pins))) if found}
+
+
+def has_wheel(requirement: str, minor: int = current) -> bool:
+    with asking_uv():
+        return any(one.has_wheel for one in look_up([requirement], minor=minor).values())
+    return False
 
 
 def index_pins(pins: "dict[str, str]") -> "list[str]":
