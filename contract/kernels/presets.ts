@@ -23,7 +23,8 @@ const modelLibraries = [
   'sentencepiece==0.2.3',
   'protobuf==7.37.1',
 ]
-const torchForGpus = ['torch==2.10.0', 'torchvision==0.25.0']
+/** The build chooses within this range by the GPUs. On Arm, only 2.11 and later have CUDA. */
+const torchForGpus = ['torch>=2.7,<2.17', 'torchvision']
 
 /** The environment definitions that ship with the product. They work in any image with glibc. */
 export const presets = {
