@@ -69,6 +69,7 @@ export async function addToMirror(terminal: Terminal, names: string[], options: 
       new Map(Object.entries(request?.files ?? {})),
       async (collection) => {
         collection.dates.inMirror = request?.upload_times ?? {}
+        collection.gpus = request?.gpus
         const sources = new Sources(collection, options, request)
         const projects = files.filter((file) => !isRequest(file))
         await sources.addOwn(names, projects)

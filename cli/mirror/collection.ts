@@ -29,6 +29,7 @@ import {
   type StoredFile,
 } from './download-cache.ts'
 import { NetworkSettings } from './network-settings.ts'
+import type { MirrorRequest } from './request.ts'
 import { UploadDates } from './upload-dates.ts'
 
 /** The files that a mirror already has: the SHA-256 of each path. */
@@ -48,6 +49,8 @@ export class Collection {
   readonly snapshots: HubSnapshot[] = []
   /** The entries of each conda subdirectory's repodata.json, by file name. */
   readonly condaRecords = new Map<string, Map<string, object>>()
+  /** The GPUs of the cluster that gets the content, if they are known. */
+  gpus: MirrorRequest['gpus']
 
   constructor(terminal: Terminal, inventory: Inventory, work: string) {
     this.terminal = terminal

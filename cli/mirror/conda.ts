@@ -1,6 +1,7 @@
 // Chooses conda packages for Linux with micromamba.
 import { readdir } from 'node:fs/promises'
 import path from 'node:path'
+import { lastCuda12, oldestCuda, tooOldForConda } from '../../contract/kernels/gpu-limits.ts'
 import { condaDirectory } from '../../contract/mirror/content.ts'
 import { nameOf } from '../../contract/trees/path.ts'
 import { UsageError } from '../failure.ts'
@@ -45,12 +46,14 @@ export async function addCondaPackages(
     ([name, all]) => `${name} ${[...new Set(all.map(([, , version]) => version))].join('|')}`,
   )
   const args = ['--dry-run', ...channels.flatMap((one) => ['-c', one]), ...conda]
+  const gpus = collection.gpus?.filter(({ arch }) => arch === target.arch) ?? []
+  const cuda = target.cuda ?? (tooOldForConda(gpus, oldestCuda(gpus), conda) ? lastCuda12 : oldestCuda(gpus))
   const pinned = (more: string[]) =>
     solve(
       { ...terminal.env, MAMBA_PINNED_PACKAGES: [...python, ...more].join(',') || undefined },
       work,
       args,
-      target,
+      { ...target, cuda },
     )
   // The solver has no preferences, so the mirror's versions are tried first as pins.
   const records = await (pins.length ? pinned(pins).catch(() => pinned([])) : pinned([]))

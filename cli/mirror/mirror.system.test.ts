@@ -11,7 +11,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import { create } from 'tar'
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { shippedFiles } from '../../agent/daemon/shipped-files.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
 import { readStored } from './download-cache.ts'
@@ -215,6 +215,37 @@ describe('submarine mirror', needs.python, () => {
     await ok('ana', `mirror add ${root}/torch-1.0+cpu-py3-none-any.whl`)
     await ok('ana', 'mirror add vision')
     expect(await contentOf('ana')).toEqual(['torch-1.0+cpu-py3-none-any.whl', 'vision-1.0-py3-none-any.whl'])
+  })
+
+  it("adds the torch that runs on the cluster's GPUs, also if the mirror has a newer one", async () => {
+    const added = ['2.7.1', '2.10.0', '2.16.0'].map((version) => `torch-${version}-py3-none-any`)
+    await exec(
+      'python3',
+      ['-c', writeWheels, JSON.stringify(Object.fromEntries(added.map((one) => [one, []])))],
+      {
+        cwd: root,
+      },
+    )
+    for (const stem of added) index.set(`${stem}.whl`, await readFile(path.join(root, `${stem}.whl`)))
+    onTestFinished(() => {
+      for (const stem of added) index.delete(`${stem}.whl`)
+    })
+    const gpu = { uuid: 'a', index: 0, vendor: 'nvidia', model: 'GTX 1080', memory: null } as const
+    served.world.report('node-1', {
+      state_level: 2,
+      gpus: [{ ...gpu, cuda: '13.0', compute_capability: '6.1' }],
+    })
+    expect((await cli('admin', 'mirror add torch>=2.12')).said).toContain(
+      'the requirements need torch 2.16.0',
+    )
+    await ok('admin', 'mirror request')
+    const { said } = await cli('laptop', 'mirror add vision -f mirror-request.json --to a.tar')
+    expect(said).toContain('Choosing torch<2.8 instead of torch 2.16.0')
+    expect(await wheelsIn('a.tar')).toEqual([added[0], 'vision-1.0-py3-none-any'])
+    // Without a request, the GPUs are unknown.
+    await ok('laptop', 'mirror add torch --to b.tar')
+    await ok('laptop', 'mirror add torch --arch arm64 --to c.tar')
+    expect([await wheelsIn('b.tar'), await wheelsIn('c.tar')]).toEqual([[added[1]], [added[2]]])
   })
 
   it("shows an import's real content before approval", async () => {

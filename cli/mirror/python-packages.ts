@@ -2,6 +2,9 @@
 import { copyFile, mkdtemp, readdir, realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
+import * as pep440 from '@renovatebot/pep440'
+import { torchLimits } from '../../contract/kernels/gpu-limits.ts'
+import { bestTorchFor, torchReleases } from '../../contract/kernels/torch-releases.ts'
 import { parseDistribution, wheelsDirectory } from '../../contract/mirror/content.ts'
 import { nameOf, parentOf } from '../../contract/trees/path.ts'
 import { UsageError } from '../failure.ts'
@@ -18,6 +21,9 @@ type Candidate = RemoteFile & { uploadedAt: string | undefined }
 
 /** Builds install a directory with backends of at least this date (container/builds/kernel_build/installers.py). */
 const editableSince = '2022-11-01T23:59:59Z'
+
+/** These releases run on Volta to Blackwell, also with drivers for CUDA 12. */
+const forMostClusters = torchReleases.find(({ cuda }) => cuda === '12.8')
 
 const pathOf = ({ name }: { name: string }) => `${wheelsDirectory}/${name}`
 
@@ -68,8 +74,32 @@ export class PythonPackages {
         target,
         present,
       )
+    const limited = await this.#withinGpuLimits(packages, wanted, target)
+    if (limited) await this.add(limited, target)
     this.#done.add(key)
-    for (const one of packages) await this.#addPackage(one, wanted, target)
+    for (const one of limited ? [] : packages) await this.#addPackage(one, wanted, target)
+  }
+
+  /**
+   * Returns the requirements with the limits of the cluster's GPUs, if `packages` exceed them and no pin prevents it.
+   * The rule is that of container/builds/kernel_build/gpu_fit.py.
+   */
+  async #withinGpuLimits(packages: Locked[], wanted: Requirements, target: Target) {
+    const { gpus, terminal } = this.#collection
+    const releases = gpus ? bestTorchFor(gpus.filter(({ arch }) => arch === 'x64')) : forMostClusters
+    const version = packages.find(({ name }) => name === 'torch')?.version
+    if (!version || version.includes('+') || wanted.isLocked || target.arch !== 'x64') return undefined
+    if (!releases?.below || !pep440.satisfies(version, `>=${releases.below}`)) return undefined
+    const limits = torchLimits(releases)
+    const limited = { ...wanted, constraints: [...(wanted.constraints ?? []), ...limits] }
+    const fits = await this.resolver.probe(limited, target)
+    const which = `torch ${version}, which does not run on ${gpus ? "all of the cluster's GPUs" : 'older GPUs and drivers'}`
+    terminal.err(
+      fits
+        ? `Choosing ${limits[0]} instead of ${which}. To override, pin a version.\n`
+        : `warning: With Python ${target.python}, the requirements need ${which}.\n`,
+    )
+    return fits && limited
   }
 
   /** Returns the files for the target that the mirror has, or that were added before. */

@@ -2,9 +2,12 @@
 import { z } from 'zod'
 import type { Client } from '../../contract/api/client.ts'
 import { limits } from '../../contract/api/limits.ts'
+import { failedWith } from '../../contract/api/problem.ts'
 import { decodeTextFile } from '../../contract/grammar/text-file.ts'
+import { Gpu } from '../../contract/cluster/nodes.ts'
 import { packagesOf } from '../../contract/kernels/kernel.ts'
 import { MirrorMissInput } from '../../contract/mirror/mirror.ts'
+import { listAll } from '../commands/pages.ts'
 import { ifMissing, UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
@@ -18,6 +21,15 @@ export const MirrorRequest = z.object({
     .optional(),
   /** Whether their image or environment most likely has PyTorch. */
   has_torch: z.boolean().default(false),
+  /** The GPUs of the cluster. Absent if they are unknown. */
+  gpus: z
+    .array(
+      Gpu.pick({ vendor: true, cuda: true, compute_capability: true }).extend({
+        arch: z.string().optional(),
+      }),
+    )
+    .max(100_000)
+    .optional(),
   /** The misses of each workload. */
   misses: z.array(z.array(MirrorMissInput).max(limits.mirrorMisses)).max(10_000),
   /** The SHA-256 of each file in the mirror. */
@@ -40,12 +52,26 @@ export async function requestOf(client: Client): Promise<MirrorRequest> {
       /\bpy(?:thon)?[ =:-]*(3\.\d{1,2})\b/.exec(usual)?.[1] ??
       misses.find((miss) => miss.python && !miss.as_of)?.python,
     has_torch: /\b(py)?torch\b/.test(usual),
+    gpus: await gpusOf(client),
     misses: [...Map.groupBy(misses, ({ workload, owner }) => workload ?? owner).values()].map((group) =>
       group.map(({ type, name, python, arch, as_of }) => ({ type, name, python, arch, as_of })),
     ),
     files: Object.fromEntries(files.map(({ path, sha256 }) => [path, sha256])),
     upload_times: Object.fromEntries(files.map(({ path, uploaded_at }) => [path, uploaded_at])),
   }
+}
+
+/** A token's scopes may not allow it to list the nodes. */
+async function gpusOf(client: Client): Promise<MirrorRequest['gpus']> {
+  const nodes = await listAll(client, 'nodes.list').catch((error: unknown) => {
+    if (!failedWith(error, 'forbidden')) throw error
+  })
+  return nodes?.items.flatMap(
+    ({ inventory }) =>
+      inventory?.gpus.map(({ vendor, cuda, compute_capability }) => {
+        return { vendor, cuda, compute_capability, arch: inventory.arch }
+      }) ?? [],
+  )
 }
 
 /** Returns the default environment's packages and the name of its image, as one text. */
