@@ -34,6 +34,7 @@ import { droppedNotes } from './outputs/dropped-files.ts'
 import { obtainLayer } from './outputs/layer.ts'
 import { cleanUp } from './outputs/unsaved/clean-up.ts'
 import { ActivityWatch } from './watch/activity.ts'
+import { GpuUseWatch } from './watch/gpu-use.ts'
 import { keepUse } from './watch/use.ts'
 import { EventCollector } from './outputs/tfevents/collector.ts'
 import { watchSave } from './outputs/slow-save.ts'
@@ -58,6 +59,7 @@ export class TaskRunner {
   readonly #killed = new AbortController()
   readonly #eventFiles: EventCollector | undefined
   readonly #activity: ActivityWatch
+  readonly #gpuUse: GpuUseWatch
   readonly #saved = new AbortController()
   #watchingSave: Promise<void> | undefined
   #following: Promise<boolean> | undefined
@@ -69,6 +71,7 @@ export class TaskRunner {
     this.#log = context.log.child({ task: taken.task.id, attempt: taken.task.attempt })
     this.#context = { ...context, log: this.#log }
     this.#activity = new ActivityWatch(this.#attempt, this.#context)
+    this.#gpuUse = new GpuUseWatch(this.#attempt, this.#context)
     const { kind, session } = taken.workload
     if (context.tracking && (kind === 'experiment' || (session && !session.tensorboard)))
       this.#eventFiles = new EventCollector(this.#attempt, this.#context, context.tracking)
@@ -197,6 +200,7 @@ export class TaskRunner {
       if (this.#eventFiles) side.push(this.#eventFiles.follow(watching))
       side.push(keepUse(attempt, found, this.#context, watching))
       side.push(this.#activity.watch(found, watching))
+      side.push(this.#gpuUse.watch(found, watching))
       // This report is sent in the background, so that it does not delay the final one.
       if (attempt.task.state !== 'Running') side.push(reports.send(attempt.runningReport(found), watching))
     }
@@ -266,6 +270,7 @@ export class TaskRunner {
     if (attempt.found) await this.#finishLog(attempt.found, signal)
     signal.throwIfAborted()
     if (attempt.record.exit?.oomKilled) await noteOom(attempt, this.#context)
+    await this.#gpuUse.finish()
     // After a disk violation, each try would fill the disk again with copies of what was too much already.
     const isUrgent = () => this.#killed.signal.aborted || attempt.record.violation?.code === 'disk_exceeded'
     const ignored = deviceVariables(attempt.workload.spec.roles[attempt.task.role]?.env ?? {})
@@ -306,7 +311,8 @@ export class TaskRunner {
       onRead?.()
       this.#activity.wrote(writtenAt)
     }
-    return new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress, rewrite })
+    const onLines = this.#gpuUse.read.bind(this.#gpuUse)
+    return new LogCollector({ ...this.#context, retryMs: timing.retry, onLines, onProgress, rewrite })
   }
 
   /** Resolves to true when the whole log is stored, or to false when it made no progress for a while after the exit. */

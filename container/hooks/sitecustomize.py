@@ -4,6 +4,7 @@ The hooks change other modules only through `_patch`, so that their errors never
 (docs/reference/task-environment.md).
 """
 
+import atexit
 import os
 import sys
 
@@ -43,15 +44,26 @@ def _watch(loader, name):
     attributes["exec_module"] = exec_module
 
 
-def _connect(name, package):
+def _load(name):
     # The script may have replaced sys.path by now.
     from importlib.util import module_from_spec, spec_from_file_location
 
-    spec = spec_from_file_location(_hooks[name], os.path.join(_directory, _hooks[name] + ".py"))
+    spec = spec_from_file_location(name, os.path.join(_directory, name + ".py"))
     assert spec and spec.loader
     module = module_from_spec(spec)
     spec.loader.exec_module(module)
-    module.connect(package, _patch)
+    return module
+
+
+def _connect(name, package):
+    _load(_hooks[name]).connect(package, _patch)
+
+
+def _list_missing_modules():
+    """Runs at exit. Python has set `sys.last_value` if an exception ended the program."""
+    error = getattr(sys, "last_value", None)
+    if isinstance(error, ModuleNotFoundError) and error.name and not hasattr(sys, "ps1"):
+        _guarded("imports", lambda: _load("submarine_imports").report(error.name, error.__traceback__))
 
 
 def _patch(owner, name, before=None, after=None):
@@ -158,6 +170,7 @@ if "SUBMARINE_HOSTFILE" in os.environ and not _is_off():
     _refuse_separate_run()
 if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ and not _is_off():
     sys.meta_path.insert(0, _HookFinder())
+    atexit.register(_list_missing_modules)
     # A .pth file runs before this one.
     if "ssl" in _hooks and "ssl" in sys.modules:
         _guarded("ssl", _connect, "ssl", sys.modules["ssl"])

@@ -81,3 +81,6 @@ export function gpuRanges(gpus: readonly Gpu[]): string {
     .map((first, at) => (first === ends[at] ? first : `${first}-${ends[at]}`))
     .join(',')
 }
+
+/** A GPU is idle up to this utilization, because drivers report some load for an open context. */
+export const idlePercent = 2

@@ -10,6 +10,7 @@ import { events } from './events.ts'
 import { failures } from './failures.ts'
 import { flows } from './flows.ts'
 import { gangs } from './gangs.ts'
+import { gpuUse } from './gpu-use.ts'
 import { kernels } from './kernels.ts'
 import { models } from './models.ts'
 import { hostAccounts } from './host-accounts.ts'
@@ -52,6 +53,7 @@ export const { message, render } = catalog({
   ...network,
   ...nodeHealth,
   ...gangs,
+  ...gpuUse,
   ...handover,
   ...jobScripts,
   ...flows,

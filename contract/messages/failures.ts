@@ -22,6 +22,16 @@ export const failures = templates({
     ({ module }) =>
       `如果软件包与该模块同名，请用 \`--with ${module}\` 添加。如果是你自己的模块，请确认它已上传。`,
   ],
+  'hint.packages': [
+    ({ modules, options, guessed, others }: Args<'modules' | 'options' | 'guessed' | 'others'>) =>
+      `These modules are missing: ${modules}. Add \`${options}\`, or list the packages in requirements.txt.` +
+      (guessed && ` Check the package names that are only the module's name: ${guessed}.`) +
+      (others && ` For ${others}, follow the project's instructions.`),
+    ({ modules, options, guessed, others }) =>
+      `缺少以下模块：${modules}。请添加 \`${options}\`，或在 requirements.txt 中列出这些软件包。` +
+      (guessed && `以下软件包名直接取自模块名，请核对：${guessed}。`) +
+      (others && `${others} 请按项目的说明安装。`),
+  ],
   'hint.as_of': [
     ({ date }: Args<'date'>) =>
       `The code dates from ${date} and has no lock file. To use the Python and the packages of that day, add \`--as-of ${date}\`.`,

@@ -48,6 +48,21 @@ describe('the causes of failures in containers', { ...needs.engine, timeout: 180
     )
   })
 
+  it('names all the packages that a script and its own modules lack in one hint', async () => {
+    const files = {
+      'train.py': 'import json, yaml\nfrom net.layers import Block\ndef main():\n  import cv2\n',
+      'net/layers.py':
+        'from . import ops\ntry:\n  import wandb\nexcept ImportError: pass\ndef export():\n  import onnx\n',
+      'net/ops.py': 'import sklearn.metrics, submarine\n',
+      'unused.py': 'import pandas\n',
+    }
+    await mkdir(path.join(root, 'code/net'))
+    for (const [name, text] of Object.entries(files)) await writeFile(path.join(root, 'code', name), text)
+    expect(await shell(`${run} -- python3 train.py`)).toContain(
+      "No module named 'yaml'. Hint: These modules are missing: yaml, cv2, sklearn. Add `--with pyyaml --with opencv-python-headless --with scikit-learn`",
+    )
+  })
+
   it.each(['./run.sh', 'sh run.sh'])(
     'names the script with CRLF line endings when %s fails',
     async (command) => {

@@ -82,6 +82,22 @@ describe('a GPU host (fake nvidia-smi and container hook, real Docker Engine)', 
     expect(notes.join()).toContain('CUDA_VISIBLE_DEVICES in the spec was ignored')
   })
 
+  it('warns a running job at once that the driver is too old, and keeps that when it succeeds', async () => {
+    const line =
+      'UserWarning: CUDA initialization: The NVIDIA driver on your system is too old (found version 12040).'
+    const script = `echo '${line}' >&2; until [ -e /tmp/go ]; do sleep 0.1; done`
+    const { id } = await lab.submit({ name: 'old-driver', command: script, resources: resources(1) })
+    const get = () => lab.client().call('experiments.get', { params: { experiment: id } })
+    await eventually('the job has a warning', async () => !!(await get()).warnings)
+    const warnings = [
+      { message: expect.stringMatching(/driver 550\.90\.07 is too old.*torch<2\.11/) as string },
+    ]
+    expect(await get()).toMatchObject({ state: 'Running', warnings })
+    for (const { Id } of await engine.docker.listContainers())
+      await (await engine.docker.getContainer(Id).exec({ Cmd: ['touch', '/tmp/go'] })).start({ Detach: true })
+    expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded', warnings })
+  })
+
   it('overrides NVIDIA_VISIBLE_DEVICES=all in an image with the allocated GPUs', async () => {
     const container = await engine.docker.createContainer({ Image: image })
     await container.commit({ repo: 'greedy', tag: 'v1', changes: 'ENV NVIDIA_VISIBLE_DEVICES=all' })

@@ -1,3 +1,4 @@
+import { idlePercent } from '../../../contract/cluster/gpu-use.ts'
 import type { NodeLiveness } from '../../cluster/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import { allocationsOf } from '../../state/rules/allocations.ts'
@@ -7,8 +8,6 @@ import { gangsOf, workloadOf } from '../../state/workloads.ts'
 
 type Idle = CommandOf<'task.idle'>
 
-/** A GPU is idle up to this utilization, because drivers report some load for an open context. */
-const idlePercent = 2
 /** A task is idle up to this CPU usage. */
 const idleCores = 0.01
 /** Users are notified after this idle time. */

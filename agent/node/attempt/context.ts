@@ -3,6 +3,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import type { FileHandle } from 'node:fs/promises'
 import type { InlineEntry } from '../../tracking/media.ts'
 import type { Logger } from 'pino'
+import type { GpuProcess } from '../../../contract/cluster/nodes.ts'
 import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskSecret } from '../../state/secret-access.ts'
@@ -105,6 +106,7 @@ export interface TaskImageBuilder {
 export interface GpuUse {
   readonly utilization_percent: number | null
   readonly memory_used: number | null
+  readonly processes?: readonly Pick<GpuProcess, 'task' | 'kind'>[] | undefined
 }
 
 /** The parts of the agent that the reconciler passes on to every task runner. */

@@ -4,6 +4,8 @@ import { render } from '../../../contract/messages/cluster.ts'
 import type { LogRecord, Streams } from '../../store/store.ts'
 import type { Attempt } from './attempt.ts'
 import { rfc3339 } from './log/time.ts'
+import type { Reports } from './reports.ts'
+import type { Found } from './runtime.ts'
 
 /**
  * Adds `[submarine] …` lines to the log of an attempt, before, during or after its run.
@@ -39,6 +41,19 @@ export async function addWarnings(
   await attempt.remember({ warnings: [...known, ...added].slice(0, maxWarnings) })
   const lines = added.map((warning) => render(warning))
   await appendNotes(context, attempt.task.id, attempt.task.attempt, lines)
+}
+
+/** Reports a running attempt again, so that its job shows new warnings at once. Throws if `signal` aborts. */
+export async function reportAgain(
+  attempt: Attempt,
+  found: Found,
+  { reports }: { readonly reports: Reports },
+  signal: AbortSignal,
+): Promise<void> {
+  // A report replaces the task's reason, which may hold another warning.
+  const row = reports.current(found.task, found.attempt)
+  const reason = row?.state === 'Running' ? row.reason : null
+  await reports.send({ ...attempt.runningReport(found), ...(reason && { reason }) }, signal)
 }
 
 /** Returns a `[submarine] …` line with the current time. */

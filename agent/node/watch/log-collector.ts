@@ -17,6 +17,8 @@ export interface LogCollectorOptions {
   readonly retryMs?: number
   /** Changes the text of a line before it is stored. */
   readonly rewrite?: (line: string) => string
+  /** Called with each batch of lines, also beyond the log's limit. Must not throw. */
+  readonly onLines?: (records: readonly LogRecord[]) => Promise<void>
   /** Called whenever output was read, with the time of its newest line or progress bar in ms since 1970, or 0. */
   readonly onProgress?: (writtenAt: number) => void
 }
@@ -89,7 +91,7 @@ export class LogCollector {
   }
 
   async #copy(found: Found, signal: AbortSignal): Promise<void> {
-    const { runtime, streams, onProgress, rewrite, maxBytes = limits.logBytes } = this.#options
+    const { runtime, streams, onLines, onProgress, rewrite, maxBytes = limits.logBytes } = this.#options
     const key: StreamKey = { task: found.task, attempt: found.attempt, kind: 'log' }
     const limit = `the log reached its limit of ${formatBytes(maxBytes)}`
     let stored = await this.#lastStored(key)
@@ -106,6 +108,7 @@ export class LogCollector {
         const warning = `Only the last ${lastLines} lines of further output are saved, because ${limit}.`
         if (size >= maxBytes) await streams.append(key, [noteRecord(warning)], 1)
       }
+      await onLines?.(records)
       await streams.setLive(key, batch.live)
       onProgress?.(Math.max(0, ...[...records.slice(-1), ...batch.live].map(({ t }) => Date.parse(t))))
     }

@@ -3,7 +3,7 @@ import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Found } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
-import { appendNotes } from '../attempt/notes.ts'
+import { appendNotes, reportAgain } from '../attempt/notes.ts'
 
 /** Reports the first OOM kill in a running attempt. The attempt goes on if only a child process was killed. */
 export async function watchOom(
@@ -12,17 +12,14 @@ export async function watchOom(
   context: RunnerContext,
   signal: AbortSignal,
 ): Promise<void> {
-  const { runtime, reports, timing } = context
+  const { runtime, timing } = context
   if (!runtime.untilOom) return
   while (!attempt.record.oomKilled)
     await runtime.untilOom(found, signal).then(
       () => noteOom(attempt, context),
       () => delay(timing.retry, undefined, { signal }),
     )
-  // A report replaces the task's reason, which may hold another warning.
-  const row = reports.current(found.task, found.attempt)
-  const reason = row?.state === 'Running' ? row.reason : null
-  await reports.send({ ...attempt.runningReport(found), ...(reason && { reason }) }, signal)
+  await reportAgain(attempt, found, context, signal)
 }
 
 /** Records an OOM kill, and says so in the attempt's log once. */

@@ -6,7 +6,15 @@ import type { RunnerContext } from '../../attempt/context.ts'
 import type { Cause } from '../../attempt/outcome.ts'
 import { givenSecrets } from '../../inputs/secrets/secrets.ts'
 import { codeFiles } from './code-files.ts'
-import { finalError, likelyError, type Line, linesOf } from './final-error.ts'
+import {
+  finalError,
+  isRaisedByOwnCode,
+  likelyError,
+  type Line,
+  linesOf,
+  missingModulesLine,
+} from './final-error.ts'
+import { gpusOf } from './gpu-errors.ts'
 import { hintFor } from './hints.ts'
 import { credentialsIn, mask } from '../../inputs/secrets/mask.ts'
 import { mirrorHint } from './mirror-misses.ts'
@@ -21,6 +29,7 @@ const tail = 1000
 const [headBytes, recordBytes] = [16 * 1024 ** 2, 64]
 /** In characters. Every failed attempt adds its line to the replicated state. */
 const longest = { task: 300, build: 600, searched: 2000 }
+const maxModules = 20
 
 /** Returns the cause of an ended attempt's failure, with secrets masked. Throws if the log or the secrets are unreadable. */
 export async function causeOf(attempt: Attempt, context: RunnerContext, signal: AbortSignal): Promise<Cause> {
@@ -42,12 +51,17 @@ export async function causeOf(attempt: Attempt, context: RunnerContext, signal: 
     context,
     lines.map(({ text }) => text),
   )
-  const advise = (hint: Message | undefined) => withPackageHint(attempt, context, { error, hint }, signal)
+  const isOwnError = kind !== 'build' && isRaisedByOwnCode(lines, found ?? '')
+  const advise = (hint: Message | undefined) =>
+    withPackageHint(attempt, context, { error, hint, isOwnError }, signal)
   if (kind === 'build') return { line: shortened(error, longest.build), hint: await advise(missed) }
-  const hint = await hintOf(attempt, context, { error, lines }, signal).catch((err: unknown) => {
-    context.log.warn({ err, task: task.id }, 'failed to search the code of a failed task')
-    return undefined
-  })
+  const missingModules = await missingModulesIn(lines, secrets)
+  const hint = await hintOf(attempt, context, { error, lines, missingModules }, signal).catch(
+    (err: unknown) => {
+      context.log.warn({ err, task: task.id }, 'failed to search the code of a failed task')
+      return undefined
+    },
+  )
   return {
     line: shortened(error, longest.task),
     hint: missed && /No module named/.test(error) ? missed : (srunHint ?? (await advise(hint ?? missed))),
@@ -101,10 +115,18 @@ async function lastLines({ task, server }: Attempt, { streams }: RunnerContext):
   return lines.filter(({ text }) => !server || !text.includes(`GET ${server.health_path} `))
 }
 
+async function missingModulesIn(
+  lines: readonly Line[],
+  secrets: Parameters<typeof mask>[1],
+): Promise<string[]> {
+  const listed = lines.map(({ text }) => missingModulesLine.exec(text)?.[1]).findLast(Boolean) ?? ''
+  return (await mask(listed, secrets)).split(', ', maxModules).filter((name) => /^\w{1,40}$/.test(name))
+}
+
 function hintOf(
   { task, workload, record }: Attempt,
-  { folders }: RunnerContext,
-  { error, lines }: { error: string; lines: readonly Line[] },
+  { cluster, folders }: RunnerContext,
+  { error, lines, missingModules }: { error: string; lines: readonly Line[]; missingModules: string[] },
   signal: AbortSignal,
 ): Promise<Message | undefined> {
   const log = lines.map(({ text }) => text)
@@ -118,7 +140,8 @@ function hintOf(
     upload: () => readUpload(folders.of(task.id, task.attempt).code, workload.spec, task.role),
     inputs: workload.spec.inputs,
     exitCode: record.exit?.exitCode ?? null,
-    hasGpu: task.gpus.length > 0 || task.resources.gpu > 0,
+    missingModules,
+    ...gpusOf(cluster.state(), task),
   })
 }
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { finalError, linesOf } from './final-error.ts'
+import { finalError, isRaisedByOwnCode, linesOf } from './final-error.ts'
 
 /** Returns the output of a real program. The source lines of libraries were removed. */
 const recorded = (name: string) => readFileSync(new URL(`logs/${name}.txt`, import.meta.url), 'utf8')
@@ -84,4 +84,19 @@ test.each([
 test('prefers a later error of another program to a handled traceback', () => {
   const error = "cp: cannot stat 'best.pt': No such file or directory"
   expect(finalError([...traceback, ...at(9, error)], 1, 9000)).toBe(error)
+})
+
+test.each([
+  ['/code/train.py', 'raise ValueError(name)', true],
+  ['/code/train.py', 'a, b = env.reset()', false],
+  ['/opt/lib/python3.12/site-packages/gym/core.py', 'raise ValueError(name)', false],
+])("tells whether the user's code raised an error in %s at `%s`", (file, source, expected) => {
+  const texts = [
+    'Traceback (most recent call last):',
+    `  File "${file}", line 3, in main`,
+    `    ${source}`,
+    'ValueError: x',
+  ]
+  const lines = texts.map((text) => ({ text, source: 'e', at: 0 }))
+  expect(isRaisedByOwnCode(lines, 'ValueError: x')).toBe(expected)
 })

@@ -40,8 +40,11 @@ const secondary = [
   /Connection (?:closed|reset) by peer|remote process exited|^BrokenPipeError/,
   /DataLoader worker .*(?:exited unexpectedly|Terminated)|Engine core initialization failed/,
 ]
+/** The line of container/hooks/submarine_imports.py. */
+export const missingModulesLine = /^submarine: Missing modules: (.*)/
 /** Lines that do not show that a program continued: tracebacks, warnings, and the last words of launchers and trackers. */
 const noise = [
+  missingModulesLine,
   /^\s|^\P{L}*$|^[╭│╰]|Traceback \(most|^(?:During handling|The above exception|Exception ignored)/u,
   /Warning\b|\bWARN|^\[?[WE]\d{3,4} |^(?:wandb: |COMET |🏃|🧪|make(?:\[\d+\])?: |frame #)|\d%\|/u,
   /^(?:Primary job |a non-zero exit code|\w+run detected that|(?:thus causing )?the job to be terminated)/,
@@ -99,6 +102,17 @@ export function finalError(
   }
   const line = ordinary.slice(-2).findLast(({ text, at }) => errorLine.test(text) && endedAt - at < quietMs)
   return line && oneLine(line.text)
+}
+
+/** Whether the traceback of `error` ends at a `raise` or an `assert` in the user's own code. */
+export function isRaisedByOwnCode(lines: readonly Line[], error: string): boolean {
+  const end = lines.findLast(({ text }) => className.test(text) && error.startsWith(oneLine(text)))
+  if (!end) return false
+  const before = lines.slice(0, lines.indexOf(end)).filter(({ source }) => source === end.source)
+  const at = before.findLastIndex(({ text }) => frame.test(text))
+  const file = /File "(.*)", line/.exec(before[at]?.text ?? '')?.[1] ?? '/'
+  const isOwn = /^(?:\/code\/|[^/])/.test(file) && !file.includes('site-packages')
+  return isOwn && /^\s+(?:raise|assert) /.test(before[at + 1]?.text ?? '')
 }
 
 /** Lines that name a cause, best first: an exception, any error, a denied operation, any text. */

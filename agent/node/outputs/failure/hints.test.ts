@@ -41,6 +41,12 @@ test.each([
   ],
   [`RuntimeError: ${oldDriver}`, 'node get'],
   [insufficient, 'node get'],
+  ['RuntimeError: No CUDA GPUs are available', 'CUDA_VISIBLE_DEVICES'],
+  ['torch.AcceleratorError: CUDA error: no kernel image is available for execution on the device', 'PyTorch'],
+  [
+    'RuntimeError: cannot load MPI library /v/lib/libmpi.so: cannot open shared object file: No such file or directory libmpi.so: cannot open shared object file: No such file or directory',
+    '--apt libopenmpi-dev',
+  ],
   ['/usr/bin/env: ‘bash\\r’: No such file or directory', 'CRLF'],
 ])('gives a hint in English and Chinese for %s', async (error, advice) => {
   const text = (await hint(error)) ?? { key: 'none' }
@@ -54,7 +60,6 @@ test.each([
   noLibrary('libcudnn.so.8'),
   'OSError: [Errno 28] No space left on device',
   "KeyError: 'label\\r'",
-  'RuntimeError: No CUDA GPUs are available',
 ])('gives no hint for %s', async (error) => {
   expect(await hint(error)).toBeUndefined()
 })
@@ -92,4 +97,13 @@ test.each([
   const inputs = [{ experiment: 'exp-1', target: '/code/checkpoints' }]
   const code = async () => ({ python: [], crlf: [] })
   expect((await hintFor({ error, log: [], exitCode: 1, hasGpu: false, code, inputs }))?.args?.id).toBe(id)
+})
+
+test("names the packages of all missing modules, but none for the project's own", async () => {
+  const missingModules = ['cv2', 'tqdm', 'mingpt', 'utils', 'clip', 'yaml']
+  expect(render((await hint(noModule('cv2'), { missingModules })) ?? { key: 'none' })).toBe(
+    'These modules are missing: cv2, tqdm, clip, yaml. Add `--with opencv-python-headless --with tqdm --with pyyaml`, or list the packages in requirements.txt. ' +
+      "Check the package names that are only the module's name: tqdm. For clip, follow the project's instructions.",
+  )
+  expect((await hint(noModule('mingpt'), { missingModules }))?.key).toBe('hint.python_path')
 })

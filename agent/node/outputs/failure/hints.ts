@@ -7,14 +7,16 @@ import type { Input } from '../../../../contract/workload/inputs.ts'
 import { skippedHint, type Upload, windowsPathHint } from './missing-files.ts'
 import { aptPackages, notFromApt, notOnPypi, ownModules, pythonPackages } from './package-names.ts'
 import { batchHint } from './batch-commands.ts'
+import { gpuErrorCause, isGpuError, type TaskGpus } from './gpu-errors.ts'
 
-export interface Failure {
+export interface Failure extends TaskGpus {
   /** The final error with secrets masked, or "" if there is none. */
   readonly error: string
   /** The last lines of the log. They are not masked, so a hint must not quote them. */
   readonly log: readonly string[]
   readonly exitCode: number | null
-  readonly hasGpu: boolean
+  /** The imported modules that are not installed, if the task has listed them. */
+  readonly missingModules?: readonly string[]
   readonly inputs?: readonly Input[] | undefined
   /** Lists the task's code. Most failures do not need it. */
   readonly code: () => Promise<CodeFiles>
@@ -27,8 +29,6 @@ const cudaOutOfMemory =
   /CUDA (?:error: )?out of memory|CUDA_ERROR_OUT_OF_MEMORY|cudaErrorMemoryAllocation|cudaMalloc failed|CU(?:BLAS|DNN)_STATUS_ALLOC_FAILED/
 /** TensorFlow and JAX use the same words for the host's memory. */
 const deviceOutOfMemory = /OOM when allocating tensor.*GPU|RESOURCE.EXHAUSTED: Out of memory/i
-const oldDriver =
-  /NVIDIA driver on your system is too old|driver version is insufficient|PTX was compiled with an unsupported toolchain/
 const noCuda = /No CUDA GPUs|is_available\(\) is False|no GPUs found|No supported gpu backend/
 const needsHubLogin =
   /GatedRepoError|LocalTokenNotFoundError|access (a )?gated repo|Access to (model|dataset) \S+ is restricted|is a gated dataset|pass a token having permission/
@@ -43,15 +43,19 @@ export async function hintFor(failure: Failure): Promise<Message | undefined> {
   // These errors have several lines.
   if ([error, ...log.slice(-5)].some((line) => needsHubLogin.test(line))) return message('hint.hub_login')
   const module = /No module named '?([\w.]{1,100})(?:'|$)/.exec(error)?.[1]
-  if (module) return moduleHint(module, (await failure.code()).python)
+  if (module) {
+    const { python } = await failure.code()
+    return packagesHint(module, failure.missingModules ?? [], python) ?? moduleHint(module, python)
+  }
   const library = /(?<![\w/])(lib[\w.+-]{1,100}): cannot open shared object file: No such/.exec(error)?.[1]
   if (library) return libraryHint(library, hasGpu)
   if (fullSharedMemory.test(error)) return message('hint.shared_memory')
   if (cudaOutOfMemory.test(error) || (hasGpu && deviceOutOfMemory.test(error)))
     return message('hint.gpu_memory')
-  // PyTorch may only warn about the driver. CUDA also calls a driver insufficient if the task has none.
-  if (oldDriver.test(error) || (noCuda.test(error) && log.some((line) => oldDriver.test(line))))
-    return !hasGpu && error.includes('insufficient') ? message('hint.no_gpu') : message('hint.old_driver')
+  // PyTorch may only warn about the real cause, and fail later.
+  const gpuLine = noCuda.test(error) ? (log.find(isGpuError) ?? error) : error
+  const gpuCause = gpuErrorCause(gpuLine, failure)
+  if (gpuCause) return gpuCause
   return batchHint(error) ?? readOnlyHint(failure) ?? (await crlfHint(failure)) ?? windowsPathHint(error)
 }
 
@@ -63,6 +67,25 @@ function readOnlyHint({ error, inputs = [] }: Failure): Message | undefined {
     ? inputs.find(({ target }) => paths.some((one) => isWithin(one, target)))
     : inputs[0]
   return input && message('hint.read_only_input', { id: input.experiment })
+}
+
+/** Returns one hint for several missing packages, unless the module that failed is not one of them. */
+function packagesHint(
+  failed: string,
+  missing: readonly string[],
+  files: readonly string[],
+): Message | undefined {
+  const isOwn = (module: string) => ownModules.test(module) || !!importRoot(module, files)
+  const modules = missing.filter((module) => pythonPackages.has(module) || !isOwn(module))
+  const installable = modules.filter((module) => !notOnPypi.test(module))
+  if (modules.length < 2 || !modules.includes(failed) || !installable.length) return undefined
+  const packages = new Set(installable.map((module) => pythonPackages.get(module) ?? module))
+  return message('hint.packages', {
+    modules: modules.join(', '),
+    options: [...packages].map((name) => `--with ${name}`).join(' '),
+    guessed: installable.filter((module) => !pythonPackages.has(module)).join(', '),
+    others: modules.filter((module) => notOnPypi.test(module)).join(', '),
+  })
 }
 
 function moduleHint(module: string, files: readonly string[]): Message | undefined {

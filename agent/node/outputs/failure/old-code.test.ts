@@ -26,6 +26,7 @@ test.each<Partial<PackageFailure>>([
   { error: 'gym.error.DeprecatedEnv: Environment version v0 for `Pendulum` is deprecated.' },
   { error: 'Error: requirements.txt: Failed to build `gym==0.21.0`', isBuild: true },
   { file: undefined },
+  { error: 'RuntimeError: This code requires PyTorch version 1.x', isOwnError: true },
 ])('offers the date of old code after %j', async (fields) =>
   expect(await hintOf(fields)).toContain(`--as-of ${old}`),
 )
@@ -36,6 +37,13 @@ test.each<Partial<PackageFailure>>([
   { error: "RuntimeError: DefaultCPUAllocator: can't allocate memory" },
   { error: 'train.py: error: unrecognized arguments: --lr' },
   { error: '' },
+  { error: 'RuntimeError: No input file found in data/imgs, make sure you put your images there' },
+  { error: 'ValueError: Unknown model resnet51', isOwnError: true },
+  {
+    error:
+      'Error: Failed to build `mpi4py==3.0.3`: error: Cannot compile MPI programs. Add --apt libopenmpi-dev.',
+    isBuild: true,
+  },
   {
     error:
       'Because pandas==2.2.0 depends on python-dateutil>=2.8.2 and you require pandas==2.2.0, we can conclude that you require python-dateutil>=2.8.2. And because you require python-dateutil==2.7.0, we can conclude that your requirements are unsatisfiable.',

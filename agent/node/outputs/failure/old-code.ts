@@ -12,6 +12,8 @@ export interface PackageFailure {
   readonly error: string
   /** The advice for this particular error. */
   readonly hint?: Message | undefined
+  /** The user's code raised the error deliberately. */
+  readonly isOwnError?: boolean
   readonly isBuild: boolean
   /** The file that defines the packages, "" if the spec lists them, or undefined if the run installs none. */
   readonly file: string | undefined
@@ -27,9 +29,11 @@ const minTime = Date.UTC(2010, 0)
 const lock = /(^|\/)(uv\.lock|poetry\.lock|pylock\.[^/]*toml|kernel\.lock\.yml)$|\.py\.lock$/
 const exception = /^(?:[\w.]*(?:Error|Exception)|(?:\w+\.)+[A-Z]\w*)(?::|$)/
 const removedName = /^(?:AttributeError: module |ImportError: cannot import name .*site-packages)/
+const aboutPackages = /version|install|import|require|upgrade/i
 /** Other versions of packages do not help with files, memory, the network, the GPU or a typing mistake. */
 const unrelated = [
-  /^[\w.]*(?:FileNotFound|OS|IO|EOF|Memory|Connection|Timeout|HTTP|URL|CalledProcess|Name|UnboundLocal|Syntax|Indentation|ZeroDivision)Error/,
+  /^[\w.]*(?:FileNotFound|OS|IO|EOF|Memory|Connection|Timeout|HTTP|URL|CalledProcess|Name|UnboundLocal|Syntax|Indentation|ZeroDivision|JSONDecode)Error/,
+  /\bno (?:\w+ ){0,3}(?:files?|images?|data|samples?|checkpoints?) (?:\w+ )?found|got num_samples=0|--apt \S+-dev\b/i,
   /\[Errno |No such file|(?:file|dataset|directory|path)\b.{0,200}(?:not found|not exist)|No space left/i,
   /out of memory|allocate|signal: Killed|CUDA|NCCL|NVIDIA|Cannot reach|Failed to fetch/,
   // An earlier date only removes versions. It settles a conflict only if the cause is the Python version.
@@ -83,10 +87,11 @@ function releaseHint(error: string, tooLate = ''): Message | undefined {
 /** Returns the failure's own hint, with advice on `--as-of` if newer packages may be the cause. */
 export async function withAsOfHint(failure: PackageFailure): Promise<Message | undefined> {
   const { error, hint, isBuild, file, asOf, now } = failure
-  const isExplained = hint && (asOf ?? !['hint.package', 'hint.module'].includes(hint.key))
+  const isExplained = hint && (asOf ?? !['hint.package', 'hint.packages', 'hint.module'].includes(hint.key))
   // A build with a date also fails if that date is too early.
   const isSuspect = (isBuild ? !asOf : exception.test(error)) && !unrelated.some((one) => one.test(error))
-  if (isExplained || !isSuspect || lock.test(file ?? '')) return hint
+  const isAboutInput = failure.isOwnError && !aboutPackages.test(error)
+  if (isExplained || isAboutInput || !isSuspect || lock.test(file ?? '')) return hint
   const times = await failure.times()
   const date = dateOf(times, asOf ? Date.parse(asOf) : now)
   const cause = file === undefined ? undefined : releaseHint(error, asOf ?? date)

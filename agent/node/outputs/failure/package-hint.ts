@@ -13,7 +13,7 @@ import { type CodeTimes, type PackageFailure, withAsOfHint } from './old-code.ts
 export async function withPackageHint(
   { task, workload, record }: Attempt,
   { cluster, folders, log }: RunnerContext,
-  failure: Pick<PackageFailure, 'error' | 'hint'>,
+  failure: Pick<PackageFailure, 'error' | 'hint' | 'isOwnError'>,
   signal: AbortSignal,
 ): Promise<Message | undefined> {
   const state = cluster.state()

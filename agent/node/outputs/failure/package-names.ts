@@ -73,6 +73,8 @@ export const aptPackages: ReadonlyMap<string, string> = new Map(
     'libgomp.so.1': 'libgomp1',
     'libsndfile.so': 'libsndfile1',
     'libsndfile.so.1': 'libsndfile1',
+    'libmpi.so': 'libopenmpi-dev',
+    'libmpi.so.40': 'libopenmpi-dev',
     'libnuma.so.1': 'libnuma1',
     'libibverbs.so.1': 'libibverbs1',
     'libpq.so.5': 'libpq5',
