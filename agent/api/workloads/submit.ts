@@ -35,6 +35,8 @@ import { checkRunnable } from './compute.ts'
 import { checkUnsavedTasks } from '../../state/unsaved.ts'
 import { withDownloads } from '../data/downloads.ts'
 import { withJobScripts, withScriptHint } from './job-script/apply.ts'
+import { checkGpuSelection } from './job-script/gpu-selection.ts'
+import { pendingScripts } from '../../../contract/workload/spec.ts'
 import { collectWarnings } from './warnings.ts'
 import { payersFor } from '../../state/quota-team.ts'
 
@@ -112,6 +114,7 @@ async function submit(
   const { cluster, space } = deps
   const owner = userOf(actor)
   const spec = await withResume(deps, actor, await resolveSpec(deps, actor, requested))
+  await checkGpuSelection(deps, owner, spec, options.dryRun ? pendingScripts(options.input) : {})
   const matches = [
     ...(await resumeSource(deps, actor, spec)),
     ...(await inputSources(cluster, actor, requested.inputs, spec.inputs)),
