@@ -15,6 +15,14 @@ NETWORK_ERROR = r"error sending request|(NewConnection|ConnectTimeout|Proxy|SSL)
 # The Debian packages of programs that source packages often run.
 BUILD_PROGRAMS = {name: name for name in ["cmake", "gfortran", "make", "pkg-config", "swig"]}
 BUILD_PROGRAMS.update(mpicc="libopenmpi-dev", protoc="protobuf-compiler")
+# The Debian packages of libraries that source packages often need, by the error that their absence causes.
+BUILD_LIBRARIES = {
+    r"Cannot compile MPI programs|\bmpi\.h: No such file": "libopenmpi-dev",
+    r"pg_config executable not found|libpq-fe\.h: No such file": "libpq-dev",
+    r"portaudio\.h: No such file": "portaudio19-dev",
+    r"graphviz/cgraph\.h: No such file": "libgraphviz-dev",
+    r"GL/osmesa\.h: No such file": "libosmesa6-dev",
+}
 NOT_INSTALLED = r"'{0}'( failed)?: No such file|No such file or directory: '{0}'| {0}: (command )?not found"
 
 
@@ -60,6 +68,9 @@ class Failure(Exception):
         for program, package in BUILD_PROGRAMS.items():
             if self.find(NOT_INSTALLED.format(program)):
                 return " The image has no %s. Add --apt %s." % (program, package)
+        for error, package in BUILD_LIBRARIES.items():
+            if self.find(error):
+                return " The image lacks a system library. Add --apt %s." % package
         # Before 2021, pip installed conflicting pins. The package's own ranges often still have a solution.
         if self.find(r"depends on .* and you require") and main_file.suffix == ".txt":
             for file in project["files"]:
