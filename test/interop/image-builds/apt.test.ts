@@ -28,7 +28,7 @@ describe('system packages', { ...needs.engine, timeout: 600_000 }, () => {
     const first = await succeeded(
       site.ana([...run, '--apt', 'libgl1', '--apt', 'libglib2.0-0', ...script], files),
     )
-    expect(first.stderr).toContain('apt | Setting up libgl1')
+    expect(first.stderr).toMatch(/Building an image with libgl[^]*Built the image/)
     expect(first.stdout).toContain('imported')
     const second = await succeeded(
       site.ana([...run, '--apt', 'libglib2.0-0', '--apt', 'libgl1', ...script], files),

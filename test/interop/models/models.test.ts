@@ -67,7 +67,7 @@ describe('Hugging Face models', { ...requirements, timeout: 1_200_000 }, () => {
 
   it('builds the preset, embeds like sentence-transformers, and truncates only on request', async () => {
     const { name: model, stderr } = await serve(repositories.embed)
-    expect(stderr).toMatch(/Installing packages for transformers[^]*sentence-transformers==/)
+    expect(stderr).toMatch(/Installing packages for transformers[^]*Installed the packages/)
     const data = answers.embeddings.map((vector, index) => ({ index, embedding: near(vector) }))
     expect(await bodyOf('/v1/embeddings', { model, input: answers.texts })).toMatchObject({ data })
     const { total } = await site.hosts.json<UsageReport>('cluster', 'usage')
