@@ -25,6 +25,7 @@ import type { Replication } from '../../contract/cluster/data.ts'
 import { replicationText } from './replication.ts'
 import { categoryLabel, formatAmount } from '../../contract/cluster/data.ts'
 import { unsavedIn, unsavedSummary } from './unsaved.ts'
+import { message, render } from '../../contract/messages/cluster.ts'
 import { nodeState } from '../../contract/cluster/nodes.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
@@ -122,8 +123,11 @@ function savingRows(e: Experiment): [string, string][] {
 
 /** Returns all warnings about an experiment, as sentences. */
 export function warningsOf(e: Experiment): string[] {
-  const stored = (e.warnings ?? []).map(({ message }) => message)
-  return [oomWarning(e), limitWarning(e), ...stored].filter((text) => text !== undefined)
+  const stored = (e.warnings ?? []).map((warning) => warning.message)
+  const idle = e.idle
+    ? render(message('gpu_use.idle', { ...e.idle, since: localTime(e.idle.since) }))
+    : undefined
+  return [oomWarning(e), limitWarning(e), idle, ...stored].filter((text) => text !== undefined)
 }
 
 export function experimentDetails(terminal: Terminal, e: Experiment): string {

@@ -17,7 +17,7 @@ export const stateStyle: Record<RunState, Style> = {
   Stopped: 'yellow',
 }
 
-/** Returns the state, marked if the command has exited, its time limit is near, or a process was killed for lack of memory. */
+/** Returns the state, marked if the command has exited, its time limit is near, its GPUs are idle, or it has a warning. */
 export const stateOf = (
   terminal: Terminal,
   {
@@ -26,11 +26,14 @@ export const stateOf = (
     oom_killed,
     warnings,
     time_limit_at,
-  }: Pick<ExperimentSummary, 'state' | 'saving' | 'oom_killed' | 'warnings' | 'time_limit_at'>,
+    idle,
+  }: Pick<ExperimentSummary, 'state' | 'saving' | 'oom_killed' | 'warnings' | 'time_limit_at'> &
+    Partial<Pick<ExperimentSummary, 'idle'>>,
 ): string =>
   terminal.paint(stateStyle[state], state) +
   (saving ? ' (saving)' : '') +
   (time_limit_at ? terminal.paint('yellow', ' (near time limit)') : '') +
+  (idle ? terminal.paint('yellow', ` (GPUs idle for ${ago(idle.since)})`) : '') +
   (oom_killed ? terminal.paint('yellow', ' (OOM)') : '') +
   (warnings ? terminal.paint('yellow', ' (warning)') : '')
 

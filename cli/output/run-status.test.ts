@@ -2,6 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Experiment } from '../../contract/api/objects.ts'
 import type { Client } from '../../contract/api/client.ts'
 import type { Terminal } from '../terminal.ts'
+import { stateOf } from './experiment-table.ts'
 import { RunStatus, stateLine } from './run-status.ts'
 
 const reason = { code: 'exit_code', message: 'It ended with exit code 1.' }
@@ -60,4 +61,17 @@ it('the CLI redraws the progress of a prefetch, and erases it at the end', async
   expect(writes).toEqual(['exp-1: Queued\n', 'exp-1: 1 GiB\n', '\rexp-1: 2 GiB'])
   status.close()
   expect(writes.at(-1)).toBe('\r')
+})
+
+it('shows idle GPUs in the status line and in the list, until they are busy again', () => {
+  const idle = { gpus: 2, since: new Date(Date.now() - 11 * 60_000).toISOString() }
+  const running = { id: 'exp-1', state: 'Running', tasks: [], idle } as unknown as Experiment
+  expect(stateLine(running)).toMatch(/^exp-1: Running: 2 GPUs have been idle since /)
+  expect(stateOf({ paint: (_style, text) => text } as Terminal, running)).toMatch(/GPUs idle for 11m/)
+  expect(stateLine({ ...running, idle: null })).toBe('exp-1: Running')
+})
+
+it('does not repeat a warning that is also the hint of the failure', () => {
+  const warnings = [{ code: 'gpu_use.hidden', message: 'exit code 1.' }]
+  expect(stateLine({ ...failed('Failed'), warnings })).toBe(stateLine(failed('Failed')))
 })

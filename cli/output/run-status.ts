@@ -164,7 +164,9 @@ export function savedOutputsText(experiment: Experiment): string {
 export function stateLine(e: Experiment): string {
   const where = e.tasks.flatMap((t) => (t.node ? [`${t.cluster ?? t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
-  const texts = [e.reason && (failedTasksText(e) ?? e.reason.message), ...warningsOf(e)].filter(Boolean)
+  const reason = e.reason && (failedTasksText(e) ?? e.reason.message)
+  // The hint of a failure can repeat a warning.
+  const texts = [reason, ...warningsOf(e).filter((text) => !reason?.includes(text))].filter(Boolean)
   return plain(`${e.id}: ${e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`)
 }
 

@@ -1,11 +1,13 @@
 <script lang="ts">
   import type { Experiment } from '../../../contract/api/objects.ts'
   import { workloadDataKinds } from '../../../contract/cluster/retention.ts'
+  import { message, reasonView } from '../../../contract/messages/cluster.ts'
   import { isFinal } from '../../../contract/workload/states.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import { dataNames, t as storage } from '../../messages/storage.ts'
   import Card from '../../ui/Card.svelte'
+  import { localTime } from '../../ui/format.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { isWaiting } from './experiments.ts'
   import { MetricsFeed } from './metrics-feed.svelte.ts'
@@ -35,6 +37,11 @@
   const expired = $derived(experiment.expired ?? {})
   const hasStarted = $derived(experiment.tasks.some(({ attempt }) => attempt > 0))
   const running = $derived(!isFinal(experiment.state))
+  const idle = $derived.by(() => {
+    if (!experiment.idle) return undefined
+    const since = localTime(experiment.idle.since, Date.now())
+    return reasonView({ code: 'idle', text: message('gpu_use.idle', { ...experiment.idle, since }) })
+  })
 
   $effect(() => {
     feed.open(id, running)
@@ -43,7 +50,7 @@
 </script>
 
 <div class="stack">
-  <Warnings warnings={experiment.warnings} />
+  <Warnings warnings={[...(idle ? [idle] : []), ...(experiment.warnings ?? [])]} />
   {#each workloadDataKinds as kind (kind)}
     {#if expired[kind]}<p>{storage.expired(dataNames[kind], expired[kind])}</p>{/if}
   {/each}
