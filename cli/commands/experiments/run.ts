@@ -66,9 +66,9 @@ export interface RunOptions
 const examples = `
 Examples:
   submarine run --image python:3.12 -- python train.py
-  submarine run --image pytorch/pytorch --gpu 2 --memory 32Gi -- python train.py
-  submarine run --image pytorch/pytorch --nodes 2 --gpu 4 -- torchrun train.py
-  submarine run --image pytorch/pytorch --gpu 1 -it -- bash
+  submarine run --gpu 2 --memory 32Gi -- python train.py
+  submarine run --nodes 2 --gpu 4 -- torchrun train.py
+  submarine run --with torch --gpu 1 -it -- bash
   submarine run --git https://git.lab/vision.git#v2 --dataset imagenet:/data -- python train.py
   submarine run --image python:3.12 --array 1-100%4 --detach -- python sweep.py`
 

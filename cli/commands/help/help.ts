@@ -35,7 +35,7 @@ export function overview({ commands }: Command): string {
   return `Usage: submarine [--version] <command> [--help]
 ${lines.join('\n')}
 
-Example: submarine run --gpu 1 --image pytorch/pytorch -- python train.py
+Example: submarine run --gpu 1 -- python train.py
 For environment variables and exit codes, run \`submarine help scripting\`.
 `
 }

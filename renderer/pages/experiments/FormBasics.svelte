@@ -16,7 +16,7 @@
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   const { form }: { form: NewExperiment } = $props()
-  const exampleImage = 'pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime'
+  const exampleImage = 'python:3.12'
   const fields = $derived(form.errors.fields)
   const { type, query, code } = $derived(form.values)
   // A type that needs the YAML, such as notebook, is listed only while it is chosen.

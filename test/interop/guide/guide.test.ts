@@ -14,6 +14,8 @@ const root = path.join(import.meta.dirname, '../../..')
 const read = (file: string) => readFileSync(path.join(root, file), 'utf8')
 const pytorch = needs.engine.skip ? undefined : condaEnvironment('pytorch-cpu=2.14.1', 'tqdm=4')
 const requirements = allOf(needs.engine, outside(!!pytorch, 'micromamba and conda-forge'))
+/** The image has the packages, which saves a download of several GB. */
+const onPytorchImage = (page: string) => page.replaceAll(/^submarine run /gm, '$&--image lab/pytorch ')
 const readsZero = /"predictions": ?\[\s*0\s*\]/
 const examples: Record<string, RegExp> = {
   digits: readsZero,
@@ -42,7 +44,7 @@ describe('the documentation', { ...requirements, timeout: 900_000 }, () => {
       path: '/',
     })
     const changes = `ENV PATH=${pytorch}/bin:/usr/bin:/bin LD_LIBRARY_PATH=`
-    await container.commit({ repo: 'pytorch/pytorch', changes })
+    await container.commit({ repo: 'lab/pytorch', changes })
     await container.remove()
   }, 900_000)
   afterAll(async () => {
@@ -104,8 +106,11 @@ submarine endpoint stop tree
   it('runs the commands of the guide "Your first training run"', async () => {
     // Logging in needs a terminal, and the run has finished before it could be stopped.
     const page = read('docs/guide/first-training-run.md').replace(/^submarine (login|stop).*/gm, '')
-    const files = { 'circle/train.py': codeBlocks(page, 'python')[0] }
-    expect(await follow('first', page, '.', files)).toMatch(/epoch 10: loss.*^10$/ms)
+    const files = {
+      'circle/train.py': codeBlocks(page, 'python')[0],
+      'circle/requirements.txt': codeBlocks(page, 'text')[0],
+    }
+    expect(await follow('first', onPytorchImage(page), '.', files)).toMatch(/epoch 10: loss.*^10$/ms)
   })
 
   it('runs the commands of the guide "Coming from Slurm"', async () => {
@@ -118,9 +123,10 @@ submarine endpoint stop tree
   it.each(globSync('*/README.md', { cwd: path.join(root, 'examples') }).map((file) => path.dirname(file)))(
     'runs the commands in examples/%s/README.md',
     async (name) => {
-      expect(await follow(name, read(`examples/${name}/README.md`), `examples/${name}`)).toMatch(
-        examples[name]!,
-      )
+      const page = read(`examples/${name}/README.md`)
+      expect(
+        await follow(name, name === 'distributed' ? onPytorchImage(page) : page, `examples/${name}`),
+      ).toMatch(examples[name]!)
     },
   )
 })
