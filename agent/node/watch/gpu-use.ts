@@ -8,7 +8,7 @@ import type { Attempt } from '../attempt/attempt.ts'
 import type { GpuUse, RunnerContext } from '../attempt/context.ts'
 import { addWarnings, reportAgain } from '../attempt/notes.ts'
 import type { Found } from '../attempt/runtime.ts'
-import { gpuErrorCause, gpusOf, isGpuError } from '../outputs/failure/gpu-errors.ts'
+import { gpuErrorCause, gpusOf, isGpuError } from '../attempt/gpu-errors.ts'
 
 type Context = Pick<RunnerContext, 'cluster' | 'reports' | 'streams' | 'gpuUse' | 'log'>
 

@@ -14,7 +14,7 @@ import {
   linesOf,
   missingModulesLine,
 } from './final-error.ts'
-import { gpusOf } from './gpu-errors.ts'
+import { gpusOf } from '../../attempt/gpu-errors.ts'
 import { hintFor } from './hints.ts'
 import { credentialsIn, mask } from '../../inputs/secrets/mask.ts'
 import { mirrorHint } from './mirror-misses.ts'

@@ -7,7 +7,7 @@ import type { Input } from '../../../../contract/workload/inputs.ts'
 import { skippedHint, type Upload, windowsPathHint } from './missing-files.ts'
 import { aptPackages, notFromApt, notOnPypi, ownModules, pythonPackages } from './package-names.ts'
 import { batchHint } from './batch-commands.ts'
-import { gpuErrorCause, isGpuError, type TaskGpus } from './gpu-errors.ts'
+import { gpuErrorCause, isGpuError, type TaskGpus } from '../../attempt/gpu-errors.ts'
 
 export interface Failure extends TaskGpus {
   /** The final error with secrets masked, or "" if there is none. */

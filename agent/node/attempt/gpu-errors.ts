@@ -1,10 +1,10 @@
 // Explains the messages with which a program says that it cannot use a GPU.
 // Sources: torch/cuda/__init__.py and c10/cuda/CUDAFunctions.cpp of PyTorch, and CUDA's cudaGetErrorString.
-import type { Gpu } from '../../../../contract/index.ts'
-import { bestTorchFor, torchReleases, torchRequirement } from '../../../../contract/kernels/torch-releases.ts'
-import type { Message } from '../../../../contract/messages/catalog.ts'
-import { message } from '../../../../contract/messages/cluster.ts'
-import type { State, TaskRow } from '../../../state/state.ts'
+import type { Gpu } from '../../../contract/index.ts'
+import { bestTorchFor, torchReleases, torchRequirement } from '../../../contract/kernels/torch-releases.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { State, TaskRow } from '../../state/state.ts'
 
 export interface TaskGpus {
   readonly hasGpu: boolean

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Gpu } from '../../../../contract/index.ts'
-import { render } from '../../../../contract/messages/cluster.ts'
+import type { Gpu } from '../../../contract/index.ts'
+import { render } from '../../../contract/messages/cluster.ts'
 import { gpuErrorCause, type TaskGpus } from './gpu-errors.ts'
 
 const on = (model: string, compute_capability: string, driver: string, cuda: string): TaskGpus => ({
