@@ -9,7 +9,10 @@ import { quotaOf } from '../../../state/rules/fair-share.ts'
 import { GiB, type Sizing } from './estimator.ts'
 import { payersFor } from '../../../state/quota-team.ts'
 
-const constraintsOf = ({ spec, role }: Sizing) => [...(spec.constraints ?? []), ...codeConstraints([role])]
+const constraintsOf = ({ state, spec, role }: Sizing) => [
+  ...(spec.constraints ?? []),
+  ...codeConstraints(state, { ...spec, roles: { server: role } }),
+]
 
 function nodesOf(sizing: Sizing, gpu = sizing.role.resources.gpu) {
   const { state, role } = sizing
