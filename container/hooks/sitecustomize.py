@@ -166,6 +166,8 @@ if "SUBMARINE_GATEWAY" in os.environ:
 if "SUBMARINE_MIRROR" in os.environ:
     _patched = "ssl", "huggingface_hub.utils", "datasets.config", "pip._internal.models.search_scope", "uv"
     _hooks.update(dict.fromkeys(_patched, "submarine_mirror"))
+if "SUBMARINE_TORCH_LIMITS" in os.environ:
+    _hooks["pip._internal.cli.main"] = "submarine_torch"
 if "SUBMARINE_HOSTFILE" in os.environ and not _is_off():
     _refuse_separate_run()
 if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ and not _is_off():

@@ -18,6 +18,7 @@ import { withSessionLogin } from './session-login.ts'
 import { withHubCache } from './hub-cache.ts'
 import { withHubLogin } from './hub-login.ts'
 import { withSlurmVariables } from './job-script.ts'
+import { withTorchLimits } from './torch-limits.ts'
 
 /** Returns the launch with one feature added, or unchanged if the attempt does not use it. Throws StartFailure. */
 type LaunchStep = (
@@ -54,6 +55,7 @@ export const launchSteps: readonly LaunchStep[] = [
   withPeers,
   withQuery,
   withKernels,
+  withTorchLimits,
   withPythonServer,
   withImageBuild,
   withHostModels,

@@ -51,6 +51,29 @@ describe('with stand-in wheels', needs.python, () => {
   })
   const project = (more = '') => `[project]\nname = "a"\nversion = "1"\ndependencies = ["trainer"]\n${more}`
 
+  test.for([
+    ['trainer torchaudio', '2.10.0', /Using torch<2.11, because/],
+    ['torch==2.16.0', '2.16.0', /^$/],
+    ['engine==2', '2.16.0', /Trying again without torch<2.11/],
+  ] as const)('`pip install %s` in a task installs torch %s', async ([words, version, note]) => {
+    const directory = await mkdtemp(path.join(root, 'session-'))
+    await exec('python3', ['-m', 'venv', directory])
+    const env = {
+      PYTHONPATH: path.join(import.meta.dirname, '../../../container/hooks'),
+      SUBMARINE_API: 'unused',
+      SUBMARINE_TORCH_LIMITS: 'torch<2.11 torchaudio<2.11',
+      PIP_NO_INDEX: '1',
+      PIP_FIND_LINKS: await indexOf(wheels),
+      PYTHONDONTWRITEBYTECODE: '1',
+    }
+    // IPython's %pip runs the module, and a terminal the script.
+    const pip = words.includes('==') ? 'pip' : 'python -m pip'
+    const script = `bin/${pip} -q install ${words} && bin/python -c 'import torch; print(torch.__version__)'`
+    const { stdout, stderr } = await exec('/bin/sh', ['-c', script], { cwd: directory, env })
+    expect(stdout.trim().split('\n').at(-1)).toBe(version)
+    expect(stderr).toMatch(note)
+  })
+
   test('installs torch 2.10 and its torchaudio for an RTX 3090 with driver 550, and says so', async () => {
     const { versions, notes } = await build(oldDriver, requiring('torch', 'torchaudio'), await from())
     expect(versions).toEqual({ torch: '2.10.0', torchaudio: '2.10.0' })

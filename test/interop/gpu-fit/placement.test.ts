@@ -103,6 +103,19 @@ describe('a cluster with drivers 550 and 580', { ...needs.engine, timeout: 900_0
     expect((await get('unpinned')).tasks.map(({ node_name }) => node_name).sort()).toEqual(hosts.names)
   })
 
+  it("gives pip in a task the limits of the cluster's oldest driver", async () => {
+    const ended = await run(
+      await create({}),
+      '--constraint',
+      'node=gpu-2',
+      '--',
+      'sh',
+      '-c',
+      'echo $SUBMARINE_TORCH_LIMITS',
+    )
+    expect(ended.stdout).toMatch(/^torch<2.11 /)
+  })
+
   it(
     'records the CUDA version and the architectures that a real PyTorch reports',
     needs.fullRun,
