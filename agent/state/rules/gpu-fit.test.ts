@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { CudaCode, Gpu } from '../../../contract/index.ts'
+import { type CudaCode, ExperimentPatch, type Gpu } from '../../../contract/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { buildController } from '../../kinds/environment/controller.ts'
@@ -61,7 +61,7 @@ async function submit(gpu_code: CudaCode, fields: object = {}) {
   const gpus = [...world.log.state.nodes.values()].flatMap(({ inventory }) => inventory?.gpus ?? [])
   const usable = gpus.filter((gpu) => usableGpu(gpu, undefined, constraints)).map(({ uuid }) => uuid)
   const { state, reason } = await services.experiments.get(admin, id, { consistency: 'strong' })
-  return { state, reason: reason?.message, usable: usable.sort() }
+  return { id, state, reason: reason?.message, usable: usable.sort() }
 }
 
 test('gives a job only the GPUs that can run its PyTorch, also within a node and from an earlier build', async () => {
@@ -121,4 +121,14 @@ test.for([
     state: expect.not.stringMatching('Failed'),
     usable: ['GPU-1-0'],
   })
+})
+
+test('refuses an edit that leaves a pending job no GPU for its PyTorch', async () => {
+  install([{ ...pascal, ...driver580 }], [{ ...ampere, ...driver580 }])
+  const { id } = await submit(cuda13)
+  const patch = ExperimentPatch.parse({ resources: { 'gpu.model': '1080' } })
+  await expect(services.experiments.edit(admin, id, patch)).rejects.toThrow(
+    'does not support the GTX 1080 Ti',
+  )
+  expect(world.log.state.workloads.get(id)?.state).toBe('Queued')
 })

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { holdsResources, isFinal, ProblemError } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import type { CommandOf, Results } from '../commands.ts'
 import type { State, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -9,6 +9,7 @@ import { holdsCompute } from './allocations.ts'
 import { changeSpec } from './changes.ts'
 import { checkExtension } from './extension.ts'
 import { waits, workloadFor } from './gangs.ts'
+import { whyNoGpuFits } from './gpu-fit.ts'
 import { updatePosition } from './queue-position.ts'
 import { tasksOf, workloadEvent } from './status.ts'
 import { edit } from './workloads.ts'
@@ -49,6 +50,7 @@ export function editWorkload(tx: Transaction, command: CommandOf<'workload.edit'
   const before = workloadFor(tx, { workload: id })
   const isRunning = tasksOf(tx, row).some(holdsCompute)
   changeSpec(tx, id, request.spec)
+  checkGpusFit(tx, id)
   // The queue's default time limit may have changed since the submission.
   if (workloadFor(tx, { workload: id }).queue === before.queue) restoreDefaultLimit(tx, row)
   if (isRunning) checkRunningTasks(tx, before, command.while_pending)
@@ -60,6 +62,12 @@ export function editWorkload(tx: Transaction, command: CommandOf<'workload.edit'
     message('workload.request_edited', { who: tx.who, name: row.name, position }),
   )
   return position
+}
+
+/** Refuses an edit that would fail the job, and with it the jobs that wait for it. */
+function checkGpusFit(tx: Transaction, id: string): void {
+  const misfit = whyNoGpuFits(tx.state, tx.getOrThrow('workloads', id, 'experiment'))
+  if (misfit) throw new ProblemError('never_fits', render(misfit.text), { hint: 'The job was not changed.' })
 }
 
 function restoreDefaultLimit(tx: Transaction, { id, usual_limit_seconds }: WorkloadRow): void {
