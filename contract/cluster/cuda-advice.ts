@@ -7,6 +7,7 @@ import type { Gpu } from './nodes.ts'
 export function whyCannotRun(gpu: Gpu, code: CudaCode): Message | undefined {
   const misfit = cudaMisfit(gpu, code)
   const { model, driver = '', compute_capability: capability = '' } = gpu
+  if (misfit?.cause === 'vendor') return message('sizing.needs_rocm', { model })
   if (misfit?.cause !== 'driver') return misfit && message('sizing.unsupported_gpu', { model, capability })
   return message('sizing.old_driver', { model, driver, needed: firstDriverFor(misfit.cuda) ?? 0 })
 }

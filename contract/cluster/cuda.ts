@@ -21,9 +21,9 @@ export type CudaCode = z.infer<typeof CudaCode>
 
 export type CudaGpu = Pick<Gpu, 'vendor' | 'cuda' | 'compute_capability'>
 
-/** The GPU is too old or too new for the code, or its driver does not support CUDA `cuda`. */
+/** The GPU is not NVIDIA's, is too old or too new for the code, or its driver does not support CUDA `cuda`. */
 export type CudaMisfit =
-  { readonly cause: 'architecture' } | { readonly cause: 'driver'; readonly cuda: string }
+  { readonly cause: 'vendor' | 'architecture' } | { readonly cause: 'driver'; readonly cuda: string }
 
 /** The first Linux driver branch for each CUDA version, from the release notes of the CUDA Toolkit. */
 // prettier-ignore
@@ -44,7 +44,7 @@ function ordinalOf(version: string): number {
 
 /** Returns why a GPU cannot run the code, or undefined if it can. An unknown fact is never a reason. */
 export function cudaMisfit(gpu: CudaGpu, { cuda, architectures }: CudaCode): CudaMisfit | undefined {
-  if (gpu.vendor !== 'nvidia') return undefined
+  if (gpu.vendor !== 'nvidia') return { cause: 'vendor' }
   const capability = gpu.compute_capability
   const usable = architectures.filter((name) => !capability || runsOn(name, capability))
   if (architectures.length && !usable.length) return { cause: 'architecture' }

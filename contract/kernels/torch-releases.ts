@@ -25,8 +25,7 @@ export const torchReleases: readonly TorchReleases[] = [
 
 /** Returns the newest releases among those that run on the most of these GPUs, or undefined if none runs on any. */
 export function bestTorchFor(gpus: readonly CudaGpu[]): TorchReleases | undefined {
-  const nvidia = gpus.filter(({ vendor }) => vendor === 'nvidia')
-  const counts = torchReleases.map((releases) => nvidia.filter((gpu) => canRunCuda(gpu, releases)).length)
+  const counts = torchReleases.map((releases) => gpus.filter((gpu) => canRunCuda(gpu, releases)).length)
   const most = Math.max(...counts)
   return most ? torchReleases[counts.indexOf(most)] : undefined
 }

@@ -207,6 +207,11 @@ export const scheduler = templates({
       `${program} needs GPU driver ${needed} or newer, but the node has ${driver}`,
     ({ program, needed, driver }) => `${program} 需要 ${needed} 或更新的 GPU 驱动，但节点上是 ${driver}`,
   ],
+  'gpu_code.vendor': [
+    ({ program, model }: Args<'program' | 'model'>) =>
+      `${program} is built for CUDA, but the ${model} needs a build for ROCm`,
+    ({ program, model }) => `${program} 是为 CUDA 构建的，而 ${model} 需要 ROCm 版本`,
+  ],
   'gpu_code.architecture': [
     ({ program, model, capability }: Args<'program' | 'model' | 'capability'>) =>
       `${program} does not support the ${model}, which has compute capability ${capability}`,

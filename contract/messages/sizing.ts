@@ -47,6 +47,10 @@ export const sizing = templates({
       `${model} has compute capability ${capability}, which is not supported.`,
     ({ model, capability }) => `${model} 的计算能力为 ${capability}，不受支持。`,
   ],
+  'sizing.needs_rocm': [
+    ({ model }: Args<'model'>) => `${model} needs a build for ROCm.`,
+    ({ model }) => `${model} 需要 ROCm 版本。`,
+  ],
   'sizing.old_driver': [
     ({ model, driver, needed }: Args<'model' | 'driver', 'needed'>) =>
       `${model} needs NVIDIA driver ${needed} or newer, but has ${driver}.`,

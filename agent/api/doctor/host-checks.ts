@@ -66,7 +66,8 @@ export function checkHost(tell: Tell, state: State, node: NodeRow, facts: HostFa
 
 /** Warns of the newest PyTorch and the serving images that a node's GPUs cannot run, once for each cause. */
 export function judgeCuda({ name, inventory }: NodeRow, servingCode: readonly CudaCode[]): Finding[] {
-  const misfits = (inventory?.gpus ?? []).flatMap((gpu) =>
+  const nvidia = inventory?.gpus.filter(({ vendor }) => vendor === 'nvidia') ?? []
+  const misfits = nvidia.flatMap((gpu) =>
     [...torchReleases.slice(0, 1), ...servingCode].flatMap((code) => {
       const cause = whyCannotRun(gpu, code)
       return cause ? { gpu, cause, program: code.program } : []

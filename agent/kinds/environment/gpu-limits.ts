@@ -22,7 +22,7 @@ interface Job {
   readonly nodes: readonly NodeRow[]
 }
 
-const gpusOf = (node: NodeRow) => node.inventory?.gpus ?? []
+const gpusOf = (node: NodeRow) => node.inventory?.gpus.filter(({ vendor }) => vendor === 'nvidia') ?? []
 
 /** Adds the limits that can change a layer's packages. A layer without limits keeps the key that it had in version 0.4. */
 export function withGpuLimits(state: State, layer: Layer, job: Job): Layer {

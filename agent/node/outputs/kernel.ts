@@ -39,7 +39,8 @@ async function readCudaCode(kernel: string): Promise<CudaCode | undefined> {
     const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
     await using file = await open(`${kernel}/.submarine/cuda.json`, flags)
     const { buffer, bytesRead } = await file.read(Buffer.alloc(4096))
-    return CudaCode.parse(JSON.parse(buffer.toString('utf8', 0, bytesRead)))
+    const code = CudaCode.parse(JSON.parse(buffer.toString('utf8', 0, bytesRead)))
+    return /^torch [\w.+!-]+$/.test(code.program) ? code : undefined
   } catch {
     return undefined
   }

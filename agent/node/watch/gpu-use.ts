@@ -44,7 +44,7 @@ export class GpuUseWatch {
     if (!line) return
     const gpus = gpusOf(this.#context.cluster.state(), this.#attempt.task)
     // Libraries print these when they only look for a GPU, so they are normal in a job for CPUs.
-    if (!gpus.hasGpu && /CUDA initialization|insufficient/.test(line)) return
+    if (!gpus.hasGpu && /CUDA initialization|insufficient|Found no NVIDIA driver/.test(line)) return
     const cause = gpuErrorCause(line, gpus)
     this.#readsLog = false
     await addWarnings(this.#attempt, this.#context, cause ? [cause] : [])

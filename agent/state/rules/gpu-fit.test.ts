@@ -101,6 +101,11 @@ test.for([
   expect(reason).not.toContain('driver')
 })
 
+test('does not send a PyTorch for CUDA to an AMD GPU', async () => {
+  install([{ ...ampere, ...driver550 }], [{ vendor: 'amd', model: 'MI210' }])
+  expect((await submit(cuda13)).reason).toMatch(/the MI210 needs a build for ROCm.*"torch<2.11"/)
+})
+
 test('counts only the GPUs that the job may use, and as many as it needs', async () => {
   install([{ ...ampere, ...driver550 }], [{ ...ampere, ...driver580 }])
   const node = world.log.state.nodes.get('node-1')?.name

@@ -31,6 +31,7 @@ const maxNodesNamed = 3
 export function misfitText(gpu: Gpu, code: CudaCode): Message | undefined {
   const misfit = cudaMisfit(gpu, code)
   const { program } = code
+  if (misfit?.cause === 'vendor') return message('gpu_code.vendor', { program, model: gpu.model })
   if (misfit?.cause !== 'driver')
     return (
       misfit &&

@@ -35,7 +35,7 @@ const unrelated = [
   /^[\w.]*(?:FileNotFound|OS|IO|EOF|Memory|Connection|Timeout|HTTP|URL|CalledProcess|Name|UnboundLocal|Syntax|Indentation|ZeroDivision|JSONDecode)Error/,
   /\bno (?:\w+ ){0,3}(?:files?|images?|data|samples?|checkpoints?) (?:\w+ )?found|got num_samples=0|--apt \S+-dev\b/i,
   /\[Errno |No such file|(?:file|dataset|directory|path)\b.{0,200}(?:not found|not exist)|No space left/i,
-  /out of memory|allocate|signal: Killed|CUDA|NCCL|NVIDIA|Cannot reach|Failed to fetch/,
+  /out of memory|allocate|signal: Killed|CUDA|NCCL|NVIDIA|Cannot reach|Failed to fetch|Ask your admin|neither pip nor/,
   // An earlier date only removes versions. It settles a conflict only if the cause is the Python version.
   /^(?!.*(?:Python|wheels)).*you require .*unsatisfiable/,
 ]
