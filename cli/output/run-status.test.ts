@@ -75,3 +75,15 @@ it('does not repeat a warning that is also the hint of the failure', () => {
   const warnings = [{ code: 'gpu_use.hidden', message: 'exit code 1.' }]
   expect(stateLine({ ...failed('Failed'), warnings })).toBe(stateLine(failed('Failed')))
 })
+
+it('highlights a warning once while the job runs, and again in the final line', () => {
+  let output = ''
+  const err = (text: string) => void (output += text)
+  const terminal = { err, out: err, paint: (style, text) => `<${style}>${text}` } as Terminal
+  const status = new RunStatus(terminal, {} as Client)
+  for (const state of ['Starting', 'Running', 'Succeeded'])
+    status.show({ id: 'a', state, tasks: [], warnings: [{ message: 'No GPU.' }] } as unknown as Experiment)
+  expect(output).toBe(
+    '<dim>a: Starting\n<yellow>warning: No GPU.\n<dim>a: Running\n<yellow>a: Succeeded: No GPU.\n',
+  )
+})

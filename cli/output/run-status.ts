@@ -3,6 +3,7 @@ import type { Experiment } from '../../contract/api/objects.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
+import { isFinal } from '../../contract/workload/states.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import type { Terminal } from '../terminal.ts'
 import { warningsOf } from './describe.ts'
@@ -26,6 +27,7 @@ export class RunStatus {
   readonly #client: Client
   readonly #closed = new AbortController()
   #stateLine = ''
+  #warnings: readonly string[] = []
   #prefetch: { codes: string; text: string; progress: ProgressLine } | undefined
   #liveRows: readonly string[] = []
   #position = { value: 0, askedAt: -Infinity }
@@ -49,10 +51,16 @@ export class RunStatus {
 
   /** Prints what has changed since the last call. */
   readonly show = (experiment: Experiment): void => {
-    const line = stateLine(experiment)
+    const { paint, err } = this.terminal
+    const hasEnded = isFinal(experiment.state)
+    const warnings = warningsOf(experiment)
+    const line = stateLine(experiment, hasEnded ? warnings : [])
     // An array has many task changes that produce the same line.
-    if (line !== this.#stateLine) this.#printLine(line)
+    if (line !== this.#stateLine) err(`${paint(hasEnded && warnings.length ? 'yellow' : 'dim', line)}\n`)
     this.#stateLine = line
+    for (const text of warnings)
+      if (!hasEnded && !this.#warnings.includes(text)) err(`${paint('yellow', 'warning:')} ${plain(text)}\n`)
+    this.#warnings = warnings
     this.#showStep(experiment)
     if (experiment.state === 'Queued') this.#showPosition(experiment.id).catch(() => undefined)
   }
@@ -160,13 +168,13 @@ export function savedOutputsText(experiment: Experiment): string {
   return `Saved ${saved}. To download: submarine cp ${id}:. ${id}\n${unsaved}`
 }
 
-/** Returns one line with an experiment's state, its nodes and the reason. */
-export function stateLine(e: Experiment): string {
+/** Returns one line with an experiment's state, its nodes, the reason and the warnings. */
+export function stateLine(e: Experiment, warnings = warningsOf(e)): string {
   const where = e.tasks.flatMap((t) => (t.node ? [`${t.cluster ?? t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
   const reason = e.reason && (failedTasksText(e) ?? e.reason.message)
   // The hint of a failure can repeat a warning.
-  const texts = [reason, ...warningsOf(e).filter((text) => !reason?.includes(text))].filter(Boolean)
+  const texts = [reason, ...warnings.filter((text) => !reason?.includes(text))].filter(Boolean)
   return plain(`${e.id}: ${e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`)
 }
 

@@ -274,9 +274,9 @@ export const doctor = templates({
   ],
   'doctor.fix.cuda': [
     ({ isDriver, torch }: Args<'torch'> & { isDriver: boolean }) =>
-      `${isDriver ? 'Update the driver, or use' : 'No driver changes this. Use'} other builds on this node.${torch && ` It can run ${torch}.`}`,
+      `${isDriver ? 'Update the driver, or use' : 'No driver changes this. Use'} other builds on this node.${torch && ` Jobs that do not pin a version get ${torch}, which runs on it.`}`,
     ({ isDriver, torch }) =>
-      `${isDriver ? '请更新驱动，或' : '更新驱动无法解决。请'}在此节点上使用其他版本。${torch && `它可以运行 ${torch}。`}`,
+      `${isDriver ? '请更新驱动，或' : '更新驱动无法解决。请'}在此节点上使用其他版本。${torch && `未固定版本的作业会得到可在此运行的 ${torch}。`}`,
   ],
   'doctor.no_pytorch': [
     'PyTorch was not tested. `submarine doctor --pytorch` installs and tests it.',

@@ -4,9 +4,11 @@ import type { Args } from './format.ts'
 type Pinned = Args<'gpu'> & { pin: string | null }
 
 const pinned = (pin: string | null) =>
-  pin ? ` For PyTorch, put \`${pin}\` in your requirements, or add \`--with '${pin}'\`.` : ''
+  pin
+    ? ` For PyTorch, require \`${pin}\` instead of your pin, or if you have none, add \`--with '${pin}'\`.`
+    : ''
 const pinnedZh = (pin: string | null) =>
-  pin ? `如使用 PyTorch，请在依赖中写入 \`${pin}\`，或添加 \`--with '${pin}'\`。` : ''
+  pin ? `如使用 PyTorch，请把固定的版本改为 \`${pin}\`；若未固定版本，可添加 \`--with '${pin}'\`。` : ''
 
 /** Why a job does not use its GPU. The causes serve both as warnings and as the hints of a failure. */
 export const gpuUse = templates({
