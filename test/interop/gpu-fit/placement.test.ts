@@ -40,7 +40,8 @@ describe('a cluster with drivers 550 and 580', { ...needs.engine, timeout: 900_0
     hosts = await Hosts.start(2, { share: ['4', '8Gi'], gpusByHost, agentEnv })
     proxy = await startProxy(address)
     index = await PackageIndex.start(path.join(hosts.directory, 'index'), address)
-    await addTorch('2.10.0', '12.8')
+    // The last test would reuse a stand-in that has the version of a real release.
+    await addTorch('2.9.9', '12.8')
     await addTorch('2.12.0', '13.0')
     await hosts.cli(['environment', 'settings', '--pip-index', index.url])
     for (const name of hosts.names) await buildPythonImage(hosts.machine(name).engine.docker, '/usr/bin')
