@@ -4,6 +4,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { Experiment } from '../../../contract/index.ts'
+import { torchReleases } from '../../../contract/kernels/torch-releases.ts'
 import { eventually } from '../../cluster/lab.ts'
 import { needs } from '../../setup/needs.ts'
 import { PackageIndex } from '../projects/package-index.ts'
@@ -126,12 +127,11 @@ describe('a cluster with drivers 550 and 580', { ...needs.engine, timeout: 900_0
         async () =>
           void (await hosts.cli(['environment', 'settings', '--pip-index', index.url, '--proxy', ''])),
       )
-      // PyTorch lists its architectures only if it finds a GPU. The build's settings are a second source.
-      const script = `import json, re, sys, torch
+      // PyTorch lists its architectures only if it finds a GPU.
+      const script = `import json, sys, torch
 torch.cuda.is_available = lambda: True
-built = sorted(set(re.findall(r"code=(\\w+)", torch.__config__.show())))
 own = {"program": "torch " + torch.__version__.split("+")[0], "cuda": torch.version.cuda, "architectures": torch.cuda.get_arch_list()}
-print(json.dumps([json.load(open(sys.prefix + "/.submarine/cuda.json")), own, built]))`
+print(json.dumps([json.load(open(sys.prefix + "/.submarine/cuda.json")), own]))`
       const project = await create({ 'requirements.txt': 'torch\nnumpy\n' })
       const ended = await run(
         project,
@@ -145,14 +145,10 @@ print(json.dumps([json.load(open(sys.prefix + "/.submarine/cuda.json")), own, bu
         script,
       )
       expect(ended.code, ended.stderr).toBe(0)
-      const [recorded, own, built] = JSON.parse(ended.stdout) as [
-        { architectures: string[] },
-        object,
-        string[],
-      ]
-      expect(recorded).toEqual({ ...own, cuda: '12.8' })
-      expect(recorded.architectures.toSorted()).toEqual(built)
-      expect(built).toContain('sm_86')
+      const [recorded, own] = JSON.parse(ended.stdout) as object[]
+      expect(recorded).toEqual(own)
+      const { cuda, architectures } = torchReleases.find(({ below }) => below === '2.11') ?? {}
+      expect(recorded).toMatchObject({ cuda, architectures })
     },
   )
 })
