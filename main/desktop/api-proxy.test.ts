@@ -7,7 +7,8 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { makeAuthority, type TestAuthority } from '../../cli/testing/certificates.ts'
 import { DoubleAgent, DoubleCluster } from '../../cli/testing/double-agent.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { type ApiProxy, createApiProxy, type PageRequest } from './api-proxy.ts'
+import { type ApiProxy, createApiProxy } from './api-proxy.ts'
+import type { PageRequest } from './initiator.ts'
 import { CurrentCluster } from './current-cluster.ts'
 
 let authority: TestAuthority

@@ -3,10 +3,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { readBody } from './body.ts'
 import { attachmentCsp, securityHeaders } from '../../contract/api/csp.ts'
 import type { CurrentCluster } from './current-cluster.ts'
-import { consoleOrigin } from './window-policy.ts'
-
-/** Electron's Request, with the origin of the requesting page. Unlike `Origin` and `Referer`, the page cannot influence it. */
-export type PageRequest = Request & { readonly initiatorOrigin?: string }
+import { isOwnRequest, type PageRequest } from './initiator.ts'
 
 /** The request headers that are forwarded. Cookies, origins and authorization are not. */
 const forwardedHeaders = [
@@ -56,21 +53,13 @@ export function createApiProxy(
   return {
     handle: async (request) => {
       try {
-        refuseForeign(request)
+        if (!isOwnRequest(request)) throw new ProblemError('foreign_origin')
         return await forward(request, cluster, learn)
       } catch (error) {
         return problemResponse(error)
       }
     },
   }
-}
-
-/** A frame of another origin must not use our login token, whether by a form or by an opaque fetch. */
-function refuseForeign(request: PageRequest): void {
-  const from = request.initiatorOrigin ?? request.headers.get('origin') ?? undefined
-  const reads = request.method === 'GET' || request.method === 'HEAD'
-  if (from === consoleOrigin || (from === undefined && reads)) return
-  throw new ProblemError('foreign_origin')
 }
 
 async function forward(

@@ -1,6 +1,7 @@
-import type { ApiProxy, PageRequest } from './api-proxy.ts'
+import type { ApiProxy } from './api-proxy.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 import { serveFile } from './files.ts'
+import type { PageRequest } from './initiator.ts'
 import { isConsole } from './window-policy.ts'
 
 /** Returns the handler for app://console, which serves the API and the built console in `folder`. */

@@ -7,7 +7,7 @@ import type { Report } from './failures.ts'
 import { writePrivately } from './private-file.ts'
 import { keyOf, open, seal, Sealed, type SealingKey } from './seal.ts'
 
-/** The asynchronous part of Electron's safeStorage. The synchronous part is removed in Electron 46. */
+/** The system's keyring, through Electron's safeStorage. */
 export interface Keyring {
   isAvailable(): Promise<boolean>
   /** The name of the key storage backend (Linux only). */

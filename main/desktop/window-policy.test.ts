@@ -40,7 +40,7 @@ describe('the window', () => {
     ['', false],
   ])('the desktop app decides whether its window may navigate to %j (allowed: %s)', (url, allowed) => {
     let prevented = false
-    guardNavigation({ url, preventDefault: () => (prevented = true) })
+    guardNavigation({ url, initiator: { origin: 'app://console' }, preventDefault: () => (prevented = true) })
     expect([isConsole(url), !prevented]).toEqual([allowed, allowed])
   })
 

@@ -43,9 +43,18 @@ export function isConsole(address: string): boolean {
   return url?.protocol === 'app:' && url.host === 'console' && url.username === '' && url.password === ''
 }
 
-/** Blocks navigation of the window or its frames to anything but the console. */
-export function guardNavigation(event: { readonly url: string; preventDefault(): void }): void {
-  if (!isConsole(event.url)) event.preventDefault()
+interface Navigation {
+  readonly url: string
+  readonly initiator?: { readonly origin: string } | null
+  preventDefault(): void
+}
+
+/**
+ * Lets only the console navigate the window or its frames, and only to the console. A navigation is stamped by the
+ * origin of the frame that it replaces, so a foreign frame must not start one.
+ */
+export function guardNavigation(event: Navigation): void {
+  if (!isConsole(event.url) || event.initiator?.origin !== consoleOrigin) event.preventDefault()
 }
 
 /** Keeps a session's page from local files and from unencrypted services, such as other ports of this computer. */

@@ -1,9 +1,13 @@
 import { protocol, session } from 'electron'
-import type { PageRequest } from '../desktop/api-proxy.ts'
+import { type PageRequest, stamped } from '../desktop/initiator.ts'
 
-/** Serves app://… from this process. */
-export const serveScheme = (scheme: string, handler: (request: PageRequest) => Promise<Response>): void =>
+/** Serves app://… from this process, and stamps the requests of the console's frames. */
+export function serveScheme(scheme: string, handler: (request: PageRequest) => Promise<Response>): void {
+  session.defaultSession.webRequest.onBeforeSendHeaders({ urls: [`${scheme}://*/api/*`] }, (request, done) =>
+    done({ requestHeaders: stamped(request.requestHeaders, request.frame?.origin) }),
+  )
   protocol.handle(scheme, (request) => handler(request))
+}
 
 /** Sets the handlers for permission requests and permission checks, and denies all devices. */
 export function setPermissions(
