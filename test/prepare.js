@@ -18,6 +18,7 @@ const jobs = {
   clients: async () => (await import('./interop/hooks/programs.ts')).clientsBin(),
   digits: async () => (await import('./interop/main-features/programs.ts')).digitsBin(),
   pytorch: async () => (await import('./interop/main-features/programs.ts')).pytorchPrefix(),
+  electron: async () => (await import('./setup/electron.ts')).testElectron(),
   jupyterlab: async () => (await import('./interop/environments/packs.ts')).presetPack('jupyterlab'),
 }
 
@@ -38,6 +39,6 @@ else {
   await Promise.all([
     run('console', 'toolkit'),
     debian.then(() => Promise.all([run('docker', 'clients'), run('digits')])),
-    Promise.all([debian, run('pytorch')]).then(() => run('uv', 'jupyterlab')),
+    Promise.all([debian, run('pytorch', 'electron')]).then(() => run('uv', 'jupyterlab')),
   ])
 }

@@ -4,7 +4,7 @@
 //   npm run test:system [-- --full | FILTER]    real agents, Docker Engines and a browser; either argument adds the slow tests
 //   npm run test:interop [-- NAME… | --quick]   other projects' programs against ours; the default is every suite
 //   npm run test:proofs [-- FILTER]             long simulations and the model check
-//   npm run smoke:electron                      the console in Electron; without its binary, --required fails instead of skipping
+//   npm run smoke:electron                      the desktop app in Electron; with --required, a skipped test fails
 //
 // --setup (or CI=true) installs missing Debian packages, as root. All other arguments go to Vitest.
 import { execFileSync } from 'node:child_process'
@@ -52,6 +52,7 @@ const tiers = {
   electron: (args) => ({
     packages: systemPackages,
     console: true,
+    env: args.includes('--required') ? { CI: 'true' } : {},
     vitest: ['--project', 'electron', ...without(args, '--required')],
   }),
 }
@@ -72,16 +73,10 @@ orFail(() => {
   ensureInstalled()
   if (
     name === 'electron' &&
-    !process.env.SUBMARINE_TEST_APP &&
-    !findElectron(process.env, path.join(root, 'node_modules'))
-  ) {
-    if (args.includes('--required')) throw new Error(howToGetElectron)
-    console.log(
-      'Skipped: Electron is not installed. Run "node node_modules/electron/install.js" to download it.',
-    )
-    console.log('\n0 passed, 0 failed, 1 skipped')
-    return
-  }
+    process.env.ELECTRON_OVERRIDE_DIST_PATH &&
+    !findElectron(process.env, 'node_modules')
+  )
+    throw new Error(howToGetElectron)
   if (tier.console) buildConsole()
   if (name === 'system' || name === 'interop') {
     installUv()

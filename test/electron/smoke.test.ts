@@ -1,17 +1,13 @@
-import { assert, beforeAll, describe } from 'vitest'
+import { beforeAll, describe } from 'vitest'
 import { buildDesktop } from '../../main/build.js'
-import { findElectron, howToGetElectron } from '../../main/electron-binary.js'
 import { journeys } from '../e2e/desktop/journeys.ts'
 import { workloadJourneys } from '../e2e/desktop/workloads.ts'
-import { needs } from '../setup/needs.ts'
+import { allOf, needs } from '../setup/needs.ts'
 
-/** The program of an installed package. Without it, the test runs this checkout. */
+/** The program of an installed package. Without it, the test runs this checkout in the test Electron. */
 const packaged = process.env['SUBMARINE_TEST_APP']
-const electron = packaged ?? findElectron(process.env, 'node_modules')
-assert(electron, howToGetElectron)
-
-const options = { electron, isPackaged: !!packaged }
+const options = packaged ? { electron: packaged, isPackaged: true } : {}
 
 if (!packaged) beforeAll(() => buildDesktop())
-describe('the console in Electron', () => journeys(options))
-describe('workloads in Electron', needs.engine, () => workloadJourneys(options))
+describe('the console in Electron', needs.electron, () => journeys(options))
+describe('workloads in Electron', allOf(needs.electron, needs.engine), () => workloadJourneys(options))

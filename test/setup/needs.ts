@@ -77,6 +77,15 @@ export const needs = {
   /** Debian's docker-registry, for images behind a password. */
   registry: commands('docker-registry'),
   chromium: need(chromium() !== undefined, { what: 'Chromium', remedy: setup }),
+  /** The desktop app in the test Electron (test/setup/electron.ts), on its own display. */
+  electron: allOf(
+    process.getuid?.() === 0 ? namespaces : {},
+    commands('Xvfb', 'openbox', 'dbus-daemon', 'gnome-keyring-daemon', 'dunst', 'xdotool', 'xprop'),
+    need(hasElectron, {
+      what: 'Electron',
+      remedy: 'install micromamba on x64 Linux, or set ELECTRON_OVERRIDE_DIST_PATH',
+    }),
+  ),
   /** Edits Chromium's certificate store. */
   certutil: commands('certutil'),
   python: need(() => succeeds('python3', ['-c', '']), { what: 'Python 3', remedy: setup }),
@@ -125,6 +134,11 @@ function need(
 export function commands(...names: string[]): Need {
   const absent = names.find((name) => !onPath(name))
   return need(absent === undefined, { what: `the command ${absent}`, remedy: setup })
+}
+
+function hasElectron(): boolean {
+  if (process.env['ELECTRON_OVERRIDE_DIST_PATH'] || process.env['SUBMARINE_TEST_APP']) return true
+  return process.platform === 'linux' && process.arch === 'x64' && onPath('micromamba') !== undefined
 }
 
 function succeeds(command: string, args: string[]) {

@@ -4,6 +4,13 @@ import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { findNode } from '../../cli/node24.js'
 
+/** The packages of a desktop for the test Electron (test/e2e/desktop/display.ts). */
+export const desktopPackages = [
+  ...['chromium', 'libgtk-3-0', 'libnotify4', 'libsecret-1-0'], // Electron's libraries
+  ...['xvfb', 'openbox', 'dbus', 'gnome-keyring', 'dunst'],
+  ...['xdotool', 'x11-utils', 'xclip', 'imagemagick'], // keys, windows, the clipboard and screenshots
+]
+
 /** The packages of the system tier. Each interop suite lists its own in suite.json. */
 export const systemPackages = [
   ...['docker.io', 'iptables'], // private Docker Engines (test/docker/engine.ts)
@@ -11,6 +18,7 @@ export const systemPackages = [
   ...['iproute2', 'util-linux', 'procps'], // hosts in network namespaces (test/docker/lan.ts)
   ...['debootstrap', 'openssh-client'], // bare hosts with an SSH server (test/onboarding)
   ...['chromium', 'libnss3-tools'], // the browser and its certificate store
+  ...desktopPackages,
   'fonts-wqy-microhei', // Chinese text at its real width
   ...['python3', 'python3-venv'], // the demo experiment and the test images
   ...['git', 'ca-certificates', 'openssl', 'curl'],

@@ -1,105 +1,128 @@
-// Runs the desktop app in Electron or its test double, and exposes the window as a Playwright page.
-import { type ChildProcess, spawn } from 'node:child_process'
-import { EventEmitter, once } from 'node:events'
-import { chown, mkdir, readdir, readFile, readlink } from 'node:fs/promises'
-import { fileURLToPath } from 'node:url'
+// Runs the desktop app in Electron, as an ordinary user with the sandbox on, and exposes its window as a Playwright page.
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync } from 'node:fs'
+import { readdir, readFile, readlink } from 'node:fs/promises'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Browser, chromium as engine, type Page } from 'playwright'
+import { eventually } from '../../cluster/lab.ts'
+import { testElectron } from '../../setup/electron.ts'
+import { desktopUser, Display, terminate } from './display.ts'
 
-const root = fileURLToPath(new URL('../../..', import.meta.url))
-const register = new URL('electron-double/register.js', import.meta.url).href
+const root = path.join(import.meta.dirname, '../../..')
 
 export interface AppOptions {
-  /** The user data directory. Reuse it to simulate a restart. */
+  /** The home and user data directory, which is given to `desktopUser`. Reuse it to simulate a restart. */
   readonly home: string
-  /** Electron's binary; default: the double. */
+  /** The desktop to run on, which the caller stops. Default: a new one that ends with the app. */
+  readonly display?: Display
+  /** Electron's binary; default: the test Electron. */
   readonly electron?: string
   /** Whether `electron` is a packaged app, which contains its own code. */
   readonly isPackaged?: boolean
-  /** Whether to return as soon as the window exists, without waiting for the console. */
-  readonly early?: boolean
+  /** Other directories that the app must reach, even if they lie below a private one. */
+  readonly reads?: readonly string[]
   readonly args?: readonly string[]
   readonly env?: NodeJS.ProcessEnv
 }
 
-export class DesktopApp {
-  readonly page: Page
-  /** The dialogs that the double has shown, including those from before `start` returned. */
-  readonly dialogs: readonly unknown[]
-  readonly #process: ChildProcess
-  readonly #browser: Browser
-  readonly #events = new EventEmitter()
-  readonly #stderrLines: string[]
+/** Starts the app's process without attaching to it, such as a second instance. */
+export function launch(options: AppOptions & { display: Display }): ChildProcess {
+  const { home, display, isPackaged, reads = [], args = [], env } = options
+  const electron = options.electron ?? path.join(testElectron(), 'electron')
+  const command = [electron, ...(isPackaged ? [] : [root]), `--user-data-dir=${home}`, ...args]
+  // In a checkout, the local cluster needs `node`.
+  const nodeDirectory = path.dirname(process.execPath)
+  mkdirSync(home, { recursive: true })
+  if (desktopUser) {
+    const built = isPackaged ? [] : ['main/out', 'renderer/dist'].map((name) => path.join(root, name))
+    // The umask may have made these private.
+    execFileSync('chmod', ['-R', 'a+rX', path.join(root, 'package.json'), ...built])
+    execFileSync('chown', ['-R', `${desktopUser.uid}:${desktopUser.gid}`, home])
+    const script = path.join(import.meta.dirname, 'as-user.sh')
+    const directories = [home, path.dirname(electron), nodeDirectory, ...built, ...reads]
+    const unshare = ['unshare', '--mount', '--propagation', 'slave']
+    command.unshift(...unshare, 'bash', script, String(desktopUser.uid), ...directories, '--')
+  }
+  const PATH = nodeDirectory + path.delimiter + process.env['PATH']
+  return spawn(command[0] ?? '', command.slice(1), {
+    cwd: home,
+    env: { ...process.env, ...display.env, HOME: home, PATH, ...env },
+    stdio: ['ignore', 'inherit', 'pipe'],
+  })
+}
 
-  private constructor(
-    child: ChildProcess,
-    browser: Browser,
-    page: Page,
-    stderrLines: string[],
-    dialogs: unknown[],
-  ) {
-    this.dialogs = dialogs
-    this.#process = child
-    this.#browser = browser
-    this.page = page
-    this.#stderrLines = stderrLines
-    child.on('message', ({ what, detail }: { what: string; detail: unknown }) =>
-      this.#events.emit(what, detail),
+export class DesktopApp {
+  /** The console's window. */
+  page!: Page
+  readonly display: Display
+  readonly #ownsDisplay: boolean
+  readonly #process: ChildProcess
+  readonly #stderrLines: string[] = []
+  readonly #address = Promise.withResolvers<string>()
+  #browser: Browser | undefined
+
+  private constructor(options: AppOptions, display: Display) {
+    this.display = display
+    this.#ownsDisplay = !options.display
+    this.#process = launch({
+      ...options,
+      display,
+      args: ['--remote-debugging-port=0', ...(options.args ?? [])],
+    })
+    createInterface(this.#process.stderr as NodeJS.ReadableStream).on('line', (line) => {
+      this.#stderrLines.push(line)
+      const [, address] = /^DevTools listening on (ws:\S+)/.exec(line) ?? []
+      if (address) this.#address.resolve(address)
+    })
+    this.#process.once('error', this.#address.reject)
+    this.#process.once('close', (code, signal) => this.#address.reject(new Error(`Exit: ${signal ?? code}`)))
+  }
+
+  /** Starts the app, and waits until its console has loaded. */
+  static async start(options: AppOptions): Promise<DesktopApp> {
+    if (!options.electron) testElectron()
+    const app = new DesktopApp(options, options.display ?? (await Display.start()))
+    try {
+      await app.attach()
+    } catch (cause) {
+      await app.stop()
+      throw new Error(`The desktop app did not start. Its output:\n${app.said}`, { cause })
+    }
+    return app
+  }
+
+  /** Connects Playwright, and sets `page`. `start` calls this. */
+  async attach(): Promise<void> {
+    const address = await this.#address.promise
+    // Playwright can hang if it attaches to a window that has not loaded anything yet.
+    const targets = `http://${new URL(address).host}/json/list`
+    const hasConsole = async () => (await (await fetch(targets)).text()).includes('"app://console/')
+    await eventually('the console is in its window', hasConsole, 90)
+    this.#browser = await engine.connectOverCDP(address, { timeout: 90_000 })
+    const [context] = this.#browser.contexts()
+    if (!context) throw new Error('Electron has no browser context.')
+    // Without a listener, Playwright would dismiss dialogs before the app handles them.
+    context.on('dialog', () => undefined)
+    const consolePage = () => context.pages().find((page) => page.url().startsWith('app://console/'))
+    await eventually('Playwright sees the console', () => consolePage() !== undefined, 90)
+    this.page = consolePage() as Page
+    this.page.setDefaultTimeout(60_000)
+    // The load event may have fired before Playwright connected.
+    await this.page.evaluate(
+      "new Promise((loaded) => document.readyState === 'complete' ? loaded() : addEventListener('load', () => loaded()))",
     )
   }
 
-  static async start({
-    home,
-    electron,
-    isPackaged,
-    early,
-    args = [],
-    env = {},
-  }: AppOptions): Promise<DesktopApp> {
-    const program = electron
-      ? [electron, ...(isPackaged ? [] : [root])]
-      : [process.execPath, '--import', register, path.join(root, 'main/out/index.js')]
-    const all = [...program.slice(1), '--remote-debugging-port=0', `--user-data-dir=${home}`, ...args]
-    // Chromium's sandbox does not run as root.
-    const nobody = electron && process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : undefined
-    await mkdir(home, { recursive: true })
-    if (nobody) await chown(home, nobody.uid, nobody.gid)
-    const child = spawn(program[0] ?? '', all, {
-      ...nobody,
-      env: { ...process.env, ...(nobody && { HOME: home }), ...env },
-      stdio: ['ignore', 'inherit', 'pipe', electron ? 'ignore' : 'ipc'],
-    })
-    const dialogs: unknown[] = []
-    child.on(
-      'message',
-      ({ what, detail }: { what: string; detail: unknown }) => what === 'asked' && dialogs.push(detail),
-    )
-    const stderrLines: string[] = []
-    const listening = Promise.withResolvers<string>()
-    createInterface({ input: child.stderr as NodeJS.ReadableStream }).on('line', (line) => {
-      stderrLines.push(line)
-      const [, address] = /^DevTools listening on (ws:\S+)/.exec(line) ?? []
-      if (address) listening.resolve(address)
-    })
-    child.once('close', (code) =>
-      listening.reject(new Error(`it ended with ${code}:\n${stderrLines.join('\n')}`)),
-    )
-    const browser = await engine.connectOverCDP(await listening.promise)
-    const [context] = browser.contexts()
-    const page = context?.pages()[0] ?? (await context?.waitForEvent('page'))
-    if (!page) throw new Error('it has no window')
-    page.setDefaultTimeout(20_000)
-    // Without a listener, Playwright would dismiss dialogs before the app handles them.
-    page.on('dialog', () => undefined)
-    const app = new DesktopApp(child, browser, page, stderrLines, dialogs)
-    if (early) return app
-    // The load event may have fired before Playwright connected.
-    await page.waitForURL(/^(app|https):\/\/console\//, { waitUntil: 'commit' })
-    await page.evaluate(
-      "new Promise((loaded) => document.readyState === 'complete' ? loaded() : addEventListener('load', () => loaded()))",
-    )
-    return app
+  /** Disconnects Playwright, which takes downloads over while it is attached. */
+  async detach(): Promise<void> {
+    await this.#browser?.close()
+  }
+
+  /** The ID of the main process. */
+  get pid(): number {
+    return this.#process.pid ?? 0
   }
 
   /** Clicks the button that opens a session, and returns the new window. */
@@ -108,36 +131,12 @@ export class DesktopApp {
       this.page.context().waitForEvent('page'),
       this.page.getByRole('button', { name }).click(),
     ])
-    return window.on('dialog', () => undefined)
+    return window
   }
 
   /** The app's stderr so far. */
   get said(): string {
     return this.#stderrLines.join('\n')
-  }
-
-  /** Waits for the next desktop event of this type from the double, such as a notification. */
-  async told(what: string): Promise<unknown> {
-    const [detail] = (await once(this.#events, what, { signal: AbortSignal.timeout(20_000) })) as unknown[]
-    return detail
-  }
-
-  /** Simulates a user action outside the page, such as a menu click. Works only with the double. */
-  person(
-    what:
-      | 'answer'
-      | 'choose'
-      | 'click'
-      | 'close'
-      | 'decide'
-      | 'look away'
-      | 'second-instance'
-      | 'minimize'
-      | 'reject'
-      | 'fail loads',
-    detail?: unknown,
-  ): void {
-    this.#process.send([what, detail])
   }
 
   /** Returns the socket inodes of the app's connections to these local ports. */
@@ -165,15 +164,14 @@ export class DesktopApp {
 
   /** Waits for the app to exit on its own. */
   async gone(): Promise<void> {
-    if (this.#process.exitCode === null)
+    if (this.#process.exitCode === null && this.#process.signalCode === null)
       await once(this.#process, 'exit', { signal: AbortSignal.timeout(20_000) })
   }
 
+  /** Quits the app, and kills it if a dialog keeps it open. */
   async stop(): Promise<void> {
-    await this.#browser.close()
-    if (this.#process.exitCode !== null || this.#process.signalCode !== null) return
-    const gone = once(this.#process, 'exit')
-    this.#process.kill()
-    await gone
+    await this.detach()
+    await terminate(this.#process, 40_000)
+    if (this.#ownsDisplay) await this.display.stop()
   }
 }

@@ -1,4 +1,4 @@
-// Desktop tests that run both in the Electron double and in real Electron.
+// Desktop tests that run both from a checkout and in an installed package.
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -122,6 +122,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
   })
 
   it('blocks navigation and pop-ups to external sites', async () => {
+    await page().getByRole('heading', { name: 'Connect to a cluster' }).waitFor()
     const before = page().url()
     await page().evaluate(`{
       const link = document.createElement('a')
@@ -132,7 +133,9 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     await page().evaluate(`void window.open('https://elsewhere.invalid/')`)
     await expect.poll(() => page().context().pages().length).toBe(1)
     expect(page().url()).toBe(before)
-    await page().getByRole('heading', { name: 'Connect to a cluster' }).waitFor()
+    await app.display.answer('Escape')
+    // A locator would wait for the cancelled navigation, whose end Electron does not report.
+    expect(await page().evaluate('document.body.innerText')).toContain('Connect to a cluster')
   })
 
   it('leaks no connection after 60 log streams are opened and closed', async () => {

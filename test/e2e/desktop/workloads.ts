@@ -1,4 +1,4 @@
-// Dropped directories, session windows and local addresses, in the double and in Electron. The tests build on each other.
+// Dropped directories, session windows and local addresses. The tests build on each other.
 import { chmod, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { Page } from 'playwright'
@@ -119,10 +119,7 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
       requests: [401, 'blocked', 'blocked'],
       notifications: 'denied',
     })
-    await Promise.all([
-      options.electron ?? window.waitForEvent('requestfailed'),
-      window.evaluate(`location = 'https://elsewhere.invalid/'`),
-    ])
+    await window.evaluate(`location = 'https://elsewhere.invalid/'`)
     expect(await window.evaluate("fetch('file').then(() => location.href)")).toBe(url)
     // Another local user can reach the port, but has no cookie.
     expect((await request(url, { headers: { 'sec-fetch-site': 'none' } })).statusCode).toBe(401)
@@ -138,20 +135,6 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     await (await app.openSession('Open tensorboard')).getByText('Hello admin').waitFor()
     expect(await marks()).toEqual(['mark=1', 'mark=1', ''])
   })
-
-  // Electron shows native dialogs here, which a test cannot answer.
-  if (!options.electron)
-    it('downloads files, and asks before it opens a link in the browser', async () => {
-      const [file] = await Promise.all([app.told('downloaded'), window.getByText('Download').click()])
-      expect(await readFile(String(file), 'utf8')).toBe('weights')
-      const dialogFor = async (url: string) =>
-        (await Promise.all([app.told('asked'), window.evaluate(`void open('${url}')`)]))[0]
-      expect(await dialogFor('http://elsewhere.invalid/')).toMatchObject({ type: 'error' })
-      app.person('answer', 'OK')
-      const url = 'https://elsewhere.invalid/'
-      expect(await dialogFor(url)).toMatchObject({ detail: url })
-      app.person('answer', 'Cancel')
-    })
 
   it('streams from an endpoint at a local URL, only for programs with an API key', async () => {
     const command = ['python3', '{host}', '{port}', '0']
