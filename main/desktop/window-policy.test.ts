@@ -44,6 +44,15 @@ describe('the window', () => {
     expect([isConsole(url), !prevented]).toEqual([allowed, allowed])
   })
 
+  it.each([{ origin: 'null' }, null])(
+    'the desktop app blocks a navigation whose initiator is %j',
+    (initiator) => {
+      let prevented = false
+      guardNavigation({ url: 'app://console/api/v2/me', initiator, preventDefault: () => (prevented = true) })
+      expect(prevented).toBe(true)
+    },
+  )
+
   it('the desktop app grants only notification and clipboard-write access, and only to its own UI', () => {
     const requested = [
       'notifications',

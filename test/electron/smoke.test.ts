@@ -1,5 +1,6 @@
 import { beforeAll, describe } from 'vitest'
 import { buildDesktop } from '../../main/build.js'
+import { foreignFrameJourneys } from '../e2e/desktop/foreign-frames.ts'
 import { journeys } from '../e2e/desktop/journeys.ts'
 import { workloadJourneys } from '../e2e/desktop/workloads.ts'
 import { allOf, needs } from '../setup/needs.ts'
@@ -10,4 +11,5 @@ const options = packaged ? { electron: packaged, isPackaged: true } : {}
 
 if (!packaged) beforeAll(() => buildDesktop())
 describe('the console in Electron', needs.electron, () => journeys(options))
+describe('frames in Electron', needs.electron, () => foreignFrameJourneys(options))
 describe('workloads in Electron', allOf(needs.electron, needs.engine), () => workloadJourneys(options))

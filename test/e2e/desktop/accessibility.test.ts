@@ -9,7 +9,7 @@ import { allOf, needs } from '../../setup/needs.ts'
 import { axeInThemes, press, tooWide, write } from '../accessible.ts'
 import { DesktopApp } from './app.ts'
 
-describe('accessibility of the desktop setup pages', allOf(needs.chromium, needs.root), () => {
+describe('accessibility of the desktop setup pages', allOf(needs.electron, needs.root), () => {
   let home: string
   let app: DesktopApp
   let host: SshServer

@@ -1,11 +1,11 @@
 // Runs the desktop app in Electron, as an ordinary user with the sandbox on, and exposes its window as a Playwright page.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync } from 'node:fs'
+import { existsSync, mkdirSync } from 'node:fs'
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
-import { type Browser, chromium as engine, type Page } from 'playwright'
+import { type Browser, chromium as engine, type Locator, type Page } from 'playwright'
 import { eventually } from '../../cluster/lab.ts'
 import { testElectron } from '../../setup/electron.ts'
 import { desktopUser, Display, terminate } from './display.ts'
@@ -118,6 +118,20 @@ export class DesktopApp {
   /** Disconnects Playwright, which takes downloads over while it is attached. */
   async detach(): Promise<void> {
     await this.#browser?.close()
+  }
+
+  /** Minimizes the window, so that the app shows notifications. */
+  async minimize(): Promise<void> {
+    await this.display.run('xdotool', 'getactivewindow', 'windowminimize', '--sync')
+  }
+
+  /** Clicks a link or button that downloads a file, and saves it through the native dialog. */
+  async download(target: Locator, file: string): Promise<void> {
+    const devtools = await this.#browser?.newBrowserCDPSession()
+    await devtools?.send('Browser.setDownloadBehavior', { behavior: 'default' })
+    await target.click()
+    await this.display.saveAs(file)
+    await eventually(`${file} exists`, () => existsSync(file))
   }
 
   /** The ID of the main process. */

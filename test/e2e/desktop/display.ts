@@ -164,6 +164,9 @@ export class Display {
     await this.answer('Return')
   }
 
+  /** Closes the focused window, as its close button does. */
+  closeWindow = (): Promise<void> => this.press('alt+F4')
+
   /** Saves a PNG of the whole display, with menus and dialogs. */
   async screenshot(file: string): Promise<void> {
     await mkdir(path.dirname(file), { recursive: true })

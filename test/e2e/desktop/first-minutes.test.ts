@@ -18,7 +18,7 @@ const root = path.join(import.meta.dirname, '../../..')
 /** Three agents start on one shared machine, which can be slow. */
 const longWait = { timeout: 240_000 }
 
-describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () => {
+describe('cluster setup on bare hosts', allOf(needs.engine, needs.electron), () => {
   let home: string
   let lan: Lan
   let hosts: BareHost[] = []

@@ -136,6 +136,12 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     expect(await marks()).toEqual(['mark=1', 'mark=1', ''])
   })
 
+  it("saves a session's file through the native dialog", async () => {
+    const file = path.join(temp, 'home/saved')
+    await app.download(window.getByText('Download'), file)
+    await expect.poll(() => readFile(file, 'utf8')).toBe('weights')
+  })
+
   it('streams from an endpoint at a local URL, only for programs with an API key', async () => {
     const command = ['python3', '{host}', '{port}', '0']
     const body = { command, resources: { cpu: 0.1, memory: '256Mi' } }

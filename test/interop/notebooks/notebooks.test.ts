@@ -111,7 +111,7 @@ describe(
       await expect.poll(files, slow).toContain('survived')
     })
 
-    it('opens JupyterLab in a desktop app window, and downloads a notebook', async () => {
+    it('opens JupyterLab in a desktop app window, and downloads a notebook', needs.electron, async () => {
       await buildDesktop()
       const app = await DesktopApp.start({ home: path.join(cluster.shared, 'desktop') })
       onTestFinished(() => app.stop())
@@ -128,11 +128,9 @@ describe(
       // The kernel's state arrives over a WebSocket.
       await new LabPage(window).ready()
       await file.click({ button: 'right' })
-      const [saved] = await Promise.all([
-        app.told('downloaded'),
-        window.getByText('Download', { exact: true }).click(),
-      ])
-      expect(await readFile(String(saved), 'utf8')).toContain('answer 42')
+      const saved = path.join(cluster.shared, 'desktop/study.ipynb')
+      await app.download(window.getByText('Download', { exact: true }), saved)
+      await expect.poll(() => readFile(saved, 'utf8')).toContain('answer 42')
     })
 
     it('two users can edit in a shared notebook that cannot access the console or other notebooks', async () => {
