@@ -1,5 +1,5 @@
 // Checks who can use the login. The content security policy is off, so that the main process's own check is tested.
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -65,6 +65,17 @@ export function foreignFrameJourneys(options: Omit<AppOptions, 'home'>): void {
     await app.page.evaluate(`{ ${add}; void add('<iframe id="logged" sandbox srcdoc="a report"></iframe>') }`)
     const body = app.page.frameLocator('#logged').getByText('a report')
     expect(await body.evaluate(() => 'desktop' in globalThis)).toBe(false)
+  })
+
+  it("runs the console's worker for tables", async () => {
+    const script = (await readdir('renderer/dist/assets')).find((name) => /^table-worker.*\.js$/.test(name))
+    const table = await app.page.evaluate(`new Promise((resolve, reject) => {
+      const worker = new Worker('/assets/${script}', { type: 'module' })
+      Object.assign(worker, { onmessage: ({ data }) => resolve(data), onerror: reject })
+      worker.postMessage(new Blob(['{"columns":["loss"],"data":[[1]]}']))
+      worker.postMessage({ offset: 0, size: 1 })
+    })`)
+    expect(table).toMatchObject({ columns: ['loss'] })
   })
 
   it("lets the console's images, frames, streams and download links use the login", async () => {

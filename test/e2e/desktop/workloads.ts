@@ -104,6 +104,13 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     expect(await window.evaluate(webSocket)).toBe('hi')
   })
 
+  it("saves a session's file through the native dialog", async () => {
+    const file = path.join(temp, 'home/saved')
+    await app.download(window.getByText('Download'), file)
+    await expect.poll(() => readFile(file, 'utf8')).toBe('weights')
+  })
+
+  // After this test's cancelled navigation, Playwright's locators no longer work in `window`.
   it("isolates a session's page from the desktop API, REST API, local ports and other sites", async () => {
     const url = window.url()
     const found = await window.evaluate(`(async () => ({
@@ -134,12 +141,6 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     await expect.poll(marks, slow).toEqual(['mark=1', 'mark=1'])
     await (await app.openSession('Open tensorboard')).getByText('Hello admin').waitFor()
     expect(await marks()).toEqual(['mark=1', 'mark=1', ''])
-  })
-
-  it("saves a session's file through the native dialog", async () => {
-    const file = path.join(temp, 'home/saved')
-    await app.download(window.getByText('Download'), file)
-    await expect.poll(() => readFile(file, 'utf8')).toBe('weights')
   })
 
   it('streams from an endpoint at a local URL, only for programs with an API key', async () => {
