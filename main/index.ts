@@ -190,7 +190,9 @@ function notificationPorts(parts: Parts, window: AppWindow, go: (page: string) =
   const tray = openTray(path.join(here, 'tray.png'), window.toFront)
   return {
     notify: (notification) => {
-      if (!window.isFocused()) notify(notification, () => go(notification.page))
+      // Electron can report a minimized or hidden window as focused (electron#9744, electron#3601).
+      const isSeen = window.isFocused() && window.isVisible() && !window.isMinimized()
+      if (!isSeen) notify(notification, () => go(notification.page))
     },
     setStatus: (status) => {
       const name = cluster.profile?.name

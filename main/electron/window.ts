@@ -42,6 +42,7 @@ export function createWindow(
     /** Unlike `ask`, this does not block the other windows' requests. */
     askAsync: async (question: MessageBoxOptions) => (await dialog.showMessageBox(window, question)).response,
     isFocused: () => window.isFocused(),
+    isVisible: () => window.isVisible(),
     isMinimized: () => window.isMinimized(),
     isDestroyed: () => window.isDestroyed(),
   }
