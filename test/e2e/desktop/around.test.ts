@@ -142,8 +142,10 @@ describe('desktop integration', needs.electron, () => {
   it("the desktop app's menu saves diagnostics without secrets, with the connection's states", async () => {
     await startAndLogIn()
     const file = path.join(home, 'diagnostics.txt')
-    // Help is the last menu.
-    await display.press('alt', 'Left', 'Down', 'Return')
+    await display.press('alt')
+    // The Help menu has no shortcut.
+    await display.run('xdotool', ...'getactivewindow mousemove --window %1 245 12 click 1'.split(' '))
+    await display.press('Down', 'Return')
     await display.saveAs(file)
     const text = (name = file) => readFile(name, 'utf8').catch(() => '')
     await expect.poll(() => text()).toMatch(/lab: connected/)
