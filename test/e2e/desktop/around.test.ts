@@ -144,7 +144,7 @@ describe('desktop integration', needs.electron, () => {
     const file = path.join(home, 'diagnostics.txt')
     await display.press('alt')
     // The Help menu has no shortcut.
-    await display.run('xdotool', ...'getactivewindow mousemove --window %1 245 12 click 1'.split(' '))
+    await display.run('xdotool', ...'getactivewindow mousemove --window %1 223 12 click 1'.split(' '))
     await display.press('Down', 'Return')
     await display.saveAs(file)
     const text = (name = file) => readFile(name, 'utf8').catch(() => '')

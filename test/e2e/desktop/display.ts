@@ -158,10 +158,18 @@ export class Display {
 
   /** Answers a file dialog with an absolute path. `desktopUser` must be able to write there. */
   async saveAs(file: string): Promise<void> {
-    await this.dialog()
+    const { id } = await this.dialog()
     await this.press('ctrl+a')
     await this.type(file)
-    await this.answer('Return')
+    const [, width, height] =
+      /Geometry: (\d+)x(\d+)/.exec(await this.run('xdotool', 'getwindowgeometry', id)) ?? []
+    await this.run('xdotool', 'mousemove', '--window', id, `${Number(width) - 45}`, `${Number(height) - 25}`)
+    // No key presses Save, and the first click may only close the list of completions.
+    await eventually('the dialog is closed', async () => {
+      const isOpen = (await this.windows()).some((one) => one.id === id)
+      if (isOpen) await this.run('xdotool', 'click', '1')
+      return !isOpen
+    })
   }
 
   /** Closes the focused window, as its close button does. */
