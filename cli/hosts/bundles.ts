@@ -1,21 +1,22 @@
 // Where the agent that is installed on hosts comes from.
 import { spawn } from 'node:child_process'
-import { createHash, createPublicKey } from 'node:crypto'
+import { createPublicKey } from 'node:crypto'
 import { once } from 'node:events'
-import { createWriteStream, existsSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
-import { pipeline } from 'node:stream/promises'
 import type { Client } from '../../contract/api/client.ts'
 import {
   type Bundle,
   type Bundles,
+  downloadBundle,
   findBundles,
   type Host,
   openBundles,
   platformOn,
+  saveBundle,
 } from '../../onboarding/index.ts'
 import { UsageError } from '../failure.ts'
 import { ProgressLine } from '../output/progress.ts'
@@ -74,22 +75,12 @@ export async function withBundles<T>(
   }
 }
 
-/** The connection authenticates the node. The ETag of an imported release's archive is its signed digest. */
-async function download(terminal: Terminal, client: Client, name: Architecture, file: string) {
-  const platform = `linux-${name}` as const
-  terminal.err(`Downloading the cluster's agent for ${platform} …\n`)
-  const { body, headers } = await client.raw('agentPackage.download', { params: { platform } })
+function download(terminal: Terminal, client: Client, name: Architecture, file: string): Promise<Bundle> {
+  terminal.err(`Downloading the cluster's agent for linux-${name} …\n`)
   const progress = new ProgressLine(terminal, 'Downloading')
-  const total = Number(headers.get('content-length')) || undefined
-  const saved = await save(body ?? [], file, (bytes) => progress.update(bytes, total))
-    .catch((error: Error) => {
-      throw new UsageError(`Failed to download the agent: ${error.message}.`, 'Run the command again.')
-    })
-    .finally(() => progress.clear())
-  const signed = headers.get('etag')
-  if (signed !== null && !signed.includes(saved.sha256))
-    throw new UsageError('The downloaded agent does not match its signed digest.', 'Run the command again.')
-  return { ...saved, platform }
+  return downloadBundle(client, `linux-${name}`, file, (bytes, total) =>
+    progress.update(bytes, total),
+  ).finally(() => progress.clear())
 }
 
 /** This program is already trusted with root, so its own files need no signature. */
@@ -97,7 +88,7 @@ async function packOwn(terminal: Terminal, name: Architecture, file: string): Pr
   terminal.err(`Preparing the agent in ${plain(ownPackage)} …\n`)
   const packer = spawn('/bin/sh', [path.join(ownPackage, 'pack.sh')])
   const [saved, errors] = await Promise.all([
-    save(packer.stdout, file),
+    saveBundle(packer.stdout, file),
     text(packer.stderr),
     once(packer, 'exit'),
   ])
@@ -106,25 +97,6 @@ async function packOwn(terminal: Terminal, name: Architecture, file: string): Pr
     `Cannot use the agent in ${ownPackage}: ${errors.split('\n')[0]}`,
     'Unpack the archive again, or use --bundle FILE.',
   )
-}
-
-async function save(
-  content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  file: string,
-  progress?: (bytes: number) => void,
-): Promise<Omit<Bundle, 'platform'>> {
-  const hash = createHash('sha256')
-  let bytes = 0
-  async function* counted() {
-    for await (const chunk of content) {
-      hash.update(chunk)
-      bytes += chunk.length
-      progress?.(bytes)
-      yield chunk
-    }
-  }
-  await pipeline(counted, createWriteStream(file))
-  return { file, bytes, sha256: hash.digest('hex') }
 }
 
 async function findArchive(terminal: Terminal, name: Architecture): Promise<string> {

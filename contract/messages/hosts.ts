@@ -431,6 +431,27 @@ const errors = templates({
     ({ file }: Named<'file'>) => `Signature verification failed for ${file}.`,
     ({ file }) => `${file} 的签名验证失败。`,
   ],
+  'bundle.downloading': [
+    ({ mib }: { mib: number }) => `Downloading the cluster's agent: ${mib} MiB`,
+    ({ mib }) => `正在下载集群的 Agent：${mib} MiB`,
+  ],
+  'bundle.preparing': ['Preparing the agent', '正在准备 Agent'],
+  'bundle.downloadFailed': [
+    ({ reason }: Named<'reason'>) => `Failed to download the agent: ${reason}.`,
+    ({ reason }) => `下载 Agent 失败：${reason}。`,
+  ],
+  'bundle.badDigest': [
+    'The downloaded agent does not match its signed digest.',
+    '下载的 Agent 与其签名摘要不符。',
+  ],
+  'bundle.building': [
+    ({ output }: Named<'output'>) => `Building the agent: ${output}`,
+    ({ output }) => `正在构建 Agent：${output}`,
+  ],
+  'bundle.buildFailed': [
+    ({ output }: Named<'output'>) => `Failed to build the agent: ${output}`,
+    ({ output }) => `构建 Agent 失败：${output}`,
+  ],
   'bundle.noKey': [
     ({ file }: Named<'file'>) => `Release key submarine-release.pub not found next to ${file}.`,
     ({ file }) => `${file} 所在目录中没有发布密钥 submarine-release.pub。`,
