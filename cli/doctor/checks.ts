@@ -8,7 +8,7 @@ import { connect, type Connection } from '../connection/open.ts'
 import { plain } from '../output/table.ts'
 import { confirm } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
-import { checkThisComputer } from './this-computer.ts'
+import { checkThisComputer } from '../../client/this-computer.ts'
 
 interface CheckOptions {
   readonly pytorch?: boolean | undefined

@@ -1,17 +1,17 @@
 // The checks that only the client can make: its connections to the nodes, and its clock.
 import { connect } from 'node:net'
-import type { DoctorCheck, DoctorEvent } from '../../contract/cluster/doctor.ts'
-import { dialMs, failed, judgePorts, skipped } from '../../contract/cluster/doctor-results.ts'
-import { message } from '../../contract/messages/cluster.ts'
-import { isLoopback } from '../../client/address.ts'
-import type { Transport } from '../../client/transport.ts'
+import type { DoctorCheck, DoctorEvent } from '../contract/cluster/doctor.ts'
+import { dialMs, failed, judgePorts, skipped } from '../contract/cluster/doctor-results.ts'
+import { message } from '../contract/messages/cluster.ts'
+import { isLoopback } from './address.ts'
+import type { Transport } from './transport.ts'
 
 /** Generous, because the event may have waited in a proxy. */
 const mostClockSeconds = 60
 
 export async function checkThisComputer(
   { ssh, publicOrigin, answering = '' }: Transport,
-  { now, nodes }: Extract<DoctorEvent, { type: 'ports' }>,
+  { now, nodes }: Omit<Extract<DoctorEvent, { type: 'ports' }>, 'type'>,
 ): Promise<DoctorCheck[]> {
   const seconds = Math.round((Date.now() - Date.parse(now)) / 1000)
   const from = message('doctor.this_computer')
