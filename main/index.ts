@@ -1,6 +1,7 @@
 import { access, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { checkThisComputer } from '../client/this-computer.ts'
 import { type Handlers, serveBridge } from './bridge/serve.ts'
 import { createApiProxy } from './desktop/api-proxy.ts'
 import { hideOnClose } from './desktop/closing.ts'
@@ -15,9 +16,12 @@ import { Journal } from './desktop/journal.ts'
 import { linkHandlers } from './desktop/links.ts'
 import { LocalCluster, localHandlers } from './desktop/local-cluster.ts'
 import { gatewayHandlers } from './desktop/local-gateway.ts'
+import { adoptLoginShell } from './desktop/login-shell.ts'
 import { menuTemplate } from './desktop/menu.ts'
+import { setLanguage } from './desktop/menu-text.ts'
 import { watchNotifications, type NotificationPorts } from './desktop/notifications.ts'
 import { openVault } from './desktop/open-vault.ts'
+import { equipWindow, focusedPage } from './desktop/page-actions.ts'
 import { ProfileStore } from './desktop/profiles.ts'
 import { sessionHandlers } from './desktop/session-windows.ts'
 import { shippedAgent } from './desktop/shipped.ts'
@@ -32,12 +36,14 @@ import {
   isConsole,
   windowOptions,
 } from './desktop/window-policy.ts'
+import { rememberBounds } from './desktop/window-bounds.ts'
 import { type AppWindow, supervised } from './desktop/window.ts'
 import * as app from './electron/app.ts'
 import { dialogs } from './electron/dialogs.ts'
 import { ipc } from './electron/ipc.ts'
 import { keyring } from './electron/keyring.ts'
 import { notify } from './electron/notify.ts'
+import { pageTools } from './electron/page-tools.ts'
 import { isolatePartition, serveScheme, setPermissions } from './electron/session.ts'
 import { openTray } from './electron/tray.ts'
 import { createWindow } from './electron/window.ts'
@@ -45,8 +51,10 @@ import { createWindow } from './electron/window.ts'
 /** The bundle runs as main/out/index.js. */
 const here = import.meta.dirname
 const consoleFolder = path.join(here, '../../renderer/dist')
-/** The directories with agent packages: in an installed app, and in a checkout. */
-const agents = [path.join(here, '../../../agents'), path.join(here, '../../dist')]
+/** An installed app ships agent packages, and a checkout builds them. */
+const agents = app.isDevelopment()
+  ? { checkout: path.join(here, '../..') }
+  : { shipped: path.join(here, '../../../agents') }
 const dataFile = (name: string) => path.join(app.dataFolder(), name)
 
 async function start(): Promise<void> {
@@ -66,14 +74,21 @@ async function start(): Promise<void> {
   const links = linkHandlers(dialogs)
   const openInBrowser = (url: string) =>
     void links['links.open']({ url }).catch((error: unknown) => report('The link was not opened.', error))
-  const openWindow = (...args: Parameters<typeof createWindow>) =>
-    supervised(createWindow(...args), journal.write)
+  const shellReady = adoptLoginShell(process.env, report)
+  setLanguage(pageTools.locale())
+  const openWindow = (...[options, guard, onLink]: Parameters<typeof createWindow>) => {
+    const created = createWindow(options, guard, onLink)
+    const kind = options.webPreferences?.partition ? 'session' : 'console'
+    rememberBounds(created.native, dataFile(`${kind}-window.json`), pageTools.workAreas, kind === 'console')
+    equipWindow(created.native, pageTools, { open: onLink, profile: () => store.current })
+    return supervised(created, journal.write)
+  }
   // The window comes first, because the keyring can take any time.
   const window = openConsole(openWindow, openInBrowser)
   app.onSecondStart(window.toFront)
   const parts = await openParts(journal, window, report)
   const { store, cluster, local, vault } = parts
-  const hosts = openHosts(app.dataFolder(), agents, store, cluster)
+  const hosts = openHosts(app.dataFolder(), { agents, version: app.version(), shellReady }, store, cluster)
   const bridge: Handlers = {
     ...createConnections(store, cluster, local),
     ...links,
@@ -82,12 +97,18 @@ async function start(): Promise<void> {
     ...localHandlers(local),
     ...hostHandlers(hosts),
     ...gatewayHandlers(cluster),
+    'doctor.check': async (ports) => ({ results: await checkThisComputer(cluster.login().transport, ports) }),
+    'menu.language': async ({ language }) => {
+      if (setLanguage(language)) showMenu()
+      return {}
+    },
     ...sessionHandlers(cluster, { openWindow, openInBrowser, isolatePartition }),
   }
   serveBridge(ipc, bridge)
   const proxy = createApiProxy(cluster, () => learnMembers(store, cluster), journal.write)
   serveScheme('app', createConsoleHandler(consoleFolder, proxy))
-  joinDesktop(parts, window)
+  const showMenu = joinDesktop(parts, window)
+  if (store.current?.ssh) await shellReady()
 
   const starts = await local
     .startIfSelected()
@@ -113,8 +134,8 @@ function openConsole(
   return window
 }
 
-/** Sets up the menu, the tray, notifications and quitting. */
-function joinDesktop(parts: Parts, window: AppWindow): void {
+/** Sets up the menu, the tray, notifications and quitting. Returns a function that rebuilds the menu. */
+function joinDesktop(parts: Parts, window: AppWindow): () => void {
   const { cluster, vault, local } = parts
   const go = (page: string) => {
     window.load(consoleOrigin + page)
@@ -136,6 +157,7 @@ function joinDesktop(parts: Parts, window: AppWindow): void {
   app.onQuit(() => Promise.allSettled([Promise.race([vault.saved(), sleep(5000)]), local.stop()]))
   setUpMenu(parts, window, go)
   watchNotifications(cluster, notificationPorts(parts, window, go))
+  return () => setUpMenu(parts, window, go)
 }
 
 /** A marker file records that the notice has been shown. */
@@ -175,6 +197,7 @@ function setUpMenu(parts: Parts, window: AppWindow, go: (page: string) => void):
   }
   const actions = {
     connections: () => go('/connect'),
+    page: focusedPage,
     saveDiagnostics: () =>
       void saveDiagnostics().catch((error: unknown) =>
         parts.report('The diagnostics were not saved.', error),

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { DoctorCheck, DoctorPort } from '../../contract/cluster/doctor.ts'
 import { GitRules } from '../../contract/workload/code-filter.ts'
 import { hostChannels } from './hosts.ts'
 import type { ChannelName } from './names.ts'
@@ -47,7 +48,8 @@ const connections = z.strictObject({ connections: z.array(Connection) })
 export const channels = {
   'connections.list': { in: nothing, out: connections },
   'connections.inspect': {
-    in: z.strictObject({ address }),
+    /** Also the URL of any console page. */
+    in: z.strictObject({ address: z.string().min(1).max(8000) }),
     out: z.strictObject({ address, cluster: z.string(), version: z.string(), fingerprint, isPublic }),
   },
   'connections.add': { in: z.strictObject({ address, fingerprint, isPublic }), out: connections },
@@ -63,6 +65,15 @@ export const channels = {
     out: nothing,
   },
   'gateway.listen': { in: nothing, out: z.strictObject({ url: z.string() }) },
+  /** Tests this computer's clock and connections. The argument is the content of the doctor's `ports` event. */
+  'doctor.check': {
+    in: z.object({
+      now: z.string().max(40),
+      nodes: z.array(z.object({ node: id, host: address, ports: z.array(DoctorPort).max(10) })).max(1000),
+    }),
+    out: z.strictObject({ results: z.array(DoctorCheck) }),
+  },
+  'menu.language': { in: z.strictObject({ language: z.enum(['en', 'zh']) }), out: nothing },
   /**
    * Returns git's rules for the directory `up` levels above a file that the user has chosen. The page passes a File, which
    * the preload script replaces with its path, or with "" if it has none. The result then has only the global rules.

@@ -8,6 +8,8 @@ export const channelNames = [
   'links.open',
   'sessions.open',
   'gateway.listen',
+  'doctor.check',
+  'menu.language',
   'uploads.gitRules',
   'hosts.watch',
   'hosts.begin',

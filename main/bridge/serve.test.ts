@@ -62,7 +62,7 @@ describe('the bridge', () => {
     ['connections.use', { id: '' }],
     ['connections.use', { id: 'a', token: 'b' }],
     ['connections.add', { address: 'a', fingerprint: 'XYZ' }],
-    ['connections.inspect', { address: 'a'.repeat(301) }],
+    ['connections.inspect', { address: 'a'.repeat(8001) }],
     ['links.open', { url: 5 }],
   ])('rejects the Electron IPC call %s with the argument %j', async (name, argument) => {
     const { invoke, calls } = bridge()

@@ -54,6 +54,14 @@ describe('connections', () => {
     expect((await ProfileStore.open(file())).current).toEqual(store.current)
   })
 
+  it.each(['/experiments/a', '?next=/a:1', '#top'])(
+    'accepts a pasted console URL that ends in %s',
+    async (page) => {
+      const { address } = await bridge['connections.inspect']({ address: ` ${origin()}${page}\n` })
+      expect(address).toBe(origin())
+    },
+  )
+
   it('the desktop app connects through a newly added TLS proxy without sending it a saved token', async () => {
     const company = await makeAuthority('company')
     const proxy = tls.createServer(await company.issue('localhost'), (socket) => {
@@ -126,7 +134,7 @@ describe('connections', () => {
     expect([cluster.profile, store.current]).toEqual([undefined, undefined])
   })
 
-  it.each(['http://192.0.2.1', 'https://lab/path', '', 'https://a:b@lab'])(
+  it.each(['http://192.0.2.1', 'ftp://lab/path', '', 'https://a:b@lab/path'])(
     'rejects the cluster address %j',
     async (address) => {
       await expect(bridge['connections.inspect']({ address })).rejects.toMatchObject({

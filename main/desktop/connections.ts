@@ -18,7 +18,7 @@ export function createConnections(
   return {
     'connections.list': () => Promise.resolve(listed()),
     'connections.inspect': async ({ address }) => {
-      const origin = originOf(address)
+      const origin = originOf(withoutPage(address))
       const { pem, sha256: fingerprint, public_origin } = await discoverCa(origin)
       const isPublic = public_origin !== undefined
       const { cluster, version } = await readVersion(routeTo(origin, pem, isPublic))
@@ -52,6 +52,9 @@ export function createConnections(
     },
   }
 }
+
+/** Removes the path, query and fragment of a pasted URL. */
+const withoutPage = (address: string): string => /^(\w+:\/\/)?[^/?#]*/.exec(address.trim())?.[0] ?? address
 
 type Route = Pick<Profile, 'addresses' | 'ca' | 'publicOrigin'>
 

@@ -8,6 +8,7 @@ import type { HandlersOf } from '../bridge/serve.ts'
 import type { isolatePartition } from '../electron/session.ts'
 import type { createWindow } from '../electron/window.ts'
 import { clientOf } from './client.ts'
+import { clipboardPolicy } from './clipboard.ts'
 import { confirmLeaving } from './closing.ts'
 import type { CurrentCluster, Login } from './current-cluster.ts'
 import { listenOnLoopback } from './loopback.ts'
@@ -64,7 +65,8 @@ export async function tunnel({ transport, token, ended: signal }: Login, task: s
 function openIsolated(desktop: Desktop, link: URL, closed: AbortController): void {
   // Without the prefix "persist:", nothing is written to disk.
   const partition = randomUUID()
-  const clear = desktop.isolatePartition(partition, (url) => allowsSessionRequest(url, link.host))
+  const clipboard = clipboardPolicy()
+  const clear = desktop.isolatePartition(partition, (url) => allowsSessionRequest(url, link.host), clipboard)
   const isOwn = (url: string) => url.startsWith(`${link.origin}/`)
   const windows = new Set<{ destroy(): void }>()
   closed.signal.addEventListener('abort', () => {
@@ -81,6 +83,7 @@ function openIsolated(desktop: Desktop, link: URL, closed: AbortController): voi
       open,
     )
     windows.add(window)
+    clipboard.watch(window)
     confirmLeaving(window, 'Unsaved changes will be lost.')
     window.onClosed(() => windows.delete(window) && !windows.size && closed.abort())
     window.load(url)

@@ -69,7 +69,7 @@ describe('the window', () => {
   })
 
   it('the desktop app shows developer tools in development only', () => {
-    const actions = { connections: () => undefined, saveDiagnostics: () => undefined }
+    const actions = { connections: () => undefined, saveDiagnostics: () => undefined, page: () => undefined }
     const text = (development: boolean) => JSON.stringify(menuTemplate(actions, development))
     expect(text(true)).toContain('toggleDevTools')
     expect(text(false)).not.toContain('toggleDevTools')

@@ -18,7 +18,6 @@ export function windowOptions(
     minWidth: 720,
     minHeight: 480,
     show: false,
-    autoHideMenuBar: true,
     backgroundColor: 'preload' in own ? '#101418' : '#ffffff',
     webPreferences: {
       ...own,

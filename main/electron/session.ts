@@ -1,5 +1,6 @@
 import { protocol, session } from 'electron'
 import { type PageRequest, stamped } from '../desktop/initiator.ts'
+import type { ClipboardPolicy } from '../desktop/clipboard.ts'
 
 /** Serves app://… from this process, and stamps the requests of the console's frames. */
 export function serveScheme(scheme: string, handler: (request: PageRequest) => Promise<Response>): void {
@@ -21,10 +22,17 @@ export function setPermissions(
   target.setDevicePermissionHandler(() => false)
 }
 
-/** Denies all permissions in a partition and filters its requests. Returns a function that clears its data. */
-export function isolatePartition(partition: string, allowsRequest: (url: string) => boolean): () => void {
+/** Filters a partition's requests, and denies all permissions but the clipboard's. Returns a function that clears its data. */
+export function isolatePartition(
+  partition: string,
+  allowsRequest: (url: string) => boolean,
+  clipboard: ClipboardPolicy,
+): () => void {
   const isolated = session.fromPartition(partition)
-  setPermissions(() => false, isolated)
+  setPermissions(clipboard.allows, isolated)
+  isolated.setPermissionRequestHandler(
+    (page, permission, done) => void clipboard.request(page, permission).then(done),
+  )
   isolated.webRequest.onBeforeRequest(({ url }, done) => done({ cancel: !allowsRequest(url) }))
   return () => void isolated.clearData().catch(console.error)
 }

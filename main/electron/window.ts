@@ -26,6 +26,7 @@ export function createWindow(
     return { action: 'deny' }
   })
   return {
+    native: window,
     webContents,
     /** A failure is reported by `did-fail-load`. The promise also rejects if another load replaces this one. */
     load: (url: string) => void window.loadURL(url).catch(() => undefined),

@@ -4,10 +4,12 @@ import '../theme/fonts.css'
 import '../theme/tokens.css'
 import '../theme/base.css'
 import { mount } from 'svelte'
+import { language } from '../messages/language.ts'
 import { loadClusterMessages } from '../messages/localized.ts'
 import App from './App.svelte'
 
 const target = document.getElementById('app') as HTMLElement
+void window.desktop?.['menu.language']({ language })
 
 // These desktop pages work without a cluster: one connects to a cluster, and the other creates one.
 if (location.pathname === '/connect')

@@ -105,7 +105,7 @@ const open = () =>
     knownHosts: '',
     engine: double.engine,
     unfinished: unfinishedIn(file()),
-    bundles: async () => new Map(),
+    agents: { platforms: async () => undefined, use: (_, work) => work(new Map()) },
     membership: {
       selected: () => shown,
       logIn: async (created) => {

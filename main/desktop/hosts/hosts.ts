@@ -1,8 +1,9 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
 import * as onboarding from '../../../onboarding/index.ts'
-import type { Bundles, CreatedCluster, Login, InstallMode } from '../../../onboarding/index.ts'
+import type { CreatedCluster, Login, InstallMode } from '../../../onboarding/index.ts'
 import type { HostsView, HostView } from '../../bridge/hosts.ts'
 import { HostList, type HostChoices, newHost } from './host-list.ts'
+import type { AgentSource } from './bundles.ts'
 import { HostChecks } from './checks.ts'
 import type { Membership } from './membership.ts'
 import { SshLogins } from './ssh-logins.ts'
@@ -13,7 +14,7 @@ import type { Unfinished } from './unfinished.ts'
 export interface HostsPorts {
   /** Where confirmed host keys are saved. */
   readonly knownHosts: string
-  readonly bundles: () => Promise<Bundles>
+  readonly agents: AgentSource
   readonly membership: Membership
   readonly unfinished: Unfinished
   readonly engine?: Pick<
@@ -176,14 +177,14 @@ export class Hosts {
 
   #wanted = async (target: string) => {
     const cluster = (this.list.host(target)?.cluster ?? this.#selected())?.id
-    const platforms = [...(await this.#ports.bundles()).keys()]
+    const platforms = cluster ? undefined : await this.#ports.agents.platforms()
     // If the cluster is unreachable, the installation reports that.
     const members = cluster
       ? await this.#ports.membership.ask(cluster, onboarding.nodeAddresses).catch(() => [])
       : []
     const listed = this.list.view.hosts.flatMap((host) => this.#logins.host(host.target)?.address ?? [])
     return {
-      platforms,
+      ...(platforms && { platforms }),
       nodes: [...members, ...listed],
       ...this.#choices(target),
       ...(cluster === undefined ? {} : { cluster }),
@@ -243,12 +244,13 @@ export class Hosts {
     if (!host) return
     this.list.change(target, { phase: 'installing', failure: null, steps: [], sent: null })
     try {
-      const bundles = await this.#ports.bundles()
       const storeDir = onboarding.storeDirOf(this.list.host(target)?.checks ?? [])
-      const installed = await this.#engine.install(
-        host,
-        { bundles, mode: this.#mode(target), storeDir, ...this.#choices(target) },
-        showProgress(this.list, target),
+      const mode = this.#mode(target)
+      const show = showProgress(this.list, target)
+      // A cluster that was just created runs the app's own agent.
+      const cluster = mode.kind === 'join' && !this.list.view.created ? mode.cluster : undefined
+      const installed = await this.#ports.agents.use({ host, cluster, show }, (bundles) =>
+        this.#engine.install(host, { bundles, mode, storeDir, ...this.#choices(target) }, show),
       )
       if (!this.#choices(target).tieBreaker) await this.#ports.membership.saveAddress(installed)
       this.list.change(target, { phase: 'done', node: installed.name })

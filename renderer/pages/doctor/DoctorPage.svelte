@@ -3,6 +3,7 @@
   import Download from '@lucide/svelte/icons/download'
   import type { DoctorCheck } from '../../../contract/cluster/doctor.ts'
   import { problemText } from '../../api/client.ts'
+  import { askDesktop, inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { onUrlAction } from '../../app/url-action.svelte.ts'
@@ -54,7 +55,9 @@
       for await (const { data } of api.events('doctor.run', { body, signal }))
         if (data.type === 'progress') step = localized(data)
         else if (data.type === 'done') outcome = ''
-        else results = [...results, data.type === 'check' ? data.result : inBrowser]
+        else if (data.type === 'check') results = [...results, data.result]
+        else
+          results = results.concat(inDesktop() ? (await askDesktop('doctor.check', data)).results : inBrowser)
     } catch (cause) {
       if (!signal.aborted) outcome = problemText(cause)
     }
