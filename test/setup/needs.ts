@@ -80,7 +80,7 @@ export const needs = {
   /** The desktop app in the test Electron (test/setup/electron.ts), on its own display. */
   electron: allOf(
     process.getuid?.() === 0 ? namespaces : {},
-    commands('Xvfb', 'openbox', 'dbus-daemon', 'gnome-keyring-daemon', 'dunst', 'xdotool', 'xprop'),
+    commands('Xvfb', 'openbox', 'dbus-daemon', 'gnome-keyring-daemon', 'dunst', 'xdotool', 'xclip', 'xprop'),
     need(hasElectron, {
       what: 'Electron',
       remedy: 'install micromamba on x64 Linux, or set ELECTRON_OVERRIDE_DIST_PATH',

@@ -1,12 +1,13 @@
 // Creates a cluster from two bare hosts in the desktop app, then repairs and adds a third host.
+import { execFile } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import type { Locator, Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { buildDesktop } from '../../../main/build.js'
-import { findBundles } from '../../../onboarding/index.ts'
-import { packageAgent } from '../../../resources/agent-package/package.ts'
+import { cloneKeyFile } from '../../../resources/agent-package/package.ts'
 import { type Lan, startLan } from '../../docker/lan.ts'
 import { type BareHost, startHost } from '../../onboarding/host.ts'
 import { allOf, needs } from '../../setup/needs.ts'
@@ -26,9 +27,10 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.electron), () 
   let page: Page
 
   beforeAll(async () => {
-    const dist = path.join(root, 'dist')
-    if ((await findBundles([dist])).size === 0) await packageAgent(dist, undefined, () => undefined)
     await buildDesktop()
+    // The app's user cannot write to the clone, so its build must find the archive up to date.
+    const build = ['resources/agent-package/main.ts', '--update', `--arch=${process.arch}`]
+    await promisify(execFile)(process.execPath, build, { cwd: root })
     lan = await startLan(3)
     // Docker is deliberately not running on the last host.
     const engine = (at: number) => (at === 2 ? 'installed' : 'running')
@@ -36,7 +38,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.electron), () 
       lan.hosts.map((on, at) => startHost({ on, name: `gpu-${at + 1}`, docker: engine(at) })),
     )
     home = await mkdtemp(path.join(os.tmpdir(), 'submarine-desktop-'))
-    app = await DesktopApp.start({ home, env: { SSH_AUTH_SOCK: '' } })
+    app = await DesktopApp.start({ home, reads: [path.dirname(cloneKeyFile)], env: { SSH_AUTH_SOCK: '' } })
     page = app.page
     await page.setViewportSize({ width: 1360, height: 880 })
   }, 600_000)

@@ -11,6 +11,7 @@ import { LoginPage } from '../pages/login.ts'
 import { NewExperimentPage } from '../pages/new-experiment.ts'
 import { type AppOptions, DesktopApp } from './app.ts'
 import { authorityOf, connect } from './journeys.ts'
+import { click, readClipboard } from './window.ts'
 
 const image = 'test-server:latest'
 const webSocket = `new Promise((resolve, reject) =>
@@ -130,6 +131,35 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     expect(await window.evaluate("fetch('file').then(() => location.href)")).toBe(url)
     // Another local user can reach the port, but has no cookie.
     expect((await request(url, { headers: { 'sec-fetch-site': 'none' } })).statusCode).toBe(401)
+  })
+
+  it('lets a session write the clipboard, but read it only when the user pastes', async () => {
+    const { display } = app
+    await display.run('sh', '-c', 'printf secret | xclip -selection clipboard >/dev/null 2>&1')
+    await expect.poll(() => readClipboard(display), slow).toBe('secret')
+    await window.evaluate(`
+      read = () => navigator.clipboard.readText().catch((error) => error.name)
+      document.body.insertAdjacentHTML('beforeend', \`<input>
+        <button onclick="read().then((text) => (document.title = text))">Read</button>
+        <button onclick="navigator.clipboard.writeText('copied')">Write</button>\`)
+      document.querySelector('input').focus()`)
+    const stolen =
+      await window.evaluate(`dispatchEvent(new KeyboardEvent('keydown', { key: 'v', ctrlKey: true }))
+      Promise.all([document.execCommand('paste'), read()])`)
+    expect(stolen).toEqual([false, 'NotAllowedError'])
+    for (const [keys, result] of [
+      [['Escape'], 'NotAllowedError'],
+      [['Tab', 'Return'], 'secret'],
+    ] as const) {
+      await click(display, window.getByText('Read'), 1)
+      await display.answer(...keys)
+      await expect.poll(() => window.title(), slow).toBe(result)
+    }
+    await click(display, window.locator('input'), 1)
+    await display.press('ctrl+v')
+    await expect.poll(() => window.locator('input').inputValue(), slow).toBe('secret')
+    await click(display, window.getByText('Write'), 1)
+    await expect.poll(() => readClipboard(display), slow).toBe('copied')
   })
 
   it("shares a session window's cookies with its pop-ups, but not with other session windows", async () => {
