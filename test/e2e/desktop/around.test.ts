@@ -142,7 +142,6 @@ describe('desktop integration', needs.electron, () => {
   it("the desktop app's menu saves diagnostics without secrets, with the connection's states", async () => {
     await startAndLogIn()
     const file = path.join(home, 'diagnostics.txt')
-    await display.press('alt')
     // The Help menu has no shortcut.
     await display.run('xdotool', ...'getactivewindow mousemove --window %1 223 12 click 1'.split(' '))
     await display.press('Down', 'Return')
