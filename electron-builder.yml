@@ -21,10 +21,8 @@ files:
   - renderer/dist/**
   - '!node_modules/**'
 asar: true
-# The agent of the local cluster, with its own Node.js (Linux only), and the signed packages that the app installs on hosts.
+# The signed agent packages that the app installs on hosts. The local cluster unpacks one of them.
 extraResources:
-  - from: dist/desktop-agent
-    to: agent
   - from: dist/desktop-agents
     to: agents
 # The binary loads only this app, and cannot be used as Node.js.
@@ -41,12 +39,10 @@ electronFuses:
   # Changing fuses breaks Electron's signature, and Apple silicon runs no program without a valid one.
   resetAdHocDarwinSignature: true
 linux:
-  # deb first: Ubuntu 24.04 forbids unprivileged user namespaces, and only a package can install the AppArmor profile
-  # that lets Chromium's sandbox run. An AppImage would start without sandbox or not at all there.
+  # Ubuntu 24.04 forbids unprivileged user namespaces, and only a package can install the AppArmor profile that lets
+  # Chromium's sandbox run. An AppImage stays blank there, so we build none.
   target:
     - target: deb
-      arch: [x64, arm64]
-    - target: AppImage
       arch: [x64, arm64]
     - target: tar.gz
       arch: [x64, arm64]
@@ -55,15 +51,16 @@ linux:
   synopsis: Desktop console for submarine-docker-cluster
   description: Manage the experiments, logs, metrics and nodes of a cluster from your desktop.
   executableName: submarine-console
+  # package.ts gives the product a name without spaces on Linux.
+  desktop:
+    entry:
+      Name: Submarine Console
   # Names the menu entry after desktopName in package.json. Otherwise, docks show a generic icon for the window.
   syncDesktopName: true
   # The cluster hands it out under this name, so no spaces.
   artifactName: submarine-console_${version}_${arch}.${ext}
 deb:
   packageName: submarine-console
-appImage:
-  # The default adds --no-sandbox to the menu entry.
-  executableArgs: []
 win:
   target:
     - target: nsis
@@ -85,4 +82,7 @@ mac:
     - target: zip
       arch: [arm64, x64]
   category: public.app-category.developer-tools
+  # Without this text, macOS 15 may block the local network, and not ask the user.
+  extendInfo:
+    NSLocalNetworkUsageDescription: The app connects to the servers of your cluster.
   artifactName: submarine-console_${version}_${arch}.${ext}

@@ -109,7 +109,7 @@ describe('electron-builder.yml', () => {
       asar: true,
       publish: null,
       npmRebuild: false,
-      appImage: { executableArgs: [] },
+      mac: { extendInfo: { NSLocalNetworkUsageDescription: expect.any(String) } },
       electronFuses: {
         runAsNode: false,
         enableNodeOptionsEnvironmentVariable: false,

@@ -23,27 +23,11 @@ defaults:
 
 jobs:
   test:
-    name: ${{ matrix.name }}
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - name: checks
-            script: .ci/run
-          - name: electron
-            # Tests the installed package. Electron runs as an unprivileged user, so the display must accept other users (-ac).
-            script: |
-              bash test/setup/debian.sh xvfb xauth
-              npm ci
-              node node_modules/electron/install.js
-              npm run package:console -- deb
-              apt-get install --yes ./dist/desktop/submarine-console_*.deb
-              export SUBMARINE_TEST_APP=/usr/bin/submarine-console
-              xvfb-run --server-args '-ac -screen 0 1440x900x24' npm run smoke:electron -- --required
+    name: checks
     runs-on: ubuntu-24.04
     timeout-minutes: 100
     env:
-      SCRIPT: ${{ matrix.script }}
+      SCRIPT: .ci/run
     steps: &on-debian
       - uses: actions/checkout@v6
         with:
@@ -85,10 +69,10 @@ jobs:
         with:
           node-version: ^24.21.0
           cache: npm
-      # The test job runs the first four. The kubernetes suite needs cgroup v1, which GitHub's runners do not have.
+      # The test job runs the first three. The kubernetes suite needs cgroup v1, which GitHub's runners do not have.
       - id: list
         run: |
-          suites=$(.ci/full --list | grep -vxE 'types|unit|system|electron|kubernetes' | jq -cnR '[inputs]')
+          suites=$(.ci/full --list | grep -vxE 'types|unit|system|kubernetes' | jq -cnR '[inputs]')
           echo "suites=$suites" >>"$GITHUB_OUTPUT"
 
   slow:
@@ -143,7 +127,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { os: ubuntu-24.04, arch: x64, targets: deb AppImage }
+          - { os: ubuntu-24.04, arch: x64, targets: deb }
           - { os: macos-latest, arch: arm64, targets: dmg }
           - { os: macos-latest, arch: x64, targets: dmg }
           - { os: windows-latest, arch: x64, targets: nsis }
@@ -162,6 +146,20 @@ jobs:
       # With both agents in each installer, the release file would exceed GitHub's limit of 2 GiB.
       - run: rm dist/agent/*arm64*
       - run: npm run package:console -- ${{ matrix.targets }} --arch ${{ matrix.arch }} --agents dist/agent
+      # Unlike the test job, this one leaves Ubuntu's restriction of user namespaces on.
+      - name: Install and start the package
+        if: runner.os == 'Linux'
+        run: |
+          test "$(sysctl --values kernel.apparmor_restrict_unprivileged_userns)" = 1
+          sudo apt-get update
+          sudo apt-get install --yes xvfb ./dist/desktop/submarine-console_*.deb
+          xvfb-run node test/electron/starts.js /usr/bin/submarine-console
+      - name: Start the app on macOS
+        if: runner.os == 'macOS' && matrix.arch == 'arm64'
+        run: node test/electron/starts.js 'dist/desktop/mac-arm64/Submarine Console.app/Contents/MacOS/Submarine Console'
+      - name: Start the app on Windows
+        if: runner.os == 'Windows'
+        run: node test/electron/starts.js 'dist/desktop/win-unpacked/Submarine Console.exe'
       - uses: actions/upload-artifact@v6
         with:
           name: console-${{ runner.os }}-${{ matrix.arch }}
@@ -197,6 +195,6 @@ jobs:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
       - run: >-
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes 'See CHANGELOG.md.'
-          dist/submarine-* dist/SHA256SUMS* dist/desktop/*.{deb,AppImage,dmg,exe}
+          dist/submarine-* dist/SHA256SUMS* dist/desktop/*.{deb,dmg,exe}
         env:
           GH_TOKEN: ${{ github.token }}

@@ -8,13 +8,14 @@ import { withClient } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 import { stopAgent, hasExited, lastLogLine, type LocalAgent, startAgent } from './local-agent.ts'
 import type { ProfileStore } from './profiles.ts'
+import type { AgentProgram } from './shipped.ts'
 
 /** Generous, because the computer may be busy and the user can cancel. */
 const startTimeoutMs = 5 * 60_000
 
 export interface LocalClusterParts {
-  /** The command that runs the CLI. Undefined if the app was shipped without an agent. */
-  readonly program: readonly string[] | undefined
+  /** Undefined if the app was shipped without an agent. */
+  readonly program: AgentProgram | undefined
   readonly folder: string
   readonly store: ProfileStore
   readonly cluster: CurrentCluster
@@ -27,6 +28,7 @@ export class LocalCluster {
   #agent: LocalAgent | undefined
   /** The previous agent's shutdown. Two agents cannot share a data directory. */
   #ending = Promise.resolve()
+  #unpacking: Promise<readonly string[]> | undefined
   #state: LocalState
 
   constructor(parts: LocalClusterParts) {
@@ -69,17 +71,21 @@ export class LocalCluster {
   async stop(): Promise<void> {
     const agent = this.#agent
     this.#agent = undefined
+    if (agent || this.#state.state === 'starting') this.#setState('off', '')
     if (!agent) return
-    this.#setState('off', '')
     this.#ending = stopAgent(agent)
     await this.#ending
   }
 
-  async #start(program: readonly string[]): Promise<void> {
+  async #start(program: AgentProgram): Promise<void> {
     const { folder, store, cluster } = this.#parts
     const before = store.current?.id
+    const state = this.#state
     await this.#ending
-    const agent = await startAgent(program, folder)
+    const command = await (this.#unpacking ??= program(folder).finally(() => (this.#unpacking = undefined)))
+    // The user can cancel, and also start again, while the agent is unpacked.
+    if (this.#state !== state) return
+    const agent = await startAgent(command, folder)
     this.#agent = agent
     const where = agent.docker
       ? 'in containers'

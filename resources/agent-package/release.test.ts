@@ -9,7 +9,6 @@ it('a release includes only desktop installers of its own version and reports sk
   const names = [
     '0.2.0_amd64.deb',
     '0.1.0_amd64.deb',
-    '0.2.0_x86_64.AppImage',
     '0.2.0_x64.exe',
     '0.2.0_x64_portable.exe',
     '0.2.0_arm64.dmg',
@@ -22,7 +21,6 @@ it('a release includes only desktop installers of its own version and reports sk
     ['linux-x64', 'amd64.deb'],
     ['mac-arm64', 'arm64.dmg'],
     ['win-x64', 'x64.exe'],
-    ['linux-x64', 'x86_64.AppImage'],
   ])
   expect(messages).toEqual([
     expect.stringContaining('submarine-console_0.1.0_amd64.deb: expected version 0.2.0'),

@@ -16,7 +16,7 @@ import { signFile } from './signature.ts'
 /** The oldest version that can be upgraded to this one. */
 export const upgradesFrom = '0.2.0'
 /** Installers of the console as electron-builder.yml names them. */
-const installer = /^submarine-console_(?<version>[^_]+)_(?!\w+_portable\.)\w+\.(?:AppImage|deb|exe|dmg)$/
+const installer = /^submarine-console_(?<version>[^_]+)_(?!\w+_portable\.)\w+\.(?:deb|exe|dmg)$/
 
 export interface ReleaseOptions {
   readonly outDir: string

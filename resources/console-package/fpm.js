@@ -46,6 +46,7 @@ const { values, positionals } = parseArgs({
 })
 if (values.t !== 'deb') throw new Error(`Unsupported package type ${values.t}. Only deb is supported.`)
 
+const compression = values['deb-compression'] === 'gz' ? ['-Zgzip', '-z1'] : ['-Zxz']
 const root = mkdtempSync(path.join(tmpdir(), 'submarine-deb-'))
 try {
   for (const entry of positionals) {
@@ -59,7 +60,7 @@ try {
   chmodSync(root, 0o755)
   const { status, stderr } = spawnSync(
     'dpkg-deb',
-    ['--root-owner-group', `-Z${values['deb-compression'] ?? 'xz'}`, '--build', root, values.package],
+    ['--root-owner-group', ...compression, '--build', root, values.package],
     { encoding: 'utf8' },
   )
   if (status !== 0) throw new Error(`dpkg-deb failed: ${stderr}`)

@@ -6,7 +6,6 @@ import { globSync } from 'node:fs'
 import { copyFile, mkdir, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
-import { extract } from 'tar'
 import { findNode, findScript } from '../../cli/node24.js'
 import { buildDesktop } from '../../main/build.js'
 import { findElectron } from '../../main/electron-binary.js'
@@ -15,12 +14,14 @@ import { bundleConsole, modules, root } from '../agent-package/code.ts'
 import { packageAgent } from '../agent-package/package.ts'
 
 export interface ConsolePackageOptions {
-  /** As electron-builder names them: deb, dir, AppImage, tar.gz, nsis, dmg … */
+  /** As electron-builder names them: deb, dir, tar.gz, nsis, dmg … */
   readonly targets: readonly string[]
   readonly arch: 'x64' | 'arm64'
   /** Folder of an unpacked Electron for that architecture; without one electron-builder downloads it. */
   readonly electron?: string | undefined
   readonly outDir: string
+  /** Compresses a .deb in seconds instead of minutes, for tests. */
+  readonly isFast?: boolean
   /** The output of package:agent. The app installs these on other hosts, and runs the one for its own architecture. */
   readonly agents: readonly string[]
 }
@@ -33,7 +34,7 @@ export async function packageConsole(options: ConsolePackageOptions): Promise<st
   await buildDesktop()
   await bundleConsole(path.join(root, 'renderer/dist'))
   const system = systemOf(targets)
-  await stageAgents(agents, system === 'linux' ? arch : undefined)
+  await stageAgents(agents)
   const args = [
     `--${system}`,
     ...targets,
@@ -43,6 +44,9 @@ export async function packageConsole(options: ConsolePackageOptions): Promise<st
     '--config',
     'electron-builder.yml',
     `-c.directories.output=${outDir}`,
+    // The name becomes the directory in /opt, where a space breaks the setuid sandbox (electron/electron#44414).
+    ...(system === 'linux' ? ['-c.productName=submarine-console'] : []),
+    ...(options.isFast ? ['-c.deb.compression=gz'] : []),
     ...(electron ? [`-c.electronDist=${electron}`] : []),
   ]
   const fpm = path.join(import.meta.dirname, 'fpm.js')
@@ -59,7 +63,7 @@ export async function packageConsole(options: ConsolePackageOptions): Promise<st
   if (code !== 0) throw new Error(`electron-builder exited with code ${code}:\n${output.join('')}`)
   const artifacts = await readdir(outDir)
   return artifacts
-    .filter((name) => /\.(deb|AppImage|gz|exe|dmg|zip)$|-unpacked$/.test(name))
+    .filter((name) => /\.(deb|gz|exe|dmg|zip)$|-unpacked$/.test(name))
     .map((name) => path.join(outDir, name))
 }
 
@@ -68,16 +72,12 @@ export function systemOf(targets: readonly string[]): 'win' | 'mac' | 'linux' {
   return targets.some((target) => ['dmg', 'zip'].includes(target)) ? 'mac' : 'linux'
 }
 
-/** Copies the agent packages to where electron-builder.yml expects them, and unpacks the one for the local cluster. */
-async function stageAgents(agents: readonly string[], arch: string | undefined): Promise<void> {
-  const [packed, unpacked] = [path.join(root, 'dist/desktop-agents'), path.join(root, 'dist/desktop-agent')]
-  for (const directory of [packed, unpacked]) {
-    await rm(directory, { recursive: true, force: true })
-    await mkdir(directory, { recursive: true })
-  }
-  for (const file of agents) await copyFile(file, path.join(packed, path.basename(file)))
-  const own = arch && agents.find((file) => file.endsWith(`-linux-${arch}.tar.gz`))
-  if (own) await extract({ file: own, cwd: unpacked, strip: 1 })
+/** Copies the agent packages to where electron-builder.yml expects them. */
+async function stageAgents(agents: readonly string[]): Promise<void> {
+  const directory = path.join(root, 'dist/desktop-agents')
+  await rm(directory, { recursive: true, force: true })
+  await mkdir(directory, { recursive: true })
+  for (const file of agents) await copyFile(file, path.join(directory, path.basename(file)))
 }
 
 if (import.meta.main) {

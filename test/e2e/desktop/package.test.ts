@@ -106,9 +106,8 @@ describe('packages of the desktop app', () => {
     expect(await text('DEBIAN/postinst')).toContain('/etc/apparmor.d/submarine-console')
     expect(await text('DEBIAN/postrm')).toContain('update-alternatives --remove')
     for (const script of ['postinst', 'postrm']) await exec('sh', ['-n', path.join(root, 'DEBIAN', script)])
-    const app = 'opt/Submarine Console'
+    const app = 'opt/submarine-console'
     expect(await text(`${app}/resources/apparmor-profile`)).toContain('userns,')
-    expect(await text(`${app}/resources/agent/bin/submarine`)).toBe('#!/bin/sh\n')
     await access(path.join(root, app, 'resources/agents/submarine-agent-0.1.0-linux-x64.tar.gz'))
     // The CI workflow starts this link.
     expect(await text('DEBIAN/postinst')).toContain("'/usr/bin/submarine-console'")
@@ -116,7 +115,8 @@ describe('packages of the desktop app', () => {
     const { desktopName } = JSON.parse(String(asar.get('package.json'))) as { desktopName: string }
     const entry = await text(`usr/share/applications/${desktopName}`)
     expect(entry).toContain(`StartupWMClass=${path.basename(desktopName, '.desktop')}\n`)
-    expect(entry).toMatch(/^Exec="\/opt\/Submarine Console\/submarine-console" %U$/m)
+    expect(entry).toMatch(/^Exec=\/opt\/submarine-console\/submarine-console %U$/m)
+    expect(entry).toMatch(/^Name=Submarine Console$/m)
     await exec('md5sum', ['--quiet', '-c', 'DEBIAN/md5sums'], { cwd: root })
   })
 })

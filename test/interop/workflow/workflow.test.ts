@@ -20,18 +20,10 @@ it(
   },
 )
 
-it('fails the CI smoke test if the Electron binary is missing', () => {
-  const [command = ''] = /npm run smoke:electron.*/.exec(workflow) ?? []
-  const env = { ...process.env, CI: '', ELECTRON_OVERRIDE_DIST_PATH: '/nonexistent' }
-  const { status, stderr } = spawnSync(command, { shell: true, env, encoding: 'utf8' })
-  expect(stderr).toContain('Electron binary not found')
-  expect(status).toBe(1)
-})
-
-it('installs the desktop package before the CI smoke test, which starts it', () => {
-  expect(workflow).toMatch(
-    /package:console -- deb\n.*apt-get install .*\.deb\n.*export SUBMARINE_TEST_APP=\/usr\/bin\/submarine-console\n.*smoke:electron/,
-  )
+it('fails the start of a packaged app if its program exits', () => {
+  expect(workflow).toContain('test/electron/starts.js /usr/bin/submarine-console')
+  const result = spawnSync(process.execPath, ['test/electron/starts.js', '/bin/true'], { encoding: 'utf8' })
+  expect(result).toMatchObject({ status: 1, stderr: expect.stringContaining('The app exited with 0.') })
 })
 
 it.each([
