@@ -151,6 +151,7 @@ for step in range(1, 41):
     await form.fill({ Name: 'circle', Command: 'python3 train.py' })
     await form.submit()
     await expect.poll(() => new ExperimentPage(app.page).state(), longWait).toBe('Succeeded')
+    expect((await new ExperimentPage(app.page).chart('loss')).last).toBeLessThan(0.1)
     await screenshot('experiment')
   })
 
