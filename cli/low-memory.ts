@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os'
-import { bulkBufferFlags } from './transfer/bulk-buffers.ts'
+import { bulkBufferFlags } from '../client/transfer/bulk-buffers.ts'
 
 /** The size of V8's young generation, in MiB. A small one costs little time and saves tens of MiB on every node. */
 export const youngGenerationMiB = 2

@@ -4,7 +4,7 @@ import { chmod, link, lstat, mkdir, rm, utimes, writeFile } from 'node:fs/promis
 import path from 'node:path'
 import { encodeName } from '../../contract/trees/path.ts'
 import { makeDirectory } from '../connection/directory.ts'
-import { createSymlink, foldedPath, replaceFile, windowsName } from '../transfer/local-files.ts'
+import { createSymlink, foldedPath, replaceFile, windowsName } from '../../client/transfer/local-files.ts'
 import type { Tally } from './tally.ts'
 import { readEntries, type TarEntry, toBinary, toBytes } from './tar-format.ts'
 

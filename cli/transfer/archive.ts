@@ -7,8 +7,8 @@ import { type Connection, learnMembers } from '../connection/open.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
 import { downloadFile, type FileRequest } from './download-file.ts'
-import { PartFile } from './part-file.ts'
-import { readBody } from './reconnect.ts'
+import { PartFile } from '../../client/transfer/part-file.ts'
+import { readBody } from '../../client/transfer/reconnect.ts'
 
 export interface ArchiveSelection {
   readonly experiment: string

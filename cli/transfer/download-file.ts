@@ -5,9 +5,9 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { orInterrupt } from '../commands/experiments/follow.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
-import { expectTransfer } from './bulk-buffers.ts'
-import { PartFile } from './part-file.ts'
-import { readBody, untilComplete } from './reconnect.ts'
+import { expectTransfer } from '../../client/transfer/bulk-buffers.ts'
+import { PartFile } from '../../client/transfer/part-file.ts'
+import { readBody, untilComplete } from '../../client/transfer/reconnect.ts'
 
 export type FileRequest = (input: {
   headers?: Record<string, string>

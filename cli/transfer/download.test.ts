@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Artifact } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { runCli, signedInCluster } from '../testing/run-cli.ts'
-import { windowsName } from './local-files.ts'
+import { windowsName } from '../../client/transfer/local-files.ts'
 
 const MiB = 1024 ** 2
 const large = Buffer.alloc(2 * MiB, 'not a divisor')

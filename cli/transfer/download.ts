@@ -14,10 +14,10 @@ import { ProgressLine } from '../output/progress.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { orInterrupt } from '../commands/experiments/follow.ts'
-import { Destination } from './destination.ts'
-import { fetchFiles, type Output } from './fetch-files.ts'
+import { Destination } from '../../client/transfer/destination.ts'
+import { fetchFiles, type Output } from '../../client/transfer/fetch-files.ts'
 import { listOutputs, type OutputQuery } from './list-outputs.ts'
-import { NotSaved } from './local-files.ts'
+import { NotSaved } from '../../client/transfer/local-files.ts'
 
 /** How often a download starts over because a running task has synced newer files. */
 const mostRounds = 5

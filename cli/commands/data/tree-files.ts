@@ -8,7 +8,7 @@ import { print } from '../../output/print.ts'
 import { type Column, plain } from '../../output/table.ts'
 import type { CommonOptions, Tool } from '../../tool.ts'
 import { downloadFile, type FileRequest } from '../../transfer/download-file.ts'
-import { localName, withSlashes } from '../../transfer/local-files.ts'
+import { localName, withSlashes } from '../../../client/transfer/local-files.ts'
 
 export const fileColumns: Column<VolumeFile>[] = [
   {

@@ -18,7 +18,7 @@ import { collect } from '../pages.ts'
 import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 import { counted } from '../../../contract/grammar/counted.ts'
 import { makeDirectory } from '../../connection/directory.ts'
-import { localName } from '../../transfer/local-files.ts'
+import { localName } from '../../../client/transfer/local-files.ts'
 
 interface ListOptions extends CommonOptions {
   project?: string[]
