@@ -64,8 +64,10 @@ export interface FileReply {
   readonly type: string
   /** The size in bytes. If it is unknown, range requests get the whole file. */
   readonly bytes?: number
-  /** A strong ETag: the digest of the content. */
+  /** A strong ETag: the SHA-256 of the content. */
   readonly etag?: string
+  /** Set if the ETag only names a version, because the digest is not known before the content is sent. */
+  readonly lacksDigest?: true
   readonly attachment: boolean
   /** Opens the file, or an inclusive byte range of it. */
   open(range?: ByteRange): Promise<Readable>

@@ -14,8 +14,9 @@ import { type PageQuery, readToken, writeToken } from './paging.ts'
 export interface Download {
   readonly name: string
   readonly bytes: number
-  /** A digest of the content. */
+  /** The SHA-256 of the content, unless `lacksDigest` is set. */
   readonly etag: string
+  readonly lacksDigest?: true
   open(range?: Range): Promise<Readable>
 }
 
@@ -89,5 +90,6 @@ export const archiveDownload = async (view: TreeView, path: string, name: string
   bytes: await tarSize(view, path),
   // Version 0.3 wrote other targets for symlinks, so its archives must not be resumed.
   etag: hash('sha256', `2/${view.tree.sha256}/${path}`),
+  lacksDigest: true,
   open: (range) => started(tarOf(view, path, range)),
 })

@@ -12,7 +12,9 @@ export async function sendFile(
   file: FileReply,
 ): Promise<unknown> {
   const etag = file.etag && `"${file.etag}"`
+  const digest = file.etag && !file.lacksDigest && Buffer.from(file.etag, 'hex').toString('base64')
   reply.headers({
+    ...(digest && { 'repr-digest': `sha-256=:${digest}:` }),
     'accept-ranges': file.bytes === undefined ? 'none' : 'bytes',
     'content-disposition': file.attachment ? disposition(file.name) : 'inline',
     ...(file.attachment && { 'content-security-policy': attachmentCsp }),

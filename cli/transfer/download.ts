@@ -15,13 +15,15 @@ import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { orInterrupt } from '../commands/experiments/follow.ts'
 import { Destination } from '../../client/transfer/destination.ts'
-import { fetchFiles, type Output } from '../../client/transfer/fetch-files.ts'
+import { fetchFiles, outputRequests, type RemoteFile } from '../../client/transfer/fetch-files.ts'
 import { listOutputs, type OutputQuery } from './list-outputs.ts'
 import { NotSaved } from '../../client/transfer/local-files.ts'
 
 /** How often a download starts over because a running task has synced newer files. */
 const mostRounds = 5
 const mostNamed = 20
+
+type Output = Artifact & RemoteFile
 
 export interface OutputSelection extends OutputQuery {
   /** The local directory to save to. It is created if necessary. */
@@ -134,8 +136,7 @@ class Download {
     this.#each(directories, (directory) => destination.createDirectory(directory.path))
     const files = await this.#outdated(ofType('file'), destination)
     await fetchFiles(files, {
-      client: this.#client,
-      experiment: this.#selection.experiment,
+      requests: outputRequests(this.#client, this.#selection.experiment),
       destination,
       signal: this.#signal,
       advance: this.#counter(this.#progress, files),
@@ -187,7 +188,7 @@ class Download {
       }
   }
 
-  #fail({ path: at }: Output, error: unknown): undefined {
+  #fail({ path: at }: RemoteFile, error: unknown): undefined {
     const { code, errno, syscall } = error as NodeJS.ErrnoException
     if (code === 'ENOSPC' || code === 'EDQUOT')
       throw new Error(

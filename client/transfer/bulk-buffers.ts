@@ -1,10 +1,11 @@
 /**
  * Without this flag, the V8 of Node 24 collects the whole heap after every 64 MiB of new buffers, which takes longer than
- * transferring them. Other versions may not know the flag.
+ * transferring them. Other versions and Electron may not know the flag.
  */
-export const bulkBufferFlags = process.version.startsWith('v24.')
-  ? ['--external-memory-accounted-in-global-limit']
-  : []
+export const bulkBufferFlags =
+  process.version.startsWith('v24.') && !process.versions['electron']
+    ? ['--external-memory-accounted-in-global-limit']
+    : []
 
 /** Prepares this process for a transfer of this many bytes. */
 export function expectTransfer(bytes: number): void {

@@ -9,44 +9,71 @@ import type { Destination } from './destination.ts'
 import { NotSaved } from './local-files.ts'
 import { type Advance, PartFile } from './part-file.ts'
 import { readBody, untilComplete } from './reconnect.ts'
+import type { FileRequest } from './save-file.ts'
 
 const parallelRequests = 4
 const batchLimit = { files: 1000, bytes: 16 * 1024 ** 2, pathCharacters: 200_000 }
 
-/** An output whose `path` is relative to the destination. `source` is its path in the task's outputs. */
-export type Output = Artifact & { readonly source: string }
+/** An entry whose `path` is relative to the destination. `source` is its path in the cluster. */
+export type RemoteFile = Omit<Artifact, 'task' | 'attempt' | 'copies'> &
+  Partial<Pick<Artifact, 'task' | 'attempt'>> & { readonly source: string }
+
+export interface FileRequests {
+  readonly file: (file: RemoteFile, input: Parameters<FileRequest>[0]) => Promise<Response>
+  /** Requests the contents of several small files as one response. */
+  readonly batch?: (files: readonly RemoteFile[], signal: AbortSignal) => Promise<Response>
+}
+
+/** Returns the requests for the outputs of an experiment. */
+export const outputRequests = (client: Client, experiment: string): FileRequests => ({
+  file: ({ task = '', source, unsaved, attempt, sha256 }, input) =>
+    client.raw('experiments.artifact', {
+      ...input,
+      params: { experiment, task, path: source },
+      query: unsaved ? { unsaved: attempt } : { sha256 },
+    }),
+  batch: (batch, signal) =>
+    client.raw(
+      'experiments.artifact_batch',
+      { params: { experiment }, headers: { 'content-type': 'application/json' }, signal },
+      JSON.stringify({
+        task: batch[0]?.task,
+        files: batch.map(({ source, sha256 }) => ({ path: source, sha256 })),
+      }),
+    ),
+})
 
 export interface FetchContext {
-  readonly client: Client
-  readonly experiment: string
+  readonly requests: FileRequests
   readonly destination: Destination
   readonly signal: AbortSignal
   readonly advance: Advance
-  readonly onSaved: (file: Output) => void
+  readonly onSaved: (file: RemoteFile) => void
   /** Records that one file cannot be saved, or throws if the error concerns the whole download. */
-  readonly onFailed: (file: Output, error: unknown) => void
+  readonly onFailed: (file: RemoteFile, error: unknown) => void
 }
 
 /** Downloads and verifies files. Throws ProblemError `conflict` if a newer sync has replaced one of them. */
-export async function fetchFiles(files: readonly Output[], context: FetchContext): Promise<void> {
+export async function fetchFiles(files: readonly RemoteFile[], context: FetchContext): Promise<void> {
   expectTransfer(files.reduce((sum, { bytes }) => sum + bytes, 0))
   const stop = new AbortController()
   const shared = { ...context, signal: AbortSignal.any([context.signal, stop.signal]) }
-  const fetchGroup = async (group: Output[]) => {
+  const fetchGroup = async (group: RemoteFile[]) => {
     shared.signal.throwIfAborted()
     for (const file of group.length > 1 ? await fetchBatch(group, shared) : group)
       await fetchFile(file, shared).catch((error: unknown) => context.onFailed(file, error))
   }
   // Every request must have ended before the caller starts over, or two would write to the same file.
-  await pMap(groupsOf(files), (group) => fetchGroup(group).catch((error: unknown) => stop.abort(error)), {
+  const groups = context.requests.batch ? groupsOf(files) : files.map((file) => [file])
+  await pMap(groups, (group) => fetchGroup(group).catch((error: unknown) => stop.abort(error)), {
     concurrency: parallelRequests,
   })
   stop.signal.throwIfAborted()
 }
 
 /** Groups the small files of each task. A large file is a group of its own. */
-function* groupsOf(files: readonly Output[]): Generator<Output[]> {
-  let batch: Output[] = []
+function* groupsOf(files: readonly RemoteFile[]): Generator<RemoteFile[]> {
+  let batch: RemoteFile[] = []
   let [bytes, characters] = [0, 0]
   for (const file of files) {
     if (file.bytes > largestPackedFile || file.bytes === 0 || file.unsaved) {
@@ -66,18 +93,15 @@ function* groupsOf(files: readonly Output[]): Generator<Output[]> {
   if (batch.length) yield batch
 }
 
-/** Downloads small files in one response. Returns those that arrived damaged. */
-async function fetchBatch(batch: readonly Output[], context: FetchContext): Promise<Output[]> {
-  const { client, experiment, signal } = context
-  const damaged: Output[] = []
+/** Downloads small files in one response. Returns those that must be requested singly. */
+async function fetchBatch(batch: readonly RemoteFile[], context: FetchContext): Promise<RemoteFile[]> {
+  const { requests, signal } = context
+  const requestBatch = requests.batch
+  if (!requestBatch) return [...batch]
+  const damaged: RemoteFile[] = []
   let next = 0
   const request = async () => {
-    const files = batch.slice(next).map(({ source, sha256 }) => ({ path: source, sha256 }))
-    const response = await client.raw(
-      'experiments.artifact_batch',
-      { params: { experiment }, headers: { 'content-type': 'application/json' }, signal },
-      JSON.stringify({ task: batch[0]?.task, files }),
-    )
+    const response = await requestBatch(batch.slice(next), signal)
     let pieces: Uint8Array[] = []
     let received = 0
     await readBody(response, (chunk) => {
@@ -97,7 +121,7 @@ async function fetchBatch(batch: readonly Output[], context: FetchContext): Prom
 }
 
 /** Returns false if the content does not match the file's digest. */
-function saveSmallFile(file: Output, pieces: readonly Uint8Array[], context: FetchContext): boolean {
+function saveSmallFile(file: RemoteFile, pieces: readonly Uint8Array[], context: FetchContext): boolean {
   try {
     const path = context.destination.partOf(file)
     const part = new PartFile(path, 0o600)
@@ -117,7 +141,7 @@ function saveSmallFile(file: Output, pieces: readonly Uint8Array[], context: Fet
 }
 
 /** Downloads one file with Range requests, continuing any earlier download. */
-async function fetchFile(file: Output, context: FetchContext): Promise<void> {
+async function fetchFile(file: RemoteFile, context: FetchContext): Promise<void> {
   const path = context.destination.partOf(file)
   for (let tries = 0; tries < 2; tries++) {
     const part = new PartFile(path, 0o600)
@@ -142,11 +166,9 @@ async function fetchFile(file: Output, context: FetchContext): Promise<void> {
   throw new NotSaved('the download failed twice: SHA-256 checksum mismatch')
 }
 
-async function fetchRest(file: Output, part: PartFile, context: FetchContext): Promise<void> {
-  const { client, experiment, signal, advance } = context
-  const response = await client.raw('experiments.artifact', {
-    params: { experiment, task: file.task, path: file.source },
-    query: file.unsaved ? { unsaved: file.attempt } : { sha256: file.sha256 },
+async function fetchRest(file: RemoteFile, part: PartFile, context: FetchContext): Promise<void> {
+  const { requests, signal, advance } = context
+  const response = await requests.file(file, {
     ...(part.size > 0 ? { headers: { range: `bytes=${part.size}-` } } : {}),
     signal,
   })
@@ -162,7 +184,7 @@ async function fetchRest(file: Output, part: PartFile, context: FetchContext): P
   })
 }
 
-function commitIfIntact(file: Output, path: Buffer, isIntact: boolean, context: FetchContext): boolean {
+function commitIfIntact(file: RemoteFile, path: Buffer, isIntact: boolean, context: FetchContext): boolean {
   if (!isIntact) {
     rmSync(path, { force: true })
     return false

@@ -5,7 +5,7 @@ import { retryDelay } from '../../contract/api/retry-delay.ts'
 const mostFailures = 8
 
 /** A response that broke off. The download can continue with another request. */
-class Interrupted extends Error {}
+export class Interrupted extends Error {}
 
 /** Passes the chunks of a response to `take`. Inside `untilComplete`, a lost connection leads to another request. */
 export async function readBody(response: Response, take: (chunk: Uint8Array) => void): Promise<void> {

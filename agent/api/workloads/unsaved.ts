@@ -61,6 +61,7 @@ export class UnsavedOutputs {
       name: nameOf(path),
       bytes: entry.bytes,
       etag: hash('sha256', JSON.stringify([target, entry])),
+      lacksDigest: true,
       open: (range) => this.#access.open({ ...target, path, range }),
     }
   }

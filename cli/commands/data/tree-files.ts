@@ -7,7 +7,8 @@ import { UsageError } from '../../failure.ts'
 import { print } from '../../output/print.ts'
 import { type Column, plain } from '../../output/table.ts'
 import type { CommonOptions, Tool } from '../../tool.ts'
-import { downloadFile, type FileRequest } from '../../transfer/download-file.ts'
+import { downloadFile } from '../../transfer/download-file.ts'
+import type { FileRequest } from '../../../client/transfer/save-file.ts'
 import { localName, withSlashes } from '../../../client/transfer/local-files.ts'
 
 export const fileColumns: Column<VolumeFile>[] = [
