@@ -11,6 +11,7 @@ import { CurrentCluster } from './desktop/current-cluster.ts'
 import { hostHandlers } from './desktop/hosts/handlers.ts'
 import { openHosts } from './desktop/hosts/open.ts'
 import { diagnostics } from './desktop/diagnostics.ts'
+import { Downloads } from './desktop/downloads/downloads.ts'
 import { causeText, createReport, type Report } from './desktop/failures.ts'
 import { Journal } from './desktop/journal.ts'
 import { linkHandlers } from './desktop/links.ts'
@@ -84,16 +85,19 @@ async function start(): Promise<void> {
     return supervised(created, journal.write)
   }
   // The window comes first, because the keyring can take any time.
-  const window = openConsole(openWindow, openInBrowser)
+  const window = openConsole(openWindow, openInBrowser, (url) => void parts.downloads.start({ url }))
   app.onSecondStart(window.toFront)
   const parts = await openParts(journal, window, report)
   const { store, cluster, local, vault } = parts
   const hosts = openHosts(app.dataFolder(), { agents, version: app.version(), shellReady }, store, cluster)
+  const proxy = createApiProxy(cluster, () => learnMembers(store, cluster), journal.write)
+  window.webContents.on('did-navigate', () => proxy.uploads.cancelAll())
   const bridge: Handlers = {
     ...createConnections(store, cluster, local),
     ...links,
     ...vaultHandlers(vault),
-    ...uploadHandlers(process.env),
+    ...uploadHandlers(process.env, proxy.uploads),
+    ...parts.downloads.handlers,
     ...localHandlers(local),
     ...hostHandlers(hosts),
     ...gatewayHandlers(cluster),
@@ -105,7 +109,6 @@ async function start(): Promise<void> {
     ...sessionHandlers(cluster, { openWindow, openInBrowser, isolatePartition }),
   }
   serveBridge(ipc, bridge)
-  const proxy = createApiProxy(cluster, () => learnMembers(store, cluster), journal.write)
   serveScheme('app', createConsoleHandler(consoleFolder, proxy))
   const showMenu = joinDesktop(parts, window)
   if (store.current?.ssh) await shellReady()
@@ -121,13 +124,14 @@ async function start(): Promise<void> {
 function openConsole(
   openWindow: (...args: Parameters<typeof createWindow>) => AppWindow,
   openInBrowser: (url: string) => void,
+  download: (path: string) => void,
 ): AppWindow {
   const window = openWindow(
     windowOptions({ preload: path.join(here, 'preload.cjs') }),
     guardNavigation,
     (url) => {
       if (!isConsole(url)) openInBrowser(url)
-      else if (url.startsWith(`${consoleOrigin}/api/`)) window.webContents.downloadURL(url)
+      else if (url.startsWith(`${consoleOrigin}/api/`)) download(url.slice(consoleOrigin.length))
       else window.load(url)
     },
   )
@@ -136,11 +140,12 @@ function openConsole(
 
 /** Sets up the menu, the tray, notifications and quitting. Returns a function that rebuilds the menu. */
 function joinDesktop(parts: Parts, window: AppWindow): () => void {
-  const { cluster, vault, local } = parts
+  const { cluster, vault, local, downloads } = parts
   const go = (page: string) => {
     window.load(consoleOrigin + page)
     window.toFront()
   }
+  window.onClosed(() => void downloads.cancelAll())
   // Disconnecting closes the windows of sessions, which must not outlive the console.
   window.onClosed(() => cluster.select(undefined))
   app.onAllWindowsClosed(app.quit)
@@ -150,11 +155,13 @@ function joinDesktop(parts: Parts, window: AppWindow): () => void {
     showTrayNoticeOnce(window)
   }
   hideOnClose(
-    { ...window, onQuitting: app.onQuitting, hide },
+    { ...window, onQuitting: app.onQuitting, hide, downloadCount: () => downloads.count },
     hasTray(process.platform, process.env['XDG_CURRENT_DESKTOP']),
   )
   // A keyring that hangs must not keep the app alive without a window.
-  app.onQuit(() => Promise.allSettled([Promise.race([vault.saved(), sleep(5000)]), local.stop()]))
+  app.onQuit(() =>
+    Promise.allSettled([Promise.race([vault.saved(), sleep(5000)]), local.stop(), downloads.cancelAll()]),
+  )
   setUpMenu(parts, window, go)
   watchNotifications(cluster, notificationPorts(parts, window, go))
   return () => setUpMenu(parts, window, go)
@@ -185,7 +192,8 @@ async function openParts(journal: Journal, window: AppWindow, report: Report) {
     cluster,
     note: journal.write,
   })
-  return { journal, report, store, vault, cluster, local }
+  const downloads = new Downloads(cluster, { askWhereToSave: dialogs.askWhereToSave, report })
+  return { journal, report, store, vault, cluster, local, downloads }
 }
 
 function setUpMenu(parts: Parts, window: AppWindow, go: (page: string) => void): void {

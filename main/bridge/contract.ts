@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { DoctorCheck, DoctorPort } from '../../contract/cluster/doctor.ts'
 import { GitRules } from '../../contract/workload/code-filter.ts'
+import { downloadChannels } from './downloads.ts'
 import { hostChannels } from './hosts.ts'
 import type { ChannelName } from './names.ts'
 
@@ -82,6 +83,9 @@ export const channels = {
     in: z.strictObject({ file: z.unknown(), up: z.int().min(1).max(1000) }),
     out: GitRules.extend({ isComplete: z.boolean() }),
   },
+  'uploads.progress': { in: z.strictObject({ id }), out: z.strictObject({ sent: z.number() }) },
+  'uploads.cancel': { in: z.strictObject({ id }), out: nothing },
+  ...downloadChannels,
   ...hostChannels,
   'vault.state': { in: nothing, out: vault },
   'vault.protect': { in: z.strictObject({ passphrase }), out: vault },

@@ -11,6 +11,11 @@ export const channelNames = [
   'doctor.check',
   'menu.language',
   'uploads.gitRules',
+  'uploads.progress',
+  'uploads.cancel',
+  'downloads.start',
+  'downloads.watch',
+  'downloads.cancel',
   'hosts.watch',
   'hosts.begin',
   'hosts.add',
@@ -34,3 +39,6 @@ export const channelNames = [
   'local.stop',
 ] as const
 export type ChannelName = (typeof channelNames)[number]
+
+/** The request header that names an upload for `uploads.progress` and `uploads.cancel`. */
+export const uploadHeader = 'submarine-upload'

@@ -4,6 +4,7 @@ import { readBody } from './body.ts'
 import { attachmentCsp, securityHeaders } from '../../contract/api/csp.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 import { isOwnRequest, type PageRequest } from './initiator.ts'
+import { UploadTracker } from './upload-tracker.ts'
 
 /** The request headers that are forwarded. Cookies, origins and authorization are not. */
 const forwardedHeaders = [
@@ -37,6 +38,7 @@ const devicePath = /^\/api\/v2\/login\/[^/]+\/device(\/poll)?$/
 const requestsBySignal = new WeakMap<AbortSignal, Request>()
 
 export interface ApiProxy {
+  readonly uploads: UploadTracker
   handle(request: PageRequest): Promise<Response>
 }
 
@@ -50,11 +52,13 @@ export function createApiProxy(
   note: (what: unknown) => void = () => undefined,
 ): ApiProxy {
   const learn = () => onLoggedIn().catch(note)
+  const uploads = new UploadTracker()
   return {
+    uploads,
     handle: async (request) => {
       try {
         if (!isOwnRequest(request)) throw new ProblemError('foreign_origin')
-        return await forward(request, cluster, learn)
+        return await forward(request, cluster, uploads, learn)
       } catch (error) {
         return problemResponse(error)
       }
@@ -65,6 +69,7 @@ export function createApiProxy(
 async function forward(
   request: PageRequest,
   cluster: CurrentCluster,
+  uploads: UploadTracker,
   onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
   const { transport } = cluster
@@ -78,12 +83,14 @@ async function forward(
   const headers = headersFor(request, cluster.token)
   // A logout must also work while the cluster is unreachable.
   if (url.pathname === loginPath && request.method === 'DELETE') cluster.loggedOut()
-  const answer = await transport.send(path, {
-    method: request.method,
-    headers,
-    body: request.body && (await readBody(request.body, headers['content-type'])),
-    signal: request.signal,
-  })
+  const answer = await uploads.track(request, async (body, signal) =>
+    transport.send(path, {
+      method: request.method,
+      headers,
+      body: body && (await readBody(body, headers['content-type'])),
+      signal,
+    }),
+  )
   if (url.pathname === loginPath && request.method === 'POST' && answer.status < 300)
     return passwordLogin(answer, cluster, onLoggedIn)
   if (devicePath.test(url.pathname) && answer.status < 300) return deviceLogin(answer, cluster, onLoggedIn)

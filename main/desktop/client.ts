@@ -1,4 +1,4 @@
-import { type Client, createClient } from '../../contract/api/client.ts'
+import { type Client, createClient, type Send } from '../../contract/api/client.ts'
 import { Transport, type TransportOptions } from '../../client/transport.ts'
 
 const hints = { untrusted: 'If the cluster was recreated, add the connection again.' }
@@ -7,15 +7,19 @@ const hints = { untrusted: 'If the cluster was recreated, add the connection aga
 export const openTransport = (options: TransportOptions): Transport =>
   new Transport({ ...options, hints, onStale: () => undefined })
 
-/** Returns an API client for the app's own requests. The token is separate, because a transport outlives a login. */
-export const clientOf = (transport: Transport, token?: string): Client =>
-  createClient((path, init) => {
+/** Sends the app's own requests. The token is separate, because a transport outlives a login. */
+export const sendOf =
+  (transport: Transport, token?: string): Send =>
+  (path, init) => {
     const login = token ? { authorization: `Bearer ${token}` } : {}
     return transport.send(path, {
       ...init,
       headers: { ...(init.headers as Record<string, string>), ...login },
     })
-  })
+  }
+
+export const clientOf = (transport: Transport, token?: string): Client =>
+  createClient(sendOf(transport, token))
 
 /** Runs `job` on a connection of its own, and closes that connection afterwards. */
 export function withClient<T>(options: TransportOptions, job: (client: Client) => Promise<T>): Promise<T> {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { hideOnClose } from './closing.ts'
 
 /** Simulates a window whose user can close it, quit the app and answer a dialog. */
-function open(hasTray: boolean) {
+function open(hasTray: boolean, downloads = 0) {
   const listeners: Record<string, (event: { preventDefault: () => void }) => void> = {}
   const listen = (name: string) => (listener: (typeof listeners)[string]) => void (listeners[name] = listener)
   let hides = 0
@@ -14,6 +14,8 @@ function open(hasTray: boolean) {
       onPreventUnload: listen('held'),
       ask: ({ buttons = [] }) => buttons.indexOf(clicks),
       hide: () => hides++,
+      toFront: () => undefined,
+      downloadCount: () => downloads,
     },
     hasTray,
   )
@@ -47,4 +49,15 @@ it('the desktop app hides the window on close again after the user cancels quitt
   window.click('Leave')
   window.quit()
   expect(window.closes(true)).toBe(true)
+})
+
+it('the desktop app asks before it quits during a download, but not before it hides in the tray', () => {
+  expect(open(false, 1).closes()).toBe(false)
+  const window = open(true, 1)
+  window.quit()
+  expect([window.closes(), window.hides()]).toEqual([false, 0])
+  expect([window.closes(), window.hides()]).toEqual([false, 1])
+  window.click('Quit')
+  window.quit()
+  expect(window.closes()).toBe(true)
 })

@@ -1,4 +1,5 @@
 import type { MessageBoxSyncOptions } from 'electron'
+import { counted } from '../../contract/grammar/counted.ts'
 
 /** The window and app functions that `hideOnClose` needs. */
 export interface ClosingPorts {
@@ -8,6 +9,8 @@ export interface ClosingPorts {
   ask(question: MessageBoxSyncOptions): number
   /** Hides the window instead of closing it. */
   hide(): void
+  toFront(): void
+  downloadCount(): number
 }
 
 /** Electron shows no dialog when a page prevents unloading, so the app shows its own. */
@@ -24,17 +27,33 @@ export function confirmLeaving(
 }
 
 /**
- * Hides the window on close if the tray can restore it, unless the app is quitting. Asks before interrupting work in the
- * page.
+ * Hides the window on close if the tray can restore it, unless the app is quitting. Asks before interrupting a download
+ * or work in the page.
  */
 export function hideOnClose(window: ClosingPorts, hasTray: boolean): void {
   let quitting = false
   window.onQuitting(() => (quitting = true))
   window.onClose((event) => {
-    if (quitting || !hasTray) return
+    const hides = hasTray && !quitting
+    if (!hides && mayCancelDownloads(window)) return
     event.preventDefault()
-    window.hide()
+    quitting = false
+    if (hides) window.hide()
   })
   const detail = 'An upload or batch operation is in progress. Leaving this page cancels it.'
   confirmLeaving(window, detail, () => (quitting = false))
+}
+
+function mayCancelDownloads(window: ClosingPorts): boolean {
+  const count = window.downloadCount()
+  if (!count) return true
+  window.toFront()
+  const detail = `Quitting cancels ${counted(count, 'download')}, and deletes the incomplete files.`
+  const question = {
+    title: 'Download in progress',
+    message: 'Quit the app?',
+    detail,
+    buttons: ['Stay', 'Quit'],
+  }
+  return window.ask({ ...question, type: 'question', defaultId: 0, cancelId: 0 }) === 1
 }

@@ -7,7 +7,7 @@ import { isConsole } from './window-policy.ts'
 /** Returns the handler for app://console, which serves the API and the built console in `folder`. */
 export function createConsoleHandler(
   folder: string,
-  api: ApiProxy,
+  api: Pick<ApiProxy, 'handle'>,
 ): (request: PageRequest) => Promise<Response> {
   return async (request) => {
     const { pathname } = new URL(request.url)

@@ -1,10 +1,12 @@
-import { dialog, shell } from 'electron'
+import path from 'node:path'
+import { app, BrowserWindow, dialog, shell } from 'electron'
+import { choosePath, type SaveDialogs } from '../desktop/choose-path.ts'
 import type { LinkOpener } from '../desktop/links.ts'
 
 interface Dialogs {
   readonly showError: (message: string, detail: string) => Promise<unknown>
   /** Empty when it was cancelled. */
-  askWhereToSave(name: string): Promise<string>
+  readonly askWhereToSave: (name: string) => Promise<string>
 }
 
 /** Native dialogs and the default browser. */
@@ -22,5 +24,15 @@ export const dialogs: LinkOpener & Dialogs = {
   },
   showError: (message, detail) => dialog.showMessageBox({ type: 'error', message, detail }),
   openLink: (url) => shell.openExternal(url),
-  askWhereToSave: async (name) => (await dialog.showSaveDialog({ defaultPath: name })).filePath,
+  askWhereToSave: (name) => choosePath(saveDialogs, name),
+}
+
+const saveDialogs: SaveDialogs = {
+  choose: async (name) => {
+    const options = { title: `Save ${name}`, defaultPath: path.join(app.getPath('downloads'), name) }
+    // Without a parent, the dialog can open behind the window.
+    const parent = BrowserWindow.getFocusedWindow()
+    return (await (parent ? dialog.showSaveDialog(parent, options) : dialog.showSaveDialog(options))).filePath
+  },
+  ask: async (question) => (await dialog.showMessageBox(question)).response,
 }

@@ -1,6 +1,8 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { createApi, sameOrigin } from '../api/client.ts'
+  import { inDesktop } from '../api/desktop.ts'
+  import { downloads } from '../state/downloads.svelte.ts'
   import LoginPage from '../pages/login/LoginPage.svelte'
   import { Batches } from '../state/batches.svelte.ts'
   import { ClusterState } from '../state/cluster.svelte.ts'
@@ -37,6 +39,7 @@
 
   preferences.apply()
   void login.open()
+  if (inDesktop()) void downloads.follow(notices)
 
   /** Maximum time to wait for cluster data before the first render, in ms. */
   const patience = 300

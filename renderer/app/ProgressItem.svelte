@@ -4,7 +4,8 @@
   interface Props {
     label: string
     name: string
-    done: number
+    /** Undefined if the total is not known. */
+    done: number | undefined
     of: number
     /** A short progress text. */
     note: string
@@ -16,7 +17,8 @@
 </script>
 
 <span class="work">
-  <progress value={done} max={of || 1} aria-label={label}></progress>
+  {#if done === undefined}<progress aria-label={label}></progress>
+  {:else}<progress value={done} max={of || 1} aria-label={label}></progress>{/if}
   <span class="name">{name}</span>
   {note}
   <button type="button" aria-label={stopLabel} title={stopLabel} onclick={stop}><X size={12} /></button>

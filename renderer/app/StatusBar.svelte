@@ -4,6 +4,8 @@
   import { connections, t } from '../messages/app.ts'
   import { t as ui } from '../messages/ui.ts'
   import { clusterProblems } from '../pages/overview/problems.ts'
+  import { downloads } from '../state/downloads.svelte.ts'
+  import { bytes } from '../ui/format.ts'
   import { getConsole } from './context.ts'
   import { href } from './routes.ts'
   import ProgressItem from './ProgressItem.svelte'
@@ -59,6 +61,17 @@
           : t.storing}
       stopLabel={t.cancelUpload(name)}
       {stop}
+    />
+  {/each}
+  {#each downloads.items as { id, name, bytes: done, total, isWaiting } (id)}
+    <ProgressItem
+      label={t.downloading(name)}
+      {name}
+      done={total === null ? undefined : done}
+      of={total ?? 0}
+      note={isWaiting ? t.downloadWaiting : total ? ui.sentOf(bytes(done), bytes(total)) : bytes(done)}
+      stopLabel={t.cancelDownload(name)}
+      stop={() => downloads.cancel(id)}
     />
   {/each}
   {#each batches.items as { title, done, of, stop } (stop)}

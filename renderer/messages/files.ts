@@ -11,6 +11,7 @@ export const t = texts({
   bytes: [(bytes: number) => `${bytes} bytes`, (bytes) => `${bytes} 字节`],
   download: ['Download', '下载'],
   downloadArchive: ['Download as .tar', '打包下载（.tar）'],
+  downloadDirectory: ['Download directory', '下载目录'],
   downloadEntry: [(name: string) => `Download ${name}`, (name) => `下载 ${name}`],
   previous: ['Previous', '上一页'],
   next: ['Next', '下一页'],

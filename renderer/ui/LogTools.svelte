@@ -6,6 +6,8 @@
   import WrapText from '@lucide/svelte/icons/wrap-text'
   import { t } from '../messages/ui.ts'
   import { locale } from '../messages/language.ts'
+  import { inDesktop } from '../api/desktop.ts'
+  import { downloads } from '../state/downloads.svelte.ts'
   import Button from './Button.svelte'
   import { save } from './save.ts'
   import SearchField from './SearchField.svelte'
@@ -18,14 +20,16 @@
     times: boolean
     /** Fetches the full log, including lines that are not buffered. */
     whole: () => Promise<Blob>
+    url: string | undefined
     earlier: (() => void) | undefined
     newest: (() => void) | undefined
   }
-  let { model, name, wrap = $bindable(), times = $bindable(), whole, earlier, newest }: Props = $props()
+  let { model, name, wrap = $bindable(), times = $bindable(), whole, url, earlier, newest }: Props = $props()
   let saving = $state(false)
 
   /** Saves the full log, or the buffered lines if the request fails. */
   async function download() {
+    if (url && inDesktop()) return downloads.start({ name: `${name}.log`, url, accept: 'text/plain' })
     saving = true
     save(`${name}.log`, await whole().catch(() => model.text()))
     saving = false

@@ -19,12 +19,14 @@
     /** Whether timestamps are shown initially. */
     withTimes?: boolean
     whole: () => Promise<Blob>
+    /** The address of the full log, which the desktop app saves without holding it in memory. */
+    url?: string
     /** Shows the preceding lines. Absent if there are none. */
     earlier?: (() => void) | undefined
     /** Returns to the newest lines. Absent if they are already shown. */
     newest?: (() => void) | undefined
   }
-  const { model, name, waiting, showTask, withTimes = false, whole, earlier, newest }: Props = $props()
+  const { model, name, waiting, showTask, withTimes = false, whole, url, earlier, newest }: Props = $props()
 
   // TypeScript 7 cannot read the types of virtua's components, which ship without declarations.
   let listComponent = $state<unknown>()
@@ -62,7 +64,7 @@
 </script>
 
 <section class="view" aria-label={t.log}>
-  <LogTools {model} {name} {whole} {earlier} {newest} bind:wrap bind:times />
+  <LogTools {model} {name} {whole} {url} {earlier} {newest} bind:wrap bind:times />
   <div class="paper" role="log" aria-live="off" aria-label={t.logLines} onwheel={wheeled}>
     {#if model.rows.length}
       <!-- Scrollable by keyboard. -->

@@ -13,7 +13,7 @@
   import Card from '../../ui/Card.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
   import FileBrowser from '../../ui/files/FileBrowser.svelte'
-  import type { FileSource } from '../../ui/files/source.ts'
+  import { baseName, type FileSource } from '../../ui/files/source.ts'
   import Loading from '../../ui/Loading.svelte'
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import DetailPage from '../DetailPage.svelte'
@@ -47,7 +47,13 @@
       fileUrl: ({ path }) => url(path),
       ...(chosen?.source.kind === 'host'
         ? { maxFileBytes: limits.hostModelDownloadBytes }
-        : { archiveUrl: url }),
+        : {
+            archiveUrl: url,
+            directoryRequest: (path) => ({
+              name: baseName(path || model.id),
+              directory: { kind: 'model', ...params, path },
+            }),
+          }),
     }
   }
 </script>

@@ -1,6 +1,6 @@
 import { type Client, urlOf } from '../../../contract/api/client.ts'
 import { volumeRoutes } from '../../../contract/api/routes/volumes.ts'
-import type { FileSource } from '../../ui/files/source.ts'
+import { baseName, type FileSource } from '../../ui/files/source.ts'
 
 /** Returns the files of a volume's last sync, or of one of its conflict copies. */
 export function volumeSource(
@@ -17,5 +17,9 @@ export function volumeSource(
     list: (path, page) => api.call('volumes.files', request(path, page)),
     fileUrl: ({ path }) => url(path),
     archiveUrl: url,
+    directoryRequest: (path) => ({
+      name: baseName(path || volume),
+      directory: { kind: 'volume', volume, conflict, path },
+    }),
   }
 }

@@ -49,6 +49,7 @@
   waiting={feed.waiting}
   showTask={experiment.tasks.length > 1 && !task}
   whole={() => feed.whole(task, attempt)}
+  url={feed.wholeUrl(task, attempt)}
   earlier={feed.earlier}
   newest={feed.isEarlier ? () => feed.open(task, attempt) : undefined}
 />

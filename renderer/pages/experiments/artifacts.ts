@@ -3,7 +3,7 @@ import type { Experiment, Task } from '../../../contract/api/objects.ts'
 import { routes } from '../../../contract/api/routes.ts'
 import { taskName } from '../../../contract/workload/tasks.ts'
 import type { Api } from '../../api/client.ts'
-import type { FileSource } from '../../ui/files/source.ts'
+import { baseName, type FileSource } from '../../ui/files/source.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 
 /** Returns the outputs of one task for the file browser, or the unsaved files of its attempt `unsaved`. */
@@ -19,6 +19,10 @@ export function artifactSource(api: Api, experiment: string, task: string, unsav
         query: { sha256, unsaved },
       }),
     archiveUrl: (path) => urlOf(routes['experiments.archive'], { params, query: selection(path) }),
+    directoryRequest: (path) => ({
+      name: baseName(path || experiment),
+      directory: { kind: 'outputs', experiment, task, unsaved, path },
+    }),
   }
 }
 

@@ -1,3 +1,5 @@
+import { urlOf } from '../../../contract/api/client.ts'
+import { routes } from '../../../contract/api/routes.ts'
 import type { Experiment, LogLine } from '../../../contract/api/objects.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import type { Api } from '../../api/client.ts'
@@ -125,10 +127,17 @@ export class LogFeed {
 
   /** Downloads the full log as text. */
   async whole(task: string, attempt: number | undefined): Promise<Blob> {
-    const params = { experiment: this.#experiment().id }
-    const query = { ...(task ? { task } : {}), ...(attempt === undefined ? {} : { attempt }) }
     const headers = { accept: 'text/plain' }
-    return (await this.#api.raw('experiments.logs', { params, query, headers })).blob()
+    return (await this.#api.raw('experiments.logs', { ...this.#wholeInput(task, attempt), headers })).blob()
+  }
+
+  wholeUrl(task: string, attempt: number | undefined): string {
+    return urlOf(routes['experiments.logs'], this.#wholeInput(task, attempt))
+  }
+
+  #wholeInput(task: string, attempt: number | undefined) {
+    const query = { ...(task ? { task } : {}), ...(attempt === undefined ? {} : { attempt }) }
+    return { params: { experiment: this.#experiment().id }, query }
   }
 
   close(): void {

@@ -10,6 +10,7 @@ import type { Terminal } from '../../../cli/terminal.ts'
 import { ignoredData } from '../../../contract/workload/ignored-data.ts'
 import { makeDesktopApi } from '../../../main/bridge/preload.ts'
 import type { In } from '../../../main/bridge/contract.ts'
+import { UploadTracker } from '../../../main/desktop/upload-tracker.ts'
 import { uploadHandlers } from '../../../main/desktop/uploads.ts'
 import { folderOf } from './folder.ts'
 import { commands } from '../../../test/setup/needs.ts'
@@ -55,7 +56,9 @@ async function pickedFolder(root: string, inDesktop: boolean) {
   const desktop = makeDesktopApi(
     async (_, request) => ({
       ok: true,
-      value: await uploadHandlers(env)['uploads.gitRules'](request as In<'uploads.gitRules'>),
+      value: await uploadHandlers(env, new UploadTracker())['uploads.gitRules'](
+        request as In<'uploads.gitRules'>,
+      ),
     }),
     (file) => locations.get(file) ?? '',
   )

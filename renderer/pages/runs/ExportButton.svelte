@@ -1,8 +1,12 @@
 <script lang="ts">
   import Download from '@lucide/svelte/icons/download'
+  import { urlOf } from '../../../contract/api/client.ts'
+  import { routes } from '../../../contract/api/routes.ts'
   import { formatBytes } from '../../../contract/grammar/bytes.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/runs.ts'
+  import { inDesktop } from '../../api/desktop.ts'
+  import { downloads } from '../../state/downloads.svelte.ts'
   import Button from '../../ui/Button.svelte'
   import { save } from '../../ui/save.ts'
 
@@ -20,9 +24,12 @@
 
   async function download() {
     const name = `${project.replaceAll('/', '-')}-runs.csv`
+    const search = { projects: [project], filter, order_by: order }
+    if (inDesktop())
+      return downloads.start({ name, url: urlOf(routes['runs.csv'], {}), json: JSON.stringify(search) })
     bytes = 0
     try {
-      const { body } = await api.raw('runs.csv', { body: { projects: [project], filter, order_by: order } })
+      const { body } = await api.raw('runs.csv', { body: search })
       const parts: BlobPart[] = []
       const write = (part: Uint8Array<ArrayBuffer>) => {
         parts.push(part)

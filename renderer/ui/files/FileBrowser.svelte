@@ -5,6 +5,8 @@
   import { searchOf } from '../../app/routes.ts'
   import { t } from '../../messages/files.ts'
   import { words } from '../../messages/words.ts'
+  import { inDesktop } from '../../api/desktop.ts'
+  import { downloads } from '../../state/downloads.svelte.ts'
   import Button from '../Button.svelte'
   import Card from '../Card.svelte'
   import EmptyState from '../EmptyState.svelte'
@@ -77,6 +79,10 @@
           <Button small icon={Download} href={source.fileUrl(view.file)} download>{t.download}</Button>
         {/if}
       {:else if hasFiles && source.archiveUrl}
+        {@const request = inDesktop() && source.directoryRequest?.(path)}
+        {#if request}<Button small icon={Download} onclick={() => downloads.start(request)}
+            >{t.downloadDirectory}</Button
+          >{/if}
         <Button small icon={Download} href={source.archiveUrl(path)} download>{t.downloadArchive}</Button>
       {/if}
     </div>

@@ -7,6 +7,8 @@
   import { t } from '../../messages/files.ts'
   import { t as common } from '../../messages/resources.ts'
   import { words } from '../../messages/words.ts'
+  import { inDesktop } from '../../api/desktop.ts'
+  import { downloads } from '../../state/downloads.svelte.ts'
   import Button from '../Button.svelte'
   import { bytes } from '../format.ts'
   import { inOrder } from '../order.ts'
@@ -54,7 +56,16 @@
 {#snippet time(entry: FileEntry)}<Time at={modifiedAt(entry)} />{/snippet}
 {#snippet download(entry: FileEntry)}
   {@const href = entry.type === 'file' ? source.fileUrl(entry) : source.archiveUrl?.(entry.path)}
-  {#if href && entry.type !== 'symlink' && !isTooLarge(source, entry)}
+  {@const request = inDesktop() && entry.type === 'directory' && source.directoryRequest?.(entry.path)}
+  {#if request}
+    <Button
+      small
+      kind="quiet"
+      icon={Download}
+      label={t.downloadEntry(request.name)}
+      onclick={() => downloads.start(request)}
+    />
+  {:else if href && entry.type !== 'symlink' && !isTooLarge(source, entry)}
     <Button
       small
       kind="quiet"

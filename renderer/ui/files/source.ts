@@ -1,4 +1,5 @@
 import type { TablePreview } from '../../../contract/kinds/dataset.ts'
+import type { RemoteDirectory } from '../../../main/bridge/downloads.ts'
 
 /** A file, directory or symlink. `path` is relative to the root of its source. */
 export interface FileEntry {
@@ -28,6 +29,8 @@ export interface FileSource {
   readonly maxFileBytes?: number
   /** Returns the URL that downloads a directory as one archive. */
   readonly archiveUrl?: (directory: string) => string
+  /** Returns the request with which the desktop app saves a directory. */
+  readonly directoryRequest?: (directory: string) => { name: string; directory: RemoteDirectory }
   /** Has the server read the first rows of a table. Returns undefined for other files. */
   table?(file: FileEntry): Promise<TablePreview> | undefined
 }
