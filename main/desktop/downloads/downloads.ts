@@ -15,6 +15,7 @@ import type { CurrentCluster } from '../current-cluster.ts'
 import { causeText, type Report } from '../failures.ts'
 import { directorySaver } from './directory.ts'
 import { fileSaver, requestOf, type Save, type SaveTools, suggestedName } from './file.ts'
+import { freeBuffers } from './free-buffers.ts'
 
 const maxDownloads = 8
 
@@ -113,6 +114,7 @@ export class Downloads {
     let mostBytes = 0
     let stalledAt: number | undefined
     const onProgress = (bytes: number, total: number) => {
+      freeBuffers(bytes - view.bytes)
       Object.assign(view, { bytes, total: total >= 0 ? total : null, isWaiting: false })
       // An export that starts again and breaks off at the same place makes no progress.
       if (bytes > mostBytes) stalledAt = undefined
