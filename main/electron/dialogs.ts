@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { app, BrowserWindow, dialog, shell } from 'electron'
-import { choosePath, type SaveDialogs } from '../desktop/choose-path.ts'
+import { choosePath } from '../desktop/choose-path.ts'
 import type { LinkOpener } from '../desktop/links.ts'
 
 interface Dialogs {
@@ -24,15 +24,6 @@ export const dialogs: LinkOpener & Dialogs = {
   },
   showError: (message, detail) => dialog.showMessageBox({ type: 'error', message, detail }),
   openLink: (url) => shell.openExternal(url),
-  askWhereToSave: (name) => choosePath(saveDialogs, name),
-}
-
-const saveDialogs: SaveDialogs = {
-  choose: async (name) => {
-    const options = { title: `Save ${name}`, defaultPath: path.join(app.getPath('downloads'), name) }
-    // Without a parent, the dialog can open behind the window.
-    const parent = BrowserWindow.getFocusedWindow()
-    return (await (parent ? dialog.showSaveDialog(parent, options) : dialog.showSaveDialog(options))).filePath
-  },
-  ask: async (question) => (await dialog.showMessageBox(question)).response,
+  askWhereToSave: (name) =>
+    choosePath(dialog, BrowserWindow.getFocusedWindow(), path.join(app.getPath('downloads'), name)),
 }
