@@ -130,7 +130,6 @@ describe('transfers in the desktop app', needs.electron, () => {
     await button('Download full log').click()
     await app.display.saveAs(file)
     expect((await app.display.dialog()).title).toBe('Replace file')
-    await app.display.screenshot('/tmp/b-exp/replace.png') //SHOT
     await app.display.answer('Right', 'Return')
     await savedNotice(file)
     expect(await readFile(file, 'utf8')).toContain('trained')
@@ -139,7 +138,6 @@ describe('transfers in the desktop app', needs.electron, () => {
   it('the desktop app shows and logs a failed download', async () => {
     await app.page.evaluate("void open('/api/v2/experiments/missing/archive')")
     await app.display.dialog()
-    await app.display.screenshot('/tmp/b-exp/fail.png') //SHOT
     await app.display.answer('Return')
     expect(await readFile(path.join(home, 'desktop.log'), 'utf8')).toMatch(/was not downloaded.*missing/)
   })
@@ -148,7 +146,6 @@ describe('transfers in the desktop app', needs.electron, () => {
     await downloadUntil(32 * MiB)
     await app.display.press('ctrl+q')
     expect((await app.display.dialog()).title).toBe('Download in progress')
-    await app.display.screenshot('/tmp/b-exp/quit.png') //SHOT
     await app.display.answer('Escape')
     await button('Cancel download of model.pt').click()
     await button('Cancel download of model.pt').waitFor({ state: 'detached' })
@@ -156,24 +153,26 @@ describe('transfers in the desktop app', needs.electron, () => {
     await link.release()
   })
 
-  it('the desktop app shows the progress of an upload within a request, and cancels it', async () => {
+  it('the desktop app shows the progress of an upload, and ends its request after a cancel', async () => {
     const file = path.join(home, 'data.bin')
     await writeFile(file, randomBytes(40 * MiB), { mode: 0o644 })
     await app.page.goto('app://console/datasets')
     await app.page.getByRole('button', { name: 'New dataset' }).first().click()
     const dialog = app.page.getByRole('dialog')
     await dialog.getByLabel('Name', { exact: true }).fill('images')
-    await dialog.locator('input[type=file]').setInputFiles(file)
-    link.limit = 4 * MiB
+    // Playwright would copy the content into the page, which takes minutes.
+    const devtools = await app.page.context().newCDPSession(app.page)
+    const expression = "document.querySelector('dialog input[type=file]')"
+    const { objectId = '' } = (await devtools.send('Runtime.evaluate', { expression })).result
+    await devtools.send('DOM.setFileInputFiles', { objectId, files: [file] })
+    link.limit = 20 * MiB
     await dialog.getByRole('button', { name: 'Save' }).click()
     const bar = app.page.locator('footer progress')
     await eventually(
       'the progress is shown',
       async () => link.stalled.size > 0 && Number(await bar.getAttribute('value')) > MiB,
     )
-    await app.display.screenshot('/tmp/b-exp/upload.png') //SHOT
-    await app.page.keyboard.press('Escape')
-    await app.page.getByRole('button', { name: 'Cancel upload of' }).click()
+    await dialog.getByRole('button', { name: 'Cancel', exact: true }).click()
     await bar.waitFor({ state: 'detached' })
     await link.release()
   })
@@ -184,11 +183,9 @@ describe('transfers in the desktop app', needs.electron, () => {
     const before = await memory('VmRSS')
     const file = await downloadUntil(790 * MiB)
     expect(await readdir(target)).not.toContain('model.pt')
-    await app.display.screenshot('/tmp/b-exp/progress.png') //SHOT
     await lab.agents[0]?.kill()
     await link.release()
     await savedNotice(file)
-    console.log('GROWTH', before / MiB, ((await memory('VmHWM')) - before) / MiB) //SHOT
     expect((await memory('VmHWM')) - before).toBeLessThan(100 * MiB)
     const { items } = await lab
       .client()
