@@ -22,6 +22,7 @@ import { NewExperimentPage } from '../pages/new-experiment.ts'
 import { Shell } from '../pages/shell.ts'
 import { DesktopApp } from './app.ts'
 import { Display } from './display.ts'
+import { transferJourneys } from './transfers.ts'
 
 const exec = promisify(execFile)
 const installed = { electron: '/opt/submarine-console/submarine-console', isPackaged: true }
@@ -152,6 +153,7 @@ for step in range(1, 41):
     await form.submit()
     await expect.poll(() => new ExperimentPage(app.page).state(), longWait).toBe('Succeeded')
     expect((await new ExperimentPage(app.page).chart('loss')).last).toBeLessThan(0.1)
+    await app.page.getByText('Submitted circle').waitFor({ state: 'detached' })
     await screenshot('experiment')
   })
 
@@ -192,4 +194,6 @@ for step in range(1, 41):
     await other.page.getByRole('button', { name: 'Start', exact: true }).click()
     await new Shell(other.page).foot.waitFor(longWait)
   })
+
+  describe('transfers', () => transferJourneys(installed))
 })

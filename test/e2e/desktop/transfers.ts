@@ -5,14 +5,12 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import net from 'node:net'
 import os from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { digestOf } from '../../../client/transfer/part-file.ts'
-import { buildDesktop } from '../../../main/build.js'
 import { eventually, Lab, password } from '../../cluster/lab.ts'
-import { needs } from '../../setup/needs.ts'
 import { LoginPage } from '../pages/login.ts'
 import { Shell } from '../pages/shell.ts'
-import { DesktopApp } from './app.ts'
+import { type AppOptions, DesktopApp } from './app.ts'
 import { authorityOf, connect } from './journeys.ts'
 
 const MiB = 1024 ** 2
@@ -53,7 +51,7 @@ class Link {
   }
 }
 
-describe('transfers in the desktop app', needs.electron, () => {
+export function transferJourneys(options: Omit<AppOptions, 'home'>): void {
   let lab: Lab
   let link: Link
   let home: string
@@ -62,7 +60,6 @@ describe('transfers in the desktop app', needs.electron, () => {
   let experiment: string
 
   beforeAll(async () => {
-    await buildDesktop()
     lab = await Lab.start({ agents: 3 })
     const script = `cd "$SUBMARINE_OUTPUT" && mkdir -p plots/a && echo loss > plots/a/1.txt && ln -s a plots/latest &&
       echo trained && head -c 1G /dev/urandom > model.pt`
@@ -72,7 +69,7 @@ describe('transfers in the desktop app', needs.electron, () => {
     link = new Link(lab.agents[0]?.tls ?? 0)
     await once(link.server.listen(0, '127.0.0.1'), 'listening')
     home = await mkdtemp(path.join(os.tmpdir(), 'submarine-desktop-'))
-    app = await DesktopApp.start({ home })
+    app = await DesktopApp.start({ home, ...options })
     await connect(
       app.page,
       `127.0.0.1:${(link.server.address() as net.AddressInfo).port}`,
@@ -186,11 +183,13 @@ describe('transfers in the desktop app', needs.electron, () => {
     await lab.agents[0]?.kill()
     await link.release()
     await savedNotice(file)
-    expect((await memory('VmHWM')) - before).toBeLessThan(100 * MiB)
+    const grown = (await memory('VmHWM')) - before
+    console.log(`The main process grew by ${Math.round(grown / MiB)} MiB.`)
+    expect(grown).toBeLessThan(100 * MiB)
     const { items } = await lab
       .client()
       .call('experiments.artifacts', { params: { experiment }, query: { path: 'model.pt' } })
     expect(await digestOf(Buffer.from(file), () => undefined)).toBe(items[0]?.sha256)
     expect(await readdir(target)).toEqual(['model.pt'])
   }, 240_000)
-})
+}
