@@ -157,6 +157,8 @@ async function fetchFile(file: RemoteFile, context: FetchContext): Promise<void>
       isIntact = file.unsaved
         ? await download().then(() => part.size === file.bytes)
         : (await part.digestAfter(download, file.bytes, context.signal)) === file.sha256
+      // Another entry can have the temporary name, and its content must not get this file's name.
+      if (!part.isAt(path)) throw new NotSaved('its temporary file was replaced during the download')
     } finally {
       part.close()
     }

@@ -1,5 +1,14 @@
 import { createHash } from 'node:crypto'
-import { closeSync, constants, fstatSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  lstatSync,
+  openSync,
+  readSync,
+  writeSync,
+} from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { TrailingDigest } from './trailing-digest.ts'
 
@@ -56,6 +65,12 @@ export class PartFile {
       await trailing?.close()
     }
     return hashOf(this.#fd, () => signal.throwIfAborted())
+  }
+
+  /** Returns whether `path` is still this file. */
+  isAt(path: Buffer): boolean {
+    const found = lstatSync(path, { bigint: true, throwIfNoEntry: false })
+    return found?.ino === fstatSync(this.#fd, { bigint: true }).ino
   }
 
   close(): void {

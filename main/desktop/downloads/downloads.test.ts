@@ -171,12 +171,12 @@ const entry = (at: string, more = {}) => ({
   sha256: hash('sha256', content),
   ...more,
 })
+const listingOf = (response: http.ServerResponse, items: object[], next_page_token: string | null = null) =>
+  response
+    .writeHead(200, { 'content-type': 'application/json' })
+    .end(JSON.stringify({ items, next_page_token }))
 function downloadDirectory(directory: object, ...items: object[]) {
-  const listing: Responder = (response) =>
-    response
-      .writeHead(200, { 'content-type': 'application/json' })
-      .end(JSON.stringify({ items, next_page_token: null }))
-  responders = [listing, unreachable, whole]
+  responders = [(response) => listingOf(response, items), unreachable, whole]
   return downloads.start(downloadChannels['downloads.start'].in.parse({ name: 'top', directory }))
 }
 const volume = { kind: 'volume', volume: 'home', path: 'top' }
@@ -204,4 +204,25 @@ it.each([
 ])('a directory download fails as a whole if one entry fails with "%s"', async (why, bad) => {
   await downloadDirectory(volume, entry('top/good'), bad)
   expect([names(), reports]).toEqual([[], [expect.stringContaining(why)]])
+})
+
+const downloadVolume = () =>
+  downloads.start(downloadChannels['downloads.start'].in.parse({ name: 'top', directory: volume }))
+
+it("a directory's file cannot take the place of another file's verified download", async () => {
+  const part = `.submarine-${hash('sha256', 'run').slice(0, 16)}-${hash('sha256', content).slice(0, 12)}.part`
+  const impostor = entry(`top/${part}`, { bytes: 4, sha256: hash('sha256', 'evil') })
+  responders = [
+    (response) => listingOf(response, [impostor, entry('top/run')]),
+    async (response, request) => {
+      if (request.url?.endsWith('.part')) return response.end('evil')
+      // This file ends after the other one.
+      const isSaved = () => fs.readdirSync(path.join(directory, names()[0] ?? '', 'content')).length === 1
+      await vi.waitUntil(isSaved, 10_000)
+      return whole(response, request)
+    },
+  ]
+  const name = await downloadVolume()
+  expect(name && saved('run').toString()).toBe('')
+  expect([names(), reports]).toEqual([[], [expect.stringContaining('temporary file')]])
 })
