@@ -14,6 +14,7 @@ import type { Save } from './file.ts'
 
 /** The listing stays in memory during the download. */
 const maxEntries = 500_000
+const maxCharacters = 64_000_000
 
 type Entry = Omit<RemoteFile, 'source'> & { readonly archive_only?: boolean | undefined }
 interface Source extends FileRequests {
@@ -71,6 +72,7 @@ function fail({ path }: Entry, error: unknown): never {
 /** Returns the entries below `root`, with paths relative to it. */
 async function listAll(source: Source, root: string): Promise<RemoteFile[]> {
   const entries: RemoteFile[] = []
+  let characters = 0
   let page_token: string | undefined
   do {
     const page = await source.list({ list: 'all', page_size: 1000, page_token })
@@ -78,9 +80,11 @@ async function listAll(source: Source, root: string): Promise<RemoteFile[]> {
       if (entry.path === root && entry.type === 'directory') continue
       if (!isBelow(entry.path, root)) throw needsArchive(`${root} is not a plain directory`)
       if (entry.archive_only) throw needsArchive(`${entry.path} is too sparse or too deeply nested`)
+      characters += entry.path.length + (entry.target?.length ?? 0)
       entries.push({ ...entry, source: entry.path, path: entry.path.slice(root ? root.length + 1 : 0) })
     }
     if (entries.length > maxEntries) throw needsArchive(`The directory has more than ${maxEntries} entries`)
+    if (characters > maxCharacters) throw needsArchive("The directory's paths are too long in total")
     page_token = page.next_page_token ?? undefined
   } while (page_token)
   return entries

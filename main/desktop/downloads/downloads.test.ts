@@ -226,3 +226,13 @@ it("a directory's file cannot take the place of another file's verified download
   expect(name && saved('run').toString()).toBe('')
   expect([names(), reports]).toEqual([[], [expect.stringContaining('temporary file')]])
 })
+
+it('a directory download stops before long names fill the memory', async () => {
+  const link = entry('top/link', { type: 'symlink', target: 'x'.repeat(12_000) })
+  let pages = 0
+  responders = [
+    (response) => listingOf(response, Array<object>(1000).fill(link), ++pages < 10 ? 'next' : null),
+  ]
+  await downloadVolume()
+  expect([pages < 10, reports]).toEqual([true, [expect.stringContaining('too long')]])
+})
