@@ -1,4 +1,4 @@
-import { access, writeFile } from 'node:fs/promises'
+import { access, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkThisComputer } from '../client/this-computer.ts'
@@ -13,6 +13,7 @@ import { openHosts } from './desktop/hosts/open.ts'
 import { diagnostics } from './desktop/diagnostics.ts'
 import { Downloads } from './desktop/downloads/downloads.ts'
 import { causeText, createReport, type Report } from './desktop/failures.ts'
+import { saveFromSession } from './desktop/downloads/session.ts'
 import { Journal } from './desktop/journal.ts'
 import { linkHandlers } from './desktop/links.ts'
 import { LocalCluster, localHandlers } from './desktop/local-cluster.ts'
@@ -85,13 +86,20 @@ async function start(): Promise<void> {
     return supervised(created, journal.write)
   }
   // The window comes first, because the keyring can take any time.
-  const window = openConsole(openWindow, openInBrowser, (url) => void parts.downloads.start({ url }))
+  const window = openConsole(openWindow, openInBrowser, (url) => {
+    // A foreign frame's link can arrive here. With a name, nothing is requested before the user has agreed to save it.
+    void parts.downloads.start({ url, name: path.posix.basename(url.replace(/[?#].*/, '')) || 'download' })
+  })
   app.onSecondStart(window.toFront)
   const parts = await openParts(journal, window, report)
   const { store, cluster, local, vault } = parts
   const hosts = openHosts(app.dataFolder(), { agents, version: app.version(), shellReady }, store, cluster)
   const proxy = createApiProxy(cluster, () => learnMembers(store, cluster), journal.write)
   window.webContents.on('did-navigate', () => proxy.uploads.cancelAll())
+  const scratch = dataFile('session-downloads')
+  await rm(scratch, { recursive: true, force: true })
+  const onDownload = (item: Parameters<typeof saveFromSession>[0]) =>
+    void saveFromSession(item, parts.downloads, scratch).catch(journal.write)
   const bridge: Handlers = {
     ...createConnections(store, cluster, local),
     ...links,
@@ -106,7 +114,7 @@ async function start(): Promise<void> {
       if (setLanguage(language)) showMenu()
       return {}
     },
-    ...sessionHandlers(cluster, { openWindow, openInBrowser, isolatePartition }),
+    ...sessionHandlers(cluster, { openWindow, openInBrowser, isolatePartition, onDownload }),
   }
   serveBridge(ipc, bridge)
   serveScheme('app', createConsoleHandler(consoleFolder, proxy))

@@ -19,6 +19,7 @@ interface Desktop {
   readonly openWindow: (...args: Parameters<typeof createWindow>) => AppWindow
   readonly openInBrowser: (url: string) => void
   readonly isolatePartition: typeof isolatePartition
+  readonly onDownload: Parameters<typeof isolatePartition>[3]
 }
 
 /** Electron has no pop-up blocker. */
@@ -66,7 +67,12 @@ function openIsolated(desktop: Desktop, link: URL, closed: AbortController): voi
   // Without the prefix "persist:", nothing is written to disk.
   const partition = randomUUID()
   const clipboard = clipboardPolicy()
-  const clear = desktop.isolatePartition(partition, (url) => allowsSessionRequest(url, link.host), clipboard)
+  const clear = desktop.isolatePartition(
+    partition,
+    (url) => allowsSessionRequest(url, link.host),
+    clipboard,
+    desktop.onDownload,
+  )
   const isOwn = (url: string) => url.startsWith(`${link.origin}/`)
   const windows = new Set<{ destroy(): void }>()
   closed.signal.addEventListener('abort', () => {

@@ -1,4 +1,4 @@
-import { protocol, session } from 'electron'
+import { type DownloadItem, protocol, session } from 'electron'
 import { type PageRequest, stamped } from '../desktop/initiator.ts'
 import type { ClipboardPolicy } from '../desktop/clipboard.ts'
 
@@ -27,6 +27,7 @@ export function isolatePartition(
   partition: string,
   allowsRequest: (url: string) => boolean,
   clipboard: ClipboardPolicy,
+  onDownload: (item: DownloadItem) => void,
 ): () => void {
   const isolated = session.fromPartition(partition)
   setPermissions(clipboard.allows, isolated)
@@ -34,5 +35,6 @@ export function isolatePartition(
     (page, permission, done) => void clipboard.request(page, permission).then(done),
   )
   isolated.webRequest.onBeforeRequest(({ url }, done) => done({ cancel: !allowsRequest(url) }))
+  isolated.on('will-download', (_event, item) => onDownload(item))
   return () => void isolated.clearData().catch(console.error)
 }

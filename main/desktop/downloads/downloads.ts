@@ -27,6 +27,9 @@ export interface DownloadPorts {
   readonly retry?: { readonly limitMs: number; readonly pauseMs: number }
 }
 
+/** The page can make only the first kind of request. */
+type Request = DownloadRequest | { readonly name: string; readonly save: Save }
+
 interface Download {
   readonly view: DownloadView
   readonly stop: AbortController
@@ -61,7 +64,7 @@ export class Downloads {
   }
 
   /** Asks the user for a path, and resolves to it when the download is complete. After a cancel or a reported failure: "". */
-  async start(request: DownloadRequest): Promise<string> {
+  async start(request: Request): Promise<string> {
     const view = { id: randomUUID(), name: request.name ?? '', bytes: 0, total: null, isWaiting: false }
     const download = { view, stop: new AbortController() }
     const ended = this.#run(download, request).catch((cause: unknown) => {
@@ -81,7 +84,7 @@ export class Downloads {
     await Promise.all(this.#running.values())
   }
 
-  async #run({ view, stop }: Download, request: DownloadRequest): Promise<string> {
+  async #run({ view, stop }: Download, request: Request): Promise<string> {
     if (this.count >= maxDownloads)
       throw new Error(`${maxDownloads} downloads are already in progress. Wait until one has finished.`)
     const login = this.#cluster.token ? [this.#cluster.login().ended] : []
@@ -98,7 +101,8 @@ export class Downloads {
     }
   }
 
-  async #prepare(request: DownloadRequest, view: DownloadView, signal: AbortSignal): Promise<Save> {
+  async #prepare(request: Request, view: DownloadView, signal: AbortSignal): Promise<Save> {
+    if ('save' in request) return request.save
     if ('content' in request) return (target) => writeFile(target, request.content)
     const { transport, token } = this.#cluster
     if (!transport) throw new Error('No cluster is selected. Connect to a cluster first.')

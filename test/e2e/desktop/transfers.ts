@@ -134,6 +134,7 @@ export function transferJourneys(options: Omit<AppOptions, 'home'>): void {
 
   it('the desktop app shows and logs a failed download', async () => {
     await app.page.evaluate("void open('/api/v2/experiments/missing/archive')")
+    await saveAs('missing.tar')
     await app.display.dialog()
     await app.display.answer('Return')
     expect(await readFile(path.join(home, 'desktop.log'), 'utf8')).toMatch(/was not downloaded.*missing/)

@@ -109,28 +109,12 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     const file = path.join(temp, 'home/saved')
     await app.download(window.getByText('Download'), file)
     await expect.poll(() => readFile(file, 'utf8')).toBe('weights')
-  })
-
-  // After this test's cancelled navigation, Playwright's locators no longer work in `window`.
-  it("isolates a session's page from the desktop API, REST API, local ports and other sites", async () => {
-    const url = window.url()
-    const found = await window.evaluate(`(async () => ({
-      globals: ['desktop', 'require', 'process', 'opener'].filter((name) => window[name]),
-      cookie: document.cookie,
-      requests: await Promise.all(['/api/v2/me', 'app://console/api/v2/me', '${lab.agents[0]?.url}/gateway/v1/models']
-        .map((url) => fetch(url).then(({ status }) => status, () => 'blocked'))),
-      notifications: await Notification.requestPermission(),
-    }))()`)
-    expect(found).toEqual({
-      globals: [],
-      cookie: '',
-      requests: [401, 'blocked', 'blocked'],
-      notifications: 'denied',
-    })
-    await window.evaluate(`location = 'https://elsewhere.invalid/'`)
-    expect(await window.evaluate("fetch('file').then(() => location.href)")).toBe(url)
-    // Another local user can reach the port, but has no cookie.
-    expect((await request(url, { headers: { 'sec-fetch-site': 'none' } })).statusCode).toBe(401)
+    // The app's own dialog asks before it replaces a file, which Chromium's does not do on Linux.
+    await writeFile(file, 'mine')
+    await app.download(window.getByText('Download'), file)
+    expect((await app.display.dialog()).title).toBe('Replace file')
+    await app.display.answer('Right', 'Return')
+    await expect.poll(() => readFile(file, 'utf8')).toBe('weights')
   })
 
   it('lets a session write the clipboard, but read it only when the user pastes', async () => {
@@ -160,6 +144,28 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     await expect.poll(() => window.locator('input').inputValue(), slow).toBe('secret')
     await click(display, window.getByText('Write'), 1)
     await expect.poll(() => readClipboard(display), slow).toBe('copied')
+  })
+
+  // After this test's cancelled navigation, Playwright's locators no longer work in `window`.
+  it("isolates a session's page from the desktop API, REST API, local ports and other sites", async () => {
+    const url = window.url()
+    const found = await window.evaluate(`(async () => ({
+      globals: ['desktop', 'require', 'process', 'opener'].filter((name) => window[name]),
+      cookie: document.cookie,
+      requests: await Promise.all(['/api/v2/me', 'app://console/api/v2/me', '${lab.agents[0]?.url}/gateway/v1/models']
+        .map((url) => fetch(url).then(({ status }) => status, () => 'blocked'))),
+      notifications: await Notification.requestPermission(),
+    }))()`)
+    expect(found).toEqual({
+      globals: [],
+      cookie: '',
+      requests: [401, 'blocked', 'blocked'],
+      notifications: 'denied',
+    })
+    await window.evaluate(`location = 'https://elsewhere.invalid/'`)
+    expect(await window.evaluate("fetch('file').then(() => location.href)")).toBe(url)
+    // Another local user can reach the port, but has no cookie.
+    expect((await request(url, { headers: { 'sec-fetch-site': 'none' } })).statusCode).toBe(401)
   })
 
   it("shares a session window's cookies with its pop-ups, but not with other session windows", async () => {
