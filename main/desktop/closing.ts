@@ -1,5 +1,5 @@
 import type { MessageBoxSyncOptions } from 'electron'
-import { counted } from '../../contract/grammar/counted.ts'
+import { text } from './menu-text.ts'
 
 /** The window and app functions that `hideOnClose` needs. */
 export interface ClosingPorts {
@@ -45,15 +45,13 @@ export function hideOnClose(window: ClosingPorts, hasTray: boolean): void {
 }
 
 function mayCancelDownloads(window: ClosingPorts): boolean {
-  const count = window.downloadCount()
-  if (!count) return true
+  if (!window.downloadCount()) return true
   window.toFront()
-  const detail = `Quitting cancels ${counted(count, 'download')}, and deletes the incomplete files.`
   const question = {
-    title: 'Download in progress',
-    message: 'Quit the app?',
-    detail,
-    buttons: ['Stay', 'Quit'],
+    title: text('downloading'),
+    message: text('askQuit'),
+    detail: text('quitCancels'),
+    buttons: [text('stay'), text('quit')],
   }
   return window.ask({ ...question, type: 'question', defaultId: 0, cancelId: 0 }) === 1
 }

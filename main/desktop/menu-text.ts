@@ -1,4 +1,4 @@
-/** The text of the menus and the find bar, in English and Chinese. Electron's own labels are only in English. */
+/** The text of the menus, the dialogs and the find bar, in English and Chinese. Electron's own labels are only in English. */
 const texts = {
   cluster: ['Cluster', '集群'],
   connections: ['Connections…', '连接…'],
@@ -30,6 +30,19 @@ const texts = {
   copyLink: ['Copy link address', '复制链接地址'],
   copyImage: ['Copy image', '复制图片'],
   cancel: ['Cancel', '取消'],
+  save: ['Save', '保存'],
+  saveInto: ['Choose where to save', '选择保存位置：'],
+  replaceTitle: ['Replace file', '替换文件'],
+  askReplace: ['This file already exists. Replace it?', '此文件已存在。要替换吗？'],
+  otherName: ['Choose another name', '选择其他名称'],
+  replace: ['Replace', '替换'],
+  downloading: ['Download in progress', '正在下载'],
+  askQuit: ['Quit the app?', '要退出应用吗？'],
+  quitCancels: [
+    'Quitting cancels the downloads, and deletes the incomplete files.',
+    '退出将取消下载，并删除未完成的文件。',
+  ],
+  stay: ['Stay', '留下'],
   askPaste: ['Let this session read your clipboard once?', '允许此会话读取一次剪贴板吗？'],
 } as const
 export type TextName = keyof typeof texts

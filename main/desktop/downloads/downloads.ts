@@ -21,7 +21,7 @@ const maxDownloads = 8
 
 export interface DownloadPorts {
   /** Shows the native dialog, which confirms replacing a file. Resolves to "" if the user cancels it. */
-  readonly askWhereToSave: (name: string) => Promise<string>
+  readonly askWhereToSave: (name: string, isDirectory: boolean) => Promise<string>
   readonly report: Report
   /** `limitMs` is how long a download may make no progress, and `pauseMs` the time between two tries. */
   readonly retry?: { readonly limitMs: number; readonly pauseMs: number }
@@ -91,10 +91,14 @@ export class Downloads {
     const signal = AbortSignal.any([stop.signal, ...login])
     try {
       const save = await this.#prepare(request, view, signal)
-      const target = await unlessAborted(this.#ports.askWhereToSave(plainName(view.name)), signal)
+      const isDirectory = 'directory' in request
+      const target = await unlessAborted(
+        this.#ports.askWhereToSave(plainName(view.name), isDirectory),
+        signal,
+      )
       if (!target) return ''
       view.name = path.basename(target)
-      await saveAs(target, 'directory' in request, save, this.#toolsFor(view, signal))
+      await saveAs(target, isDirectory, save, this.#toolsFor(view, signal))
       return target
     } catch (error) {
       throw login[0]?.aborted ? new Error('You logged out, or switched to another cluster.') : error
@@ -179,8 +183,9 @@ const isTemporary = (error: unknown) =>
   error instanceof Interrupted || failedWith(error, 'no_leader', 'node_unreachable', 'busy')
 
 function explained(error: unknown): string {
-  if ((error as NodeJS.ErrnoException).code === 'ENOSPC')
-    return 'The disk is full. Free some space, or choose another disk.'
+  const { code } = error as NodeJS.ErrnoException
+  if (code === 'ENOSPC') return 'The disk is full. Free some space, or choose another disk.'
+  if (code === 'EACCES' || code === 'EROFS') return 'You cannot write to that directory. Choose another one.'
   if (isTemporary(error))
     return `${causeText(error)} Check the connection and the cluster, then download again.`
   return error instanceof ProblemError ? `${error.message} ${error.hint}` : causeText(error)

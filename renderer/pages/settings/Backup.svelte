@@ -1,8 +1,10 @@
 <script lang="ts">
   import Download from '@lucide/svelte/icons/download'
+  import { untrack } from 'svelte'
   import type { AuditRecord } from '../../../contract/api/audit.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/backup.ts'
+  import { downloads } from '../../state/downloads.svelte.ts'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
@@ -27,7 +29,12 @@
     return null
   }
   const last = new Reading(newest)
-  void last.refresh()
+  // In the desktop app, the download goes on after the dialog has closed.
+  const downloadCount = $derived(downloads.items.length)
+  $effect(() => {
+    void downloadCount
+    void untrack(() => last.refresh())
+  })
 
   function closed() {
     taking = false

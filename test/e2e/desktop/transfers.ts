@@ -116,10 +116,13 @@ export function transferJourneys(options: Omit<AppOptions, 'home'>): void {
     return file
   }
 
-  it('the desktop app saves a directory, and asks before a log replaces a file', async () => {
+  it('the desktop app saves a directory beside an earlier one, and asks before a log replaces a file', async () => {
     await open('artifacts')
-    await button('Download plots').click()
-    await savedNotice(await saveAs('plots'))
+    for (const name of ['plots', 'plots-2']) {
+      await button('Download plots').click()
+      await app.display.saveAs(target)
+      await savedNotice(path.join(target, name))
+    }
     const file = path.join(target, 'plots/a/1.txt')
     expect(await readFile(path.join(target, 'plots/latest/1.txt'), 'utf8')).toBe('loss\n')
 
