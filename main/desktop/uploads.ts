@@ -2,10 +2,12 @@ import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { readGitRules } from '../../cli/code-upload/git-rules.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
-import type { UploadTracker } from './upload-tracker.ts'
 
 /** Gives the page the ignore rules that are outside a chosen directory, and control of its uploads. */
-export const uploadHandlers = (env: NodeJS.ProcessEnv, tracker: UploadTracker): HandlersOf<'uploads'> => ({
+export const uploadHandlers = (
+  env: NodeJS.ProcessEnv,
+  tracker: { sent(id: string): number; cancel(id: string): void },
+): HandlersOf<'uploads'> => ({
   'uploads.progress': async ({ id }) => ({ sent: tracker.sent(id) }),
   'uploads.cancel': async ({ id }) => {
     tracker.cancel(id)

@@ -10,7 +10,6 @@ import type { Terminal } from '../../../cli/terminal.ts'
 import { ignoredData } from '../../../contract/workload/ignored-data.ts'
 import { makeDesktopApi } from '../../../main/bridge/preload.ts'
 import type { In } from '../../../main/bridge/contract.ts'
-import { UploadTracker } from '../../../main/desktop/upload-tracker.ts'
 import { uploadHandlers } from '../../../main/desktop/uploads.ts'
 import { folderOf } from './folder.ts'
 import { commands } from '../../../test/setup/needs.ts'
@@ -56,7 +55,7 @@ async function pickedFolder(root: string, inDesktop: boolean) {
   const desktop = makeDesktopApi(
     async (_, request) => ({
       ok: true,
-      value: await uploadHandlers(env, new UploadTracker())['uploads.gitRules'](
+      value: await uploadHandlers(env, { sent: () => 0, cancel: () => undefined })['uploads.gitRules'](
         request as In<'uploads.gitRules'>,
       ),
     }),
