@@ -39,13 +39,15 @@ const forOthers: Partial<Record<RouteId, string>> = {
 it('every API route has a CLI command or is listed as an exception', async () => {
   const names = await readdir(import.meta.dirname, { recursive: true })
   const files = names.filter((name) => /\.ts$/.test(name) && !/\.test\.ts$|^testing/.test(name))
-  // Shells and uploads use code that the console shares.
+  // Shells, transfers and joins use code that the console shares.
   const texts = [
     ...files,
     '../contract/api/shell-client.ts',
     '../contract/trees/upload.ts',
     '../contract/trees/large-files.ts',
     '../contract/api/image-upload.ts',
+    '../client/transfer/fetch-files.ts',
+    '../onboarding/install/download.ts',
   ].map((name) => readFile(path.join(import.meta.dirname, name), 'utf8'))
   const source = (await Promise.all(texts)).join('\n')
   // Every kind of resource gets all verbs but `set` from commands/resources.ts.

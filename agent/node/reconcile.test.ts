@@ -142,7 +142,7 @@ test('runs a scheduled task, saves its log and outputs, and reports each state',
 
 test('hands over the GPU during a slow save, and finishes that save after a crash of the host', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ gpus: ['GPU-1'] }))
-  const nodes = cluster.state().nodes.set('node-1', { inventory: { state_level: 3 } } as never)
+  const nodes = cluster.state().nodes.set('node-1', { inventory: { state_level: 3, gpus: [] } } as never)
   cluster.change({ state: { nodes } })
   const replicate = vi.spyOn(blobs, 'replicate').mockImplementation(async () => {
     await until(() => !running.size)

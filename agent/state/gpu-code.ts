@@ -34,7 +34,7 @@ export const checksCode = ({ cluster }: WorkloadSpec, { resources, env }: RoleSp
 
 /** Returns the constraints for the code of a spec's serving images and package builds. */
 export const codeConstraints = (state: State, spec: WorkloadSpec): Constraint[] =>
-  Object.values(spec.roles)
-    .filter((role) => checksCode(spec, role))
-    .flatMap((role) => role.gpu_code ?? builtCodeOf(state, role) ?? [])
-    .map(codeConstraint)
+  Object.values(spec.roles).flatMap((role) => {
+    const code = role.gpu_code ?? builtCodeOf(state, role)
+    return code && checksCode(spec, role) ? codeConstraint(code) : []
+  })

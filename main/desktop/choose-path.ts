@@ -3,12 +3,19 @@ import path from 'node:path'
 import type { BaseWindow, Dialog, OpenDialogOptions } from 'electron'
 import { text } from './menu-text.ts'
 
+/** Returns a function that asks where to save a file or a directory. Its dialog starts where the last one was saved. */
+export function saveDialog(dialog: Dialog, parent: () => BaseWindow | null, firstDirectory: () => string) {
+  let lastDirectory: string | undefined
+  return async (name: string, isDirectory = false): Promise<string> => {
+    const choose = isDirectory ? chooseNewDirectory : choosePath
+    const chosen = await choose(dialog, parent(), path.join(lastDirectory ?? firstDirectory(), name))
+    if (chosen) lastDirectory = path.dirname(chosen)
+    return chosen
+  }
+}
+
 /** Resolves to a path that is free or that the user has agreed to replace, or to "" after a cancel. */
-export async function choosePath(
-  dialog: Dialog,
-  parent: BaseWindow | null,
-  defaultPath: string,
-): Promise<string> {
+async function choosePath(dialog: Dialog, parent: BaseWindow | null, defaultPath: string): Promise<string> {
   const options = { title: `${text('save')} ${path.basename(defaultPath)}`, defaultPath }
   // Without a parent, the dialog can open behind the window.
   const { filePath: file } = await (parent
@@ -26,7 +33,7 @@ export async function choosePath(
  * Asks for a parent, and resolves to a free path in it, or to "" after a cancel. Given the name of an existing directory,
  * GTK's save dialog would close as if it had been cancelled.
  */
-export async function chooseNewDirectory(
+async function chooseNewDirectory(
   dialog: Dialog,
   parent: BaseWindow | null,
   defaultPath: string,

@@ -1,6 +1,5 @@
-import path from 'node:path'
 import { app, BrowserWindow, dialog, shell } from 'electron'
-import { chooseNewDirectory, choosePath } from '../desktop/choose-path.ts'
+import { saveDialog } from '../desktop/choose-path.ts'
 import type { LinkOpener } from '../desktop/links.ts'
 
 interface Dialogs {
@@ -8,8 +7,6 @@ interface Dialogs {
   /** Empty when it was cancelled. */
   readonly askWhereToSave: (name: string, isDirectory?: boolean) => Promise<string>
 }
-
-let lastDirectory: string | undefined
 
 /** Native dialogs and the default browser. */
 export const dialogs: LinkOpener & Dialogs = {
@@ -26,11 +23,9 @@ export const dialogs: LinkOpener & Dialogs = {
   },
   showError: (message, detail) => dialog.showMessageBox({ type: 'error', message, detail }),
   openLink: (url) => shell.openExternal(url),
-  askWhereToSave: async (name, isDirectory) => {
-    const suggested = path.join(lastDirectory ?? app.getPath('downloads'), name)
-    const choose = isDirectory ? chooseNewDirectory : choosePath
-    const chosen = await choose(dialog, BrowserWindow.getFocusedWindow(), suggested)
-    if (chosen) lastDirectory = path.dirname(chosen)
-    return chosen
-  },
+  askWhereToSave: saveDialog(
+    dialog,
+    () => BrowserWindow.getFocusedWindow(),
+    () => app.getPath('downloads'),
+  ),
 }

@@ -18,6 +18,7 @@ interface Selection {
 const inShell = /^CUDA_VISIBLE_DEVICES=(\d[\d, ]{0,60})$/
 const inPython =
   /\benviron\[["']CUDA_VISIBLE_DEVICES["']\] {0,9}= {0,9}["'](\d[\d, ]{0,60})["'] {0,99}(?:;|\r?$)/
+const mayMatter = /CUDA_VISIBLE_DEVICES|^cd$|\.(?:py|sh)\b/
 /** A word after which an assignment still takes effect. */
 const beforeAssignment = /^(?:\w+=|(?:export|env|exec|time|nohup)$)/
 /** A program that runs the script among its arguments, such as `bash`, `torchrun` or `srun`. */
@@ -86,6 +87,8 @@ function readShell(text: string, start: string): { selections: Selection[]; scri
   let directory = start
   const resolved = (file: string) => (file.startsWith('/') || !directory ? file : `${directory}/${file}`)
   for (const statement of unconditionalStatements(text)) {
+    // Unquoting is slow, and a script can have 30,000 statements.
+    if (!statement.some((word) => mayMatter.test(word.text))) continue
     const words = statement.map((word) => splitWords(word.text)[0] ?? '')
     const program = words.findIndex((word) => !beforeAssignment.test(word))
     const assignments = program < 0 ? words : words.slice(0, program)
