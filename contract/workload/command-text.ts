@@ -32,6 +32,8 @@ export function commandText(words: readonly string[]): string {
 
 /** Splits text into words by a shell's rules for quotes, and expands nothing. A quote that is not closed is kept. */
 export function splitWords(text: string): string[] {
+  // Scripts are split word by word, and most words have no quotes.
+  if (!/['"\\]/.test(text)) return text.match(/\S+/g) ?? []
   const quoted = /'([^']*)'|"((?:\\.|[^"\\])*)"|\\(.)/gs
   const unquote = (_: string, single?: string, double?: string, escaped = '') =>
     single ?? double?.replace(/\\(["\\$`])/g, '$1') ?? escaped
