@@ -7,7 +7,7 @@ import { pathOf, withoutSynonyms } from './synonyms.ts'
 import { runCli } from './testing/run-cli.ts'
 import { processTerminal } from './terminal.ts'
 
-// Enforces "Add a CLI command" in CONTRIBUTING.md.
+// Enforces "Add a CLI command" in docs/recipes.md.
 
 const program = await createProgram({ terminal: processTerminal(), loadAgent }, '0')
 const below = (group: Command): Command[] => group.commands.flatMap((one) => [one, ...below(one)])

@@ -16,10 +16,7 @@ export interface Candidate {
 /** The leader's next membership action. */
 export type Step = { readonly change: ConfChange } | { readonly handTo: NodeId }
 
-/**
- * Returns the target number of voters: 1 for up to two nodes, then 3, 5 or 7, up to `most` (docs/architecture.md,
- * decision 10).
- */
+/** Returns the target number of voters: 1 for up to two nodes, then 3, 5 or 7, up to `most`. */
 export function wantedVoters(nodes: number, most = 5): number {
   return [7, 5, 3].find((count) => count <= Math.min(nodes, most)) ?? 1
 }

@@ -9,7 +9,7 @@ const mostKeys = 100
 
 /**
  * Sends cluster keys over mutual TLS: to a learner before its promotion, and to all voters during a rotation. Only the
- * leader may send them, and the receiver writes them to disk before it responds (docs/architecture.md, decision 11).
+ * leader may send them, and the receiver writes them to disk before it responds.
  */
 export class KeyHandover {
   readonly #cluster: Pick<Cluster, 'peers' | 'status'>

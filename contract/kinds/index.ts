@@ -13,7 +13,7 @@ import { storageKind } from './storage.ts'
 import { templateKind } from './template.ts'
 import { volumeKind } from './volume.ts'
 
-/** Every kind of resource, by name. CONTRIBUTING.md shows how to add one. */
+/** Every kind of resource, by name. docs/recipes.md shows how to add one. */
 export const kinds = {
   project: projectKind,
   template: templateKind,
