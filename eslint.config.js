@@ -41,7 +41,7 @@ const impureImports = {
   paths: [{ name: 'node:crypto', allowImportNames: ['hash', 'createHash'], message }],
 }
 
-// With types, the linter rebuilds the API's types for each component, which takes seconds. Only .ci/full pays for that.
+// With types, the linter rebuilds the API's types for each component, which takes seconds. Only the suite typed-eslint pays for that.
 const withTypes = Boolean(process.env.LINT_FULL)
 
 export default defineConfig(

@@ -29,7 +29,7 @@ const serial = {
   expect: { poll: { timeout: 20_000 } },
 }
 
-// CONTRIBUTING.md describes the tiers. No project retries tests: see test/setup/quarantine.ts.
+// docs/testing.md describes the tiers. No project retries tests: see test/setup/quarantine.ts.
 export default defineConfig({
   test: {
     reporters: ['default', new SkipReport()],

@@ -1,10 +1,14 @@
-# Functions shared by .ci/run and .ci/full. Time limits are whole minutes, such as 15m.
+# Functions shared by the scripts in .ci/. Time limits are whole minutes, such as 15m.
 # shellcheck shell=bash
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 
-# shellcheck disable=SC2034 # The script that sources this one uses it.
 install=(node --input-type=module -e 'import("./cli/install.js").then(({ ensureInstalled }) => ensureInstalled())')
+
+# run_suites SCRIPT ARGUMENT…: becomes the runner of the suites.
+run_suites() {
+  "${install[@]}" && exec node cli/node24.js test/full/main.ts "$@"
+}
 
 # deadline LIMIT: sets the time limit for all steps together.
 deadline() {

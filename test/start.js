@@ -45,7 +45,7 @@ const tiers = {
       alwaysInstall: true,
       console: suites.some((suite) => suite.console),
       env: args.includes('--quick') ? { SUBMARINE_TEST_QUICK: '1' } : {},
-      vitest: ['--project', 'interop', ...suites.map(({ name }) => `test/interop/${name}/`), ...rest],
+      vitest: ['--project', 'interop', ...rest],
     }
   },
   proofs: (args) => ({ packages: [], vitest: ['--project', 'proofs', ...args] }),

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { isTestCode } from '../lint/sources.ts'
-import { root, type Suite, suites } from './suites.ts'
+import { reportFile, root, type Suite, suites } from './suites.ts'
 
 /** Runs git, and splits its output at NUL characters. */
 const git = (cwd: string, ...args: string[]) =>
@@ -21,10 +21,13 @@ export const changedFiles = (checkout: string, ref: string): string[] => [
   ...git(checkout, 'ls-files', '--others', '--exclude-standard', '-z'),
 ]
 
-/** Returns a digest of the commit and of all uncommitted changes. */
+export const commitOf = (checkout: string) => git(checkout, 'rev-parse', 'HEAD').join().slice(0, 8)
+
+/** Returns a digest of the commit and of all uncommitted changes, except the report that a run writes. */
 export function revisionOf(checkout: string): string {
-  const digest = createHash('sha256').update(git(checkout, 'rev-parse', 'HEAD').join())
+  const digest = createHash('sha256').update(commitOf(checkout))
   for (const name of changedFiles(checkout, 'HEAD').sort()) {
+    if (name === reportFile) continue
     const file = path.join(checkout, name)
     const stats = lstatSync(file, { throwIfNoEntry: false })
     digest.update(`${name}\0${stats?.mode}\0`).update(stats?.isFile() ? readFileSync(file) : '')

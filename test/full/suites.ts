@@ -1,16 +1,19 @@
-// The suites of .ci/full. An interop suite names the paths that it covers in its own suite.json.
+// All suites. An interop suite names the paths that it covers in its own suite.json.
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { extended } from '../../vitest.config.ts'
 import { readSuites } from '../interop/suites.js'
+import { gate } from './gate.ts'
 
 export const root = path.join(import.meta.dirname, '../..')
+export const reportFile = 'docs/compatibility.md'
 
 export interface Suite {
   readonly name: string
+  readonly kind: 'gate' | 'compatibility'
   /** A line for Bash. */
   readonly command: string
-  /** The suite's own files and directories. This list and the next are empty for the steps of .ci/run. */
+  /** The suite's own files and directories. This list and the next are empty for a suite that checks everything. */
   readonly files: readonly string[]
   /** Prefixes of the product's paths whose changes the suite should check. */
   readonly covers: readonly string[]
@@ -32,8 +35,8 @@ export const slowSystemTests = [
 /** A slow system test belongs to the first group with a pattern that matches it. */
 const groups: Record<string, { tests: string; covers: string }> = {
   recovery: {
-    tests:
-      'test/cluster/{crash,durability,host-crash,loss,outputs,recovery,replicas}.* test/docker/no-leader.*',
+    tests: `test/cluster/{crash,durability,host-crash,loss,outputs,recovery,replicas}.* test/docker/no-leader.*
+      test/e2e/retention.*`,
     covers: `agent/recovery/ agent/store/ agent/cluster/ agent/controllers/node-watch/ agent/node/outputs/
       agent/node/watch/lease/ raft/storage/`,
   },
@@ -54,7 +57,7 @@ const groups: Record<string, { tests: string; covers: string }> = {
       cli/commands/experiments/ cli/copy/`,
   },
   isolation: {
-    tests: 'test/isolation/**',
+    tests: 'test/isolation/** test/e2e/{security,tenants}.*',
     covers: `agent/node/host/disk/ agent/node/host/mounts/ agent/node/watch/ agent/node/outputs/
       agent/node/runtimes/docker/ agent/node/image-build/ agent/store/trees/ agent/net/ agent/http/pace.ts`,
   },
@@ -81,13 +84,32 @@ const groups: Record<string, { tests: string; covers: string }> = {
 const groupOf = (file: string) =>
   Object.values(groups).find(({ tests }) => words(tests).some((pattern) => path.matchesGlob(file, pattern)))
 
-const step = (name: string, command: string): Suite => ({ name, command, files: [], covers: [] })
+const step = (name: string, command: string) => ({ name, command, files: [], covers: [] })
 
-export const suites: readonly Suite[] = [
-  step('lint', 'LINT_FULL=1 npm run lint'),
+/** Returns a suite for each file that the gate takes out of an interop suite, and one for the other files. */
+function splitInterop({ name, covers = [] }: { name: string; covers?: string[] }) {
+  const directory = `test/interop/${name}/`
+  const fileOf = (part: string) => `test/interop/${part.replace('.', '/')}.test.ts`
+  const all = find(`${directory}**/*.test.ts`)
+  const parts = all.map((file) => `${name}.${path.basename(file, '.test.ts')}`)
+  const taken = parts.filter((part) => gate.includes(part))
+  const rest = parts.filter((part) => !gate.includes(part))
+  const suite = (title: string, selected: string[]) => ({
+    name: title,
+    command: `npm run test:interop -- ${taken.length ? selected.join(' ') : name}`,
+    files: [directory, ...selected.map(fileOf)],
+    covers,
+  })
+  return [...taken.map((part) => suite(part, [part])), suite(name, rest)]
+}
+
+const defined: Omit<Suite, 'kind'>[] = [
+  step('lint', 'npm run lint'),
   step('types', 'npm run types'),
   step('unit', 'npm test'),
   step('system', 'npm run test:system'),
+  step('quick-interop', 'npm run test:interop -- --quick'),
+  step('typed-eslint', 'LINT_FULL=1 npm run lint:eslint'),
   ...Object.entries(groups).map(([name, group]) => {
     const files = slowSystemTests.filter((file) => groupOf(file) === group)
     return { name, command: `npm run test:system -- ${files.join(' ')}`, files, covers: words(group.covers) }
@@ -110,10 +132,17 @@ export const suites: readonly Suite[] = [
     files: find('test/electron/*.test.ts'),
     covers: ['main/', 'resources/console-package/'],
   },
-  ...readSuites().map(({ name, covers = [] }) => ({
-    name,
-    command: `npm run test:interop -- ${name}`,
-    files: [`test/interop/${name}/`, ...find(`test/interop/${name}/**/*.test.ts`)],
-    covers,
-  })),
+  ...readSuites().flatMap(splitInterop),
+]
+
+/** The gate's suites in its order, and then all others. */
+export const suites: readonly Suite[] = [
+  ...gate.map((name): Suite => {
+    const suite = defined.find((one) => one.name === name)
+    if (!suite) throw new Error(`Suite ${name} not found. Correct test/full/gate.ts.`)
+    return { ...suite, kind: 'gate' }
+  }),
+  ...defined
+    .filter(({ name }) => !gate.includes(name))
+    .map((suite): Suite => ({ ...suite, kind: 'compatibility' })),
 ]

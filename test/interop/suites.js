@@ -22,7 +22,8 @@ export function readSuites() {
 }
 
 /**
- * Splits `[NAME…] [--quick] [Vitest options…]` into the chosen suites and the options for Vitest.
+ * Splits `[NAME…] [--quick] [Vitest options…]` into the chosen suites and the arguments for Vitest. The name
+ * `SUITE.FILE` selects only FILE.test.ts.
  * Throws an error that lists the suites if a name is unknown.
  */
 export function chooseSuites(args) {
@@ -30,13 +31,18 @@ export function chooseSuites(args) {
   const others = args.filter((arg) => arg !== '--quick')
   const firstOption = others.findIndex((arg) => arg.startsWith('-'))
   const names = firstOption < 0 ? others : others.slice(0, firstOption)
-  const unknown = names.find((name) => !all.some((suite) => suite.name === name))
+  const filterOf = (name) => (name.includes('.') ? `${name.replace('.', '/')}.test.ts` : `${name}/`)
+  const unknown = names.find((name) => !existsSync(path.join(directory, filterOf(name))))
   if (unknown !== undefined) {
     const list = all.map(({ name, description = '' }) => `  ${name.padEnd(14)}${description}`)
     throw new Error(`Interop suite ${unknown} not found. The suites are:\n${list.join('\n')}`)
   }
   const quick = args.includes('--quick')
   const everything = names.length === 0 && !quick
-  const suites = all.filter((suite) => everything || names.includes(suite.name) || (quick && suite.quick))
-  return { suites, rest: others.slice(names.length) }
+  const unnamed = all.filter((suite) => everything || (quick && suite.quick))
+  const filters = [...names, ...unnamed.map(({ name }) => name)].map(filterOf)
+  return {
+    suites: all.filter(({ name }) => filters.some((filter) => filter.startsWith(`${name}/`))),
+    rest: [...filters.map((filter) => `test/interop/${filter}`), ...others.slice(names.length)],
+  }
 }

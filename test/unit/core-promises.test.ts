@@ -1,4 +1,4 @@
-// Checks the table "Core promises" in CONTRIBUTING.md. Other ways to skip a test fail CI in test/setup/skips.ts.
+// Checks the table "Core promises" in docs/testing.md. Other ways to skip a test fail CI in test/setup/skips.ts.
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -30,7 +30,7 @@ test.for([
   'Data of the last release',
 ])('CI tests the core promise "%s" with real agents', (promise) => {
   const row = new RegExp(`^\\| ${promise} +\\| \`(.+)\` +\\| (.+?) +\\|$`, 'm')
-  const [, file = '', title = ''] = row.exec(read('CONTRIBUTING.md')) ?? []
+  const [, file = '', title = ''] = row.exec(read('docs/testing.md')) ?? []
   expect(systemFiles()).toContain(path.normalize(file))
   const [before = '', after] = read(file).split(title)
   expect(after, `${file} has the test "${title}"`).toBeDefined()

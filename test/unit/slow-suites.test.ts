@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { changedFiles, selectSuites } from '../full/changes.ts'
-import { resultsDirectory, runSuites } from '../full/run.ts'
-import { root, slowSystemTests, suites } from '../full/suites.ts'
+import { renderReport } from '../full/report.ts'
+import { type Options, runSuite } from '../full/run.ts'
+import { reportFile, root, slowSystemTests, suites } from '../full/suites.ts'
 import { allOf, commands, needs } from '../setup/needs.ts'
 
 const touchedBy = (file: string) => selectSuites([file]).selected.map(({ name }) => name)
@@ -13,7 +14,14 @@ const touchedBy = (file: string) => selectSuites([file]).selected.map(({ name })
 it('gives each slow suite a unique name, tests, and covered paths that exist', () => {
   expect(new Set(suites.map(({ name }) => name)).size).toBe(suites.length)
   const empty = suites.filter(({ files, covers }) => !files.length || !covers.length)
-  expect(empty.map(({ name }) => name)).toEqual(['lint', 'types', 'unit', 'system'])
+  expect(empty.map(({ name }) => name)).toEqual([
+    'lint',
+    'types',
+    'unit',
+    'system',
+    'quick-interop',
+    'typed-eslint',
+  ])
   const stale = suites.flatMap(({ name, covers }) =>
     covers
       .filter((prefix) => !globSync(`${prefix}*`, { cwd: root }).length)
@@ -22,11 +30,40 @@ it('gives each slow suite a unique name, tests, and covered paths that exist', (
   expect(stale).toEqual([])
 })
 
-it('runs every slow test in a suite of .ci/full', () => {
+it('runs every slow test in exactly one suite', () => {
   const assigned = suites.filter(({ name }) => name !== 'oldest-docker').flatMap(({ files }) => files)
   const slow = [...slowSystemTests, ...globSync('test/{interop,proofs,electron}/**/*.test.ts', { cwd: root })]
   expect(slow).toContain('test/e2e/demo.test.ts')
-  expect(slow.filter((file) => !assigned.includes(file))).toEqual([])
+  expect(slow.filter((file) => assigned.filter((one) => one === file).length !== 1)).toEqual([])
+})
+
+it('has the checks of .ci/run in the gate', () => {
+  const steps = readFileSync(path.join(root, '.ci/run'), 'utf8')
+    .replaceAll(' --silent', '')
+    .match(/npm .*/g)
+  const gate = suites.filter(({ kind }) => kind === 'gate')
+  expect(gate.slice(0, steps?.length).map(({ command }) => command)).toEqual(steps)
+})
+
+it('has a row for each compatibility suite, which `.ci/compatibility --report` adds', () => {
+  const names = suites.filter(({ kind }) => kind === 'compatibility').map(({ name }) => name)
+  const report = readFileSync(path.join(root, reportFile), 'utf8')
+  expect(report).toBe(renderReport(names, [], report))
+})
+
+it('replaces only the rows of the compatibility suites that have run', () => {
+  const ran = { date: '2027-01-02', commit: 'abc', revision: '', conditions: '' }
+  const old = { name: 'a', status: 'passed', seconds: 90, counts: [2, 0, 1], ran } as const
+  const before = renderReport(['a', 'b', 'gone'], [old, { ...old, name: 'b' }], '')
+  const results = [
+    { name: 'a', status: 'interrupted', seconds: 1, counts: [] },
+    { ...old, name: 'b', status: 'failed', counts: [] },
+  ] as const
+  expect(renderReport(['a', 'b', 'c'], results, before).split('\n').slice(-4, -1)).toEqual([
+    '| a | passed (1 skipped) | 2027-01-02 | abc | 1.5 min |',
+    '| b | failed | 2027-01-02 | abc | 1.5 min |',
+    '| c | not run yet | | | |',
+  ])
 })
 
 it.each([
@@ -45,7 +82,7 @@ it('names the changed product files that no slow suite covers', () => {
   expect(selectSuites(changed)).toEqual({ selected: [], uncovered: ['cli/synonyms.ts'] })
 })
 
-describe('.ci/full in a checkout', allOf(needs.git, commands('setsid')), () => {
+describe('suites in a checkout', allOf(needs.git, commands('setsid')), () => {
   let checkout: string
   const sh = (line: string) => execFileSync('sh', ['-ec', line], { cwd: checkout, stdio: 'pipe' })
   const commit = 'git add -A; git -c user.name=a -c user.email=a@b -c commit.gpgsign=false commit -m c'
@@ -57,13 +94,23 @@ describe('.ci/full in a checkout', allOf(needs.git, commands('setsid')), () => {
   })
   afterEach(() => rmSync(checkout, { recursive: true }))
 
-  async function run(lines: Record<string, string>, more = {}) {
-    const all = Object.entries(lines).map(([name, command]) => ({ name, command }))
+  async function run(lines: Record<string, string>, more: Partial<Options> = {}) {
     const { signal } = new AbortController()
-    const options = { checkout, timeoutMs: 60_000, fresh: false, signal, print: () => undefined, ...more }
-    return (await runSuites(all, options)).map(({ status, counts }) => [status, ...counts].join(' '))
+    const options: Options = {
+      script: 'full',
+      checkout,
+      timeoutMs: 60_000,
+      fresh: false,
+      signal,
+      print: () => undefined,
+      ...more,
+    }
+    const results = []
+    for (const [name, command] of Object.entries(lines))
+      results.push(await runSuite({ name, command }, options))
+    return results.map(({ status, counts }) => [status, ...counts].join(' '))
   }
-  const logOf = (name: string) => readFileSync(path.join(checkout, resultsDirectory, `${name}.log`), 'utf8')
+  const logOf = (name: string) => readFileSync(path.join(checkout, `test-results/full/${name}.log`), 'utf8')
 
   it('counts renamed, deleted, uncommitted and untracked files as changed', () => {
     sh(`git mv a moved; ${commit}; rm b; echo more >>c; touch 'new ü'`)
@@ -77,7 +124,11 @@ describe('.ci/full in a checkout', allOf(needs.git, commands('setsid')), () => {
       none: 'echo 0 passed, 0 failed, 2 skipped',
     }
     expect(await run(lines)).toEqual(['failed', 'passed 3 0 1', 'skipped 0 0 2'])
-    expect(await run({ ...lines, bad: 'true' })).toEqual(['passed', 'passed earlier 3 0 1', 'skipped 0 0 2'])
+    expect(await run({ bad: 'true', good: 'false', none: 'true' })).toEqual([
+      'passed',
+      'passed 3 0 1',
+      'passed',
+    ])
     expect(await run({ good: 'false' }, { fresh: true })).toEqual(['failed'])
     expect(await run({ good: 'false' })).toEqual(['failed'])
   })
@@ -86,8 +137,29 @@ describe('.ci/full in a checkout', allOf(needs.git, commands('setsid')), () => {
     await run({ one: 'touch e' })
     for (const change of ['rm e', 'echo 1 >a', 'echo 2 >a', 'echo 1 >e', 'echo 2 >e', commit]) {
       sh(change)
-      expect(await run({ one: 'true' }), change).toEqual(['passed'])
+      await run({ one: `echo "${change}"` })
+      expect(logOf('one')).toContain(change)
     }
+  })
+
+  it('resumes the gate, and repeats a failure only on another commit', async () => {
+    const script = 'gate'
+    expect(await run({ bad: 'false', good: 'true' }, { script })).toEqual(['failed', 'passed'])
+    expect(await run({ slow: 'sleep 600' }, { script, timeoutMs: 100 })).toEqual(['timed out'])
+    expect(await run({ bad: 'true' })).toEqual(['passed'])
+    expect(await run({ good: 'false', slow: 'true' }, { script })).toEqual(['passed', 'timed out'])
+    expect(await run({ bad: 'true' }, { script, fresh: true })).toEqual(['failed'])
+    sh(`touch e; ${commit}`)
+    expect(await run({ bad: 'true', edits: 'touch f' }, { script })).toEqual(['passed', 'interrupted'])
+    sh('rm f; git checkout HEAD~')
+    expect(await run({ bad: 'true' }, { script })).toEqual(['failed'])
+  })
+
+  it('retries a compatibility suite once', async () => {
+    const passesAt = (attempt: number) =>
+      `echo >>test-results/${attempt}; test $(wc -l <test-results/${attempt}) = ${attempt}`
+    const lines = { first: passesAt(1), second: passesAt(2), third: passesAt(3) }
+    expect(await run(lines, { script: 'compatibility' })).toEqual(['passed', 'passed on a retry', 'failed'])
   })
 
   it('stops a suite at its time limit, and continues with the next', async () => {

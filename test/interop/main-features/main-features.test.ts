@@ -1,4 +1,4 @@
-// Guards the main features on every change. Each has its own, longer suite, which .ci/full runs.
+// Guards the main features on every change. Each has its own, longer suite.
 import { readFileSync } from 'node:fs'
 import { cp, readdir } from 'node:fs/promises'
 import path from 'node:path'
