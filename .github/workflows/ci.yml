@@ -28,7 +28,13 @@ jobs:
     timeout-minutes: 100
     env:
       SCRIPT: .ci/run
-    steps: &on-debian
+      LOGS: logs-checks
+    steps: &on-debian # Some suites need 45 GB.
+      - name: Free disk space
+        run: |
+          sudo rm -rf /usr/share/{dotnet,swift} /usr/local/{.ghcup,lib/android} /opt/hostedtoolcache/CodeQL
+          docker image prune --all --force
+          df -h /
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
@@ -48,19 +54,29 @@ jobs:
       # devices, and temporary directories that are not on overlayfs.
       - name: Run on Debian
         run: |
+          mkdir "$RUNNER_TEMP/results"
           docker run --rm --init --privileged --cgroupns host --env CI=true \
             --volume /dev:/dev --volume /tmp --volume /var/tmp \
             --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro" \
             --volume "$(go env GOROOT):/usr/local/go:ro" \
-            --volume "$PWD:/checkout:ro" \
-            node:24-bookworm bash -ec "PATH+=:/usr/local/go/bin; cp -R /checkout /src; cd /src; $SCRIPT"
+            --volume "$PWD:/checkout:ro" --volume "$RUNNER_TEMP/results:/src/test-results" \
+            node:24-bookworm bash -ec "PATH+=:/usr/local/go/bin; cp -R /checkout/. /src; cd /src; $SCRIPT" 2>&1 |
+            tee "$RUNNER_TEMP/results/$LOGS.log"
+      - name: Upload the logs
+        if: always()
+        uses: actions/upload-artifact@v6
+        with:
+          name: ${{ env.LOGS }}
+          path: ${{ runner.temp }}/results
+          retention-days: 30
 
   list-suites:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     outputs:
-      suites: ${{ steps.list.outputs.suites }}
+      gate: ${{ steps.list.outputs.gate }}
+      compatibility: ${{ steps.list.outputs.compatibility }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -69,25 +85,76 @@ jobs:
         with:
           node-version: ^24.21.0
           cache: npm
-      # The test job runs the first three. The kubernetes suite needs cgroup v1, which GitHub's runners do not have.
+      # The kubernetes suite needs cgroup v1, which GitHub's runners do not have.
       - id: list
         run: |
-          suites=$(.ci/full --list | grep -vxE 'types|unit|system|kubernetes' | jq -cnR '[inputs]')
-          echo "suites=$suites" >>"$GITHUB_OUTPUT"
+          for kind in gate compatibility; do
+            suites=$(".ci/$kind" --list | grep -vx kubernetes | jq -cnR '[inputs]')
+            echo "$kind=$suites" >>"$GITHUB_OUTPUT"
+          done
 
-  slow:
-    name: ${{ matrix.suite }}
+  gate:
     needs: list-suites
     strategy:
       fail-fast: false
       matrix:
-        suite: ${{ fromJSON(needs.list-suites.outputs.suites) }}
+        suite: ${{ fromJSON(needs.list-suites.outputs.gate) }}
     runs-on: ubuntu-24.04
-    # .ci/full stops a suite after 180 minutes.
-    timeout-minutes: 200
+    # The runner stops a suite after 150 minutes.
+    timeout-minutes: 170
     env:
-      SCRIPT: trap 'cat test-results/full/*.log' EXIT; .ci/full ${{ matrix.suite }}
+      SCRIPT: .ci/gate ${{ matrix.suite }}
+      LOGS: logs-gate-${{ matrix.suite }}
     steps: *on-debian
+
+  compatibility:
+    if: github.ref_type != 'tag'
+    needs: list-suites
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.list-suites.outputs.compatibility) }}
+    runs-on: ubuntu-24.04
+    # A failed suite runs twice.
+    timeout-minutes: 320
+    env:
+      SCRIPT: .ci/compatibility ${{ matrix.suite }}
+      LOGS: logs-compatibility-${{ matrix.suite }}
+    steps: *on-debian
+
+  commit-results:
+    if: ${{ !cancelled() && needs.compatibility.result != 'skipped' && github.ref == 'refs/heads/main' }}
+    needs: compatibility
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - &node-without-cache
+        uses: actions/setup-node@v6
+        with:
+          node-version: ^24.21.0
+          package-manager-cache: false
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: logs-compatibility-*
+          merge-multiple: true
+          path: test-results
+      # Exit code 1 means that a suite has not passed, which belongs in the table too.
+      - run: .ci/compatibility --report || test $? = 1
+      - name: Commit the table
+        run: |
+          git config user.name 'github-actions[bot]'
+          git config user.email 'github-actions[bot]@users.noreply.github.com'
+          git commit --message 'docs: update the compatibility results' docs/compatibility.md
+          gh auth setup-git
+          git pull --rebase origin main
+          git push origin HEAD:main
+        env:
+          GH_TOKEN: ${{ github.token }}
 
   # Only a tag gets the release key (docs/releasing.md). Other runs sign with a new key and discard it.
   agent:
@@ -99,11 +166,7 @@ jobs:
         with:
           persist-credentials: false
       # Jobs that build a release use no cache, because other runs can write to it.
-      - &node-without-cache
-        uses: actions/setup-node@v6
-        with:
-          node-version: ^24.21.0
-          package-manager-cache: false
+      - *node-without-cache
       - run: npm ci
       - uses: mamba-org/setup-micromamba@v2
         with:
