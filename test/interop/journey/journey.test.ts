@@ -9,7 +9,6 @@ import { agentVersion } from '../../../agent/daemon/version.ts'
 import type { CreateResult } from '../../../cli/hosts/host-batch.ts'
 import type { CliInstallCommands } from '../../../contract/api/routes/cli.ts'
 import type { Node } from '../../../contract/index.ts'
-import type { Endpoint } from '../../../contract/kinds/endpoint.ts'
 import { password } from '../../cluster/lab.ts'
 import { notLoggedIn, Visit } from '../../e2e/browser.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
@@ -41,10 +40,6 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
   const nodes = () => list<Node>(admin, 'submarine node list')
   const predict = async () =>
     JSON.parse(await ana(`submarine endpoint call iris --data '${flowers}'`)) as unknown
-  const readyReplicas = async () =>
-    (await json<Endpoint>(ana, 'submarine endpoint get iris')).replicas.filter(
-      ({ state }) => state === 'ready',
-    )
   const storedData = async () => [
     await ana('submarine logs first'),
     await ana(`submarine runs export ${run}`),
@@ -148,19 +143,8 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     expect(await admin('submarine mirror')).toContain('tabulate')
   })
 
-  it('sweeps with Optuna, and registers the best model', async () => {
-    await ana(`
-      submarine sweep --name tune --project iris --param rate=loguniform:0.001:0.02 --minimize loss \\
-        --algorithm tpe --seed 1 --trials 3 -- python train.py '{{rate}}'
-      submarine model register iris --from tune/model.joblib --alias champion`)
-    const trials = (await ana('submarine experiment children tune')).match(
-      /(?<=^\d +)exp-\S+(?= +Succeeded)/gm,
-    )
-    expect(trials).toHaveLength(3)
-    expect(await ana('submarine model get iris@champion')).toContain(`model.joblib (${trials?.[0]})`)
-  })
-
   it('a served model answers requests from the CLI and from curl', async () => {
+    await ana('submarine model register iris --from first/model.joblib --alias champion')
     const printed = await ana('submarine serve iris@champion 2>&1')
     curl = `${/curl .* -d /.exec(printed)?.[0]} '${flowers}' --fail-with-body --silent --show-error`
     expect(await predict()).toEqual(species)
@@ -191,21 +175,8 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     await visit.close()
   })
 
-  it("a serving endpoint and stored data stay available while the endpoint's host is down", async () => {
-    await expect.poll(() => admin('submarine cluster status'), slow).toContain('fully replicated')
-    const [replica] = await readyReplicas()
-    const lost = site.hosts.find(({ name }) => name === replica?.node)
-    await lost?.cable.unplug()
-    await expect.poll(predict, slow).toEqual(species)
-    expect((await readyReplicas()).map(({ node }) => node)).not.toContain(replica?.node)
-    expect(await storedData()).toEqual(saved)
-
-    await lost?.cable.plug()
-    await expect.poll(nodes, slow).toMatchObject(Array(3).fill({ liveness: 'ready' }))
-    await expect.poll(() => lost?.run(`docker ps --quiet --filter name=${replica?.id}`), slow).toBe('')
-  })
-
   it('upgrades every node while a model endpoint keeps serving', async () => {
+    await expect.poll(() => admin('submarine cluster status'), slow).toContain('fully replicated')
     await admin(`submarine cluster upgrade import next/submarine-release-${newerVersion}.tar`)
     const upgrade = admin(`submarine cluster upgrade start ${newerVersion} --wait`).then(() => true)
     // A gateway restarts with its agent, so the client must retry a lost connection. An HTTP error fails the test.

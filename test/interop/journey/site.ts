@@ -51,12 +51,12 @@ export async function startSite(directory: string, onStop: (step: () => unknown)
 
   const [resolvConf, wrapper] = [path.join(directory, 'resolv.conf'), path.join(directory, 'chromium')]
   await writeFile(resolvConf, resolver)
-  const hosts: (BareHost & { cable: Host })[] = []
+  const hosts: BareHost[] = []
   for (const [at, on] of machines.entries()) {
     const host = await startHost({ on, name: `gpu-${at + 1}`, systemd: true })
     onStop(host.close)
     await host.put(resolvConf, '/etc/resolv.conf')
-    hosts.push({ ...host, cable: on })
+    hosts.push(host)
   }
 
   const script = `#!/bin/sh\nexec ${desktop.command([chromium() ?? '']).join(' ')} "$@"\n`
