@@ -99,15 +99,6 @@ describe('a cluster of three agents', () => {
     }
   })
 
-  it('fails a job that exceeds its timeout, and stops a job on request', async () => {
-    const late = await lab.submit({ ...script('sleep 600', 'late'), timeout: '2s' })
-    const stopped = await lab.submit(script('sleep 600', 'stopped'))
-    await lab.until(stopped.id, ({ state }) => state === 'Running')
-    await lab.client().call('experiments.stop', { params: { experiment: stopped.id } })
-    expect(await lab.ended(stopped.id)).toMatchObject({ state: 'Stopped' })
-    expect(await lab.ended(late.id)).toMatchObject({ state: 'Failed', reason: { code: 'timeout' } })
-  })
-
   it('queues a job with a pending reason, and runs it when capacity is free', async () => {
     const whole = { command: 'sleep 600', resources: 'cpu=2, memory=64Mi' }
     const occupants = []

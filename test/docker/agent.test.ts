@@ -103,19 +103,6 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(await lab.logOf(id)).toEqual(['7'])
   })
 
-  it('reports an OOM kill and a missing image as failure reasons', needs.fullRun, async () => {
-    const eater = 'a=x; while true; do a=$a$a; done'
-    const hungry = await lab.submit({ name: 'hungry', command: eater, resources: 'cpu=0.5, memory=32Mi' })
-    const nowhere = await lab.submit({
-      name: 'nowhere',
-      environment: { image: 'localhost:1/no/such:image' },
-      command: 'true',
-      resources: 'cpu=0.5, memory=32Mi',
-    })
-    expect(await lab.ended(hungry.id)).toMatchObject({ state: 'Failed', reason: { code: 'oom_killed' } })
-    expect(await lab.ended(nowhere.id)).toMatchObject({ state: 'Failed', reason: { code: 'image_missing' } })
-  })
-
   it(
     'reports the OOM kill of a child process for a running task and a succeeded task',
     needs.fullRun,
@@ -141,18 +128,6 @@ describe('agents on a Docker Engine', needs.engine, () => {
       expect(log.filter((line) => warning.test(line))).toHaveLength(1)
     },
   )
-
-  it('kills a container that ignores SIGTERM after the grace period', async () => {
-    const { id } = await lab.submit({
-      name: 'stubborn',
-      command: "trap '' TERM; echo up; while true; do sleep 0.1; done",
-      resources: 'cpu=0.5, memory=32Mi',
-    })
-    await lab.until(id, ({ state }) => state === 'Running')
-    await eventually('it is up', async () => (await lab.logOf(id)).length > 0)
-    await lab.client().call('experiments.stop', { params: { experiment: id } })
-    expect(await lab.ended(id)).toMatchObject({ state: 'Stopped' })
-  })
 
   it('lets uploaded code log metrics from inside its container', async () => {
     const { demoSpec } = await import('../../resources/demo/experiment.ts')

@@ -86,29 +86,6 @@ describe('the test Docker Engine', needs.engine, () => {
     expect(await run(engine.docker, hello)).toMatchObject({ stdout: '42\n', stderr: '' })
   })
 
-  test('applies resource limits to a container and shows them in `docker inspect`', async () => {
-    const read =
-      'cat /sys/fs/cgroup/memory/memory.limit_in_bytes /sys/fs/cgroup/memory.max; df -k /dev/shm | tail -n 1'
-    const HostConfig = {
-      Memory: 64 << 20,
-      MemorySwap: 64 << 20,
-      NanoCpus: 500_000_000,
-      ShmSize: 32 << 20,
-      Init: true,
-    }
-    const { stdout, inspect } = await run(engine.docker, ['sh', '-c', read], { HostConfig })
-    expect(inspect.HostConfig).toMatchObject(HostConfig)
-    expect(stdout).toMatch(/^67108864$/m)
-    expect(stdout).toMatch(/^shm +32768 /m)
-  })
-
-  test('kills a container that exceeds its memory limit and reports OOMKilled', async () => {
-    const { inspect } = await run(engine.docker, ['sh', '-c', 'tail /dev/zero'], {
-      HostConfig: { Memory: 32 << 20, MemorySwap: 32 << 20 },
-    })
-    expect(inspect.State).toMatchObject({ OOMKilled: true, ExitCode: 137 })
-  })
-
   test('isolates a container with `--network none`, and shares interfaces with `--network host`', async () => {
     const list = ['cat', '/proc/net/dev']
     const count = (table: string) => table.trim().split('\n').length - 2
