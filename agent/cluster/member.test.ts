@@ -37,23 +37,24 @@ function member(voters: number[]) {
 const command = { type: 'token.delete', sha256: 's' } as const
 const system = { kind: 'system' } as const
 
-it('requests fail at once with no_leader only after the cluster has long had no leader', async () => {
+it('requests fail at once with no_leader only after 5 s without a leader', async () => {
   const { follower, timeouts, lead, pass } = member([1, 2, 3, 4, 5])
+  pass(4_900)
   void follower.propose(command, system)
   void follower.barrier()
-  expect(timeouts).toEqual([5_000, 3_000])
+  expect(timeouts).toEqual([5_000, 5_000])
   lead(2)
   pass(60_000)
   void follower.propose(command, system)
   void follower.barrier()
   expect(timeouts.slice(2)).toEqual([10_000, 5_000])
   lead(0)
-  pass(12_000)
+  pass(5_000)
   for (const refused of [follower.propose(command, system), follower.barrier()])
     await expect(refused).rejects.toMatchObject({
       code: 'no_leader',
       message:
-        'The cluster has had no leader for 12s, because gpu-2, gpu-4, gpu-5 are unreachable. Changes and new logins need a leader: 3 of the 5 voters must be able to reach each other.',
+        'The cluster has had no leader for 5s, because gpu-2, gpu-4, gpu-5 are unreachable. Changes and new logins need a leader: 3 of the 5 voters must be able to reach each other.',
     })
   expect(timeouts).toHaveLength(4)
   // A call with an explicit timeout still waits.

@@ -15,11 +15,11 @@ import type { Period } from '../state/gpu-allocations.ts'
 import type { EventRow, GpuAllocation, State } from '../state/state.ts'
 
 const proposeTimeoutMs = 10_000
-const barrierTimeoutMs = 5_000
-/** Elections normally take less time. After this long without a leader, requests fail immediately. */
-const electionMs = 3_000
-/** Leaves time for a newly elected leader to respond. */
-const proposeWithoutLeaderMs = 5_000
+/**
+ * How long a request waits for a leader. Raft sends it again to a new leader, and applies it once. After this long without a
+ * leader, requests fail immediately.
+ */
+const leaderWaitMs = 5_000
 
 /** Implements `Cluster` with Raft, the replicated state and the peer connections. */
 export class Member implements Cluster {
@@ -64,7 +64,7 @@ export class Member implements Cluster {
     actor: Actor,
     options: { timeoutMs?: number } = {},
   ): Promise<ResultOf<C>> {
-    const timeoutMs = options.timeoutMs ?? this.#timeoutMs(proposeTimeoutMs, proposeWithoutLeaderMs)
+    const timeoutMs = options.timeoutMs ?? this.#timeoutMs(proposeTimeoutMs)
     const origin = originOf(command, actor)
     const at = new Date().toISOString()
     const entry = encodeEntry({ v: 1, at, actor: actorInLog(actor), command, ...(origin ? { origin } : {}) })
@@ -75,7 +75,7 @@ export class Member implements Cluster {
   }
 
   async barrier(): Promise<void> {
-    const timeoutMs = this.#timeoutMs(barrierTimeoutMs, electionMs)
+    const timeoutMs = this.#timeoutMs(leaderWaitMs)
     const read = () => this.#raft.barrier({ timeoutMs })
     await this.#freshness.confirm(read).catch((error: unknown) => {
       // A read changes nothing, so its error is never `outcome_unknown`.
@@ -125,10 +125,10 @@ export class Member implements Cluster {
   }
 
   /** Returns the request timeout in ms. Throws ProblemError `no_leader` if there has been no leader for too long. */
-  #timeoutMs(usual: number, withoutLeader: number): number {
+  #timeoutMs(usual: number): number {
     if (this.#leaderless === undefined) return usual
     const leaderlessMs = this.#clock() - this.#leaderless
-    if (leaderlessMs < electionMs) return withoutLeader
+    if (leaderlessMs < leaderWaitMs) return leaderWaitMs
     throw noLeader(this, { forMs: leaderlessMs })
   }
 
