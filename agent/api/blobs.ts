@@ -212,8 +212,9 @@ async function replicated(
   const alone = new AbortController()
   const check = () => void (isAlone(cluster, { hasTried: false }) && alone.abort())
   check()
+  // A user is waiting, and a frozen node, such as a former leader, counts as reachable for several seconds.
   const holders = await blobs
-    .replicate(sha256, AbortSignal.any([signal, alone.signal]), together, { onProgress })
+    .replicate(sha256, AbortSignal.any([signal, alone.signal]), together, { onProgress, hedgeMs: 1000 })
     .finally(cluster.onApplied(check))
     .catch((cause: unknown) => {
       if (cause instanceof ProblemError) throw cause

@@ -20,6 +20,8 @@ export interface TransferOptions {
   readonly priority?: Priority | undefined
   /** The nodes to try first for a second replica, because they have related files. */
   readonly preferred?: readonly string[] | undefined
+  /** If a node has not stored a small file after this many ms, the next node is tried at the same time. */
+  readonly hedgeMs?: number
   /** Called with the number of further bytes that the target has. After a success, they add up to the file's size. */
   readonly onProgress?: ((bytes: number) => void) | undefined
 }

@@ -56,6 +56,17 @@ describe('blob replication', () => {
     expect(requests(rig.agent('a'), 'GET').length, 'one for the sums, and one for the content').toBe(2)
   })
 
+  test('sends a small blob to the next node while the first one is frozen', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    const { sha256 } = await store(rig.agent('a'), Buffer.from('code'))
+    const thawed = Promise.withResolvers<void>()
+    rig.agent('b').peers.before = () => thawed.promise
+    const options = { preferred: ['b'], hedgeMs: 10 }
+    const holders = await rig.agent('a').blobs.replicate(sha256, AbortSignal.timeout(3000), sha256, options)
+    thawed.resolve()
+    expect(holders).toEqual(['a', 'c'])
+  })
+
   test("replicates one task's blobs to the same node, and spreads tasks across nodes", async () => {
     rig = await Rig.start('a', 'b', 'c', 'd', 'e')
     const { blobs } = rig.agent('a')

@@ -11,7 +11,17 @@ import { Repairs } from '../damage-repairs.ts'
 import { type LocalBlobs, type Range, smallBlobBytes } from './local-blobs.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
 import type { Blobs, Priority, PutOptions, TransferOptions } from '../store.ts'
-import { chunksOf, type Group, living, othersOf, pause, placesFor, streamOf, isAlone } from '../peer-io.ts'
+import {
+  chunksOf,
+  type Group,
+  living,
+  othersOf,
+  pause,
+  placesFor,
+  streamOf,
+  isAlone,
+  unlessAborted,
+} from '../peer-io.ts'
 import { isStorageHolder } from '../../state/output-storage.ts'
 import type { OutputStorage } from '../output-storage.ts'
 import type { ExpectedConnections } from '../../net/expected-connections.ts'
@@ -144,8 +154,10 @@ export class ReplicatedBlobs implements Blobs {
     const file = { sha256, bytes: here, signal: until, priority: options.priority ?? 'foreground', onArrived }
     for (let retries = 0; ; retries++) {
       if (othersOf(this.#group).length === 0) return [this.#group.self]
-      const give = () => this.#giveOne(placesFor(this.#group, together, options.preferred), file)
-      const { node, areFull } = await (here > smallBlobBytes ? give() : this.#inTurn(give))
+      const places = () => placesFor(this.#group, together, options.preferred)
+      const { node, areFull } = await (here > smallBlobBytes
+        ? this.#giveOne(places(), file)
+        : this.#inTurn(() => this.#giveHedged(places(), file, options.hedgeMs)))
       if (node) onArrived(here)
       if (node) return [this.#group.self, node]
       const wait = retryDelay(retries, { first: this.#retryMs, longest: 5000 })
@@ -161,6 +173,14 @@ export class ReplicatedBlobs implements Blobs {
     const file = { sha256, bytes, signal: this.#until(), priority: 'foreground', belowFloor } as const
     const outcomes = await Promise.all(others.map((node) => this.#give(node, file)))
     return others.filter((_, at) => outcomes[at] === 'stored')
+  }
+
+  /** The first transfer is not cancelled, because its node may only be slow. */
+  async #giveHedged(places: readonly string[], file: Pushed, hedgeMs: number | undefined) {
+    const first = this.#giveOne(places, file)
+    if (!hedgeMs || (await unlessAborted(first, AbortSignal.timeout(hedgeMs)))) return first
+    const sooner = await Promise.race([first, this.#giveOne(places.slice(1), file)])
+    return sooner.node ? sooner : first
   }
 
   /** Sends the file to the first node that accepts it, and returns that node. */
