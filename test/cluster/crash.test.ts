@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { createHash, randomUUID } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { isAlive } from '../../agent/node/host/proc.ts'
 import { findNode } from '../../cli/node24.js'
@@ -11,6 +12,7 @@ import { cliEntry } from '../setup/cli-entry.ts'
 import { needs } from '../setup/needs.ts'
 import { eventually, type Lab } from './lab.ts'
 import { sharedLab } from './shared-lab.ts'
+import { longestWait, maxWaitMs } from './waits.ts'
 
 const cluster = sharedLab()
 
@@ -157,6 +159,46 @@ describe('agent crashes (kill -9)', () => {
       const { items } = await testLab.client().call('experiments.list', { query: { name: `once-${round}` } })
       expect(items.map(({ id }) => id)).toEqual([second.id])
     }
+  })
+})
+
+describe('a frozen leader', () => {
+  it('serves every submission and list within 5 s while the leader is stopped for 7 s', async () => {
+    const testLab = await cluster()
+    const leader = await testLab.leader()
+    const followers = testLab.agents.filter((agent) => agent !== leader)
+    // These clients never retry, and send no idempotency key.
+    const clients = followers.map((agent) => testLab.client(agent))
+    // The jobs stay pending, so that they do not load the machine.
+    const nodes = testLab.agents.map(({ node }) => ({ params: { node }, body: {} }))
+    for (const node of nodes) await testLab.client().call('nodes.cordon', node)
+    const body = counting(1, 'frozen')
+    const query = { name: body.name, page_size: 1000 }
+    const submitted: string[] = []
+    const requests = clients.flatMap((client) => [
+      async () => submitted.push((await client.call('experiments.create', { body })).id),
+      () => client.call('experiments.list', { query: { page_size: 5 } }),
+      () => client.raw('blobs.create', {}, Buffer.from(randomUUID())).then((response) => response.json()),
+    ])
+    const waitedMs = await longestWait(requests, async () => {
+      await eventually('the first jobs are submitted', () => submitted.length >= 4)
+      leader.process?.kill('SIGSTOP')
+      await delay(7000)
+      leader.process?.kill('SIGCONT')
+      // The former leader now reads the submissions that were forwarded to it.
+      await eventually('the former leader has caught up', () =>
+        testLab
+          .client(leader)
+          .call('nodes.list', {})
+          .catch(() => undefined),
+      )
+    })
+    expect(waitedMs).toBeLessThan(maxWaitMs)
+    const { items } = await testLab.client(leader).call('experiments.list', { query })
+    expect(items.map(({ id }) => id).sort()).toEqual(submitted.sort())
+    for (const experiment of submitted)
+      await testLab.client().call('experiments.stop', { params: { experiment } })
+    for (const { params } of nodes) await testLab.client().call('nodes.uncordon', { params })
   })
 })
 
