@@ -28,7 +28,7 @@ To follow changes after a list, pass its \`resource_version\` to [\`GET /watch\`
 
 ## Consistency
 
-By default, a read includes every acknowledged write, and needs a leader. With \`consistency=local\`, the agent answers from its own copy. The header \`Submarine-Age\` then says how many seconds old that copy may be.
+By default, a read includes every acknowledged write, and needs a leader. During an election, reads and writes wait up to 5 seconds for one. With \`consistency=local\`, the agent answers from its own copy. The header \`Submarine-Age\` then says how many seconds old that copy may be.
 
 With the request header \`Submarine-Allow-Stale: 1\`, the agent uses its own copy only if it has no leader. This works for every route that only reads, for shells, and for links to sessions. Such a response has the header \`Submarine-Consistency: stale\`. The CLI, the console and the Python SDK always send this request header.
 
