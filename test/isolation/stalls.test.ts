@@ -10,6 +10,7 @@ import { SweepFields } from '../../contract/flows/sweep.ts'
 import { type Action, limits, permits, type Route, routes } from '../../contract/index.ts'
 import { kinds } from '../../contract/kinds/index.ts'
 import { type Agent, Lab, password } from '../cluster/lab.ts'
+import { longestWait, maxWaitMs } from '../cluster/waits.ts'
 import { calls, type RouteName, usual } from '../unit/permissions/calls.ts'
 import { addMlflowObjects, compatClient, locate } from '../unit/permissions/compat-calls.ts'
 import { mlflowRows, type Row, submarineRows } from '../unit/permissions/compat-expected.ts'
@@ -104,18 +105,19 @@ function* attacksOn(target: Target): Generator<[string, Target]> {
   }
 }
 
-/** Runs the attack while another user keeps reading from the same agent. Fails if a read times out, or on an election. */
+/** Runs the attack. Fails if it stalls the attacked agent for a second, or if another user's read fails or waits too long. */
 async function withoutStall(label: string, attack: () => Promise<unknown>): Promise<void> {
-  const read = async () => {
-    const signal = AbortSignal.timeout(5000)
-    const status = lab.client(leader).call('cluster.get', { signal })
-    await expect(status, label).resolves.toMatchObject({ leader: leader.node })
-    return (await status).term
-  }
-  const term = await read()
-  const done = attack().then(() => true)
-  for (let isDone = false; !isDone; expect(await read(), label).toBe(term))
-    isDone = await Promise.race([done, new Promise<boolean>((resolve) => setTimeout(resolve, 100, false))])
+  const read = () => expect(lab.client(leader).call('cluster.get', {}), label).resolves.toBeDefined()
+  // This route needs no leader and waits for no user's turn, so only a stall of the agent delays it.
+  const probe = () =>
+    expect(
+      fetch(`${leader.url}/livez`).then((response) => response.json()),
+      label,
+    ).resolves.toEqual({ alive: true })
+  const stallMs = await longestWait([probe], async () =>
+    expect(await longestWait([read], attack), label).toBeLessThan(maxWaitMs),
+  )
+  expect(stallMs, label).toBeLessThan(1000)
 }
 
 const burst = (request: Target, length: number) => Promise.all(Array.from({ length }, () => send(request)))

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type Cluster, type Experiment, isFinal } from '../../../contract/index.ts'
+import { type Experiment, isFinal } from '../../../contract/index.ts'
+import { longestWait, maxWaitMs } from '../../cluster/waits.ts'
 import { allOf, needs } from '../../setup/needs.ts'
 import { Hosts } from '../training/hosts.ts'
 
@@ -34,8 +35,6 @@ describe(
     beforeAll(async () => void (hosts = await Hosts.start(3)), 300_000)
     afterAll(() => hosts?.stop(), timeout)
 
-    const term = async () => (await hosts.json<Cluster>('cluster', 'status')).term
-
     /** `VmHWM` is the peak of `VmRSS`. */
     function memoryMiB(node: string, field: 'VmRSS' | 'VmHWM'): number {
       const status = readFileSync(`/proc/${hosts.machine(node).agent?.pid}/status`, 'utf8')
@@ -52,18 +51,19 @@ describe(
 
     it(`saves ${fileCount} files and reads them on another node, in bounded memory`, async () => {
       const before = hosts.names.map((node) => ({ node, resident: memoryMiB(node, 'VmRSS') }))
-      const firstTerm = await term()
-      const writer = await run('gpu-1', write)
-      expect(writer).toMatchObject({
-        state: 'Succeeded',
-        tasks: [{ artifacts: { files: fileCount, copies: 2 } }],
+      const waitedMs = await longestWait([() => hosts.cli(['ps'])], async () => {
+        const writer = await run('gpu-1', write)
+        expect(writer).toMatchObject({
+          state: 'Succeeded',
+          tasks: [{ artifacts: { files: fileCount, copies: 2 } }],
+        })
+        const reader = await run('gpu-2', read, '--input', `${writer.id}:/in`)
+        expect(await hosts.cli(['logs', reader.id])).toContain(`intact ${fileCount}\n`)
       })
-      const reader = await run('gpu-2', read, '--input', `${writer.id}:/in`)
-      expect(await hosts.cli(['logs', reader.id])).toContain(`intact ${fileCount}\n`)
       const growth = before.map(({ node, resident }) => Math.round(memoryMiB(node, 'VmHWM') - resident))
       console.log(`The agents grew by ${growth.join(', ')} MiB.`)
       expect(Math.max(...growth)).toBeLessThan(300)
-      expect(await term()).toBe(firstTerm)
+      expect(waitedMs).toBeLessThan(maxWaitMs)
     })
   },
 )

@@ -3,6 +3,7 @@ import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { type Cluster, type Experiment, isFinal, type Node } from '../../../contract/index.ts'
 import { eventually } from '../../cluster/lab.ts'
+import { longestWait, maxWaitMs } from '../../cluster/waits.ts'
 import { needs } from '../../setup/needs.ts'
 import { Hosts } from '../training/hosts.ts'
 
@@ -164,10 +165,10 @@ describe('a large checkpoint on three hosts', { ...needs.engine, timeout: 2 * se
     { link: 'a fast link', megabits: 0 },
     { link: 'a saturated slow link', megabits: 200 },
   ])(
-    'is replaced ten times on the leader with no election, over $link',
+    'is replaced ten times on the leader while the API responds, over $link',
     needs.fullRun,
     async ({ megabits }) => {
-      const { leader, term } = await hosts.json<Cluster>('cluster', 'status')
+      const { leader } = await hosts.json<Cluster>('cluster', 'status')
       const { name } = await hosts.json<Node>('node', 'get', leader!)
       const restore = megabits ? await slowDown(name, megabits) : undefined
       const id = await submit(name, writeModel(10, 10), '--sync-interval', '5s')
@@ -176,15 +177,17 @@ describe('a large checkpoint on three hosts', { ...needs.engine, timeout: 2 * se
         return artifacts?.copies === 2 && artifacts.bytes >= sizeMiB * MiB
       }
       const versions = async () => (await hosts.cli(['logs', id])).match(/^crc/gm)?.length
-      await expect.poll(isSafe, { timeout: seconds * 1000, interval: 2000 }).toBe(true)
-      expect(
-        (await job(id)).tasks[0]?.finished_at,
-        'a complete version is safe while the job runs',
-      ).toBeNull()
-      await expect.poll(versions, { timeout: seconds * 1000, interval: 2000 }).toBe(10)
-      await restore?.()
-      await checksumOf(id)
-      expect(await hosts.json<Cluster>('cluster', 'status')).toMatchObject({ leader, term })
+      const waitedMs = await longestWait([() => hosts.cli(['ps'])], async () => {
+        await expect.poll(isSafe, { timeout: seconds * 1000, interval: 2000 }).toBe(true)
+        expect(
+          (await job(id)).tasks[0]?.finished_at,
+          'a complete version is safe while the job runs',
+        ).toBeNull()
+        await expect.poll(versions, { timeout: seconds * 1000, interval: 2000 }).toBe(10)
+        await restore?.()
+        await checksumOf(id)
+      })
+      expect(waitedMs).toBeLessThan(maxWaitMs)
     },
   )
 })

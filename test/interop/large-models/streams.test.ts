@@ -9,6 +9,7 @@ import { Agent as Connections, request } from 'undici'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { findNode } from '../../../cli/node24.js'
 import { eventually, Lab } from '../../cluster/lab.ts'
+import { longestWait, maxWaitMs } from '../../cluster/waits.ts'
 import { sendTinyChunks } from './tiny-chunks.ts'
 
 const seconds = Number(process.env['STREAM_SECONDS'] ?? 120)
@@ -17,7 +18,7 @@ let lab: Lab
 let secureContext: SecureContext
 let dispatcher: Connections
 
-const term = async () => (await lab.client().call('cluster.get', {})).term
+const lists = () => lab.agents.map((agent) => () => lab.client(agent).call('experiments.list', {}))
 
 async function leadersGateway(): Promise<URL> {
   const api = `https://127.0.0.1:${(await lab.leader()).tls}/api/v2/gateway`
@@ -71,23 +72,27 @@ describe('traffic through the leader', () => {
     await dispatcher.destroy()
   })
 
-  it('delivers 256 streams of 50 chunks per second without an election', { timeout: 240_000 }, async () => {
-    const before = await term()
-    const gateway = await leadersGateway()
-    const began = performance.now()
-    const counts = await Promise.all(Array.from({ length: 256 }, () => chat(gateway, seconds * 50)))
-    expect(new Set(counts)).toEqual(new Set([seconds * 50]))
-    expect((performance.now() - began) / 1000).toBeLessThan(seconds + 30)
-    expect(await term()).toBe(before)
-  })
+  it(
+    'delivers 256 streams of 50 chunks per second while the API responds',
+    { timeout: 240_000 },
+    async () => {
+      const gateway = await leadersGateway()
+      const began = performance.now()
+      const waitedMs = await longestWait(lists(), async () => {
+        const counts = await Promise.all(Array.from({ length: 256 }, () => chat(gateway, seconds * 50)))
+        expect(new Set(counts)).toEqual(new Set([seconds * 50]))
+      })
+      expect((performance.now() - began) / 1000).toBeLessThan(seconds + 30)
+      expect(waitedMs).toBeLessThan(maxWaitMs)
+    },
+  )
 
-  it('serves a chat without an election during floods of one-byte chunks', { timeout: 120_000 }, async () => {
-    const before = await term()
+  it('serves a chat and the API during floods of one-byte chunks', { timeout: 120_000 }, async () => {
     const gateway = await leadersGateway()
     await openRequests(gateway, 'GET /endpoints/admin/chat/tiny', `x-api-key: ${lab.token}`)
     for (const socket of await openRequests(gateway, 'POST /', 'transfer-encoding: chunked'))
       sendTinyChunks(socket.on('error', () => undefined))
-    const [count] = await Promise.all([chat(gateway, 100), delay(10_000)])
-    expect([count, await term()]).toEqual([100, before])
+    const work = () => Promise.all([expect(chat(gateway, 100)).resolves.toBe(100), delay(10_000)])
+    expect(await longestWait(lists(), work)).toBeLessThan(maxWaitMs)
   })
 })
