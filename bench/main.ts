@@ -72,9 +72,9 @@ const usage = `Usage: npm run bench -- NAME [options]
   console [--quick] [--json FILE]
       Measure the built console in Chromium: script size, first paint, a large cluster and a busy log
   soak [--minutes 60] [--rate 2000] [--json FILE]
-      Write at a steady rate, and track memory, log size and elections
+      Write at a steady rate, and track memory, log size, errors and the longest wait
   soak cluster [--minutes 60] [--rate 5] [--agents 20] [--fill 12000] [--load 10]
-      Run tasks at a steady rate on a busy machine with simulated Docker Engines, and track memory and false alarms.
+      Run tasks at a steady rate on a busy machine with simulated Docker Engines, and track memory, waits and false alarms.
       First runs --fill tasks quickly, because memory grows until the history is full`
 
 async function main(): Promise<number> {

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { loadavg } from 'node:os'
+import { maxWaitMs } from '../test/cluster/waits.ts'
 import type { Child } from './child.ts'
 import { median, type Measured } from './load/meter.ts'
 import { withLoad } from './load/process.ts'
@@ -25,8 +26,7 @@ export interface Sample {
 
 export interface SoakVerdict {
   readonly ok: boolean
-  /** Changes of term since the start: elections, whoever won. */
-  readonly elections: number
+  readonly longestWaitMs: number
   readonly errors: number
   /** MiB per hour of the fastest growing member in the last third; a straight line through its samples. */
   readonly rssSlope: number
@@ -44,13 +44,12 @@ const MAX_SLOPE = 32
 /** Twice the snapshot threshold plus what is kept before one, and what is written while one is made. */
 export const MAX_LOG_ENTRIES = 40_000
 
-/** Writes at a steady rate for a long time: memory stays flat, the log short, the leader in office. */
+/** Writes at a steady rate for a long time: memory stays flat, the log short, and no write fails or waits too long. */
 export async function soak(o: SoakOptions): Promise<SoakVerdict> {
   const scratch = await scratchFolder()
   const members = await MemberProcesses.start({ dir: scratch.dir })
   try {
     const samples: Sample[] = []
-    const [first] = await members.allStats()
     await withLoad(async (load) => {
       const targets = members.ids.map((id) => ({ kind: 'ours', address: members.config(id).client }))
       await load.ask('stream', { targets, perSecond: o.rate, keys: 10_000 })
@@ -59,10 +58,10 @@ export async function soak(o: SoakOptions): Promise<SoakVerdict> {
         await new Promise((resolve) => setTimeout(resolve, o.sampleSeconds * 1000))
         const sample = await take(members, load, (n * o.sampleSeconds) / 60)
         samples.push(sample)
-        console.log(line(sample, first?.term ?? 0))
+        console.log(line(sample))
       }
     })
-    const verdict = judge(samples, first?.term ?? 0, o.rate)
+    const verdict = judge(samples, o.rate)
     if (o.json) await writeFile(o.json, JSON.stringify({ verdict, samples }, null, 2) + '\n')
     console.log(verdict.ok ? 'ok' : `not ok: ${verdict.why.join('; ')}`, verdict)
     return verdict
@@ -80,19 +79,19 @@ async function take(members: MemberProcesses, load: Child, minute: number): Prom
 const mib = (bytes: number) => Math.round(bytes / 1024 ** 2)
 const most = (values: readonly number[]) => Math.max(0, ...values)
 
-function line(s: Sample, firstTerm: number): string {
+function line(s: Sample): string {
   const { load, members } = s
   return [
     `minute ${s.minute.toFixed(1)}:`,
-    `${load.perSecond.toFixed(0)} w/s, p50 ${load.p50.toFixed(1)} ms, p99 ${load.p99.toFixed(1)} ms, ${load.errors} errors;`,
+    `${load.perSecond.toFixed(0)} w/s, p50 ${load.p50.toFixed(1)} ms, p99 ${load.p99.toFixed(1)} ms, max ${load.max.toFixed(0)} ms, ${load.errors} errors;`,
     `rss ${members.map((m) => mib(m.rss)).join('/')} MiB;`,
     `log ${most(members.map((m) => m.logEntries))} entries, ${mib(most(members.map((m) => m.logBytes)))} MiB;`,
     `snapshots ${most(members.map((m) => m.metrics['snapshotsTaken'] ?? 0))};`,
-    `elections ${most(members.map((m) => m.term)) - firstTerm}; load ${s.machineLoad.toFixed(1)}`,
+    `load ${s.machineLoad.toFixed(1)}`,
   ].join(' ')
 }
 
-export function judge(samples: readonly Sample[], firstTerm: number, rate: number): SoakVerdict {
+export function judge(samples: readonly Sample[], rate: number): SoakVerdict {
   const all = samples.flatMap((s) => s.members)
   // A stall of seconds piles up requests, and the heap stays at the mark they reached; a leak goes on to the end.
   const settled = samples.slice(Math.floor((samples.length * 2) / 3))
@@ -100,13 +99,13 @@ export function judge(samples: readonly Sample[], firstTerm: number, rate: numbe
   const slopes = ids.map((id) =>
     slope(settled.map((s) => [s.minute / 60, mib(s.members.find((m) => m.id === id)?.rss ?? 0)] as const)),
   )
-  const elections = most(all.map((m) => m.term)) - firstTerm
+  const longestWaitMs = Math.round(most(samples.map((s) => s.load.max)))
   const errors = samples.reduce((n, s) => n + s.load.errors, 0)
   const rssSlope = samples.length >= 10 ? Math.round(Math.max(...slopes) * 10) / 10 : 0
   const logEntriesMax = most(all.map((m) => m.logEntries))
   const writesPerSecond = Math.round(median(samples.map((s) => s.load.perSecond)))
   const why = [
-    ...(elections > 0 ? [`${elections} elections`] : []),
+    ...(longestWaitMs > maxWaitMs ? [`a write waited ${longestWaitMs} ms`] : []),
     ...(errors > 0
       ? [`${errors} errors, the first: ${samples.find((s) => s.load.firstError)?.load.firstError}`]
       : []),
@@ -116,7 +115,7 @@ export function judge(samples: readonly Sample[], firstTerm: number, rate: numbe
   ]
   return {
     ok: why.length === 0,
-    elections,
+    longestWaitMs,
     errors,
     rssSlope,
     rssMax: mib(most(all.map((m) => m.rss))),

@@ -1,6 +1,7 @@
 // Compares a cluster after three years with the same cluster after one hundredth of that time.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { longestWait, maxWaitMs } from '../../test/cluster/waits.ts'
 import { cliEntry } from '../../test/setup/cli-entry.ts'
 import { type Goals, type Row, row } from '../report.ts'
 import { oldCluster, run, startCopy } from './cluster.ts'
@@ -32,7 +33,7 @@ const reported: Measure[] = [
 
 export const ageGoals: Goals = {
   ...Object.fromEntries(compared.map(([name]) => [name, { leastRatio: 0.5 }])),
-  elections: { most: 0 },
+  'longest wait': { most: maxWaitMs },
 }
 
 export interface AgeOptions {
@@ -59,7 +60,7 @@ export async function compareAges({ scale, only = '', fresh }: AgeOptions): Prom
   const of = (side: number, name: string) => sides.at(side)?.get(name) ?? [NaN]
   return [
     ...measures.map(([name, unit]) => row(name, unit, of(-1, name), of(0, name), unit !== 'points/s')),
-    { ...row('elections', 'count', of(-1, 'elections'), of(0, 'elections')), ratio: null },
+    { ...row('longest wait', 'ms', of(-1, 'longest wait'), of(0, 'longest wait')), ratio: null },
   ]
 }
 
@@ -71,27 +72,33 @@ async function packagedCli(): Promise<string> {
   return (await run(process.execPath, [script])).stdout.trim()
 }
 
+const asNaN = (error: unknown) => (console.error(error), NaN)
+
 async function measureAll(source: string, cli: string, measures: readonly Measure[]) {
   console.error(`Starting a copy of ${source}...`)
   const lab = await startCopy(source, cli)
   const samples = new Map<string, number[]>()
   try {
     const site = await siteOf(lab, cli)
-    const term = async () => (await site.admin.call('cluster.get', {})).term
-    const firstTerm = await term()
+    const read = () => lab.client(site.follower).call('cluster.get', {})
+    const waits = [0]
     const attempt = async (name: string, sample: Measure[2]) => {
-      samples.set(name, await sample(site).catch((error: unknown) => (console.error(error), [NaN])))
+      samples.set(name, await sample(site).catch((error: unknown) => [asNaN(error)]))
       if (samples.get(name)?.some((one) => one !== 0))
         console.error(`${name}: ${samples.get(name)?.map(Math.round).join(' ')}`)
     }
     await checkFiles(site)
     for (const [name, , sample] of measures) {
-      await attempt(name, async () => {
-        if (!site.spare.running) await site.spare.start()
-        return sample(site)
-      })
-      if (sample !== restore) await attempt('elections', async () => [(await term()) - firstTerm])
+      const work = () =>
+        attempt(name, async () => {
+          if (!site.spare.running) await site.spare.start()
+          return sample(site)
+        })
+      // A restore destroys the cluster, and reads would change the figures of an idle agent and of the bytes written.
+      const isUndisturbed = [restore, idleMemory, bytesPerPoint].includes(sample)
+      waits.push(await longestWait(isUndisturbed ? [] : [read], work).catch(asNaN))
     }
+    samples.set('longest wait', [Math.max(...waits)])
     return samples
   } finally {
     for (const agent of lab.agents) {

@@ -1,6 +1,7 @@
 import { loadavg } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '../../contract/index.ts'
+import { longestWait, maxWaitMs } from '../../test/cluster/waits.ts'
 import { keepLoad } from '../load/busy.ts'
 import { median } from '../load/meter.ts'
 import { MAX_LOG_ENTRIES, slope } from '../soak.ts'
@@ -19,8 +20,6 @@ export interface ClusterSoakOptions {
 
 /** MiB an hour that one agent may grow by once what it keeps of the past is full; less is the heap's breathing. */
 const mostGrowth = 10
-/** What the cluster tells of itself when somebody was thought gone, or the leader changed. */
-const alarms = ['node.unreachable', 'cluster.leader_changed']
 
 const mean = (all: readonly number[]) => all.reduce((sum, one) => sum + one, 0) / all.length
 
@@ -32,7 +31,7 @@ export interface Sample {
   readonly entries: number
 }
 
-/** Whole agents, and a steady stream of tasks, for a long time: memory, the log's length, and alarms although nobody went away. */
+/** Whole agents, and a steady stream of tasks, for a long time: memory, the log's length, waits, and alarms although nobody went away. */
 export async function soakCluster(options: ClusterSoakOptions): Promise<boolean> {
   const { agents, minutes, rate, fill } = options
   return withCluster(
@@ -45,11 +44,15 @@ export async function soakCluster(options: ClusterSoakOptions): Promise<boolean>
       await stalls()
       const since = Date.now()
       const samples: (Sample & { own: number; load: number })[] = []
+      const repeatedBefore = repeated()
+      let waitedMs = 0
       for (let minute = 1; minute <= minutes; minute++) {
-        await tasks.submit(rate, () => Date.now() >= since + minute * 60_000)
+        const list = () => client.call('experiments.list', { query: { page_size: 1 } })
+        const work = () => tasks.submit(rate, () => Date.now() >= since + minute * 60_000)
+        waitedMs = Math.max(waitedMs, await longestWait([list], work))
         const [each, own] = [mean(await memory()), mean(await memory('RssAnon'))]
         const [entries, load] = [await logEntries(), loadavg()[0] ?? 0]
-        // A leader that stands still for an election's timeout is rightly replaced: this tells a false alarm's cause.
+        // The stalls explain a long wait or a false alarm.
         const [first = 0, ...others] = await stalls()
         samples.push({ hour: minute / 60, each, own, entries, load })
         console.log(
@@ -61,11 +64,13 @@ export async function soakCluster(options: ClusterSoakOptions): Promise<boolean>
       const ownGrowth = growthOf(samples.map((sample) => ({ ...sample, each: sample.own })))
       const usualLoad = median(samples.map(({ load }) => load))
       const longest = Math.max(...samples.map(({ entries }) => entries))
+      const failed = repeated() - repeatedBefore
       const found = await alarmsSince(client, since)
       console.log(
-        `memory grows by ${growth.toFixed(1)} MiB an hour and agent (${ownGrowth.toFixed(1)} without files); the log had ${longest} entries at most; ${found.length} false alarms at load ${usualLoad.toFixed(1)}${found.map((text) => `\n  ${text}`).join('')}`,
+        `memory grows by ${growth.toFixed(1)} MiB an hour and agent (${ownGrowth.toFixed(1)} without files); the log had ${longest} entries at most; ${failed} requests failed, the longest list took ${waitedMs.toFixed(0)} ms; ${found.length} false alarms at load ${usualLoad.toFixed(1)}${found.map((text) => `\n  ${text}`).join('')}`,
       )
-      return Math.max(growth, ownGrowth) <= mostGrowth && longest <= MAX_LOG_ENTRIES && found.length === 0
+      const isBounded = Math.max(growth, ownGrowth) <= mostGrowth && longest <= MAX_LOG_ENTRIES
+      return isBounded && failed === 0 && waitedMs <= maxWaitMs && found.length === 0
     },
   )
 }
@@ -114,7 +119,7 @@ async function alarmsSince(client: Client, since: number): Promise<string[]> {
       query: { page_size: 1000, ...(cursor ? { page_token: cursor } : {}) },
     })
     for (const { at, code, message } of page.items)
-      if (alarms.includes(code) && Date.parse(at) >= since) found.push(`${at} ${message}`)
+      if (code === 'node.unreachable' && Date.parse(at) >= since) found.push(`${at} ${message}`)
     cursor = page.next_page_token ?? undefined
   } while (cursor)
   return found

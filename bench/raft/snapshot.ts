@@ -13,7 +13,7 @@ const RATE = 200
 export async function snapshotRows(quick: boolean): Promise<Row[]> {
   const seconds: number[] = []
   const pause: number[] = []
-  const elections: number[] = []
+  const waits: number[] = []
   for (let i = 0; i < (quick ? 1 : 5); i++) {
     const scratch = await scratchFolder()
     const members = await MemberProcesses.start({ dir: scratch.dir })
@@ -21,7 +21,7 @@ export async function snapshotRows(quick: boolean): Promise<Row[]> {
       const t = await withLoad((load) => trial(members, load))
       seconds.push(t.seconds)
       pause.push(t.pause)
-      elections.push(t.elections)
+      waits.push(t.longestWait)
     } finally {
       await members.stop()
       await scratch.remove()
@@ -30,21 +30,20 @@ export async function snapshotRows(quick: boolean): Promise<Row[]> {
   return [
     row('100,000-key snapshot + install', 's', seconds, [], true),
     row('event-loop pause during it, p99', 'ms', pause, [], true),
-    row('elections during it', '', elections, [], true),
+    row('longest write during it', 'ms', [Math.max(...waits)], [], true),
   ]
 }
 
 async function trial(
   members: MemberProcesses,
   load: Child,
-): Promise<{ seconds: number; pause: number; elections: number }> {
+): Promise<{ seconds: number; pause: number; longestWait: number }> {
   const leader = await members.leader()
   await fill(members, leader, load)
   const target = { kind: 'ours', address: members.config(leader).client }
   await load.ask('stream', { targets: [target], perSecond: RATE, keys: KEYS })
   const joiner = Math.max(...members.ids) + 1
   await members.run(joiner)
-  const before = await members.allStats()
   await Promise.all(members.ids.map((id) => members.child(id).ask('watchLoop')))
   const start = performance.now()
   await members.child(leader).ask('changeMembers', [{ type: 'learner', id: joiner }])
@@ -56,14 +55,15 @@ async function trial(
   )
   const seconds = (performance.now() - start) / 1000
   const after = await members.allStats()
+  const writes = await load.ask<Measured>('lap')
   await load.ask('endStream')
+  if (writes.errors) throw new Error(`${writes.errors} writes failed, the first with: ${writes.firstError}`)
   const { keys } = await members.stats(joiner)
   if (keys < KEYS) throw new Error(`the new member has ${keys} of ${KEYS} keys`)
-  const term = (all: readonly { term: number }[]) => Math.max(...all.map((m) => m.term))
   return {
     seconds,
     pause: Math.max(...after.map((m) => m.loopDelay.p99)),
-    elections: term(after) - term(before),
+    longestWait: writes.max,
   }
 }
 

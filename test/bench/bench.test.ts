@@ -18,7 +18,7 @@ test(
     )
     expect(stdout.match(/^minute /gm)).toHaveLength(3)
     expect(json).toMatchObject({
-      verdict: { ok: expect.any(Boolean), elections: expect.any(Number), why: expect.any(Array) },
+      verdict: { ok: expect.any(Boolean), longestWaitMs: expect.any(Number), why: expect.any(Array) },
       samples: [{ members: [{}, {}, {}] }, {}, {}],
     })
   },
