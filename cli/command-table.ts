@@ -80,6 +80,7 @@ export const commandTable: Record<string, Record<string, () => Promise<AddComman
   },
   Cluster: {
     cluster: async () => (await import('./commands/cluster/cluster.ts')).clusterVerbs,
+    'cluster config': async () => (await import('./commands/cluster/config.ts')).configVerbs,
     'cluster queue': async () => (await import('./commands/scheduling/queue.ts')).queueVerbs,
     'cluster quota': async () => (await import('./commands/scheduling/quota.ts')).quotaVerbs,
     'cluster reservation': async () =>

@@ -59,7 +59,7 @@ function rewordError(program: Command, text: string): string {
 function suggestCommand({ commands }: Command, word: string): string | undefined {
   const verbs = commands.flatMap((group) => findSubcommand(group, word) ?? [])
   // A subject comes before a verb: `usage` means `cluster usage`, not `experiment usage`.
-  const subject = verbs.find((verb) => verb.commands.length)
+  const subject = verbs.find((verb) => verb.commands.length || pathOf(verb) === 'cluster usage')
   const begun = commands.filter((command) => word.length > 2 && command.name().startsWith(word))
   const ofExperiment = verbs.find((verb) => verb.parent?.name() === 'experiment')
   const meant = subject ?? (begun.length === 1 ? begun[0] : (ofExperiment ?? verbs[0]))

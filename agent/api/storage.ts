@@ -1,9 +1,7 @@
-import type { BandwidthLimit } from '../../contract/cluster/bandwidth.ts'
 import type { Retention, RetentionChange, RetentionPreview } from '../../contract/cluster/retention.ts'
 import type { DiskUsage, PruneResult, StorageReport, StorageUsage } from '../../contract/cluster/storage.ts'
 import { type Actor, limits, permits, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { bandwidthOf } from '../state/rules/bandwidth.ts'
 import { retentionOf } from '../state/rules/retention.ts'
 import { storageOf, storageParts } from '../state/rules/storage.ts'
 import { payersOf, storedBytesOf } from '../state/storage-totals.ts'
@@ -70,24 +68,6 @@ export function createStorage(deps: ServiceDeps) {
           ({ owner, team }) => isAdmin || isSelf(actor, owner ?? '') || teams.includes(team ?? ''),
         ),
       )
-    },
-    async bandwidth(actor: Actor, consistency: Consistency): Promise<BandwidthLimit> {
-      authorize(actor, 'policy:read')
-      await awaitConsistency(cluster, consistency)
-      return bandwidthOf(cluster.state())
-    },
-    async setBandwidth(actor: Actor, limit: BandwidthLimit): Promise<BandwidthLimit> {
-      authorize(actor, 'policy:admin')
-      if (!supportsLevel(cluster.state(), 3))
-        throw new ProblemError(
-          'conflict',
-          'The bandwidth cannot be limited while a node runs an older version.',
-          {
-            hint: 'Upgrade all nodes first.',
-          },
-        )
-      await cluster.propose({ type: 'bandwidth.set', ...limit }, actor)
-      return limit
     },
     async retention(actor: Actor, consistency: Consistency): Promise<Retention> {
       authorize(actor, 'policy:read')

@@ -5,7 +5,8 @@ import type { Log } from '../daemon/log.ts'
 import type { Cluster } from './cluster.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { LastContact } from './last-contact.ts'
-import { type NodeRow, theCluster } from '../state/state.ts'
+import { settingOf } from '../state/rules/config.ts'
+import type { NodeRow } from '../state/state.ts'
 import { type Candidate, nextStep, type Step } from './voters.ts'
 import { every } from '../time/every.ts'
 
@@ -115,7 +116,7 @@ export class Membership {
         this.#candidates(),
         conf,
         id,
-        this.#options.cluster.state().cluster.get(theCluster)?.most_voters,
+        settingOf(this.#options.cluster.state(), 'max-voters'),
       )
       if (step) await this.#take(step)
       this.#refusal = ''

@@ -1,3 +1,4 @@
+import { settings } from '../../contract/cluster/config.ts'
 import { type ConfChange, type ConfChangeItem, type ConfState, type NodeId } from '../../raft/index.ts'
 
 /** A node as the leader sees it when choosing voters. */
@@ -17,7 +18,7 @@ export interface Candidate {
 export type Step = { readonly change: ConfChange } | { readonly handTo: NodeId }
 
 /** Returns the target number of voters: 1 for up to two nodes, then 3, 5 or 7, up to `most`. */
-export function wantedVoters(nodes: number, most = 5): number {
+export function wantedVoters(nodes: number, most = settings['max-voters'].default): number {
   return [7, 5, 3].find((count) => count <= Math.min(nodes, most)) ?? 1
 }
 

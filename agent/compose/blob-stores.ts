@@ -10,7 +10,7 @@ import { OutputStorage } from '../store/output-storage.ts'
 import type { Core } from './cluster.ts'
 import { ReplicationStatus } from '../store/upkeep/replication-status.ts'
 import { serversOf } from '../state/servers.ts'
-import { bandwidthOf } from '../state/rules/bandwidth.ts'
+import { settingOf } from '../state/rules/config.ts'
 
 /** Opens the replicated stores for blobs and streams. */
 export async function openBlobStores(
@@ -22,7 +22,7 @@ export async function openBlobStores(
   const group = { peers, self: cluster.self.node, nodes: () => [...serversOf({ nodes: nodes() }).keys()] }
   const local = await LocalBlobs.open(folder.store, space)
   const outputStorage = new OutputStorage(cluster, sealer.open.bind(sealer))
-  const backgroundRate = () => bandwidthOf(cluster.state()).background ?? undefined
+  const backgroundRate = () => settingOf(cluster.state(), 'bandwidth') ?? undefined
   const blobs = new ReplicatedBlobs({ ...group, local, outputStorage, log, expected, backgroundRate })
   started.add(blobs, (it) => it.close())
   tracking.replica.catchUp.transfers = blobs.transfers

@@ -22,6 +22,8 @@ import type { Services } from './services.ts'
 /** Returns a handler for every route. The compiler reports a route that has none. */
 export const createHandlers = (services: Services, gateway: GatewayListener): Handlers => ({
   ...coreHandlers(services),
+  'config.get': ({ actor, query }) => services.config.get(actor, query),
+  'config.set': ({ actor, params, body }) => services.config.set(actor, params.setting, body.value),
   ...deletionHandlers(services.deletions, services.trash),
   ...doctorHandlers(services),
   ...gatewayHandlers(services, gateway),

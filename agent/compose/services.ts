@@ -1,4 +1,5 @@
 import type { KindName } from '../../contract/kinds/index.ts'
+import { createConfig } from '../api/cluster/config.ts'
 import type { ServiceDeps } from '../api/context.ts'
 import { createCoreServices } from '../api/index.ts'
 import { ResourceService } from '../api/resources.ts'
@@ -68,6 +69,9 @@ export function createServices(given: ServiceDeps) {
     ...core,
     ...createDeletion(deps, core, resources, models),
     resources,
+    config: createConfig(deps, {
+      'volume-storage': (actor, path) => specialized.volume.checkStorage(actor, path),
+    }),
     computes: specialized.compute,
     datasets: specialized.dataset,
     endpoints: specialized.endpoint,

@@ -49,7 +49,6 @@ export function coreHandlers(services: CoreServices) {
     'cluster.rotate_key': ({ actor }) => cluster.rotateKey(actor),
     'cluster.authority': ({ actor, query }) => cluster.authority(actor, query),
     'cluster.rotate_ca': ({ actor }) => cluster.rotateCa(actor),
-    'cluster.set_voters': ({ actor, body }) => cluster.limitVoters(actor, body),
     'cluster.finish_ca': ({ actor }) => cluster.finishCa(actor),
 
     'backups.get': ({ actor, query }) => backups.get(actor, query.consistency),
@@ -167,8 +166,6 @@ export function coreHandlers(services: CoreServices) {
     'images.push': ({ actor, body }) => services.imagePushes.push(actor, body),
     'images.evict': ({ actor, body }) => images.ask(actor, 'remove', body),
     'images.collect': ({ actor, query }) => images.collect(actor, query),
-    'imagePolicy.get': ({ actor, query }) => images.policy(actor, query),
-    'imagePolicy.set': ({ actor, body }) => images.setPolicy(actor, body),
     'registries.list': ({ actor, query }) => registries.list(actor, query),
     'registries.add': ({ actor, body }) => registries.add(actor, body),
     'registries.remove': ({ actor, params }) => registries.remove(actor, params.host),
@@ -201,8 +198,6 @@ export function coreHandlers(services: CoreServices) {
 
     'downloads.create': ({ actor, body }) => services.downloads.fetch(actor, body),
 
-    'bandwidth.get': ({ actor, query }) => storage.bandwidth(actor, query.consistency),
-    'bandwidth.set': ({ actor, body }) => storage.setBandwidth(actor, body),
     'retention.get': ({ actor, query }) => storage.retention(actor, query.consistency),
     'retention.set': ({ actor, body }) => storage.setRetention(actor, body),
     'retention.preview': ({ actor, body }) => storage.previewRetention(actor, body),
@@ -230,8 +225,6 @@ export function coreHandlers(services: CoreServices) {
     'reservations.list': ({ actor, query }) => queues.reservations(actor, query),
     'reservations.create': ({ actor, body }) => queues.reserve(actor, body),
     'reservations.delete': ({ actor, params }) => queues.unreserve(actor, params.reservation),
-    'prices.get': ({ actor, query }) => queues.prices(actor, query),
-    'prices.put': ({ actor, body }) => queues.putPrices(actor, body),
     'storage.list': ({ actor, query }) => storage.list(actor, query),
     'storage.get': ({ actor, params, query, signal }) => storage.report(actor, params.user, query.of, signal),
     'storage.disks': ({ actor }) => storage.disks(actor),

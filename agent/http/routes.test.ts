@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { runRoutes } from '../../contract/api/routes/runs.ts'
 import { fileRoutes, gitDiffPath } from '../../contract/index.ts'
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   type Access,
   LdapSettings,
@@ -115,7 +115,6 @@ const bodies: Partial<Record<RouteId, unknown>> = {
     starts_at: '2030-01-01T00:00:00Z',
     ends_at: '2030-01-02T00:00:00Z',
   },
-  'prices.put': { gpu: 1.5 },
   ...exampleBodies,
   'computeDefault.set': { cluster: 'local' },
   'environmentDefaults.set_user': { environment: 'example' },
@@ -146,12 +145,11 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'storages.login': { user: 'ana' },
   'outputStorage.set': { url: null },
   'notificationSettings.set': { webhook_hosts: [], smtp: null },
-  'volumeStorage.set': { shared_path: null },
   'endpoints.edit': { max_replicas: 2 },
   'endpoints.rollback': { revision: 1 },
   'deletions.create': { targets: [{ kind: 'experiment', ref: 'exp-done' }], dry_run: true },
   'trash.restore': {},
-  'bandwidth.set': { background: '50Mi' },
+  'config.set': { value: '50Mi' },
   'retention.set': { logs: { max_age: '90d' } },
   'retention.preview': { outputs: { max_size: '2Ti' } },
   'policy.set': { mounts: [{ path: '/data', for: ['team:vision'] }], root: ['user:bea'] },
@@ -162,8 +160,6 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'images.build': { name: 'tool:v2', dockerfile: 'FROM debian' },
   'images.push': { image: 'tool:v1', to: 'unknown.example/tool:v1' },
   'images.evict': { image: 'tool:v1', nodes: ['node-1'] },
-  'cluster.set_voters': { most: 7 },
-  'imagePolicy.set': { engine_unused_seconds: 86_400, cluster_unused_seconds: null },
   'identityProviders.put': { settings: directory },
   'identityProviders.check': {},
   'endpoints.invoke': { path: '/' },
@@ -195,6 +191,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     image: 'tool:v1',
     host: 'registry.lab:5000',
     queue: 'nightly',
+    setting: 'bandwidth',
     runtime: 'vllm',
     import: 'imp-1',
     subject: 'user:bea',
@@ -302,7 +299,7 @@ describe('API routes', () => {
       expect(await codeOf(response)).toBe(id === 'images.build' ? 'conflict' : 'not_found')
       return
     }
-    if (id === 'mirror.import' || id === 'bandwidth.set' || id === 'handovers.create') {
+    if (id === 'mirror.import' || id === 'handovers.create') {
       // These nodes have the state level of version 0.2. See test/unit/mirror.test.ts.
       expect(await codeOf(response)).toBe('conflict')
       return
@@ -485,21 +482,4 @@ describe('API routes', () => {
     expect((await remove(etag)).status).toBe(204)
     expect((await remove(etag)).status).toBe(404)
   })
-})
-
-it('sets and removes the bandwidth limit once every node supports it', async () => {
-  const upgraded = await serve()
-  onTestFinished(() => upgraded.close())
-  const { world } = upgraded
-  for (const node of world.log.state.nodes.keys()) world.report(node, { state_level: 3 })
-  const headers = { authorization: `Bearer ${world.logIn()}`, 'content-type': 'application/json' }
-  const call = async (init?: RequestInit): Promise<unknown> =>
-    (await upgraded.fetch('/api/v2/bandwidth', { ...init, headers })).json()
-  for (const [given, background] of [
-    ['50Mi', 52_428_800],
-    [null, null],
-  ]) {
-    expect(await call({ method: 'PUT', body: JSON.stringify({ background: given }) })).toEqual({ background })
-    expect(await call()).toEqual({ background })
-  }
 })

@@ -8,6 +8,7 @@ import * as archive from './rules/archive.ts'
 import * as authority from './rules/ca.ts'
 import * as blobs from './rules/blobs.ts'
 import * as clusterKey from './rules/cluster-key.ts'
+import { configure } from './rules/config.ts'
 import { extend } from './rules/extension.ts'
 import { namedEvent } from './event-names.ts'
 import { nextDay } from './rules/event-days.ts'
@@ -87,6 +88,7 @@ const rules: Rules<Command> = {
   'cluster.lead': health.lead,
   'cluster.warnings': setWarnings,
   'cluster.voters': health.limitVoters,
+  'cluster.configure': configure,
   'user.create': users.create,
   'user.edit': users.edit,
   'user.password': users.setPassword,

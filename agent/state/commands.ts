@@ -77,6 +77,8 @@ export type Command =
   | { type: 'node.liveness'; node: string; unreachable: boolean; silent_ms: number }
   /** Sets the maximum number of voters. */
   | { type: 'cluster.voters'; most: number }
+  /** Stores a cluster setting, or removes it if there is no value. It needs state level 4. */
+  | { type: 'cluster.configure'; name: string; value?: unknown }
   /** A new leader announces itself. */
   | { type: 'cluster.lead'; node: string }
   /** Replaces the open warnings. Needs state level 3. */

@@ -1,3 +1,4 @@
+import { settings } from '../../contract/cluster/config.ts'
 import {
   type Architecture,
   holdsResources,
@@ -12,10 +13,9 @@ import type { BlobReference, EngineImage, ImageRow, State } from './state.ts'
 
 type Images = Pick<State, 'images'>
 
-/** By default, nodes retain unused images for four weeks, and the cluster retains imported images forever. */
 export const defaultPolicy: ImagePolicy = {
-  engine_unused_seconds: 28 * 86_400,
-  cluster_unused_seconds: null,
+  engine_unused_seconds: settings['node-image-retention'].default,
+  cluster_unused_seconds: settings['cluster-image-retention'].default,
 }
 
 export function policyOf(state: Pick<State, 'imagePolicy'>): ImagePolicy {

@@ -96,7 +96,10 @@ async function grow(dir: string, homes: readonly Child[], onRepeat: () => void):
     await child.ask('start', { ...place, ...more } satisfies AgentPlace)
     if (login) continue
     login = await logIn(`http://127.0.0.1:${http}`, onRepeat)
-    await login.client.call('cluster.set_voters', { body: { most: voters } })
+    await login.client.call('config.set', {
+      params: { setting: 'max-voters' },
+      body: { value: String(voters) },
+    })
   }
   if (!login) throw new Error('a cluster without agents')
   for (;;) {

@@ -22,6 +22,7 @@ export const eventCodes = {
   'cluster.public_access_set': { subject: 'cluster', meaning: 'An admin changed the public URLs or the TLS certificate.' },
   'cluster.notifications_set': { subject: 'cluster', meaning: 'An admin changed the notification settings.' },
   'cluster.output_storage_set': { subject: 'cluster', meaning: 'An admin changed where logs and outputs are stored.' },
+  'cluster.configured': { subject: 'cluster', meaning: 'An admin changed a cluster setting that has no code of its own.' },
   'cluster.bandwidth_set': { subject: 'cluster', meaning: 'An admin changed the bandwidth limit.' },
   'cluster.retention_set': { subject: 'cluster', meaning: 'An admin changed the retention rules.' },
   'cluster.backup_failed': { subject: 'cluster', meaning: 'A backup to a storage failed or is incomplete.' },

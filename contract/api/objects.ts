@@ -94,14 +94,6 @@ export const Cluster = z
   .meta({ id: 'Cluster' })
 export type Cluster = z.infer<typeof Cluster>
 
-/** The maximum number of voters. More than seven would slow down writes without adding safety. */
-export const VoterLimit = z
-  .strictObject({
-    most: z.literal([3, 5, 7], 'expected 3, 5 or 7').describe('Maximum number of voters. Default: 5.'),
-  })
-  .meta({ id: 'VoterLimit' })
-export type VoterLimit = z.infer<typeof VoterLimit>
-
 export const JoinToken = z.object({ token: z.string(), expires_at: Time }).meta({ id: 'JoinToken' })
 export const JoinRequest = z
   .strictObject({

@@ -18,11 +18,11 @@ import {
   LoginReply,
   LoginRequest,
   Version,
-  VoterLimit,
   WatchEvent,
 } from './objects.ts'
 import { auditRoutes } from './routes/audit.ts'
 import { cliRoutes } from './routes/cli.ts'
+import { configRoutes } from './routes/config.ts'
 import { gatewayRoutes } from './routes/gateway.ts'
 import { identityRoutes } from './routes/identity.ts'
 import { imageRoutes } from './routes/images.ts'
@@ -77,7 +77,6 @@ export const routes = {
 
   'cluster.backup': { method: 'POST', path: '/cluster/backup', summary: 'Download an encrypted backup of the cluster state, without the files stored on nodes', access: 'cluster:admin', body: BackupRequest, status: 200, stream: 'bytes', problems: ['busy', 'node_unreachable'] },
   ...backupRoutes,
-  'cluster.set_voters': { method: 'PUT', path: '/cluster/voters', summary: 'Set the maximum number of voters', access: 'cluster:admin', body: VoterLimit, status: 200, reply: VoterLimit, problems: ['outcome_unknown'] },
   'cluster.rotate_key': { method: 'POST', path: '/cluster/key/rotate', summary: 'Rotate the cluster key and re-encrypt the data that it protects', access: 'cluster:admin', status: 204, problems: ['busy', 'conflict', 'node_unreachable', 'outcome_unknown'] },
   'cluster.authority': { method: 'GET', path: '/cluster/ca', summary: 'Get the certificate authority (CA) and the progress of its rotation', access: 'cluster:admin', query: z.object(consistency), status: 200, reply: Authority, problems: [] },
   'cluster.rotate_ca': { method: 'POST', path: '/cluster/ca/rotate', summary: 'Rotate the CA; the old CA stays trusted until all nodes have new certificates', access: 'cluster:admin', status: 200, reply: Authority, problems: ['busy', 'conflict', 'outcome_unknown'] },
@@ -161,6 +160,7 @@ export const routes = {
   ...auditRoutes,
   ...userRoutes,
   ...policyRoutes,
+  ...configRoutes,
   ...kerberosRoutes,
   ...servingRuntimeRoutes,
   ...mirrorRoutes,

@@ -128,26 +128,11 @@ export const ImageJob = z
   .meta({ id: 'ImageJob' })
 export type ImageJob = z.infer<typeof ImageJob>
 
-const seconds = z
-  .int()
-  .min(0)
-  .max(100 * 365 * 86_400)
-/** The retention policy for unused images. */
-export const ImagePolicy = z
-  .strictObject({
-    engine_unused_seconds: seconds
-      .nullable()
-      .describe(
-        'Remove images that agents added to Docker after this many seconds without use. Null means never.',
-      ),
-    cluster_unused_seconds: seconds
-      .nullable()
-      .describe(
-        'Delete imported images that are unnamed or also in Docker on a node after this many seconds without use. Null means never.',
-      ),
-  })
-  .meta({ id: 'ImagePolicy' })
-export type ImagePolicy = z.infer<typeof ImagePolicy>
+/** The seconds for which unused images are retained, in Docker and in cluster storage. Null means forever. */
+export interface ImagePolicy {
+  readonly engine_unused_seconds: number | null
+  readonly cluster_unused_seconds: number | null
+}
 
 /** A private registry. Its password is never returned. */
 export const Registry = z

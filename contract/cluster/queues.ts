@@ -117,23 +117,6 @@ export const ReservationInput = z
   .meta({ id: 'ReservationInput' })
 export type ReservationInput = z.input<typeof ReservationInput>
 
-const price = z.number().min(0, 'must not be negative').max(1e6)
-/** Hourly prices, in any currency or in points. */
-export const Prices = z
-  .object({
-    currency: z.string().regex(/^[A-Za-z€$£¥]{1,12}$/, 'expected a currency such as EUR'),
-    gpu: price.describe('Price per GPU hour, for models without their own price.'),
-    gpu_models: z
-      .record(z.string().min(1).max(100), price)
-      .describe('Price per GPU hour, by part of the model name. The longest match applies.'),
-    cpu: price.describe('Price per CPU hour.'),
-    memory_gib: price.describe('Price per GiB of memory per hour.'),
-  })
-  .meta({ id: 'Prices' })
-export type Prices = z.infer<typeof Prices>
-export const PricesInput = z.strictObject(Prices.partial().shape).meta({ id: 'PricesInput' })
-export type PricesInput = z.input<typeof PricesInput>
-
 export const usageGroups = ['user', 'team', 'workload', 'endpoint', 'day', 'month', 'detail'] as const
 const Day = z.iso.date('expected a date such as 2026-01-31')
 export const UsageQuery = z.object({

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { limits } from '../api/limits.ts'
 import type { FieldError } from '../api/problem-schema.ts'
 import { Reason } from '../api/reason.ts'
-import { ContainerPolicy, isWithin, readMount } from '../cluster/policy.ts'
+import { isWithin, readMount } from '../cluster/policy.ts'
 import { parseSize } from '../grammar/bytes.ts'
 import { line, Name, Sha256, Time } from '../grammar/text.ts'
 import type { Invalid } from '../messages/validation.ts'
@@ -88,18 +88,6 @@ export type Volume = z.output<typeof volumeKind.resource>
 
 export const VolumeFile = z.object(entryFields).meta({ id: 'VolumeFile' })
 export type VolumeFile = z.output<typeof VolumeFile>
-
-export const VolumeStorage = z
-  .strictObject({
-    shared_path: ContainerPolicy.shape.mounts
-      .unwrap()
-      .element.shape.path.nullable()
-      .describe(
-        'A directory that all nodes share, such as one on NFS. null stores new volumes on the nodes.',
-      ),
-  })
-  .meta({ id: 'VolumeStorage' })
-export type VolumeStorage = z.output<typeof VolumeStorage>
 
 const VolumeMount = z.strictObject({
   name: z.string().regex(refPattern),

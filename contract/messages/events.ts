@@ -149,6 +149,10 @@ export const events = templates({
     ({ name }: Args<'name'>) => `Cluster ${name} was created`,
     ({ name }) => `集群 ${name} 已创建`,
   ],
+  'cluster.configured': [
+    ({ who, name }: Args<'who' | 'name'>) => `${who} changed the setting ${name}`,
+    ({ who, name }) => `${who} 更改了设置 ${name}`,
+  ],
   'cluster.voters_changed': [
     ({ who, most }: Args<'who', 'most'>) => `${who} set the maximum number of voters to ${most}`,
     ({ who, most }) => `${who} 将投票节点数上限设为 ${most}`,

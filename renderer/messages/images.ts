@@ -100,24 +100,12 @@ export const t = texts({
   pushed: [(name: string) => `Pushed ${name}`, (name) => `已推送 ${name}`],
 
   retention: ['Retention of unused images', '未使用镜像的保留期'],
-  nodeRetention: ['On nodes (days)', '节点上（天）'],
-  nodeRetentionHint: [
-    'Applies to unused images that the agent pulled into Docker. Leave empty to retain them forever.',
-    '适用于 Agent 拉取到 Docker 中且未被使用的镜像。留空表示永久保留。',
-  ],
-  clusterRetention: ['In cluster storage (days)', '集群存储中（天）'],
-  clusterRetentionHint: [
-    'Applies to imported images that are untagged or also present in a node’s Docker. Leave empty to retain them forever.',
-    '适用于没有名称或节点 Docker 中也存在的已导入镜像。留空表示永久保留。',
-  ],
-  expectedDays: ['expected a number of days, or an empty field', '应为天数，或留空'],
+  editRetention: ['Edit retention', '编辑保留期'],
   cleanUpNow: ['Clean up now…', '立即清理…'],
   protectedImages: [
     'Cleanup never removes the last copy of an image, images that pending or running jobs need, or images added to Docker outside Submarine.',
     '清理不会移除镜像的最后一个副本、排队或运行中任务所需的镜像，以及在 Submarine 之外添加到 Docker 的镜像。',
   ],
-  policySaved: ['Retention policy saved', '已保存保留策略'],
-  policyNotSaved: ['Failed to save the retention policy', '无法保存保留策略'],
   removedCount: [
     (images: number) => `${count(images, 'image')} removed`,
     (images) => `已移除 ${images} 个镜像`,

@@ -205,27 +205,6 @@ export const t = texts({
   ],
 
   prices: ['Edit prices', '编辑价格'],
-  hourlyPrices: ['Hourly prices', '每小时价格'],
-  pricesHint: [
-    'New prices apply to running and future attempts. The cost of finished attempts does not change.',
-    '对尚未结束的尝试生效；已结束的费用不变。',
-  ],
-  pricesSaved: ['Prices saved', '已保存价格'],
-  currency: ['Currency', '货币'],
-  perGpu: ['Price per GPU', '每个 GPU 的价格'],
-  perGpuHint: ['Used for GPU models that are not listed below.', '用于下方未列出的 GPU 型号。'],
-  gpuModels: ['Prices by GPU model', '各 GPU 型号的价格'],
-  gpuModelsHint: [
-    'One MODEL=PRICE per line. MODEL can be part of the model name.',
-    '每行一个 型号=价格；写出型号名称的一部分即可。',
-  ],
-  perCpu: ['Price per CPU', '每个 CPU 的价格'],
-  perGib: ['Price per GiB of memory', '每 GiB 内存的价格'],
-  expectedPrice: ['Enter a price such as 1.50.', '请输入价格，例如 1.50。'],
-  invalidPrice: [
-    (line: string) => `“${line}” is not in MODEL=PRICE format`,
-    (line) => `“${line}” 不是 型号=价格 的形式`,
-  ],
 })
 
 /** Column titles for the grouping keys of the usage report. */

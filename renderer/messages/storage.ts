@@ -49,18 +49,6 @@ export const t = texts({
   category: ['Category', '类别'],
   withReplicas: ['With replicas', '含副本'],
   unassigned: ['(none)', '（无）'],
-  bandwidth: ['Background transfers', '后台传输'],
-  bandwidthLimit: [
-    (rate: string) => `Syncs, repairs and prefetching use at most ${rate}/s on each node.`,
-    (rate) => `同步、修复和预取在每个节点上最多使用 ${rate}/s。`,
-  ],
-  noBandwidthLimit: ['Syncs, repairs and prefetching have no rate limit.', '同步、修复和预取不限速。'],
-  setLimit: ['Set limit', '设置限速'],
-  rate: ['Bytes per second', '每秒字节数'],
-  rateHint: [
-    'For each node, such as 50Mi. Transfers that a job or a user waits for have no limit.',
-    '按节点计算，例如 50Mi。作业或用户正在等待的传输不受限制。',
-  ],
   retention: ['Retention rules', '保留规则'],
   max_age: ['Maximum age', '最长保留时间'],
   max_age_hint: ['Time since the job ended, such as 90d.', '自作业结束起的时间，例如 90d。'],

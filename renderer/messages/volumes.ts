@@ -63,15 +63,6 @@ export const t = texts({
   conflictDeleted: ['Deleted the conflict copy', '已删除冲突副本'],
   conflictNotDeleted: ['Could not delete the conflict copy', '无法删除冲突副本'],
 
-  storage: ['Storage of new volumes', '新存储卷的存储位置'],
-  editStorage: ['Set shared storage', '设置共享存储'],
-  sharedPath: ['Shared directory', '共享目录'],
-  sharedPathHint: [
-    "A directory that all nodes share, such as one on NFS. Root should own it, with mode 1777. Leave it empty to use the nodes' disks. Existing volumes stay where they are.",
-    '所有节点共享的目录（如位于 NFS 上），应属于 root 且权限为 1777。留空则使用节点磁盘。现有存储卷的位置不变。',
-  ],
-  storageSaved: ['Saved the storage of new volumes', '已保存新存储卷的存储位置'],
-
   mounts: ['Volumes', '存储卷'],
   mountsHint: [
     (names: string) =>

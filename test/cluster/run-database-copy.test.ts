@@ -21,7 +21,7 @@ it('logs and reads through a node that copies the run database, and resumes its 
   while (steps < 400_000) await log(first)
   await second.kill()
   await rm(join(second.data, 'tracking'), { recursive: true })
-  await lab.client().call('bandwidth.set', { body: { background: '1Mi' } })
+  await lab.client().call('config.set', { params: { setting: 'bandwidth' }, body: { value: '1Mi' } })
   await second.start()
   const partial = () =>
     statSync(join(second.data, 'tracking/incoming', first.node), { throwIfNoEntry: false })?.size ?? 0

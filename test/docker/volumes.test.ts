@@ -192,10 +192,12 @@ describe('volumes', needs.engine, () => {
 
   it('mounts a volume on shared storage on several nodes at once', async () => {
     const shared = path.join(root, 'nfs')
-    await expect(cli('volume', 'storage', shared)).rejects.toThrow(`mkdir -m 1777 ${shared}`)
+    await expect(cli('cluster', 'config', 'set', 'volume-storage', shared)).rejects.toThrow(
+      `mkdir -m 1777 ${shared}`,
+    )
     await mkdir(shared)
     await chmod(shared, 0o1777)
-    await cli('volume', 'storage', shared)
+    await cli('cluster', 'config', 'set', 'volume-storage', shared)
     await cli('volume', 'set', 'common')
     const volumes = ['common:/common']
     await rename(shared, `${shared}-unmounted`)
@@ -218,7 +220,7 @@ describe('volumes', needs.engine, () => {
   it("shares a team volume on shared storage through the team's group", async () => {
     const shared = await mkdtemp(path.join(root, 'nfs-'))
     await chmod(shared, 0o1777)
-    await cli('volume', 'storage', shared)
+    await cli('cluster', 'config', 'set', 'volume-storage', shared)
     const member = await createTeam('speech')
     const volumes = ['admin/speech:/team']
     await Promise.all([

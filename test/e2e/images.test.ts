@@ -227,27 +227,30 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     expect((await lab.client().call('registries.list', {})).items).toEqual([])
   })
 
-  it('validates and saves the image cleanup policy', async () => {
+  it('validates, saves and resets a cluster setting, starting from the image cleanup', async () => {
     const main = await open('/images?tab=cleanup')
-    expect(await main.getByLabel('On nodes (days)').inputValue()).toBe('28')
-    await main.getByLabel('In cluster storage (days)').fill('soon')
-    await main.getByText('expected a number of days').waitFor()
-    expect(await button('Save', main).isDisabled()).toBe(true)
-    await main.getByLabel('In cluster storage (days)').fill('90')
-    await main.getByLabel('On nodes (days)').fill('28')
-    await button('Save', main).click()
-    await expect
-      .poll(() => lab.client().call('imagePolicy.get', {}), soon)
-      .toEqual({ engine_unused_seconds: 28 * 86_400, cluster_unused_seconds: 90 * 86_400 })
     await button('Clean up now', main).click()
     await dialog()
       .getByText(/Nothing to remove/)
       .waitFor()
     expect(await axe()).toEqual([])
     await button('Done').click()
-    await lab.client().call('imagePolicy.set', {
-      body: { engine_unused_seconds: 28 * 86_400, cluster_unused_seconds: null },
-    })
+    await main.getByRole('link', { name: 'Edit retention' }).click()
+    const row = page.getByRole('row').filter({ hasText: 'node-image-retention' })
+    const save = async (value: string) => {
+      await dialog().getByLabel('Value').fill(value)
+      await button('Save').click()
+    }
+    await button('Edit', row).click()
+    visit.expect(/status of 400/)
+    await save('soon')
+    await dialog().getByText('expected a duration').waitFor()
+    expect(await axe()).toEqual([])
+    await save('90 days')
+    await row.getByText('90d', { exact: true }).waitFor()
+    await button('Edit', row).click()
+    await save('')
+    await row.getByText('28d', { exact: true }).waitFor()
   })
 
   // This test comes last, because it removes a node permanently.

@@ -151,9 +151,8 @@ describe('scheduling commands', () => {
 
   it('reports usage and cost as a table and as CSV', async () => {
     const { world } = served
-    expect(
-      await json('cluster', 'usage', 'prices', '--currency', 'CHF', '--cpu', '0.5', '--gpu-model', 'A100=2'),
-    ).toMatchObject({ cpu: 0.5, gpu_models: { A100: 2 } })
+    await json('cluster', 'config', 'set', 'currency', 'CHF')
+    await json('cluster', 'config', 'set', 'cpu-price', '0.5')
     const [task = ''] = world.submit('exp-1', { name: 'train' })
     world.run('exp-1')
     world.finish(task)

@@ -8,7 +8,6 @@ import type {
   JoinRequest,
   JoinToken,
   Version,
-  VoterLimit,
 } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { fingerprint } from '../../pki/crypto/ca.ts'
@@ -82,11 +81,6 @@ export function createClusterService(deps: ServiceDeps) {
     async backup(actor: Actor, request: BackupRequest): Promise<AsyncIterable<Uint8Array>> {
       authorize(actor, 'cluster:admin')
       return backups.make(request, bearerTokenOf(actor))
-    },
-    async limitVoters(actor: Actor, limit: VoterLimit): Promise<VoterLimit> {
-      authorize(actor, 'cluster:admin')
-      await cluster.propose({ type: 'cluster.voters', ...limit }, actor)
-      return limit
     },
     async rotateKey(actor: Actor): Promise<void> {
       authorize(actor, 'cluster:admin')

@@ -19,7 +19,7 @@ const problem = (promise: Promise<unknown>) =>
       [code, message, ...errors.map((each) => each.pointer)].join(' '),
   )
 
-describe('queues, quotas, prices and reservations', () => {
+describe('queues, quotas and reservations', () => {
   it('creates, updates and deletes queues, and always lists the default queue', async () => {
     expect((await queues.queues(admin, query)).items).toMatchObject([
       { name: 'default', open: true, resource_version: 0 },
@@ -80,13 +80,6 @@ describe('queues, quotas, prices and reservations', () => {
     expect(await problem(queues.putQuota(admin, 'ana', {}))).toContain('/path/subject')
     expect(await problem(queues.putQuota(admin, 'team:visoin', {}))).toContain('/path/subject')
     await queues.deleteQuota(admin, 'user:admin')
-    expect(await queues.putPrices(admin, { currency: 'CHF', gpu_models: { A100: 2.5 } })).toEqual({
-      currency: 'CHF',
-      gpu: 0,
-      gpu_models: { A100: 2.5 },
-      cpu: 0,
-      memory_gib: 0,
-    })
   })
 
   it('deletes a node reservation by name only if no other reservation has that name', async () => {
@@ -117,12 +110,11 @@ describe('queues, quotas, prices and reservations', () => {
     )
   })
 
-  it('denies a task access to queues, quotas, prices and reservations', async () => {
+  it('denies a task access to queues, quotas and reservations', async () => {
     const task = { kind: 'task', task: 't', workload: 'w', attempt: 1 } as const
     for (const call of [
       queues.putQueue(task, 'q', {}),
       queues.quotas(task, query),
-      queues.putPrices(task, {}),
       queues.unreserve(task, 'r'),
     ])
       expect(await problem(call)).toContain('forbidden')

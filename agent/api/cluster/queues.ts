@@ -9,8 +9,6 @@ import {
   isFinal,
   levelOf,
   Name,
-  type Prices,
-  type PricesInput,
   ProblemError,
   type Queue,
   type QuotaUse,
@@ -19,7 +17,6 @@ import {
 } from '../../../contract/index.ts'
 import type { z } from 'zod'
 import { memoize } from '../../state/memoize.ts'
-import { free, thePrices } from '../../state/rules/prices.ts'
 import { monthUseOf } from '../../state/rules/budget.ts'
 import { heldBy } from '../../state/rules/allocations.ts'
 import { quotaOf } from '../../state/rules/fair-share.ts'
@@ -39,7 +36,7 @@ type Query = PageQuery & ReadQuery
 
 export type QueueService = ReturnType<typeof createQueues>
 
-/** Manages queues, quotas, reservations and prices. */
+/** Manages queues, quotas and reservations. */
 export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
   const pageBy = <R, T>(rows: readonly R[], query: Query, keyOf: (row: R) => string, view: (row: R) => T) =>
     pageOf(rows, query, 'ascending', keyOf, view, cluster.status().applied)
@@ -146,16 +143,6 @@ export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
       if (id === undefined) throw new ProblemError('not_found', `Reservation ${ref} not found.`)
       await cluster.propose({ type: 'reservation.delete', id }, actor)
     },
-    async prices(actor: Actor, { consistency }: ReadQuery): Promise<Prices> {
-      authorize(actor, 'usage:read')
-      await awaitConsistency(cluster, consistency)
-      return pricesView(cluster.state())
-    },
-    async putPrices(actor: Actor, given: PricesInput): Promise<Prices> {
-      authorize(actor, 'quota:admin')
-      await cluster.propose({ type: 'prices.put', change: present(given) }, actor)
-      return pricesView(cluster.state())
-    },
   }
 }
 
@@ -226,11 +213,6 @@ function quotaView(state: State, subject: string, row: QuotaRow, now: number): Q
   const borrowed_gpu =
     many || subject === 'cluster' ? 0 : Math.max(0, hundredths(held - remoteGpu - row.guaranteed_gpu))
   return { subject, ...row, use: many ? null : use, borrowed_gpu }
-}
-
-function pricesView(state: State): Prices {
-  const { currency, gpu, gpu_models, cpu, memory_gib } = state.prices.get(thePrices) ?? free
-  return { currency, gpu, gpu_models, cpu, memory_gib }
 }
 
 /** A new quota inherits the default guarantee and weight. `apply` does the same for the limits. */

@@ -135,16 +135,6 @@ export function createImages(deps: ServiceDeps) {
       await cluster.propose({ type: 'image.job', kind, image, nodes: ids }, actor)
       return { image: normalImage(image), nodes: chosen.map(({ name }) => name) }
     },
-    async policy(actor: Actor, { consistency }: ReadQuery): Promise<ImagePolicy> {
-      authorize(actor, 'image:read')
-      await awaitConsistency(cluster, consistency)
-      return policyOf(cluster.state())
-    },
-    async setPolicy(actor: Actor, policy: ImagePolicy): Promise<ImagePolicy> {
-      authorize(actor, 'cluster:admin')
-      await cluster.propose({ type: 'image.policy', policy }, actor)
-      return policy
-    },
     async collect(actor: Actor, { unused_seconds, dry_run }: Collect): Promise<Collected> {
       authorize(actor, 'image:delete')
       await cluster.barrier()

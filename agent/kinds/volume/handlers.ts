@@ -8,6 +8,4 @@ export const volumeHandlers = (volumes: VolumeService) =>
       attachment(await volumes.download(actor, params.volume, query)),
     'volumes.delete_conflict': ({ actor, params }) =>
       volumes.deleteConflict(actor, params.volume, params.conflict),
-    'volumeStorage.get': ({ actor, query }) => volumes.storage(actor, query),
-    'volumeStorage.set': ({ actor, body }) => volumes.setStorage(actor, body),
   }) satisfies Partial<Handlers>

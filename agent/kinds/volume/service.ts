@@ -5,11 +5,11 @@ import {
   permits,
   ProblemError,
 } from '../../../contract/index.ts'
-import { type VolumeFile, type VolumeStorage, volumeUses } from '../../../contract/kinds/volume.ts'
+import { type VolumeFile, volumeUses } from '../../../contract/kinds/volume.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { authorize, authorizeOwn, ownTarget } from '../../api/access/authorize.ts'
-import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
+import type { ServiceDeps } from '../../api/context.ts'
 import type { Page, PageQuery } from '../../api/paging.ts'
 import { findResource, type PutRequest, ResourceService } from '../../api/resources.ts'
 import {
@@ -21,7 +21,6 @@ import {
 } from '../../api/tree-files.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { checkVolumes } from '../../state/rules/volume-use.ts'
-import { theCluster } from '../../state/state.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { isDirty, volumeName, type VolumeRow } from '../../state/volumes.ts'
 import { TreeView } from '../../store/trees/view.ts'
@@ -70,19 +69,9 @@ export class VolumeService extends ResourceService<'volume'> {
     )
   }
 
-  async storage(actor: Actor, { consistency }: ReadQuery): Promise<VolumeStorage> {
-    const { cluster } = this.#deps
-    authorizeOwn(actor, 'volume:read')
-    await awaitConsistency(cluster, consistency)
-    return { shared_path: cluster.state().cluster.get(theCluster)?.volume_path ?? null }
-  }
-
-  async setStorage(actor: Actor, storage: VolumeStorage): Promise<VolumeStorage> {
-    authorize(actor, 'cluster:admin')
-    if (storage.shared_path)
-      await this.#check.run(storage.shared_path, uidOf(this.#deps.cluster.state(), userOf(actor)))
-    await this.#deps.cluster.propose({ type: 'volumes.storage', ...storage }, actor)
-    return storage
+  /** Throws ProblemError `conflict` unless every node can store volumes in the directory. */
+  checkStorage(actor: Actor, path: string): Promise<void> {
+    return this.#check.run(path, uidOf(this.#deps.cluster.state(), userOf(actor)))
   }
 
   protected override async prepare(actor: Actor, request: PutRequest<'volume'>) {

@@ -24,6 +24,8 @@ export interface ClusterRow extends Versioned {
   readonly next_member: number
   /** The maximum number of voters. The default is 5. */
   readonly most_voters?: number
+  /** The cluster settings that have no field of their own. Read them with `settingOf`. */
+  readonly config?: Readonly<Record<string, unknown>>
   /** The node ID of the last stable leader. An event is recorded only when it changes. */
   readonly leader?: string
   /** ID of the environment for users who have no default of their own. */

@@ -1,11 +1,6 @@
-import type { BandwidthLimit } from '../../../contract/cluster/bandwidth.ts'
 import type { CommandOf } from '../commands.ts'
-import { type State, theCluster } from '../state.ts'
+import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-
-export const bandwidthOf = (state: State): BandwidthLimit => ({
-  background: state.cluster.get(theCluster)?.background_rate ?? null,
-})
 
 export function setBandwidth(tx: Transaction, { background }: CommandOf<'bandwidth.set'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')

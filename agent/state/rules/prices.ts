@@ -1,3 +1,4 @@
+import { settings } from '../../../contract/cluster/config.ts'
 import type { Gpu, GpuNeed } from '../../../contract/index.ts'
 import type { NodeRow, PricesRow, State, TaskRow } from '../state.ts'
 import { isKind } from './capacity.ts'
@@ -7,12 +8,13 @@ export const thePrices = 'self'
 const hour = 3600
 const GiB = 1024 ** 3
 
+/** A rule writes these defaults into the row, so changing one needs a new state level. */
 export const free: Omit<PricesRow, 'resource_version'> = {
-  currency: 'EUR',
-  gpu: 0,
-  gpu_models: {},
-  cpu: 0,
-  memory_gib: 0,
+  currency: settings.currency.default,
+  gpu: settings['gpu-price'].default,
+  gpu_models: settings['gpu-model-prices'].default,
+  cpu: settings['cpu-price'].default,
+  memory_gib: settings['memory-price'].default,
 }
 
 type Holding = Pick<TaskRow, 'resources' | 'gpus' | 'gpu' | 'node'> & Partial<Pick<TaskRow, 'runtime'>>

@@ -58,20 +58,6 @@ export function clusterVerbs(program: Command, tool: Tool): void {
   )
   verb(
     cluster,
-    'voters',
-    'Set the maximum number of voters\n\nVoters are the nodes that elect the leader and commit changes. A majority of them must be running.',
-  )
-    .argument('<count>', '3, 5 or 7 (a new cluster has a maximum of 5)')
-    .action((text: string, options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        const most = ([3, 5, 7] as const).find((count) => String(count) === text)
-        if (!most) throw new UsageError('The number of voters must be 3, 5 or 7.')
-        const limit = await client.call('cluster.set_voters', { body: { most } })
-        print(tool.terminal, options.output, limit, () => `Maximum number of voters set to ${limit.most}.\n`)
-      }),
-    )
-  verb(
-    cluster,
     'rotate-key',
     'Rotate the cluster key, which encrypts secrets\n\nAll voters must be running.',
   ).action((options: CommonOptions) =>

@@ -15,7 +15,6 @@ import { type CommonOptions, connected, readVerb, type Tool, verb } from '../../
 import { describeArguments } from '../help/help.ts'
 import { retentionVerbs } from '../experiments/retention.ts'
 import { listAll } from '../pages.ts'
-import { bandwidthVerb } from './bandwidth.ts'
 
 /** Adds the verbs of `submarine storage` that concern the nodes' own disks. */
 export function diskUsageVerbs(storage: Command, tool: Tool): void {
@@ -73,7 +72,6 @@ export function diskUsageVerbs(storage: Command, tool: Tool): void {
       )
     }),
   )
-  bandwidthVerb(storage, tool)
   retentionVerbs(storage, tool)
   describeArguments(storage, { user: 'User name (default: you); only admins can name another user' })
 }

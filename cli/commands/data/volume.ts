@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { unlimitedVolumeBytes, type Volume } from '../../../contract/kinds/volume.ts'
-import { Exit, exitCode, UsageError } from '../../failure.ts'
+import { Exit, exitCode } from '../../failure.ts'
 import { print } from '../../output/print.ts'
 import { type Column, plain, table } from '../../output/table.ts'
 import { localTime } from '../../output/time.ts'
@@ -74,7 +74,6 @@ export const volumeCommand: KindCommand<'volume'> = {
     filesVerb(group, tool)
     downloadVerb(group, tool)
     conflictVerbs(group, tool)
-    storageVerb(group, tool)
   },
 }
 
@@ -178,23 +177,4 @@ function conflictVerbs(group: Command, tool: Tool): void {
         )
       }),
     )
-}
-
-function storageVerb(group: Command, tool: Tool): void {
-  verb(group, 'storage', 'Show or set where new volumes are stored (only admins can set it)')
-    .argument('[path]', 'Directory that all nodes share, such as /nfs/submarine/volumes')
-    .option('--unset', "Store new volumes on the nodes' disks")
-    .action((shared: string | undefined, options: CommonOptions & { unset?: boolean }) => {
-      if (shared !== undefined && options.unset)
-        throw new UsageError('A path and --unset cannot be used together.')
-      return connected(tool, options, async ({ client }) => {
-        const storage = await (shared === undefined && !options.unset
-          ? client.call('volumeStorage.get', {})
-          : client.call('volumeStorage.set', {
-              body: { shared_path: shared?.replace(/(?<=.)\/$/, '') ?? null },
-            }))
-        const where = storage.shared_path ? `in ${plain(storage.shared_path)}` : "on the nodes' disks"
-        print(tool.terminal, options.output, storage, () => `New volumes are stored ${where}.\n`)
-      })
-    })
 }

@@ -78,7 +78,7 @@ export function quotaVerbs(parent: Command, tool: Tool): void {
     )
     .option(
       '--money-month <amount>',
-      'Budget per calendar month, enforced like --gpu-hours-month (see `submarine cluster usage prices`)',
+      'Budget per calendar month, enforced like --gpu-hours-month (see the prices in `submarine cluster config get`)',
       amountOption,
     )
     .option('--requests-per-minute <n>', 'Rate limit for a user’s requests to endpoints', countOption)

@@ -3,7 +3,7 @@ import { usageGroups, type UsageReport, type UsageRow } from '../../../contract/
 import { formatDuration } from '../../../contract/grammar/duration.ts'
 import { UsageError } from '../../failure.ts'
 import { print } from '../../output/print.ts'
-import { plain, properties, table } from '../../output/table.ts'
+import { plain, table } from '../../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { definedFields } from '../partial-update.ts'
 import { timelineText } from './timeline.ts'
@@ -24,7 +24,7 @@ const dayOption = (text: string): string => {
 
 export function usageVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const usage = verb(
+  verb(
     parent,
     'usage',
     'Report resource usage, cost, requests and tokens\n\nWASTED is the GPU-hours of attempts that failed, were preempted or were lost. IDLE is the GPU-hours in which allocated GPUs were not used. GIB-HOURS measures memory. MEAN-WAIT and MAX-WAIT are the time that GPU jobs spent in the queue.',
@@ -62,7 +62,6 @@ export function usageVerbs(parent: Command, tool: Tool): void {
         print(terminal, options.output, report, () => usageTable(report, by))
       }),
     )
-  priceVerbs(usage, tool)
 }
 
 /** `--to` alone means that day. */
@@ -112,61 +111,4 @@ function usageTable({ rows, total, currency, from, to }: UsageReport, by: Group)
   const columns =
     by === 'endpoint' ? [...keys, ...serving] : [...keys, ...resources, ...(total.requests ? serving : [])]
   return `${from} to ${to}\n${table(columns, [...rows, { ...total, [first]: 'total' }])}`
-}
-
-interface PriceOptions extends CommonOptions {
-  currency?: string
-  gpu?: number
-  gpuModel?: [string, number][]
-  cpu?: number
-  memoryGib?: number
-}
-
-const priceOption = (text: string): number => {
-  if (/^\d+(\.\d+)?$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('expected a price such as 1.50.')
-}
-const modelOption = (text: string, before: [string, number][] | undefined): [string, number][] => {
-  const at = text.lastIndexOf('=')
-  if (at < 1) throw new InvalidArgumentError('expected MODEL=PRICE, such as A100=1.50.')
-  return [...(before ?? []), [text.slice(0, at).trim(), priceOption(text.slice(at + 1).trim())]]
-}
-
-function priceVerbs(usage: Command, tool: Tool): void {
-  const { terminal } = tool
-  verb(
-    usage,
-    'prices',
-    'Show or set the hourly prices of resources\n\nNew prices also apply to the whole runtime of tasks that are running now.',
-  )
-    .option('--currency <name>', 'Currency or unit, such as EUR or points')
-    .option('--gpu <price>', 'Price per GPU-hour for models without their own price', priceOption)
-    .option(
-      '--gpu-model <model=price>',
-      'Price per GPU-hour for models whose name contains MODEL, such as A100=1.50 (repeatable)',
-      modelOption,
-    )
-    .option('--cpu <price>', 'Price per CPU-hour', priceOption)
-    .option('--memory-gib <price>', 'Price per GiB-hour of memory', priceOption)
-    .action((options: PriceOptions) =>
-      connected(tool, options, async ({ client }) => {
-        const { currency, gpu, gpuModel, cpu, memoryGib } = options
-        const known = await client.call('prices.get', {})
-        const models = gpuModel && { ...known.gpu_models, ...Object.fromEntries(gpuModel) }
-        const body = definedFields({ currency, gpu, gpu_models: models, cpu, memory_gib: memoryGib })
-        if (currency === '') throw new UsageError('--currency requires a value such as EUR.')
-        const prices = Object.keys(body).length ? await client.call('prices.put', { body }) : known
-        print(terminal, options.output, prices, () =>
-          properties([
-            ['currency', plain(prices.currency)],
-            ['GPU', String(prices.gpu)],
-            ...Object.entries(prices.gpu_models).map(
-              ([model, price]) => [plain(model), String(price)] as const,
-            ),
-            ['CPU', String(prices.cpu)],
-            ['GiB of memory', String(prices.memory_gib)],
-          ]),
-        )
-      }),
-    )
 }

@@ -2,7 +2,6 @@ import type { Command } from 'commander'
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import type { CallOutput, Client } from '../../../contract/api/client.ts'
-import { formatDuration } from '../../../contract/grammar/duration.ts'
 import type { Image } from '../../../contract/cluster/images.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { importImageFile, importImageStream } from '../../connection/image-upload.ts'
@@ -11,7 +10,7 @@ import { UsageError } from '../../failure.ts'
 import { imageDetails, imageTable } from '../../output/images.ts'
 import { print } from '../../output/print.ts'
 import { ProgressLine } from '../../output/progress.ts'
-import { plain, properties, table } from '../../output/table.ts'
+import { plain, table } from '../../output/table.ts'
 import type { Terminal } from '../../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../../tool.ts'
 import { describeArguments } from '../help/help.ts'
@@ -29,7 +28,6 @@ export function imageVerbs(program: Command, tool: Tool): void {
   pushVerb(image, tool)
   deleteVerb(image, tool)
   gcVerb(image, tool)
-  policyVerb(image, tool)
   describeArguments(image, {
     name: 'Image name or digest',
     file: 'Archive from `docker save`, or an OCI layout (plain, gzip, bzip2, xz or zstd); - reads stdin',
@@ -163,7 +161,7 @@ function gcVerb(image: Command, tool: Tool): void {
   )
     .option(
       '--unused <duration>',
-      'Remove images unused for this long, such as 14d (default: see `submarine image policy`)',
+      'Remove images unused for this long, such as 14d (default: see `submarine cluster config get`)',
       durationOption,
     )
     .option('--dry-run', 'Show what would be removed, without removing anything')
@@ -191,41 +189,4 @@ function collectedText({ engines, cluster, kept }: CallOutput<'images.collect'>,
   ]
   const staying = kept.map(({ image, why }) => `Skipped ${plain(image)}: ${plain(why)}\n`).join('')
   return (rows.length ? table(columns, rows) : 'No images to remove\n') + staying
-}
-
-const ageOption = (text: string): number | null => (text === 'never' ? null : durationOption(text))
-
-function policyVerb(image: Command, tool: Tool): void {
-  const { terminal } = tool
-  verb(image, 'policy', 'Show or set how long unused images are retained')
-    .option(
-      '--engine-unused <duration>',
-      'Retention of unused images that agents pulled into Docker Engines, such as 14d, or "never" to never remove them (initially 28d)',
-      ageOption,
-    )
-    .option(
-      '--cluster-unused <duration>',
-      'Delete an imported image from cluster storage after it is unused this long, if a node still has a copy, or "never" (initially never)',
-      ageOption,
-    )
-    .action((options: CommonOptions & { engineUnused?: number | null; clusterUnused?: number | null }) =>
-      connected(tool, options, async ({ client }) => {
-        const { engineUnused, clusterUnused } = options
-        const before = await client.call('imagePolicy.get', {})
-        const body = {
-          engine_unused_seconds: engineUnused === undefined ? before.engine_unused_seconds : engineUnused,
-          cluster_unused_seconds: clusterUnused === undefined ? before.cluster_unused_seconds : clusterUnused,
-        }
-        const hasChanges = engineUnused !== undefined || clusterUnused !== undefined
-        const policy = hasChanges ? await client.call('imagePolicy.set', { body }) : before
-        const words = (seconds: number | null) =>
-          seconds === null ? 'never removed' : `removed after ${formatDuration(seconds)}`
-        print(terminal, options.output, policy, () =>
-          properties([
-            ['unused pulled images', words(policy.engine_unused_seconds)],
-            ['unused imported images', words(policy.cluster_unused_seconds)],
-          ]),
-        )
-      }),
-    )
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { Image, ImageJob, ImageName, ImagePolicy, Registry, RegistryInput } from '../../cluster/images.ts'
+import { Image, ImageJob, ImageName, Registry, RegistryInput } from '../../cluster/images.ts'
 import { consistency, flag, page, pageOf, type Route } from '../route.ts'
 import { line, Sha256 } from '../../grammar/text.ts'
 import { DockerfileBuild, ImagePush } from '../../cluster/image-build.ts'
@@ -66,8 +66,6 @@ export const imageRoutes = {
     status: 200, reply: z.object({ bytes: z.int(), total: z.int(), digest: z.string().nullable() }), problems: ['not_found', 'conflict', 'source_failed'],
   },
   'images.evict': { method: 'POST', path: '/image-evictions', summary: 'Remove an image from Docker on nodes', access: 'image:delete', body: ImageJob, status: 201, reply: Started, problems: ['not_found', 'conflict', 'outcome_unknown'] },
-  'imagePolicy.get': { method: 'GET', path: '/image-policy', summary: 'Get the retention policy for unused images', access: 'image:read', query: z.object(consistency), status: 200, reply: ImagePolicy, problems: [] },
-  'imagePolicy.set': { method: 'PUT', path: '/image-policy', summary: 'Set the retention policy for unused images', access: 'cluster:admin', body: ImagePolicy, status: 200, reply: ImagePolicy, problems: ['outcome_unknown'] },
   'images.collect': {
     method: 'POST', path: '/image-collections', summary: 'Remove unused images, by default according to the retention policy', access: 'image:delete',
     query: z.object({ unused_seconds: z.coerce.number().int().min(0).optional(), dry_run: flag }),

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { BandwidthLimit, BandwidthLimitInput } from '../../cluster/bandwidth.ts'
 import { AllowedMount, ContainerPolicy } from '../../cluster/policy.ts'
 import { Retention, RetentionInput, RetentionPreview } from '../../cluster/retention.ts'
 import { consistency, type Route } from '../route.ts'
@@ -10,7 +9,5 @@ export const policyRoutes = {
   'retention.get': { method: 'GET', path: '/retention', summary: 'Get the retention rules for logs, outputs, metrics and run artifacts', access: 'policy:read', query: z.object(consistency), status: 200, reply: Retention, problems: [] },
   'retention.set': { method: 'PATCH', path: '/retention', summary: 'Change the retention rules; data that exceeds them is deleted permanently', access: 'policy:admin', body: RetentionInput, status: 200, reply: Retention, problems: ['outcome_unknown'] },
   'retention.preview': { method: 'POST', path: '/retention/preview', summary: 'List the data that would be deleted after a change of the retention rules', access: 'policy:admin', body: RetentionInput, status: 200, reply: RetentionPreview, problems: ['busy'] },
-  'bandwidth.get': { method: 'GET', path: '/bandwidth', summary: 'Get the rate limit for background transfers between nodes', access: 'policy:read', query: z.object(consistency), status: 200, reply: BandwidthLimit, problems: [] },
-  'bandwidth.set': { method: 'PUT', path: '/bandwidth', summary: 'Set the rate limit for background transfers between nodes', access: 'policy:admin', body: BandwidthLimitInput, status: 200, reply: BandwidthLimit, problems: ['conflict', 'outcome_unknown'] },
   'mounts.list': { method: 'GET', path: '/mounts', summary: 'List the host directories that you can mount, and the nodes that have them', access: 'policy:read', query: z.object(consistency), status: 200, reply: z.object({ items: z.array(AllowedMount) }), problems: [] },
 } as const satisfies Record<string, Route> // prettier-ignore

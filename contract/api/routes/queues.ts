@@ -1,7 +1,5 @@
 import { z } from 'zod'
 import {
-  Prices,
-  PricesInput,
   QueueInput,
   QuotaInput,
   QuotaUse,
@@ -29,8 +27,6 @@ export const queueRoutes = {
   'reservations.create': { method: 'POST', path: '/reservations', summary: 'Reserve nodes or GPUs for users or teams for a period of time', access: 'queue:admin', body: ReservationInput, status: 201, reply: Reservation, problems: ['not_found', 'conflict', 'outcome_unknown'] },
   'reservations.delete': { method: 'DELETE', path: '/reservations/{reservation}', summary: 'Delete a reservation by ID or name', access: 'queue:admin', status: 204, problems: ['not_found', 'conflict', 'outcome_unknown'] },
 
-  'prices.get': { method: 'GET', path: '/prices', summary: 'Get the hourly resource prices', access: 'usage:read', query: z.object(consistency), status: 200, reply: Prices, problems: [] },
-  'prices.put': { method: 'PUT', path: '/prices', summary: 'Update the hourly resource prices; omitted fields are unchanged', access: 'quota:admin', body: PricesInput, status: 200, reply: Prices, problems: ['outcome_unknown'] },
   'usage.get': { method: 'GET', path: '/usage', summary: 'Get a report of resource usage and cost', access: 'usage:read', query: UsageQuery, status: 200, reply: UsageReport, problems: [] },
   'usage.timeline': { method: 'GET', path: '/usage/timeline', summary: 'Get who held each GPU and its load, with time limits, announced starts and reservations; a token also needs node:read and queue:read', access: 'usage:read', query: TimelineQuery, status: 200, reply: Timeline, problems: ['limit_exceeded'] },
   'usage.csv': { method: 'GET', path: '/usage.csv', summary: 'Download the usage report as CSV', access: 'usage:read', query: UsageQuery, status: 200, stream: 'bytes', problems: [] },

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ArtifactPath } from '../../grammar/text.ts'
-import { VolumeFile, VolumeStorage } from '../../kinds/volume.ts'
-import { consistency, page, pageOf, type Route } from '../route.ts'
+import { VolumeFile } from '../../kinds/volume.ts'
+import { page, pageOf, type Route } from '../route.ts'
 
 const selection = {
   path: ArtifactPath.optional().describe('A file or directory. Default: the whole volume.'),
@@ -25,6 +25,4 @@ export const volumeRoutes = {
   'volumes.files': { method: 'GET', path: '/volumes/{volume}/files', summary: 'List the files of a volume, as of its last sync', access: 'volume:read', query: FilesQuery, status: 200, reply: pageOf(VolumeFile), problems: ['not_found', 'conflict', 'node_unreachable'] },
   'volumes.download': { method: 'GET', path: '/volumes/{volume}/download', summary: 'Download a file of a volume, or a directory as a tar file; supports Range requests', access: 'volume:read', query: z.object(selection), status: 200, stream: 'bytes', problems: ['not_found', 'conflict', 'node_unreachable'] },
   'volumes.delete_conflict': { method: 'DELETE', path: '/volumes/{volume}/conflicts/{conflict}', summary: 'Delete a conflict copy of a volume', access: 'volume:delete', status: 204, problems: ['not_found', 'conflict', 'outcome_unknown'] },
-  'volumeStorage.get': { method: 'GET', path: '/volume-storage', summary: 'Get where new volumes are stored', access: 'volume:read', query: z.object(consistency), status: 200, reply: VolumeStorage, problems: [] },
-  'volumeStorage.set': { method: 'PUT', path: '/volume-storage', summary: 'Test a directory on every node, and store new volumes in it; existing volumes stay where they are', access: 'cluster:admin', body: VolumeStorage, status: 200, reply: VolumeStorage, problems: ['conflict', 'outcome_unknown'] },
 } as const satisfies Record<string, Route> // prettier-ignore

@@ -40,14 +40,13 @@ const parts: readonly Part[] = [
     action: 'new',
     needs: 'reservations.create',
   },
-  { page: 'usage', title: queue.prices, action: 'prices', needs: 'prices.put' },
   { page: 'usage', tab: 'storage', title: storage.storage },
   { page: 'usage', tab: 'disks', title: storage.disks },
   { page: 'images', title: images.importImage, action: 'import', needs: 'images.import' },
   { page: 'images', title: images.pullImage, action: 'pull', needs: 'images.pull' },
   { page: 'images', tab: 'registries', title: images.registries },
   { page: 'images', tab: 'registries', title: registries.add, action: 'new', needs: 'registries.add' },
-  { page: 'images', tab: 'cleanup', title: images.cleanUp, needs: 'imagePolicy.set' },
+  { page: 'images', tab: 'cleanup', title: images.cleanUp, needs: 'config.set' },
   ...kindPageNames.map((page) => ({
     page,
     title: resources.create,
@@ -63,6 +62,7 @@ const parts: readonly Part[] = [
   { page: 'security', tab: 'providers', title: security.providers, needs: 'identityProviders.list' },
   { page: 'security', tab: 'kerberos', title: security.kerberos },
   { page: 'security', tab: 'audit', title: security.audit, needs: 'audit.list' },
+  { page: 'settings', tab: 'config', title: settings.config },
   { page: 'settings', tab: 'versions', title: settings.versions, needs: 'releases.import' },
   { page: 'settings', tab: 'recovery', title: settings.recovery, needs: 'releases.import' },
 ]

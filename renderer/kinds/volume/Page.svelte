@@ -4,17 +4,14 @@
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/volumes.ts'
   import Badge from '../../ui/Badge.svelte'
-  import Button from '../../ui/Button.svelte'
   import { bytes, unknown } from '../../ui/format.ts'
   import ResourcePage from '../ResourcePage.svelte'
   import { icon } from './icon.ts'
-  import StorageDialog from './StorageDialog.svelte'
   import VolumeDialog from './VolumeDialog.svelte'
   import VolumeFiles from './VolumeFiles.svelte'
 
-  const { router, login } = getConsole()
+  const { router } = getConsole()
   const id = $derived(router.query('volume'))
-  let editsStorage = $state(false)
   const tones = {
     idle: 'neutral',
     in_use: 'good',
@@ -63,17 +60,10 @@
   >
     {#snippet form(volume, close)}<VolumeDialog {volume} {close} />{/snippet}
   </ResourcePage>
-  {#if login.may('volumeStorage.set')}
-    <p><Button small onclick={() => (editsStorage = true)}>{t.editStorage}</Button></p>
-    {#if editsStorage}<StorageDialog close={() => (editsStorage = false)} />{/if}
-  {/if}
 {/if}
 
 <style>
   .path {
     overflow-wrap: anywhere;
-  }
-  p {
-    margin-top: 1rem;
   }
 </style>

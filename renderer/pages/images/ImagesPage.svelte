@@ -11,7 +11,7 @@
   const tabs = $derived([
     { key: 'images', title: t.images, panel: ImageTable },
     { key: 'registries', title: t.registries, panel: Registries },
-    { key: 'cleanup', title: t.cleanUp, panel: CleanUp, hidden: !login.may('imagePolicy.set') },
+    { key: 'cleanup', title: t.cleanUp, panel: CleanUp, hidden: !login.may('config.set') },
   ])
 </script>
 

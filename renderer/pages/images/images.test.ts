@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Image } from '../../../contract/cluster/images.ts'
 import { type Api } from '../../api/client.ts'
-import { allImages, daysOf, isBusy, type OnNode, placeOf, secondsOf, summary } from './images.ts'
+import { allImages, isBusy, type OnNode, placeOf, summary } from './images.ts'
 
 const on = (more: Partial<OnNode> = {}): OnNode => ({
   ...{ node: 'node-1', name: 'host-1', engine: false, layers: false, pull: null, job: null },
@@ -51,17 +51,4 @@ test('loads every page of the container image list', async () => {
   } as unknown as Api
   expect((await allImages(api)).map(({ id }) => id)).toEqual(['1', '2', '3'])
   expect(pageTokens).toEqual([undefined, 't1', 't2'])
-})
-
-test('converts image retention between days and seconds, with blank as unlimited', () => {
-  expect([daysOf(null), daysOf(28 * 86_400), daysOf(43_200)]).toEqual(['', '28', '0.5'])
-  expect([secondsOf(' '), secondsOf('28'), secondsOf('0.5'), secondsOf('0')]).toEqual([
-    null,
-    2_419_200,
-    43_200,
-    0,
-  ])
-  expect([secondsOf('-1'), secondsOf('a'), secondsOf('1e9'), secondsOf('99999')]).toEqual(
-    Array(4).fill(undefined),
-  )
 })

@@ -62,19 +62,6 @@ export async function allImages(api: Api): Promise<Image[]> {
   return items
 }
 
-const day = 86_400
-
-/** Converts a retention period in seconds to days. Null (forever) becomes an empty string. */
-export const daysOf = (seconds: number | null): string => (seconds === null ? '' : String(seconds / day))
-
-/** Converts days to seconds. Returns null for an empty field, and undefined for invalid input. */
-export function secondsOf(days: string): number | null | undefined {
-  const text = days.trim()
-  if (text === '') return null
-  const seconds = Math.round(Number(text) * day)
-  return /^\d+(\.\d+)?$/.test(text) && seconds <= 100 * 365 * day ? seconds : undefined
-}
-
 /** Describes each image that a cleanup removes. */
 export function cleanupLines({ engines, cluster }: CallOutput<'images.collect'>): string[] {
   return [

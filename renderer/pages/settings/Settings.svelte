@@ -3,6 +3,7 @@
   import { pages } from '../../messages/app.ts'
   import { t } from '../../messages/settings.ts'
   import TabbedPage from '../../ui/TabbedPage.svelte'
+  import Config from './Config.svelte'
   import General from './General.svelte'
   import Recovery from './Recovery.svelte'
   import Versions from './Versions.svelte'
@@ -10,6 +11,7 @@
   const { login } = getConsole()
   const tabs = $derived([
     { key: 'general', title: t.general, panel: General },
+    { key: 'config', title: t.config, panel: Config },
     { key: 'versions', title: t.versions, panel: Versions, hidden: !login.isAdmin },
     { key: 'recovery', title: t.recovery, panel: Recovery, hidden: !login.isAdmin },
   ])

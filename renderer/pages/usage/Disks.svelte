@@ -9,7 +9,6 @@
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
-  import Bandwidth from './Bandwidth.svelte'
   import Retention from './Retention.svelte'
 
   const { api, login } = getConsole()
@@ -47,7 +46,6 @@
   {/if}
 </div>
 <Retention />
-<div class="bandwidth"><Bandwidth /></div>
 
 <style>
   .cards {
@@ -58,8 +56,5 @@
   }
   .full {
     color: var(--bad);
-  }
-  .bandwidth {
-    margin-top: var(--gap);
   }
 </style>

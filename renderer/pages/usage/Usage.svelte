@@ -4,8 +4,8 @@
   import { urlOf } from '../../../contract/api/client.ts'
   import type { UsageRow } from '../../../contract/cluster/queues.ts'
   import { routes } from '../../../contract/api/routes.ts'
-  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
+  import { href } from '../../app/routes.ts'
   import { parts, t } from '../../messages/queue.ts'
   import { clock } from '../../state/clock.svelte.ts'
   import Button from '../../ui/Button.svelte'
@@ -18,7 +18,6 @@
   import type { Column } from '../../ui/table.ts'
   import IdleGpus from './IdleGpus.svelte'
   import MonthlyUsage from './MonthlyUsage.svelte'
-  import PricesDialog from './PricesDialog.svelte'
   import { daysOf, type Group, groups, keyOf, monthName, monthsUntil, partOf, waitText } from './usage.ts'
 
   const { api, router, login } = getConsole()
@@ -45,8 +44,6 @@
   })
   const total = $derived(reading.value?.total)
   const select = (one: string) => router.turnTo({ month: one === months[0] ? undefined : one })
-  let pricing = $state(false)
-  onUrlAction({ prices: () => (pricing = true) })
 
   const hours = (value: number) => (Math.round(value * 100) / 100).toString()
   type Figure = Exclude<keyof UsageRow, keyof typeof parts | 'month'>
@@ -115,7 +112,9 @@
     {#each months as one (one)}<option value={one}>{monthName(one)}</option>{/each}
   </select>
   <Button icon={Download} href={urlOf(routes['usage.csv'], { query: { by: 'detail', ...days } })}>CSV</Button>
-  {#if login.may('prices.put')}<Button onclick={() => (pricing = true)}>{t.prices}</Button>{/if}
+  {#if login.may('config.set')}<Button href={href('settings', undefined, { tab: 'config' })}
+      >{t.prices}</Button
+    >{/if}
 </div>
 <Card flush>
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
@@ -131,14 +130,6 @@
     </p>
   {:else if !reading.problem}<Loading />{/if}
 </Card>
-{#if pricing}
-  <PricesDialog
-    close={() => {
-      pricing = false
-      void reading.refresh()
-    }}
-  />
-{/if}
 
 <style>
   .head {

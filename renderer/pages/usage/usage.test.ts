@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { UsageRow } from '../../../contract/cluster/queues.ts'
-import { daysOf, keyOf, modelPrices, monthsUntil, partOf, priceLines } from './usage.ts'
+import { daysOf, keyOf, monthsUntil, partOf } from './usage.ts'
 
 const row = (more: Partial<UsageRow>) =>
   ({ day: null, user: null, team: null, workload: null, ...more }) as UsageRow
@@ -22,11 +22,4 @@ test('selects all days of a month for a usage report, up to today', () => {
   expect(monthsUntil(now).slice(0, 4)).toEqual(['2026-03', '2026-02', '2026-01', '2025-12'])
   expect(daysOf('2026-03', now)).toEqual({ from: '2026-03-01', to: '2026-03-17' })
   expect(daysOf('2024-02', now)).toEqual({ from: '2024-02-01', to: '2024-02-29' })
-})
-
-test('parses one GPU price per line and reports an invalid line', () => {
-  const prices = { A100: 1.5, 'RTX 3090': 0.4 }
-  expect(modelPrices(`${priceLines(prices)}\n\n`)).toEqual({ prices })
-  expect(modelPrices('A100 = 2')).toEqual({ prices: { A100: 2 } })
-  expect(modelPrices('A100=2\nH100: 3')).toEqual({ wrong: 'H100: 3' })
 })

@@ -72,21 +72,3 @@ export function chartMonths(months: readonly string[], rows: readonly UsageRow[]
       }
     })
 }
-
-/** Formats GPU prices as `MODEL=PRICE`, one per line. */
-export const priceLines = (prices: Readonly<Record<string, number>>): string =>
-  Object.entries(prices)
-    .map(([model, price]) => `${model}=${price}`)
-    .join('\n')
-
-/** Parses `MODEL=PRICE` lines. Returns the prices, or the first invalid line. */
-export function modelPrices(lines: string): { prices: Record<string, number> } | { wrong: string } {
-  const prices: Record<string, number> = {}
-  for (const line of lines.split('\n').map((text) => text.trim())) {
-    if (!line) continue
-    const [, model, price] = /^(.*\S)\s*=\s*(\d+(?:\.\d+)?)$/.exec(line) ?? []
-    if (!model) return { wrong: line }
-    prices[model] = Number(price)
-  }
-  return { prices }
-}

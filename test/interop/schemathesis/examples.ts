@@ -89,6 +89,7 @@ function nativeCalls({ bodies, experiments, spares, values, ...seeded }: Seeded)
     },
     'reservations.delete': { params: { reservation: 'spare' } },
     'policy.set': { body: {} },
+    'config.set': { params: { setting: 'currency' }, body: { value: 'EUR' } },
     'backups.file': { body: { sha256: seeded.wheels, holders: ['node-1'] } },
     'experiments.create': { body: { name: 'new', command: 'true', resources: 'cpu=0.1, memory=64Mi' } },
     'experiments.extend': running,

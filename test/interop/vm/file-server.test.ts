@@ -80,14 +80,20 @@ describe("a lab's file server", needsVm, () => {
     )
 
   it('says how to fix a directory that cannot hold volumes', async () => {
-    expect(await failure('volume', 'storage', '/nfs/lab/typo')).toContain('mkdir -m 1777 /nfs/lab/typo')
-    expect(await failure('volume', 'storage', '/nfs/lab/closed')).toContain('chmod 1777 /nfs/lab/closed')
-    expect(await failure('volume', 'storage', '/nfs/guest')).toContain('without all_squash')
+    expect(await failure('cluster', 'config', 'set', 'volume-storage', '/nfs/lab/typo')).toContain(
+      'mkdir -m 1777 /nfs/lab/typo',
+    )
+    expect(await failure('cluster', 'config', 'set', 'volume-storage', '/nfs/lab/closed')).toContain(
+      'chmod 1777 /nfs/lab/closed',
+    )
+    expect(await failure('cluster', 'config', 'set', 'volume-storage', '/nfs/guest')).toContain(
+      'without all_squash',
+    )
     expect(await site.vm.run('ls -A /srv/guest')).toBe('')
   })
 
   it("lets root use volumes in root's own directory on an export with no_root_squash", async () => {
-    await site.succeed('volume', 'storage', '/nfs/trusted')
+    await site.succeed('cluster', 'config', 'set', 'volume-storage', '/nfs/trusted')
     await site.succeed('volume', 'set', 'old')
     await run('touch /old/by-root', '--volume', 'old:/old', '--user', 'root')
     expect(await site.vm.run('stat -c %u /srv/trusted/* /srv/trusted/*/by-root')).toBe('20000\n0')
@@ -106,7 +112,7 @@ describe("a lab's file server", needsVm, () => {
   })
 
   it('creates, limits and deletes private volumes with root_squash', async () => {
-    await site.succeed('volume', 'storage', volumes)
+    await site.succeed('cluster', 'config', 'set', 'volume-storage', volumes)
     await site.succeed('volume', 'set', 'small', '--size', '1Mi')
     const script =
       'touch ~/.cache/x; mkdir -p go/mod; chmod 555 go; head -c 3000000 /dev/urandom >big; sleep 600'
@@ -140,7 +146,7 @@ describe("a lab's file server", needsVm, () => {
   }
 
   it("lets members change each other's files in a team volume, if the server knows their group", async () => {
-    await site.succeed('volume', 'storage', '/nfs/lab/teams')
+    await site.succeed('cluster', 'config', 'set', 'volume-storage', '/nfs/lab/teams')
     await site.succeed('team', 'set', 'speech', '--gid', '3001')
     await site.succeed('cluster', 'quota', 'set', 'team:speech', '--storage', '1Gi')
     const [bo, cy] = [await createMember('bo', '1601'), await createMember('cy', '1602')]
@@ -165,7 +171,7 @@ describe("a lab's file server", needsVm, () => {
   })
 
   it('delays only the tasks that need a stopped server, also after a restart of the agent', async () => {
-    await site.succeed('volume', 'storage', volumes)
+    await site.succeed('cluster', 'config', 'set', 'volume-storage', volumes)
     await submit('survivor', 'until [ -e ~/done ]; do ls ~ >/dev/null; sleep 1; done', '--home')
     await submit('blocked', 'while ls ~ >/dev/null; do sleep 1; done', '--home', '--grace', '1s')
     await submit('unrelated', 'echo alive; sleep 3000')

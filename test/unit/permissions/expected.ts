@@ -35,7 +35,6 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'cluster.authority': '401 401 403 403 403 403 403 +   403 403',
   'cluster.rotate_ca': '401 401 403 403 403 403 403 +   403 403',
   'cluster.finish_ca': '401 401 403 403 403 403 403 +   403 403',
-  'cluster.set_voters': '401 401 403 403 403 403 403 +   403 403',
   'nodes.list': '401 401 +   +   +   +   +   +   +   403',
   'nodes.get': '401 401 +   +   +   +   +   +   +   403',
   'nodes.load': '401 401 +   +   +   +   +   +   +   403',
@@ -229,8 +228,6 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'images.build': '401 401 403 403 403 403 403 +   403 403',
   'images.push': '401 401 403 403 403 403 403 +   403 403',
   'images.evict': '401 401 403 403 403 403 403 +   403 403',
-  'imagePolicy.get': '401 401 +   +   +   +   +   +   403 403',
-  'imagePolicy.set': '401 401 403 403 403 403 403 +   403 403',
   'images.collect': '401 401 403 403 403 403 403 +   403 403',
   'identityProviders.public': '+   +   +   +   +   +   +   +   +   +',
   'identityProviders.list': '401 401 403 403 403 403 403 +   403 403',
@@ -267,12 +264,10 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'reservations.list': '401 401 +   +   +   +   +   +   403 403',
   'reservations.create': '401 401 403 403 403 403 403 +   403 403',
   'reservations.delete': '401 401 403 403 403 403 403 +   403 403',
-  'prices.get': '401 401 +   +   +   +   +   +   403 403',
-  'prices.put': '401 401 403 403 403 403 403 +   403 403',
   'storage.list': '401 401 +   +   +   +   +   +   403 403',
   'storage.disks': '401 401 +   +   +   +   +   +   403 403',
-  'bandwidth.get': '401 401 +   +   +   +   +   +   403 403',
-  'bandwidth.set': '401 401 403 403 403 403 403 +   403 403',
+  'config.get': '401 401 +   +   +   +   +   +   403 403',
+  'config.set': '401 401 403 403 403 403 403 +   403 403',
   'retention.get': '401 401 +   +   +   +   +   +   403 403',
   'retention.set': '401 401 403 403 403 403 403 +   403 403',
   'retention.preview': '401 401 403 403 403 403 403 +   403 403',
@@ -441,8 +436,6 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'downloads.create': '401 401 403 +   +   +   +   +   403 403',
   'outputStorage.get': '401 401 403 403 403 403 403 +   403 403',
   'outputStorage.set': '401 401 403 403 403 403 403 +   403 403',
-  'volumeStorage.get': '401 401 +   +   +   +   +   +   403 403',
-  'volumeStorage.set': '401 401 403 403 403 403 403 +   403 403',
   'shells.open': {
     own:    '401 401 404 404 404 +   404 +   403 403',
     team:   '401 401 403 404 403 +   +   +   403 404',
@@ -519,6 +512,7 @@ export const expectedLists: Readonly<Record<string, Partial<Record<Caller, strin
 
 /** The scopes that the requests in `calls.ts` need in addition to the route's own action. */
 export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
+  'config.set': ['policy:admin'],
   'usage.timeline': ['node:read', 'queue:read'],
   // The request removes another user.
   'teams.remove_member': ['team:edit'],

@@ -11,16 +11,16 @@ export const sessionRoutes = `
   cluster.get cluster.replication releases.list releases.file nodes.list nodes.get nodes.load
   projects.list projects.get projects.keys runs.counts runs.search runs.series runs.mediaKeys runs.media
   runs.get runs.csv runs.export runs.files runs.download
-  images.list images.get imagePolicy.get registries.list mirror.get mirror.content
-  queues.list reservations.list quotas.list prices.get usage.get usage.csv usage.timeline storage.list storage.disks storage.get
-  policy.get retention.get bandwidth.get mounts.list
+  images.list images.get registries.list mirror.get mirror.content
+  queues.list reservations.list quotas.list usage.get usage.csv usage.timeline storage.list storage.disks storage.get
+  policy.get retention.get config.get mounts.list
   templates.list templates.get templates.versions templates.builtin
   notebooks.list notebooks.get notebooks.versions notebooks.content
   datasets.list datasets.get datasets.versions datasets.files datasets.preview datasets.download datasets.lineage
   models.list models.get models.versions models.version models.files models.download
   environments.list environments.get environments.versions environmentDefaults.get environmentSettings.get
   secrets.list secrets.get storages.list storages.get computes.list computes.get computeDefault.get
-  volumes.list volumes.get volumes.files volumes.download volumeStorage.get
+  volumes.list volumes.get volumes.files volumes.download
 `
   .trim()
   .split(/\s+/)
