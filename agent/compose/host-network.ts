@@ -3,7 +3,6 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { parseAddress } from '../net/host-port.ts'
 import { dnsNames } from '../node/host/detect/dns-names.ts'
 import { adminSubnets, type SubnetSettings } from '../node/runtimes/docker/subnets.ts'
-import { policyOf } from '../state/rules/policy.ts'
 import { every } from '../time/every.ts'
 import { period } from '../time/time-scale.ts'
 import type { AgentContext } from './context.ts'
@@ -46,7 +45,7 @@ export async function watchHostNetwork(
         hostOf(node.address),
         ...(node.inventory?.admin_subnets ?? []),
       ])
-      return { range: policyOf(cluster.state()).subnet_range, reserved: [...admins, ...ofNodes] }
+      return { reserved: [...admins, ...ofNodes] }
     },
   }
 }

@@ -3,7 +3,6 @@ import { parsedBy } from '../workload/scheduling-input.ts'
 import type { FieldError } from '../api/problem-schema.ts'
 import { parseDestination } from '../grammar/destination.ts'
 import { line } from '../grammar/text.ts'
-import { defaultRanges, isSubnetRange } from './subnets.ts'
 import type { Invalid } from '../messages/validation.ts'
 
 const HostPath = line(1024)
@@ -140,13 +139,6 @@ export const ContainerPolicy = z
       .optional()
       .describe(
         'Destinations to `allow` or `deny` for all tasks, as ADDRESS[/PREFIX][:PORT]. The most specific entry applies. By default, only NFS ports and link-local addresses are denied.',
-      ),
-    subnet_range: z
-      .string()
-      .refine(isSubnetRange, 'expected a private IPv4 range of /20 or larger, such as 10.200.0.0/16')
-      .optional()
-      .describe(
-        `The range from which nodes take the subnets of their Docker networks. Default: ${defaultRanges.join(', then ')}.`,
       ),
   })
   .superRefine(({ mounts }, ctx) => {

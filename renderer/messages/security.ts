@@ -47,13 +47,8 @@ export const policyKinds = texts({
   push: ['Push images', '推送镜像'],
   allow: ['Allowed destination', '允许的目标地址'],
   deny: ['Denied destination', '禁止的目标地址'],
-  subnet_range: ['Subnet range', '子网范围'],
 })
 export const policyHints = texts({
-  subnet_range: [
-    'A range that your site does not use, such as 10.200.0.0/16. The Docker networks of tasks move there when they are idle.',
-    '本单位未使用的地址范围，例如 10.200.0.0/16。任务的 Docker 网络会在空闲时迁移到该范围。',
-  ],
   allow: [
     'For example 169.254.169.254 or 10.0.0.5:2049. NFS stays denied unless you name its port.',
     '例如 169.254.169.254 或 10.0.0.5:2049。除非指定端口，否则 NFS 仍被禁止。',

@@ -3,11 +3,9 @@ import {
   type AllowedMount,
   type ContainerPolicy,
   mountRulesFor,
-  ProblemError,
 } from '../../../contract/index.ts'
 import { pathKey } from '../../state/host-paths.ts'
 import { policyOf } from '../../state/rules/policy.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 import { teamsOf } from '../../state/user-ids.ts'
 import { authorize } from '../access/authorize.ts'
@@ -33,10 +31,6 @@ export function createPolicy({ cluster }: ServiceDeps) {
       authorize(actor, 'policy:admin')
       await cluster.barrier()
       checkHolders(cluster.state(), policy)
-      if (policy.subnet_range && !supportsLevel(cluster.state(), 4))
-        throw new ProblemError('conflict', 'A subnet range needs version 0.5 on all nodes.', {
-          hint: 'Try again when the upgrade has finished.',
-        })
       await cluster.propose({ type: 'policy.set', policy }, actor)
       return policy
     },

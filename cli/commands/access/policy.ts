@@ -5,14 +5,11 @@ import {
   imageSubjects,
   infinibandDirectory,
 } from '../../../contract/cluster/policy.ts'
-import { defaultRanges } from '../../../contract/cluster/subnets.ts'
 import { UsageError } from '../../failure.ts'
 import { print } from '../../output/print.ts'
 import { plain, properties } from '../../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../../tool.ts'
 import { checkSettings, readYaml } from '../../spec/read.ts'
-
-type SetOptions = CommonOptions & { file?: string; subnetRange?: string }
 
 export function policyVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
@@ -34,27 +31,17 @@ export function policyVerbs(parent: Command, tool: Tool): void {
       '-f, --file <file>',
       'YAML or JSON file in the format of `admin policy get -o yaml` (- for stdin)',
     )
-    .option(
-      '--subnet-range <cidr>',
-      'Change only the range for the subnets of Docker networks, or reset it with "default"',
-    )
     .argument('[file]', 'Same as --file')
-    .action(async (given: string | undefined, { file = given, subnetRange, ...options }: SetOptions) => {
-      if (!file === !subnetRange)
-        throw new UsageError(
-          'Specify either a policy file or a subnet range.',
-          'Use --file or --subnet-range.',
-        )
-      const whole = file && checkSettings(ContainerPolicy, (await readYaml(terminal, file)).input, file)
-      await connected(tool, options, async ({ client }) => {
-        const body = whole || {
-          ...(await client.call('policy.get', { query: { consistency: 'strong' } })),
-          subnet_range: subnetRange === 'default' ? undefined : subnetRange,
-        }
-        const now = await client.call('policy.set', { body })
-        print(terminal, options.output, now, () => policyText(now))
-      })
-    })
+    .action(
+      async (given: string | undefined, { file = given, ...options }: CommonOptions & { file?: string }) => {
+        if (!file) throw new UsageError('No policy specified.', 'Use --file.')
+        const body = checkSettings(ContainerPolicy, (await readYaml(terminal, file)).input, file)
+        await connected(tool, options, async ({ client }) => {
+          const now = await client.call('policy.set', { body })
+          print(terminal, options.output, now, () => policyText(now))
+        })
+      },
+    )
   verb(policy, 'allow', 'Allow the host network, InfiniBand, system packages, Dockerfiles or image pushes')
     .addArgument(
       new Argument('<access>', 'Access to allow').choices(['host-network', 'infiniband', ...imageActions]),
@@ -86,7 +73,6 @@ function policyText({
   host_network,
   root,
   network,
-  subnet_range,
   ...images
 }: ContainerPolicy): string {
   const whose = (subjects: readonly string[]) => subjects.map(plain).join(', ') || 'no users'
@@ -110,6 +96,5 @@ function policyText({
       ['NFS ports', 'link-local addresses', ...(network?.deny ?? [])].map(plain).join(', '),
     ],
     ['allowed destinations', [...(network?.allow ?? []), 'all that are not denied'].map(plain).join(', ')],
-    ['subnet range', plain(subnet_range ?? defaultRanges.join(', '))],
   ])
 }

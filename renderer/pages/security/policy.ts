@@ -4,7 +4,7 @@ import { named } from '../sharing/sharing.ts'
 
 const unnamed = ['host_network', 'root', ...imageActions] as const
 type Unnamed = (typeof unnamed)[number]
-export type RuleKind = 'mount' | 'device' | 'capability' | Unnamed | 'allow' | 'deny' | 'subnet_range'
+export type RuleKind = 'mount' | 'device' | 'capability' | Unnamed | 'allow' | 'deny'
 
 /** One permission in the container policy. */
 export interface Rule {
@@ -19,8 +19,8 @@ export const ruleKinds = Object.keys(policyKinds) as RuleKind[]
 export const isNamed = (kind: RuleKind): kind is Exclude<RuleKind, Unnamed> =>
   !unnamed.some((one) => one === kind)
 
-/** Whether the rule is about a network destination or range. Such rules apply to all users. */
-export const isDestination = (kind: RuleKind): boolean => ['allow', 'deny', 'subnet_range'].includes(kind)
+/** Whether the rule is about a network destination. Such rules apply to all users. */
+export const isDestination = (kind: RuleKind): boolean => kind === 'allow' || kind === 'deny'
 
 export const ruleTitle = ({ kind, what }: Pick<Rule, 'kind' | 'what'>): string => what || policyKinds[kind]
 
@@ -31,7 +31,6 @@ export function rulesOf({
   host_network,
   root,
   network,
-  subnet_range,
   ...images
 }: ContainerPolicy): Rule[] {
   const whole = (kind: RuleKind, subjects: readonly string[]): Rule[] =>
@@ -51,14 +50,11 @@ export function rulesOf({
     ...(['allow', 'deny'] as const).flatMap((kind) =>
       [...new Set(network?.[kind])].map((what) => ({ kind, what, readOnly: false, for: ['*'] })),
     ),
-    ...(subnet_range
-      ? [{ kind: 'subnet_range' as const, what: subnet_range, readOnly: false, for: ['*'] }]
-      : []),
   ]
 }
 
 const isSame = (a: Pick<Rule, 'kind' | 'what'>, b: Pick<Rule, 'kind' | 'what'>) =>
-  a.kind === b.kind && (a.what === b.what || a.kind === 'subnet_range')
+  a.kind === b.kind && a.what === b.what
 
 /** Builds an unvalidated policy from `rules`, removing `old` and adding or replacing `rule`. */
 export function policyOf(rules: readonly Rule[], old: Rule | undefined, rule: Rule | undefined): unknown {
@@ -72,8 +68,7 @@ export function policyOf(rules: readonly Rule[], old: Rule | undefined, rule: Ru
     host_network: of('host_network').flatMap((one) => one.for),
     root: of('root').flatMap((one) => one.for),
     ...Object.fromEntries(imageActions.map((action) => [action, of(action).flatMap((one) => one.for)])),
-    subnet_range: of('subnet_range')[0]?.what,
-    ...(all.some(({ kind }) => kind === 'allow' || kind === 'deny') && {
+    ...(all.some(({ kind }) => isDestination(kind)) && {
       network: { allow: of('allow').map((one) => one.what), deny: of('deny').map((one) => one.what) },
     }),
   }

@@ -65,8 +65,7 @@ export async function chooseSubnet(docker: Docker, settings: SubnetSettings, see
 export const noSubnetError = (settings: SubnetSettings): Error =>
   new Error(
     `Cannot create a Docker network for tasks: every /22 in ${rangesOf(settings).join(', ')} overlaps a route, ` +
-      'a Docker network, a DNS server, a node or a client of this host. ' +
-      'Set a range that your site does not use: submarine admin policy set --subnet-range CIDR',
+      'a Docker network, a DNS server, a node or a client of this host.',
   )
 
 /**
