@@ -3,6 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { parseAddress } from '../net/host-port.ts'
 import { dnsNames } from '../node/host/detect/dns-names.ts'
 import { adminSubnets, type SubnetSettings } from '../node/runtimes/docker/subnets.ts'
+import { settingOf } from '../state/rules/config.ts'
 import { every } from '../time/every.ts'
 import { period } from '../time/time-scale.ts'
 import type { AgentContext } from './context.ts'
@@ -45,7 +46,8 @@ export async function watchHostNetwork(
         hostOf(node.address),
         ...(node.inventory?.admin_subnets ?? []),
       ])
-      return { reserved: [...admins, ...ofNodes] }
+      const range = settingOf(cluster.state(), 'subnet-range') ?? undefined
+      return { range, reserved: [...admins, ...ofNodes] }
     },
   }
 }

@@ -6,6 +6,7 @@ import { formatLimit } from '../grammar/duration.ts'
 import { parsedBy, seconds } from '../workload/scheduling-input.ts'
 import { bytesText } from '../workload/spec-to-input.ts'
 import { ContainerPolicy } from './policy.ts'
+import { defaultRanges, isSubnetRange } from './subnets.ts'
 
 /** A value is text wherever users see it. All users can read every setting, so none may hold a secret. */
 export interface Setting<T = unknown> {
@@ -63,6 +64,21 @@ export const settings = {
     text: [
       'Maximum number of nodes that elect the leader and commit changes: 3, 5 or 7. A majority of them must be running.',
       '选举领导者并提交更改的节点数上限：3、5 或 7。其中多数必须处于运行状态。',
+    ],
+  }),
+  'subnet-range': setting({
+    ...orWord(
+      'auto',
+      z
+        .string()
+        .refine(isSubnetRange, 'expected a private IPv4 range of /20 or larger, such as 10.200.0.0/16'),
+    ),
+    default: null,
+    permission: 'policy:admin',
+    level: 4,
+    text: [
+      `Range for the Docker networks of tasks, which your site must not use, such as 10.200.0.0/16. With auto, nodes try ${defaultRanges.join(', then ')}.`,
+      `任务的 Docker 网络所用的地址范围，须为本单位未使用的范围，例如 10.200.0.0/16。auto 表示依次尝试 ${defaultRanges.join('、')}。`,
     ],
   }),
   'volume-storage': setting({

@@ -138,7 +138,7 @@ describe('the subnets of tasks', needs.engine, () => {
       `ip route add 192.168.0.0/16 via ${router.address}; ip route add 192.168.16.0/21 dev eth0 table 52`,
     )
     await on(node, 'ip route add 192.168.24.7/32 dev eth0 table 52')
-    await cli(['admin', 'policy', 'set', '--subnet-range', '192.168.16.0/20'])
+    await cli(['cluster', 'config', 'set', 'subnet-range', '192.168.16.0/20'])
     await expect.poll(ownNetworks).toEqual([])
     expect(await subnetOfJob()).toBe('192.168.28.0/22')
   })
@@ -165,7 +165,7 @@ describe('the subnets of tasks', needs.engine, () => {
       filters: { label: ['submarine.task'] },
     })
 
-    await cli(['admin', 'policy', 'set', '--subnet-range', 'default'])
+    await cli(['cluster', 'config', 'set', 'subnet-range', '--unset'])
     expect(await subnetOfJob()).toMatch(/^172\.18\./)
     await (await engine.docker.getContainer(Id).exec({ Cmd: ['touch', '/tmp/end'] })).start({ Detach: true })
     await cli(['wait', 'old'])
@@ -182,7 +182,7 @@ describe('the subnets of tasks', needs.engine, () => {
     const settings = { range: '100.99.0.0/20', reserved: ['100.99.8.1', '100.99.13.0/24'] }
     const networks = new Networks({ cluster: 'c', node: 'n' }, [], () => settings)
     await expect(networks.of(engine.docker, undefined)).rejects.toThrow(
-      /every \/22 in 100\.99\.0\.0\/20 overlaps.*admin policy set --subnet-range/,
+      /every \/22 in 100\.99\.0\.0\/20 overlaps.*cluster config set subnet-range/,
     )
   })
 

@@ -25,6 +25,19 @@ it.each([
   expect(await shown('get', name)).toBe(initial)
 })
 
+it('changes a setting that version 0.4 lacks only when all nodes are upgraded', async () => {
+  const { world } = served
+  const nodes = [...world.log.state.nodes.keys()]
+  for (const node of nodes) world.report(node, { state_level: 3 })
+  expect((await config('set', 'subnet-range', '10.200.0.0/16')).stderr).toContain('runs an older version')
+  expect(await shown('set', 'bandwidth', '1Mi')).toBe('1Mi')
+  for (const node of nodes) world.report(node, { state_level: 4 })
+  expect(await shown('set', 'subnet-range', '10.200.0.0/16')).toBe('10.200.0.0/16')
+  const audit = await cli('admin', 'audit', 'list')
+  expect(audit.stdout).toMatch(/cluster\.configure .*subnet-range/)
+  expect(await shown('set', 'subnet-range', '--unset')).toBe('auto')
+})
+
 it.each([
   ['cluster config get constructor', 'Unknown setting "constructor"'],
   ['cluster config set constructor 1', 'Use one of: bandwidth, max-voters'],
@@ -34,6 +47,7 @@ it.each([
   ['cluster config set bandwidth fast', 'expected a size'],
   ['cluster config set max-voters 4', 'expected 3, 5 or 7'],
   ['cluster config set gpu-model-prices A100=1,50', 'expected MODEL=PRICE'],
+  ['cluster config set subnet-range 8.8.0.0/16', 'expected a private IPv4 range'],
   ['cluster config set volume-storage /etc', 'system directories'],
   ['cluster config set volume-storage /no/such/directory', 'Volumes cannot be stored in /no/such/directory'],
   ['storage bandwidth 50Mi', 'submarine cluster config set bandwidth 50Mi'],

@@ -65,7 +65,8 @@ export async function chooseSubnet(docker: Docker, settings: SubnetSettings, see
 export const noSubnetError = (settings: SubnetSettings): Error =>
   new Error(
     `Cannot create a Docker network for tasks: every /22 in ${rangesOf(settings).join(', ')} overlaps a route, ` +
-      'a Docker network, a DNS server, a node or a client of this host.',
+      'a Docker network, a DNS server, a node or a client of this host. ' +
+      'Set a range that your site does not use: submarine cluster config set subnet-range CIDR',
   )
 
 /**
