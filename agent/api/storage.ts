@@ -5,7 +5,6 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { retentionOf } from '../state/rules/retention.ts'
 import { storageOf, storageParts } from '../state/rules/storage.ts'
 import { payersOf, storedBytesOf } from '../state/storage-totals.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import { usersOfUploads } from '../state/rules/upload-release.ts'
 import type { State } from '../state/state.ts'
 import { isOrWasUser, teamsOf } from '../state/user-ids.ts'
@@ -76,18 +75,6 @@ export function createStorage(deps: ServiceDeps) {
     },
     async setRetention(actor: Actor, change: RetentionChange): Promise<Retention> {
       authorize(actor, 'policy:admin')
-      if (change.run_artifacts && !supportsLevel(cluster.state(), 2))
-        throw new ProblemError(
-          'conflict',
-          'Run artifacts cannot expire while a node runs an older version.',
-          {
-            hint: 'Upgrade all nodes first.',
-          },
-        )
-      if (change.trash && !supportsLevel(cluster.state(), 3))
-        throw new ProblemError('conflict', 'There is no trash while a node runs an older version.', {
-          hint: 'Upgrade all nodes first.',
-        })
       await cluster.propose({ type: 'retention.set', change }, actor)
       return retentionOf(cluster.state())
     },

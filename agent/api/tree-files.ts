@@ -88,7 +88,7 @@ export const fileDownload = (view: TreeView, entry: TreeEntry): Download => ({
 export const archiveDownload = async (view: TreeView, path: string, name: string): Promise<Download> => ({
   name: `${name}.tar`,
   bytes: await tarSize(view, path),
-  // Version 0.3 wrote other targets for symlinks, so its archives must not be resumed.
+  // The first part changes with the archive's format, so that a download is never resumed in another one.
   etag: hash('sha256', `2/${view.tree.sha256}/${path}`),
   lacksDigest: true,
   open: (range) => started(tarOf(view, path, range)),

@@ -6,7 +6,6 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { UnfinishedUploads, UploadRequest, UploadStatus } from '../../contract/api/uploads.ts'
 import { type Actor, actorName, limits, ProblemError } from '../../contract/index.ts'
 import { checkStorage } from '../state/rules/storage.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import { PartialUpload } from '../store/blobs/partial-upload.ts'
 import { authorize, hasUploaded } from './access/authorize.ts'
 import { UserSlots } from './access/user-slots.ts'
@@ -207,7 +206,7 @@ export class ResumableUploads {
       undefined,
       (more) => (progress.replicated = replicated += more),
     )
-    const hint = fingerprint && supportsLevel(cluster.state(), 3) && { fingerprint }
+    const hint = fingerprint && { fingerprint }
     await cluster.propose(
       { type: 'blob.create', sha256, bytes, holders, by: actorName(actor), ...hint },
       actor,

@@ -2,7 +2,6 @@ import { failedWith, jsonBytes, limits } from '../../contract/index.ts'
 import { system } from '../state/commands.ts'
 import type { Cluster } from './cluster.ts'
 import { workloadRefs } from '../state/references.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import type { Archived, WorkloadRow } from '../state/state.ts'
 
 type Recalling = Pick<Cluster, 'state' | 'propose'> & Partial<Pick<Cluster, 'archive'>>
@@ -15,8 +14,7 @@ const batch = { records: 100, bytes: 256 * 1024 }
 export async function recall(cluster: Recalling, ...ids: string[]): Promise<void> {
   for (let done = 0, tries = 1; done < ids.length;)
     try {
-      const size = supportsLevel(cluster.state(), 3) ? batch.records : 1
-      done += await recallSome(cluster, ids.slice(done, done + size))
+      done += await recallSome(cluster, ids.slice(done, done + batch.records))
       tries = 1
     } catch (error) {
       // Another workload was restored in the meantime, so the records must be read again.

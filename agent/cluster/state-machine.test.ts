@@ -3,10 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { stateLevel } from '../daemon/version.ts'
 import type { Actor } from '../../contract/index.ts'
 import { StateDb } from '../store/metadata/state-db.ts'
 import type { Command } from '../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
 import type { Archived } from '../state/state.ts'
 
 const actor: Actor = { kind: 'user', name: 'admin', role: 'admin' }
@@ -39,7 +41,7 @@ const createCluster: Command = {
   ca: 'pem',
   sealed_ca_key: 's',
   admin: { name: 'admin', password_hash: 'h' },
-  node: { name: 'host-1', address: 'h1:7460' },
+  node: { name: 'host-1', address: 'h1:7460', state_level: stateLevel },
 }
 const submit = (id: string): Command => ({
   type: 'workload.create',
@@ -70,6 +72,41 @@ function run(on: ClusterStateMachine, ...commands: Command[]): unknown[] {
 
 const codes = async (of: ClusterStateMachine, subject?: string) =>
   (await of.events({ limit: 100, newest: false, ...(subject ? { subject } : {}) })).map((event) => event.code)
+
+describe('the state level', () => {
+  const token: Command = { type: 'joinToken.create', sha256: 't', expires_at: '2027-01-01T00:00:00.000Z' }
+  const joining = { type: 'node.join', token_sha256: 't', name: 'host-2', address: 'h2:7460' } as const
+  const reportOfOldAgent: Command = {
+    type: 'node.report',
+    node: 'node-1',
+    address: 'h1:7460',
+    gpus: [],
+    inventory: { gpus: [], state_level: 2 } as never,
+    allocatable: { cpu: 1, memory: 1, gpu: 0, disk: 0 },
+  }
+
+  it('does not fall while a joining host has no inventory', async () => {
+    const a = await machine()
+    run(a, createCluster, token, { ...joining, state_level: stateLevel })
+    expect(supportsLevel(a.state, stateLevel)).toBe(true)
+  })
+
+  it.each([
+    ['host-2 joined under an earlier release', joining],
+    ['version 0.3 or older', reportOfOldAgent],
+  ])('refuses entries and the stored state, and changes nothing: %s', async (reason, command) => {
+    const a = await machine()
+    run(a, createCluster, token, command)
+    expect(() => run(a, submit('job'))).toThrow(reason)
+    await a.flush(a.applied, [], true)
+    const digest = a.digestAt(3)
+    await close(a)
+    await expect(machine()).rejects.toThrow(reason)
+    const db = await StateDb.open(join(directory, 'a'))
+    expect([(await db.load()).applied, db.digest]).toEqual([3, digest])
+    await db.close()
+  })
+})
 
 describe('the state machine on LevelDB', () => {
   it('closes database iterators when a Raft snapshot is only partly read', async () => {

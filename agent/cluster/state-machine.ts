@@ -12,6 +12,7 @@ import type { Applied, Entry } from '../state/commands.ts'
 import { DigestHistory } from './digests.ts'
 import { type History, imageLines, readImage, Tables } from '../store/metadata/snapshot.ts'
 import { oldestKept } from '../state/rules/event-days.ts'
+import { checkMinLevel } from '../state/rules/upgrade.ts'
 import type { Period } from '../state/gpu-allocations.ts'
 import type { Archived, EventRow, GpuAllocation, State } from '../state/state.ts'
 import { type ArchiveChange, tableNames } from '../state/transaction.ts'
@@ -47,12 +48,15 @@ export class ClusterStateMachine implements StateMachine {
   }
 
   static async open(db: StateDb): Promise<ClusterStateMachine> {
-    const { state, applied } = await db.load().catch(async (error: unknown) => {
+    try {
+      const { state, applied } = await db.load()
+      if (applied) checkMinLevel(state)
+      void db.indexes.build()
+      return new ClusterStateMachine(db, state, applied)
+    } catch (error) {
       await db.close()
       throw error
-    })
-    void db.indexes.build()
-    return new ClusterStateMachine(db, state, applied)
+    }
   }
 
   get applied(): number {
@@ -84,6 +88,7 @@ export class ClusterStateMachine implements StateMachine {
   }
 
   apply({ index, data }: RaftApplied): Uint8Array {
+    checkMinLevel(this.#state)
     const { state, changed, events, archived, audit, outcome } = apply(this.#state, index, decodeEntry(data))
     const before = this.#state
     this.#state = state

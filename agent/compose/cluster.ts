@@ -1,5 +1,5 @@
 import { ProblemError } from '../../contract/index.ts'
-import { RaftDriver } from '../../raft/index.ts'
+import { compactApplied, RaftDriver } from '../../raft/index.ts'
 import { Admission } from '../pki/admission.ts'
 import { CaRotation } from '../pki/ca-rotation.ts'
 import { Certificates } from '../pki/certificates.ts'
@@ -16,7 +16,8 @@ import { Roster } from '../cluster/roster.ts'
 import { Sealer } from '../pki/sealer.ts'
 import { ClusterSigner } from '../pki/signer.ts'
 import { type State, theCluster } from '../state/state.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
+import { levelOfNode } from '../state/rules/upgrade.ts'
+import { stateLevel } from '../daemon/version.ts'
 import { dropDistrusted } from '../peers/tls.ts'
 import { Submitters } from '../submitters/processes.ts'
 import { DiskDatabase } from '../tracking/database.ts'
@@ -48,13 +49,15 @@ export async function openCluster(
   const runs = started.add(await DiskDatabase.open(folder.path, stateSpace), (it) => it.close())
   // Raft can apply and trim batches as soon as it opens.
   runs.segments.follow({ state: () => machine.state, onApplied: machine.onApplied.bind(machine) }, node, log)
+  // The previous release ran here last, and its log may have entries that `checkMinLevel` refuses.
+  if (levelOfNode(machine.state.nodes.get(node)) < stateLevel)
+    await compactApplied({ store: raftLog, stateMachine: machine })
   const raft = await RaftDriver.open({
     id: member,
     store: raftLog,
     transport: wire.transport,
     stateMachine: machine,
-    // Segments wait until the upgrade from 0.3 can no longer be rolled back.
-    options: { ...pace, snapshotBytes, useSegments: () => supportsLevel(machine.state, 3) },
+    options: { ...pace, snapshotBytes },
     onFatal,
     log: {
       info: (message, fields) => log.info(fields ?? {}, message),

@@ -14,7 +14,6 @@ import type { AgentContext } from './context.ts'
 import type { Wire } from './peers.ts'
 import { PortHolder } from '../gateway/port-holder.ts'
 import { isSystemdService } from '../daemon/host-shutdown.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 
 /** Creates the gateway. `listen` opens its ports. */
 export function openGateway(
@@ -45,7 +44,7 @@ export function openGateway(
   gate.selectCertificate = site.select
   gate.renewed = () => listener.reload(tls())
   const listen = async (ports: AgentPorts) => {
-    const holder = await openPortHolder(context, deps.cluster)
+    const holder = await openPortHolder(context)
     const failed = (option: string) => (error: unknown) => {
       throw portTaken(error, option)
     }
@@ -73,18 +72,10 @@ export function openGateway(
 }
 
 /** Takes over the previous agent's ports. Returns undefined if no service would restart this agent. */
-async function openPortHolder({ folder, started, log }: AgentContext, cluster: GatewayDeps['cluster']) {
+async function openPortHolder({ folder, started, log }: AgentContext) {
   const service = process.env['SUBMARINE_SUPERVISOR'] ?? ((await isSystemdService()) ? 'systemd' : undefined)
   if (!service) return undefined
   const holder = new PortHolder({ path: join(folder.folders.node, 'ports.sock'), service, log })
   await started.add(holder, (it) => it.release()).inherit()
-  const enable = () => supportsLevel(cluster.state(), 2) && holder.enable()
-  enable()
-  started.add(
-    cluster.onApplied(
-      ({ changed, restored }) => (restored || changed.has('nodes') || changed.has('upgrade')) && enable(),
-    ),
-    (stop) => stop(),
-  )
   return holder
 }

@@ -1,5 +1,4 @@
 import { nextWarning } from '../state/rules/limit-warning.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import type { Controller } from './controller.ts'
 
 /** Warns of the time limits of running jobs. */
@@ -13,7 +12,6 @@ export const limitWarningController: Controller = {
     const next = row && nextWarning(state, row)
     if (!next) return {}
     if (now < next.dueAt) return { runAt: next.dueAt }
-    if (!supportsLevel(state, 3)) return { runAt: now + 60_000 }
     return { commands: [{ type: 'workload.warn_of_limit', id, ends_at: next.warning.ends_at }] }
   },
 }

@@ -10,7 +10,7 @@ const unit = 'submarine-shutdown.service'
 /** The longest grace period at shutdown. After 30 minutes, systemd turns the host off by force. */
 export const longestShutdownGraceSeconds = 20 * 60
 
-/** Stops the agent and waits for it. The helpers of version 0.2 ignore SIGTERM, so they are killed. */
+/** Stops the agent and waits for it. Then it kills the remaining helpers, which would delay the shutdown. */
 const stopAgent = `[ "$(systemctl is-system-running)" = stopping ] || exit 0
 systemctl kill --kill-who=main submarine.service || exit 0
 while systemctl is-active --quiet submarine.service; do sleep 0.2; done

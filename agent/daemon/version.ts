@@ -8,3 +8,6 @@ export const agentVersion: string = manifest.version
  * know.
  */
 export const stateLevel: number = 4
+
+/** The oldest release whose clusters and backups this version takes over. It is always the previous one. */
+export const upgradesFrom = '0.4.0'

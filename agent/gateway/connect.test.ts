@@ -158,7 +158,7 @@ async function betweenThreads(peer = 'current') {
     connect: (to, port, isIndirect) => lend(to, port, signal, isIndirect),
   })
   const thread = new GatewayThread({ log: console, start: onThisThread }, methodsOf(far.connector), vi.fn())
-  if (peer !== 'of version 0.3') far.connector.serveDirect(far.listener.expected, thread)
+  if (peer !== 'without direct tunnels') far.connector.serveDirect(far.listener.expected, thread)
   if (peer === 'behind a proxy') vi.spyOn(far.listener.expected, 'from').mockRejectedValue(new Error('late'))
   const { port1, port2 } = new MessageChannel()
   later(() => thread.close().then(() => port1.close()))
@@ -169,7 +169,7 @@ async function betweenThreads(peer = 'current') {
 
 test.each([
   ['current', 0],
-  ['of version 0.3', 1],
+  ['without direct tunnels', 1],
   ['behind a proxy', 1],
 ])("the gateway's thread reaches a task on a node that is %s", async (peer, count) => {
   const { open, accepted, ordinary } = await betweenThreads(peer)

@@ -54,7 +54,7 @@ export class DirectTunnels {
     })
   }
 
-  /** Resolves to undefined if the node needs an ordinary tunnel, as version 0.3 does. Rejects if it is unreachable. */
+  /** Resolves to undefined if the node needs an ordinary tunnel. Rejects if it is unreachable. */
   open(node: string, target: TaskPort, signal: AbortSignal): Promise<DirectTunnel | undefined> {
     const peer = this.#peer(node)
     const before = peer.failure

@@ -17,7 +17,6 @@ async function stoppedAgent() {
   const options = { path: join(directory, 'ports.sock'), service: String(supervisor.pid), log }
   const holder = new PortHolder(options)
   await holder.inherit()
-  holder.enable()
   const servers = ['a', 'b', 'c'].map((name) => [name, createServer().listen(0, '127.0.0.1')] as const)
   await Promise.all(servers.map(([, server]) => once(server, 'listening')))
   const ports = servers.map(([, server]) => (server.address() as AddressInfo).port)

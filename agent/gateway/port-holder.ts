@@ -26,7 +26,6 @@ export class PortHolder {
   readonly #servers = new Map<string, Server>()
   readonly #serially = pLimit(1)
   #child: ChildProcess | undefined
-  #isEnabled = false
 
   constructor(options: PortHolderOptions) {
     this.#options = options
@@ -62,13 +61,6 @@ export class PortHolder {
     this.#refresh()
   }
 
-  /** Starts holding the ports. An agent of version 0.2 cannot take them over, so a rollback must be ruled out. */
-  enable(): void {
-    if (this.#isEnabled) return
-    this.#isEnabled = true
-    this.#refresh()
-  }
-
   /** Resolves when the holder has all ports. Call it before the servers are closed. */
   flush(): Promise<void> {
     return this.#serially(() => undefined)
@@ -80,7 +72,7 @@ export class PortHolder {
   }
 
   #refresh(): void {
-    if (!this.#isEnabled || this.#serially.pendingCount) return
+    if (this.#serially.pendingCount) return
     this.#serially(() => this.#replaceHolder()).catch((err: unknown) => this.#warn(err))
   }
 

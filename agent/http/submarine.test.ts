@@ -87,7 +87,6 @@ it("makes a job's Git checkout available at $CODE_PATH/current", () => {
 
 it('moves a deleted experiment to the trash, and does not stop one that is pinned', async () => {
   const { world, services } = served
-  for (const node of world.log.state.nodes.keys()) world.report(node, { state_level: 3 })
   world.submit('exp-pinned', { owner: 'ana' })
   const pin = (pinned: boolean) => services.experiments.edit({ kind: 'system' }, 'exp-pinned', { pinned })
   await pin(true)

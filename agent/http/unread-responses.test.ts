@@ -24,7 +24,6 @@ const post = (path: string, body: object) =>
 
 beforeAll(async () => {
   served = await serve({ nodes: 1, http: { heartbeatMs: 10 } })
-  served.world.report('node-1', { state_level: 3 })
   served.world.addUser('ana')
   token = served.world.logIn('ana')
   // This makes the responses larger than the client's window and buffer.

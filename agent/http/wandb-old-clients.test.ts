@@ -12,7 +12,6 @@ const runs = async () => (await served.services.runQueries.search(ana, RunSearch
 beforeAll(async () => void (served = await serve({ nodes: 1 })))
 beforeEach(async () => {
   await served.reset()
-  served.world.report('node-1', { state_level: 2 })
   served.world.addUser('ana')
   client = wandbClient(served.origin, served.world.logIn('ana'))
 })

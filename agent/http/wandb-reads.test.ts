@@ -1,8 +1,9 @@
 // test/interop/wandb/api.test.ts reads with the real clients, and test/unit/permissions checks access.
 import { randomBytes } from 'node:crypto'
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import { runIdOf } from '../compat/wandb/context.ts'
 import { valueIn, wandbClient } from '../compat/wandb/testing/client.ts'
+import { RowBlocks } from '../tracking/wandb/row-blocks.ts'
 import { serve, type Served } from './testing/served.ts'
 
 let served: Served
@@ -12,9 +13,8 @@ const idOf = (name: string) => runIdOf({ entity: 'ana', project: 'study' }, name
 const row = (step: number, values: string, seconds = 1000 + step) =>
   `{"_step":${step},"_timestamp":${seconds},${values}}`
 
-async function reset(state_level = 3) {
+async function reset() {
   await served.reset()
-  served.world.report('node-1', { state_level })
   served.world.addUser('ana')
   client = wandbClient(served.origin, served.world.logIn('ana'))
 }
@@ -205,11 +205,12 @@ describe('a history', () => {
     expect((await list('{}')).names).toBe(`first${moved}`)
   })
 
-  it('joins the metrics and media from version 0.3 with later rows', async () => {
-    await reset(2)
+  it('joins the metrics and media of an old run with later rows', async () => {
     await client.init()
+    // An old run has its first steps only as metrics and media.
+    const spy = vi.spyOn(RowBlocks.prototype, 'add').mockReturnValue()
     await client.log([row(0, '"a":0.5,"note":"hi"')])
-    served.world.report('node-1', { state_level: 3 })
+    spy.mockRestore()
     await client.log([row(1, '"a":true')], 1)
     expect(parsed(await history())).toMatchObject([{ _timestamp: 1000, a: 0.5, note: 'hi' }, { a: true }])
   })

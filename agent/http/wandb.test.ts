@@ -25,7 +25,6 @@ beforeAll(async () => void (served = await serve({ nodes: 1 })))
 beforeEach(async () => {
   await served.reset()
   const { world } = served
-  world.report('node-1', { state_level: 2 })
   for (const user of ['ana', 'bob']) world.addUser(user)
   world.addTeam('bio', { ana: 'member', bob: 'member' })
   token = world.logIn('ana')
@@ -204,7 +203,6 @@ describe('logging', () => {
 
 it("sends a task's alerts when the leader is back", async () => {
   const { world, services } = served
-  world.report('node-1', { state_level: 3 })
   await services.notifications.put(ana, 'mail', { type: 'email', events: ['end'] })
   const [task = ''] = world.submit('job', { owner: 'ana' })
   const inTask = wandbClient(served.origin, world.run('job')[0])

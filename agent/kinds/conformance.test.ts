@@ -312,7 +312,6 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     const purge = (user: User, ref: string) =>
       clientOf(user).call('deletions.create', { body: { targets: [{ kind: 'trash', ref }] } })
     beforeEach(async () => {
-      served.world.report('node-1', { state_level: 3 })
       await put()
     })
 
@@ -411,7 +410,6 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
 
   if (!isAdminOnly)
     test("retains a deleted user's resources, except personal credentials", async () => {
-      for (const node of served.world.log.state.nodes.keys()) served.world.report(node, { state_level: 3 })
       served.world.addTeam('vision', { ana: 'member', ben: 'member' })
       await put('personal')
       await put('common', { ...first, team: 'vision' })

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Cluster } from '../cluster/cluster.ts'
 import { longestShutdownGraceSeconds } from '../daemon/host-shutdown.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import { allVolumes, isDirty } from '../state/volumes.ts'
 import type { TaskRunner } from './task-runner.ts'
 
@@ -20,13 +19,11 @@ export async function endForShutdown(
   running: () => TaskRunner[],
   cluster: Pick<Cluster, 'self' | 'state' | 'barrier'>,
 ): Promise<void> {
-  // Version 0.2 knows only the reason that counts as a loss.
-  const cause = supportsLevel(cluster.state(), 2) ? 'host_shutdown' : 'host_restarted'
   let longest = 0
   for (const runner of running()) {
     const graceSeconds = Math.min(runner.graceSeconds, longestShutdownGraceSeconds)
     longest = Math.max(longest, graceSeconds)
-    runner.stop({ cause, graceSeconds })
+    runner.stop({ cause: 'host_shutdown', graceSeconds })
   }
   await until(() => running().every(({ ending }) => ending), longest * 1000 + marginMs)
   const isSyncing = () =>

@@ -8,6 +8,7 @@ import {
 import { currentOrigin, withOrigin } from '../cluster/audit/origin.ts'
 import { Origin } from '../state/audit/origin.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { agentVersion, stateLevel } from '../daemon/version.ts'
 import { system } from '../state/commands.ts'
 import { theCluster } from '../state/state.ts'
 import { supportsLevel } from '../state/rules/upgrade.ts'
@@ -58,28 +59,34 @@ export class Admission {
     return JoinReplySchema.parse(JSON.parse(await text(body)))
   }
 
-  /** An older agent would take a tie-breaker for a server. */
-  #checkLevel(): void {
-    const state = this.#cluster.state()
-    if (supportsLevel(state, 2)) return
-    const starting = state.nodes.find(({ inventory }) => !inventory)
-    if (starting) throw new ProblemError('busy', `${starting.name} has not reported its version yet.`)
-    throw new ProblemError('conflict', 'A tie-breaker requires version 0.3 or newer on all nodes.', {
-      hint: 'Finish the upgrade first. See `submarine cluster upgrade status`.',
-    })
+  /** A new node may replay the leader's log from its start, which only the version that wrote it can do. */
+  #checkLevel({ name, state_level = 0 }: JoinRequest): void {
+    if (!supportsLevel(this.#cluster.state(), stateLevel))
+      throw new ProblemError('conflict', `${name} cannot join while the cluster is being upgraded.`, {
+        hint: 'Finish the upgrade first. See `submarine cluster upgrade status`.',
+      })
+    if (state_level < stateLevel)
+      throw new ProblemError(
+        'unsupported',
+        `${name} cannot join: it runs an older version than the cluster.`,
+        {
+          hint: `Install version ${agentVersion} on it, or add it with \`submarine cluster join\`.`,
+        },
+      )
   }
 
   async #admitHere(request: JoinRequest): Promise<JoinReply> {
     // Validate first, so that an invalid request does not consume the token.
     await this.#signer.check(request.request)
     const { name, address, tie_breaker } = request
-    if (tie_breaker) this.#checkLevel()
+    this.#checkLevel(request)
     const { member, node } = await this.#cluster.propose(
       {
         type: 'node.join',
         token_sha256: this.#signer.sha256Of(request.secret),
         name,
         address,
+        state_level: stateLevel,
         ...(tie_breaker && { tie_breaker }),
       },
       system,

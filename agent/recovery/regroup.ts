@@ -1,6 +1,7 @@
 import { type EventCode, holdsResources, isFinal, type StoredReason } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
+import { stateLevel } from '../daemon/version.ts'
 import { replicatedContent, type SurvivingCopies } from '../state/replicated-content.ts'
 import { archiveOf, theArchive } from '../state/rules/archive.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
@@ -110,6 +111,7 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
     member,
     address,
     joined_at: tx.at,
+    joined_at_level: stateLevel,
     inventory: old?.inventory ?? null,
     allocatable: old?.allocatable ?? null,
     gpus: old?.gpus ?? [],

@@ -29,7 +29,7 @@ beforeEach(async () => {
 })
 
 /** Creates a backup in which an attacker with the passphrase put path traversal into every name. */
-async function createBackup(via: 'voter' | 'learner' = 'voter'): Promise<Buffer> {
+async function createBackup(via: 'voter' | 'learner' = 'voter', version = '1.0.0'): Promise<Buffer> {
   const log = new LogDouble()
   const keys = { ca: await createCa('lab'), clusterKey: newClusterKey() }
   const { sealed_ca_key } = sealedBy(keys, 'c1')
@@ -54,7 +54,7 @@ async function createBackup(via: 'voter' | 'learner' = 'voter'): Promise<Buffer>
       blobs: { open: () => Promise.reject(new Error('no files')) },
       streams: { local: { find: async () => undefined } },
       clusterKey: () => key,
-      version: '1',
+      version,
     })
   const backups = { voter: backupsOn('node-1', keys.clusterKey), learner: backupsOn('node-2') }[via]
   if (via === 'learner') onTestFinished(() => log.close())
@@ -86,6 +86,11 @@ function tampered(change: (head: string, body: Buffer) => [string, Buffer]): Buf
   return Buffer.concat([all, createHash('sha256').update(all).digest()])
 }
 const withLength = (length: number) => tampered((head, body) => (body.writeUInt32LE(length), [head, body]))
+
+test('refuses a backup from before the previous release, and creates nothing', async () => {
+  await expect(restored(await createBackup('voter', '0.3.0'))).rejects.toThrow('backup of version 0.3.0')
+  expect(await readdir(root)).not.toContain('a')
+})
 
 test('attack: names with "../" in a backup write nothing outside the data directory', async () => {
   const names = await restored(tampered((head, body) => [head, body]))

@@ -1,7 +1,6 @@
 import { wholeGpusAsked } from '../state/rules/prices.ts'
 import { sharesOf, weightOf } from '../state/rules/fair-share.ts'
 import { billOf, sharersOf } from '../state/rules/billing.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import type { State } from '../state/state.ts'
 import type { Gang } from './gang.ts'
 import type { Lanes } from './lanes.ts'
@@ -19,13 +18,10 @@ export function shareTable(state: State, lanes: Lanes, now: number): Shares {
   }
   // Computed lazily, because only workloads that have waited for days need it.
   let overserved: Shares['overserved'] | undefined
-  let isSupported: boolean | undefined
   return {
     of,
     overserved: (team, user) => (overserved ??= overservedAmong(lanes, of))(team, user),
-    mayStartOverdue: (user, createdAt) =>
-      (isSupported ??= supportsLevel(state, 2)) &&
-      mayStartOverdue(state.shares.get(user)?.overdue, createdAt, now),
+    mayStartOverdue: (user, createdAt) => mayStartOverdue(state.shares.get(user)?.overdue, createdAt, now),
   }
 }
 

@@ -8,14 +8,6 @@ import { pass, passAndTell } from './testing/pass.ts'
 
 let replica: Replica
 
-function setLevel(state_level: number): void {
-  const nodes = replica.state.nodes.map((row) => ({
-    ...row,
-    inventory: row.inventory && { ...row.inventory, state_level },
-  }))
-  replica.state = { ...replica.state, nodes }
-}
-
 /** Submits jobs for one GPU, in this order. No node has their image. */
 function queue(jobs: Record<string, Parameters<Replica['submit']>[1]>): void {
   for (const [id, spec] of Object.entries(jobs)) {
@@ -34,7 +26,6 @@ function upcoming() {
 
 beforeEach(() => {
   replica = cluster([1, 1])
-  setLevel(3)
   replica.submit('long', { gpu: 1, owner: 'eve', timeout_seconds: 7200 })
   replica.run('long', 'node-1', ['GPU-1-0'])
   replica.submit('short', { gpu: 1, owner: 'eve', timeout_seconds: 60 })
@@ -59,12 +50,6 @@ test('prefetches only for as many jobs as a quota allows', () => {
 test('prefetches on all nodes of a gang, also behind a job that fits nowhere', () => {
   queue({ huge: { gpu: 8 }, gang: { replicas: 2 } })
   expect(upcoming()).toEqual(['gang-worker-0', 'gang-worker-1'])
-})
-
-test('requests no prefetch while the cluster has agents of version 0.3', () => {
-  setLevel(2)
-  queue({ a: {} })
-  expect(commands()).toEqual([])
 })
 
 test.for(['stores', 'has prefetched'])('places a job on the node that %s its input', (how) => {

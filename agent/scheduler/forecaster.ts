@@ -8,7 +8,6 @@ import { isPending, isUpcomingOn, upcomingImage } from '../state/prefetch.ts'
 import { buildsOf } from '../state/references.ts'
 import { continuedFrom } from '../state/rules/attempts.ts'
 import { meets } from '../state/rules/constraints.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import type { State, TaskRow } from '../state/state.ts'
 import { workloadOf } from '../state/workloads.ts'
 import { period } from '../time/time-scale.ts'
@@ -38,7 +37,6 @@ export function startForecaster(cluster: Cluster, log: Log): Chore {
 
 /** Returns a command for each node whose upcoming tasks have changed. Tasks with nothing to fetch cost no log entries. */
 export function* upcomingSteps(state: State, surroundings: Surroundings): Generator<void, Command[], void> {
-  if (!supportsLevel(state, 3)) return []
   const forecast = state.tasks.some(isPending) ? yield* forecastSteps(state, surroundings) : undefined
   const updates = forecast ? pendingUpdates(state) : []
   return [...state.nodes.values()].flatMap(({ id: node, upcoming = [] }) => {

@@ -11,16 +11,6 @@ const high = { gpu: 1, priority: 'high', owner: 'bob' } as const
 
 function current(gpus: number): Replica {
   const replica = cluster([gpus])
-  const { address, inventory, allocatable, gpus: uuids } = replica.state.nodes.get('node-1') ?? {}
-  if (address && inventory && allocatable && uuids)
-    replica.do({
-      type: 'node.report',
-      node: 'node-1',
-      address,
-      allocatable,
-      gpus: uuids,
-      inventory: { ...inventory, state_level: 2 },
-    })
   return replica
 }
 

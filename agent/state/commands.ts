@@ -52,10 +52,18 @@ export type Command =
       sealed_ca_key: string
       /** `must_change`: the password is a one-time one. */
       admin: { name: string; password_hash: string; must_change?: boolean }
-      node: { name: string; address: string }
+      node: { name: string; address: string; state_level?: number }
     }
   | { type: 'joinToken.create'; sha256: string; expires_at: string }
-  | { type: 'node.join'; token_sha256: string; name: string; address: string; tie_breaker?: true }
+  /** `state_level` needs level 4. */
+  | {
+      type: 'node.join'
+      token_sha256: string
+      name: string
+      address: string
+      tie_breaker?: true
+      state_level?: number
+    }
   | {
       type: 'node.report'
       node: string
@@ -81,7 +89,7 @@ export type Command =
   | { type: 'cluster.configure'; name: string; value?: unknown }
   /** A new leader announces itself. */
   | { type: 'cluster.lead'; node: string }
-  /** Replaces the open warnings. Needs state level 3. */
+  /** Replaces the open warnings. */
   | { type: 'cluster.warnings'; warnings: readonly Warning[] }
   | {
       type: 'workload.create'
@@ -103,13 +111,13 @@ export type Command =
       id: string
       patch: ExperimentPatch
       if_version?: number
-      /** The new spec of a pending job, and `editBaseOf` the old one. Needs level 3. */
+      /** The new spec of a pending job, and `editBaseOf` the old one. */
       request?: { spec: WorkloadSpec; base: string }
       while_pending?: boolean
     }
   /** Sets the new total time limit, in seconds. `while_pending`: no task was running when that was checked. */
   | { type: 'workload.extend'; id: string; timeout_seconds: number; while_pending?: boolean }
-  /** Needs level 3. `finished_at` is that of the row that `spec` was derived from. */
+  /** `finished_at` is that of the row that `spec` was derived from. */
   | {
       type: 'workload.retry_job'
       id: string
@@ -118,21 +126,19 @@ export type Command =
       force: boolean
       idempotency?: Idempotency | undefined
     }
-  /** Needs level 3. */
   | { type: 'workload.warn_of_limit'; id: string; ends_at: string }
   | { type: 'workload.stop'; id: string; force?: boolean; reason?: StoredReason }
   | {
       type: 'workload.delete'
       id: string
       if_version?: number
-      /** Set for a user's deletion, which respects pins and dependants. Needs level 3. `force` also fails the `flows`. */
+      /** Set for a user's deletion, which respects pins and dependants. `force` also fails the `flows`. */
       plan?: { trash: boolean; force: boolean; flows?: readonly string[] }
     }
   /** Takes a workload and its descendants out of the trash. */
   | { type: 'workload.restore'; id: string; entry: string }
-  /** Adds warnings to a job that resumes another. Needs level 3. */
+  /** Adds warnings to a job that resumes another. */
   | { type: 'workload.resume_notes'; id: string; notes: readonly Message[] }
-  /** Needs state level 3. */
   | { type: 'workload.model_notes'; id: string; notes: readonly Message[] }
   /** Moves finished workloads from memory to the archive. */
   | { type: 'workloads.archive'; ids: readonly string[] }
@@ -142,13 +148,13 @@ export type Command =
   | {
       type: 'workload.recall'
       record: Archived
-      /** Further workloads. Needs level 3. */
+      /** Further workloads. */
       more?: readonly Archived[]
       read_at: number
     }
-  /** Updates the pending reason of a workload that waits for other jobs. Needs level 3. */
+  /** Updates the pending reason of a workload that waits for other jobs. */
   | { type: 'workload.await_jobs'; id: string }
-  /** Ends that wait, unless one of the jobs no longer has the version that was `seen`. Needs level 3. */
+  /** Ends that wait, unless one of the jobs no longer has the version that was `seen`. */
   | {
       type: 'workload.end_wait'
       id: string
@@ -158,7 +164,7 @@ export type Command =
   /** Records the pending reason of a workload that the planner could not place. */
   | { type: 'workload.wait'; id: string; reason: StoredReason }
   | Place
-  /** Ends attempts on unreachable nodes, and places their successors. Needs level 3. */
+  /** Ends attempts on unreachable nodes, and places their successors. */
   | { type: 'task.replace'; lost: readonly LostAttempt[]; places: readonly Place[] }
   | TaskReport
   /** One node's reports on several attempts, from about the same time. */
@@ -247,7 +253,7 @@ export interface TaskReport {
   readonly reason?: StoredReason
   /** The command has ended in this state. A final report follows when its outputs are saved. */
   readonly early?: true
-  /** With `early`: the attempt needs only its disk from now on. Needs state level 3. */
+  /** With `early`: the attempt needs only its disk from now on. */
   readonly saving?: true
   readonly token_sha256?: string
   readonly login_sha256?: string
@@ -266,7 +272,7 @@ export interface TaskReport {
   readonly finished_at?: string
   readonly artifacts?: StoredOutput | null
   readonly log?: StoredOutput | null
-  /** The end of the log could not be written. Ignored below state level 3. */
+  /** The end of the log could not be written. */
   readonly log_truncated?: true
   /** All warnings about the attempt so far. Ignored below state level 4. */
   readonly warnings?: readonly Message[]

@@ -2,7 +2,6 @@
 import { permits } from '../../contract/index.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
 import { resourceTarget } from './references.ts'
-import { supportsLevel } from './rules/upgrade.ts'
 import type { ResourceRow, State } from './state.ts'
 import { userActorOf } from './user-ids.ts'
 
@@ -38,8 +37,6 @@ export function memberAuthors(
  */
 export function builderOf(state: State, row: ResourceRow): string | undefined {
   const [name = row.owner] = memberAuthors(state, row)
-  // Older agents would not share the build with the owner.
-  if (name !== row.owner && !supportsLevel(state, 3)) return undefined
   const builder = userActorOf(state, name)
   return builder && permits(builder, 'environment:edit', resourceTarget(row)) ? name : undefined
 }

@@ -40,7 +40,7 @@ it.each([
   },
 )
 
-it('leaves audit records as version 0.2 writes them, because their digest is replicated', () => {
+it('leaves audit records as the previous release writes them, because their digest is replicated', () => {
   const replica = cluster([1])
   const { events, audit } = run(replica, { ...submission('id-1', { name: 'lab' }), kind: 'session' })
   expect([events, audit]).toEqual([['ana submitted lab (notebook)'], ['ana submitted lab']])

@@ -12,7 +12,7 @@ import { hostUserOf } from './user-ids.ts'
  */
 export const pathKey = (path: string, user = ''): string => `${user}:${path}`
 
-/** Returns the key of a directory that holds volumes. Nodes report it only from state level 2 on. */
+/** Returns the key of a directory that holds volumes. */
 export const storageKey = (root: string): string => pathKey(root, '*')
 export const isStorageKey = (key: string): boolean => key.startsWith('*:')
 

@@ -13,9 +13,9 @@ export interface StoredVersion extends Readonly<
   readonly tree: StoredTree
   /** Covers the names and content of the files, but not their times or how they are stored. */
   readonly digest: string
-  /** Set if its repository on the hub is known to be public. Version 0.3 did not record this. */
+  /** Set if its repository on the hub is known to be public. Old rows lack this. */
   readonly is_ungated?: true
-  /** All names of its repository, and the directory that the import removed from its paths. Version 0.3 recorded neither. */
+  /** All names of its repository, and the directory that the import removed from its paths. Old rows have neither. */
   readonly hub?: { readonly names: readonly string[]; readonly prefix: string }
 }
 

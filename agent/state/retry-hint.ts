@@ -1,7 +1,6 @@
 import type { StoredReason } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import { bytesText } from '../../contract/workload/spec-to-input.ts'
-import { supportsLevel } from './rules/upgrade.ts'
 import type { State, TaskRow, WorkloadRow } from './state.ts'
 import { defaultQueue, limitOf, queueOf } from './workloads.ts'
 
@@ -15,7 +14,7 @@ export function withRetryHint(
   const failed = tasks.filter((task) => task.state === 'Failed')
   const killed = failed.find((task) => !!task.oom_killed || task.reason?.code === 'oom_killed')
   const hasTimedOut = failed.some((task) => task.reason?.code === 'timeout')
-  if (!reason || (!killed && !hasTimedOut) || !isRetryable(row) || !supportsLevel(state, 3)) return reason
+  if (!reason || (!killed && !hasTimedOut) || !isRetryable(row)) return reason
   // A name means the newest job, and all jobs from one directory have the same name.
   const isAmbiguous = state.workloads.some(
     ({ id, name, owner, created_at }) =>

@@ -4,7 +4,6 @@ import type { SessionLimits } from '../../contract/api/session-login.ts'
 import { resourceId } from '../../contract/kinds/define.ts'
 import { resourceOf } from './references.ts'
 import { checkContainer } from './rules/policy.ts'
-import { supportsLevel } from './rules/upgrade.ts'
 import { deniedToSession, isPrivateSession } from './session-login.ts'
 import type { State, WorkloadRow } from './state.ts'
 import { credentialsFor, loginFor, readableStorage } from './storages.ts'
@@ -17,7 +16,7 @@ type Job = Pick<WorkloadRow, 'owner' | 'spec'>
 export function grantLogin(tx: Transaction, id: string): void {
   const row = tx.getOrThrow('workloads', id, 'session')
   const { token } = tx.credentials
-  if (!token || !isPrivateSession(row) || !supportsLevel(tx.state, 3)) return
+  if (!token || !isPrivateSession(row)) return
   const starter = tx.state.tokens.find((one, sha256) => tokenId(sha256, one) === token)
   if (starter?.user !== row.owner) return
   const { scopes, kind, expires_at } = starter

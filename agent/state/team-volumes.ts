@@ -1,22 +1,13 @@
 // Access to team volumes. See docs/decisions/0103-team-volumes.md.
-import { permits, ProblemError, type StoredReason, type WorkloadSpec } from '../../contract/index.ts'
+import { permits, type StoredReason, type WorkloadSpec } from '../../contract/index.ts'
 import { resourceId } from '../../contract/kinds/define.ts'
 import { namesTeamVolume, type VolumeUse } from '../../contract/kinds/volume.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import { resourceTarget } from './references.ts'
-import { supportsLevel } from './rules/upgrade.ts'
 import type { State, WorkloadRow } from './state.ts'
 import { userActorOf } from './user-ids.ts'
 import { volumeOf, type VolumeRow, volumesOf, volumeTeam } from './volumes.ts'
-
-/** Throws ProblemError `conflict` while an older node would treat a team volume as a personal one. */
-export function checkTeamVolumeSupport(state: State): void {
-  if (supportsLevel(state, 3)) return
-  throw new ProblemError('conflict', 'Team volumes need version 0.4 on all nodes.', {
-    hint: 'Try again when the upgrade has finished.',
-  })
-}
 
 /** Returns a user's access to the volumes of a team. Only membership counts, also for cluster admins. */
 export function accessTo({ teams, users }: State, team: string, user: string): 'read' | 'write' | null {

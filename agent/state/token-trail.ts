@@ -1,6 +1,5 @@
 // Records which tokens started work, so that revoking a leaked token can stop it.
 import { ProblemError } from '../../contract/index.ts'
-import { supportsLevel } from './rules/upgrade.ts'
 import type { TokenRow, WorkloadRow } from './state.ts'
 import type { Transaction } from './transaction.ts'
 import { activeLogin, sessionLoginEnded } from './session-login.ts'
@@ -26,7 +25,7 @@ export function trailOf(
     throw sessionLoginEnded()
   const token = session ? undefined : tx.credentials.token
   const chain = token === undefined ? via : [...via.slice(0, mostInChain - 1), token]
-  if (!session && (!chain.length || !supportsLevel(tx.state, 2))) return {}
+  if (!session && !chain.length) return {}
   if (token !== undefined && !tx.state.tokens.some((row, sha256) => tokenId(sha256, row) === token))
     throw new ProblemError('unauthenticated', 'Your token was revoked while the request was in progress.')
   const all = [...earlier.filter((id) => !chain.includes(id)), ...chain]

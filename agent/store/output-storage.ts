@@ -67,7 +67,7 @@ export class OutputStorage {
     return { bytes: sums.bytes, body: streamOf(() => sums.verified(read, range.start, range.end + 1)) }
   }
 
-  /** Small files, and those of version 0.2, have no block sums. */
+  /** Small files and old ones have no block sums. */
   #compute(remote: Remote, key: string, sha256: string, read: RawReader): Promise<BlockSums> {
     const compute = async () => {
       const sums = await BlockSums.compute(sha256, read(0, Infinity))

@@ -29,7 +29,7 @@ export interface Job {
   /** A DNS label of at most 36 characters. Every agent derives the same name. */
   readonly name: string
   readonly workload: string
-  /** The type of the experiment, such as `distributed-pytorch`. Absent until all nodes have version 0.3. */
+  /** The type of the experiment, such as `distributed-pytorch`. */
   readonly type?: string
   readonly user: { readonly name: string; readonly uid: number }
   readonly roles: readonly JobRole[]

@@ -7,7 +7,6 @@ import { system } from '../state/commands.ts'
 import { retainedProject } from '../state/projects.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import { archivedTask } from '../store/metadata/archive.ts'
 import { ClockJumps } from '../store/upkeep/clock-jumps.ts'
 import type { TrackingStore } from './store.ts'
@@ -49,8 +48,7 @@ export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Lo
 export async function trimBatches(cluster: Cluster, store: TrackingStore): Promise<void> {
   const { bytes, trimmed, last } = trackingOf(cluster.state())
   if (bytes < trimBytes) return
-  // Version 0.3 stores no segments, so there a missed batch costs a whole copy.
-  const needsAll = bytes < (supportsLevel(cluster.state(), 3) ? 4 * trimBytes : maxBacklog / 6)
+  const needsAll = bytes < 4 * trimBytes
   const servers = serversOf(cluster.state())
   const isUnreachable = servers.some(({ unreachable_since }) => !!unreachable_since)
   if (needsAll && isUnreachable) return
@@ -108,17 +106,14 @@ export async function deleteOrphans(store: TrackingStore, project: number): Prom
   while (await store.read('hasLiveRuns', project)) await store.write({ type: 'delete_orphans', project })
 }
 
-/** Purges the runs that were deleted 30 days before `now` (ms). Below state level 3, those of deleted projects go at once. */
+/** Purges the runs that were deleted 30 days before `now` (ms). */
 export async function purgeRuns(cluster: Cluster, store: TrackingStore, now = Date.now()): Promise<void> {
   const projects = await store.read('projects')
   await cluster.barrier()
   const gone = projects.filter((number) => !retainedProject(cluster.state(), number))
-  const hasTrash = supportsLevel(cluster.state(), 3)
-  if (hasTrash) for (const project of gone) await deleteOrphans(store, project)
-  for (let runs; (runs = await store.read('expired', now - deletedRunMs, hasTrash ? [] : gone)).length;)
+  for (const project of gone) await deleteOrphans(store, project)
+  for (let runs; (runs = await store.read('expired', now - deletedRunMs)).length;)
     await Promise.all(
-      runs.map(({ id, project }) =>
-        store.write({ type: 'purge', id, ...(hasTrash && { only_if: { project, deleted: true } }) }),
-      ),
+      runs.map(({ id, project }) => store.write({ type: 'purge', id, only_if: { project, deleted: true } })),
     )
 }

@@ -3,7 +3,6 @@ import type { Logger } from 'pino'
 import { holdsResources, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { trackingOf } from '../state/rules/tracking.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import type { Sender, State, TaskRow, TrackingWrite } from '../state/state.ts'
 import { errorOf, type RunDatabase } from './database.ts'
 import { Replica } from './replica.ts'
@@ -60,7 +59,7 @@ export class TrackingStore {
     const state = this.#cluster.state()
     const row = state.tasks.get(task)
     const isHere = row?.node === this.#cluster.self.node && row.attempt === attempt
-    return isHere && holdsResources(row.state) && supportsLevel(state, 2)
+    return isHere && holdsResources(row.state)
   }
 
   /** Reads data that is at least as new as this agent's state and spool. Throws ProblemError `busy` or `data_damaged`. */

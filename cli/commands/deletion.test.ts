@@ -18,7 +18,6 @@ beforeEach(async () => {
   served = await serve()
   onTestFinished(() => served.close())
   const { world } = served
-  for (const node of world.log.state.nodes.keys()) world.report(node, { state_level: 3 })
   world.addUser('ana')
   await cli('ana', 'volume set data --size 1Gi')
 })

@@ -7,7 +7,7 @@ import { formatDuration } from '../../contract/grammar/duration.ts'
 import { listed } from '../../contract/messages/format.ts'
 import { UsageError } from '../failure.ts'
 import { kindText, planText } from '../output/deletion-plan.ts'
-import { print, printItem } from '../output/print.ts'
+import { print } from '../output/print.ts'
 import { ProgressLine } from '../output/progress.ts'
 import { plain } from '../output/table.ts'
 import { confirm, confirmIfInteractive, requireConfirmation, yesOption } from '../prompt.ts'
@@ -33,12 +33,6 @@ export function deletionOptions(command: Command, without: readonly ('force' | '
 interface Customization {
   /** Names the targets in the question and the result, such as `3 files of train`. The default is their kinds and names. */
   describe?: (plan: DeletionPlan) => string
-  /** The calls for an agent of version 0.3, which has no plans. Without them, the command fails there. */
-  legacy?: {
-    /** Throws if a target does not exist. */
-    find: (ref: string) => Promise<unknown>
-    remove: (ref: string) => Promise<unknown>
-  }
 }
 
 /**
@@ -50,7 +44,7 @@ export async function deleteWithPlan(
   client: Client,
   targets: DeletionTarget[],
   options: DeletionOptions,
-  { describe = () => listed(targets.map(targetText)), legacy }: Customization = {},
+  { describe = () => listed(targets.map(targetText)) }: Customization = {},
 ): Promise<DeletionPlan | undefined> {
   const { force = false, permanent = false, output } = options
   if (targets.some(({ ref }) => !ref)) throw new UsageError('Nothing was deleted, because a name is empty.')
@@ -61,10 +55,7 @@ export async function deleteWithPlan(
       client.call('deletions.create', { body: { targets, force, permanent, ...fields } }),
     )
 
-  const plan = await send('Planning', { dry_run: true }).catch((error: unknown) => {
-    if (!legacy || !isUnknownRoute(error) || options.dryRun || force) explainOldAgent(error)
-  })
-  if (!plan) return void (legacy && (await deleteWithoutPlan(terminal, targets, options, legacy)))
+  const plan = await send('Planning', { dry_run: true })
   // The trash can be empty, and a run can be in it already.
   if (plan.objects.every(({ action }) => action === 'keep'))
     return void print(terminal, output, plan, () => 'Nothing to delete.\n')
@@ -123,40 +114,4 @@ function explainMissing(error: unknown): never {
   throw new ProblemError('not_found', (error as Error).message, {
     hint: 'It was deleted after the plan was shown, by another command or by an interrupted try of this one. See `submarine trash list`.',
   })
-}
-
-const isUnknownRoute = (error: unknown) =>
-  error instanceof ProblemError && error.code === 'not_found' && /^Route [A-Z]+ \//.test(error.message)
-
-const oldAgent = 'The agent has version 0.3 or older, which has no deletion plans and no trash.'
-
-/** For `.catch()`: explains why an agent does not know the routes of plans and the trash. Rethrows other errors. */
-export function explainOldAgent(error: unknown): never {
-  if (!isUnknownRoute(error)) throw error
-  throw new ProblemError('unsupported', `${oldAgent} Nothing was changed.`, {
-    hint: "Ask an admin to run `submarine cluster upgrade`, or use a CLI of the cluster's version.",
-  })
-}
-
-async function deleteWithoutPlan(
-  terminal: Terminal,
-  targets: readonly DeletionTarget[],
-  { yes, output }: DeletionOptions,
-  { find, remove }: NonNullable<Customization['legacy']>,
-): Promise<void> {
-  for (const { ref } of targets) await find(ref)
-  terminal.err(`warning: ${oldAgent}\n`)
-  await requireConfirmation(terminal, 'Deleting without a plan', {
-    yes,
-    question: () => confirm(terminal, `Delete ${plain(targets.map(targetText).join(', '))}?`),
-  })
-  for (const target of targets) {
-    await remove(target.ref)
-    printItem(
-      terminal,
-      output,
-      { name: target.ref, deleted: true },
-      () => `Deleted ${plain(targetText(target))}.\n`,
-    )
-  }
 }

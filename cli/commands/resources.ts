@@ -82,16 +82,8 @@ function deleteVerb(
     .argument('<names...>', "NAME, or OWNER/NAME if it is another user's")
     .action((names: string[], options: DeletionOptions) =>
       connected(tool, options, async ({ client }) => {
-        const { get: find, delete: remove } = resourceClient(client, kinds[kind])
         const targets = names.map((ref) => ({ kind, ref }))
-        // Version 0.3 deletes the runs of other users with a project, and does not say so.
-        await deleteWithPlan(
-          tool.terminal,
-          client,
-          targets,
-          options,
-          kind === 'project' ? {} : { legacy: { find, remove } },
-        )
+        await deleteWithPlan(tool.terminal, client, targets, options)
       }),
     )
 }

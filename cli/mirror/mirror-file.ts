@@ -1,5 +1,5 @@
 // A mirror file is a tar file: mirror.json with the checksums of all other entries, then packages/ with the tree of one
-// import. A pack also has environment.yaml, and perhaps image.tar. The packs of version 0.2 have no mirror.json.
+// import. A pack also has environment.yaml, and perhaps image.tar. Old packs have no mirror.json.
 import { createWriteStream } from 'node:fs'
 import { type FileHandle, open, realpath, rename, rm } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'

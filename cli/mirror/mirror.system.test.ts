@@ -186,7 +186,6 @@ describe('submarine mirror', needs.python, () => {
   beforeEach(async () => {
     await served.reset()
     const { world } = served
-    world.report('node-1', { state_level: 2 })
     for (const name of ['ana', 'bob']) world.addUser(name)
     tokens = Object.fromEntries(['admin', 'ana', 'bob'].map((name) => [name, world.logIn(name)]))
     cwd = await mkdtemp(path.join(root, 'user-'))
@@ -232,7 +231,6 @@ describe('submarine mirror', needs.python, () => {
     })
     const gpu = { uuid: 'a', index: 0, vendor: 'nvidia', model: 'GTX 1080', memory: null } as const
     served.world.report('node-1', {
-      state_level: 2,
       gpus: [{ ...gpu, cuda: '13.0', compute_capability: '6.1' }],
     })
     expect((await cli('admin', 'mirror add torch>=2.12')).said).toContain(
@@ -451,7 +449,7 @@ describe('submarine mirror', needs.python, () => {
     expect((await mirrorOf('admin')).imports).toEqual([])
   })
 
-  it('imports a pack of version 0.2', async () => {
+  it('imports a pack without mirror.json', async () => {
     const wheel = `long-1.0-cp312-cp312-${'manylinux_2_17_x86_64.'.repeat(5)}linux_x86_64.whl`
     await mkdir(path.join(cwd, 'packages/wheels'), { recursive: true })
     await writeFile(path.join(cwd, 'packages/wheels', wheel), 'wheel')

@@ -34,7 +34,7 @@ export const MirrorRequest = z.object({
   misses: z.array(z.array(MirrorMissInput).max(limits.mirrorMisses)).max(10_000),
   /** The SHA-256 of each file in the mirror. */
   files: z.record(z.string(), z.string()),
-  /** The upload time of each pip file, or null. A cluster of version 0.3 lists none, and cannot import any. */
+  /** The upload time of each pip file, or null. */
   upload_times: z.record(z.string(), z.string().nullish()).default({}),
 })
 export type MirrorRequest = z.output<typeof MirrorRequest>

@@ -5,12 +5,10 @@ import { syncBuiltinESMExports } from 'node:module'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { limits } from '../../contract/api/limits.ts'
-import { ProblemError } from '../../contract/api/problem.ts'
 import { gitDiffPath } from '../../contract/trees/entry.ts'
 import { needs } from '../../test/setup/needs.ts'
 import { runCli, signedInCluster } from '../testing/run-cli.ts'
 
-const MiB = 1024 ** 2
 let at: Awaited<ReturnType<typeof signedInCluster>>
 let root: string
 beforeEach(async () => {
@@ -28,7 +26,6 @@ const inRoot = (name: string) => path.join(root, name)
 const agent = () => at.cluster.agents[0] ?? expect.unreachable()
 const noise = (seed: number, bytes: number) =>
   createCipheriv('aes-128-ctr', Buffer.alloc(16, seed), Buffer.alloc(16)).update(Buffer.alloc(bytes))
-const forgetCache = () => fs.rmSync(path.join(at.folder, '.cache'), { recursive: true })
 // The agent shares this thread, and hashing a large blob can block it for seconds on a busy machine.
 const run = (...options: string[]) =>
   runCli(['run', '--detach', ...options, '--', 'true'], {
@@ -124,22 +121,6 @@ describe('uploading a directory', () => {
     write({ 'train.py': 'lr = 2' })
     expect((await upload()).text('train.py')).toBe('lr = 2')
   })
-
-  it('does not send the same data again when a failed upload to an agent of version 0.3 is repeated', async () => {
-    writeMany(60, MiB / 2)
-    write({ 'weights.bin': noise(99, 33 * MiB) })
-    agent().beforeAnswer = ({ id }) => {
-      if (id === 'trees.create') throw new ProblemError('internal')
-    }
-    expect((await run()).code).toBe(1)
-    expect(at.cluster.blobs.size).toBeGreaterThan(3)
-    expect(Math.max(...at.cluster.blobs.values().map(({ length }) => length))).toBe(32 * MiB)
-    agent().beforeAnswer = () => undefined
-    expect((await upload()).sent).toEqual([])
-    forgetCache()
-    fs.appendFileSync(inRoot('src/0.py'), 'one more line\n')
-    expect((await upload()).sent).toHaveLength(1)
-  }, 180_000)
 
   it('the CLI uploads a file again if the cluster deletes its stored copy during the upload', async () => {
     write({ 'train.py': 'print()' })

@@ -130,7 +130,7 @@ async def serve(server):
 
 
 def write_config():
-    # A JupyterLab that was installed for version 0.2 has jupyter-server-nbmodel, which freezes a notebook at a restart.
+    # An old JupyterLab environment can have jupyter-server-nbmodel, which freezes a notebook at a restart.
     enabled = {"jupyter_server_nbmodel": False}
     if not is_shared:
         enabled.update(jupyter_server_ydoc=False, jupyter_server_fileid=False)

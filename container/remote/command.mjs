@@ -72,7 +72,6 @@ export class Command {
       `[ "$SLURM_TMPDIR" != /tmp ] || export SLURM_SUBMIT_DIR="$PWD" SLURM_TMPDIR="$(mktemp -d || echo /tmp/$$)"`,
       `echo $$ >${quote(`${this.#state}/pid`)}`,
       `set -- ${command.map(quote).join(' ')}`,
-      // An agent of version 0.3 sends no supervisor.
       supervisor
         ? `/bin/bash -pc 'declare -A a' 2>/dev/null && exec /bin/bash ${supervisor.map(quote).join(' ')} "$@"`
         : '',

@@ -102,6 +102,7 @@ export const JoinRequest = z
     name: Name,
     address: line(255),
     tie_breaker: TieBreaker,
+    state_level: z.int().optional().describe('Latest state format that the agent supports.'),
   })
   .meta({ id: 'JoinRequest' })
 export const JoinReply = z

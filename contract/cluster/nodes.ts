@@ -334,10 +334,7 @@ export const NodeLoad = z
       .describe(
         '[Unix time in seconds, CPU percent, memory percent, GPU percent]. The GPU value is null if no GPU reported one. There are no points for times when the agent was down.',
       ),
-    from: z
-      .int()
-      .optional()
-      .describe('Start of the period. Absent if the node runs 0.3, which returns at most the last week.'),
+    from: z.int().optional().describe('Start of the period.'),
     to: z.int().optional(),
     gpus: z
       .record(z.string(), LoadSeries)

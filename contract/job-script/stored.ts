@@ -1,4 +1,4 @@
-// Version 0.3 ignored #SBATCH lines, and the work that it stored still does. See docs/decisions/0112-job-scripts.md.
+// Work that was stored before #SBATCH lines were read still ignores them. See docs/decisions/0112-job-scripts.md.
 import { type Document, unwrap } from '../flows/document.ts'
 
 export interface JobScriptDefault {
@@ -6,7 +6,7 @@ export interface JobScriptDefault {
   readonly reads_job_scripts?: true
 }
 
-/** Adds `job_script: false` to a document that version 0.3 stored, unless it has that field. */
+/** Adds `job_script: false` to an old document, unless it has that field. */
 export function withJobScriptDefault(input: Document, stored: JobScriptDefault): Document {
   if (stored.reads_job_scripts) return input
   const { document, prefix } = unwrap(input)

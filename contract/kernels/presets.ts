@@ -71,7 +71,7 @@ export type PresetName = keyof typeof presets
 
 /**
  * Returns the packages that a session adds to the Python of its image or environment. Plotly and pandas' styles need the
- * last two, which they find wherever JupyterLab is installed. The packs of version 0.2, which have nbmodel, lack them.
+ * last two, which they find wherever JupyterLab is installed. Old packs, which have nbmodel, lack them.
  */
 export const notebookPackages = (pack?: Kernel): string[] => [
   ...['ipykernel', 'pip'],

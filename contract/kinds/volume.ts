@@ -13,7 +13,7 @@ import { defineKind, refPattern } from './define.ts'
 /** The name of the volume that is mounted at a task's home directory. It is created on first use. */
 export const homeVolume = 'home'
 
-/** Version 0.3 stored the packages of a shared session in the volume with this prefix and the session's name. */
+/** An old shared session stored its packages in the volume with this prefix and the session's name. */
 export const packagesVolumePrefix = 'packages.'
 export const defaultVolumeBytes = 10 * 1024 ** 3
 /** The size of a volume that only the quota limits. */

@@ -150,7 +150,7 @@ export const devices = templates({
     ({ given }: Args<'given'>) => `--share-gpu ${given} does not match any GPU of this node.`,
     ({ given }) => `--share-gpu ${given} 不对应此节点上的任何 GPU。`,
   ],
-  // Only tasks that ended on version 0.2 have this reason.
+  // Only old tasks have this reason.
   'gpu.unreachable': [
     ({ cause }: Args<'cause'>) =>
       `The container cannot access its GPUs: ${ended(cause)} If systemd was reloaded on the node, set the Docker Engine's cgroup driver to cgroupfs, or use the Container Device Interface.`,

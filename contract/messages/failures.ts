@@ -3,7 +3,7 @@ import { type Args, ended } from './format.ts'
 
 /** The cause of a failure, as the task's log shows it, and advice for the common causes. */
 export const failures = templates({
-  // Every kind of task uses this key. Agents of version 0.2 and stored reasons know it by this name.
+  // Every kind of task uses this key. Stored reasons know it by this name.
   'server.last_line': [
     ({ cause, line, hint }: Args<'cause' | 'line'> & { hint?: string | undefined }) =>
       [ended(cause), line && `From its log: ${hint ? ended(line) : line}`, hint && `Hint: ${hint}`]

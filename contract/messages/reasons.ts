@@ -126,7 +126,7 @@ export const reasons = templates({
     ({ who, node, note }: Args<'who' | 'node' | 'note'>) => `${who} drained ${node}${note && ` (${note})`}.`,
     ({ who, node, note }) => `${who} 排空了 ${node}${note && `（${note}）`}。`,
   ],
-  // Only rows of version 0.3 have this key.
+  // Only old rows have this key.
   'end.output_not_saved': [
     ({ outcome, cause }: Args<'outcome' | 'cause'>) =>
       `${outcome} The output could not be saved: ${ended(cause)}`,

@@ -169,7 +169,7 @@ export const volumes = templates({
     ({ name, cause }: Args<'name' | 'cause'>) => `Failed to copy volume ${name} to this node: ${cause}`,
     ({ name, cause }) => `无法将存储卷 ${name} 复制到此节点：${cause}`,
   ],
-  // Tasks that ended under version 0.2 may have this reason.
+  // Old tasks may have this reason.
   'volume.no_shared_path': [
     ({ name, path }: Args<'name' | 'path'>) =>
       `Failed to mount volume ${name}: ${path} is missing on this node, is a symlink, or can be changed by other users. Ask an admin to check the shared storage.`,

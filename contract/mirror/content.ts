@@ -1,4 +1,4 @@
-// The layout of the tree that one import adds to the mirror. The packs of version 0.2 have the same `wheels` and `conda`.
+// The layout of the tree that one import adds to the mirror. Old packs have the same `wheels` and `conda`.
 import { z } from 'zod'
 import { line, Sha256, Time } from '../grammar/text.ts'
 

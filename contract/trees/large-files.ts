@@ -43,16 +43,13 @@ export interface UploadAgent extends UnfinishedUploads {
   readonly client: Client
 }
 
-/** Returns the agents that respond, with their unfinished uploads. There are none if the current one has version 0.3. */
+/** Returns the agents that respond, with their unfinished uploads. */
 export async function findAgents<Entry>({
   client,
   agents,
   signal,
 }: LargeFileSource<Entry>): Promise<UploadAgent[]> {
-  const listed = await client.call('uploads.list', { signal }).catch((error: unknown) => {
-    if (!failedWith(error, 'not_found', 'unsupported')) throw error
-  })
-  if (!listed) return []
+  const listed = await client.call('uploads.list', { signal })
   const [current = client, ...others] = agents?.() ?? []
   const probes = others.map((other) =>
     other.call('uploads.list', { signal: AbortSignal.timeout(probeMs) }).then(

@@ -42,8 +42,8 @@ export const smallestWholeFile = (treeBytes: number): number =>
 
 /**
  * Packs files into blobs. Whether a pack ends after a file depends on that file's path and size, not on the offset.
- * An edit therefore changes one pack and leaves the others as they were. Large files, which only agents of version 0.3
- * get this way, are cut into chunks.
+ * An edit therefore changes one pack and leaves the others as they were. A file that has grown large
+ * since it was listed is cut into chunks.
  */
 export class Packer<Entry extends TreeEntry> {
   readonly #source: ContentSource<Entry>

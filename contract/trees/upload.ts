@@ -78,7 +78,7 @@ async function sendContent<Entry extends TreeEntry>(
   const needsAgents = treeBytes > limits.treeBytes || pending.some(({ bytes }) => bytes >= wholeFrom)
   const agents = needsAgents ? await findAgents(upload) : []
   checkTreeSize(0, treeBytes, agents[0]?.max_tree_bytes)
-  const isWhole = ({ bytes }: Entry) => agents.length > 0 && bytes >= wholeFrom
+  const isWhole = ({ bytes }: Entry) => bytes >= wholeFrom
   const whole = pending.filter(isWhole)
   const packed = pending.filter((file) => !isWhole(file))
   const total = bytesOf(pending)

@@ -75,11 +75,6 @@ export interface DriverOptions {
    */
   readonly snapshotEntries: number
   readonly snapshotBytes: number
-  /**
-   * Returns whether older entries may move from memory to segment files, so that the log can grow with the state.
-   * Version 0.3 cannot open a store that has had segments. Such a store continues to use them, whatever this returns.
-   */
-  readonly useSegments: () => boolean
   /** The approximate limit of a log with segments. Up to half of it is from before the last snapshot. */
   readonly maxLogBytes: number
   /** The rate limit for each snapshot transfer, or Infinity for no limit. */
@@ -101,7 +96,6 @@ export const defaultDriverOptions: DriverOptions = {
   electionMs: 600,
   snapshotEntries: 10_000,
   snapshotBytes: 16 << 20,
-  useSegments: () => true,
   maxLogBytes: 4 * 2 ** 30,
   snapshotBytesPerSecond: Infinity,
   trailingEntries: 5_000,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { encodeConfChange } from '../core/codec.ts'
 import { RaftDriver } from './driver.ts'
 import { MemoryStore } from '../storage/memory-store.ts'
-import { beginWith, replayAll } from './recovery.ts'
+import { beginWith, compactApplied, replayAll } from './recovery.ts'
 import { encodeCommand } from './sessions.ts'
 import { EMPTY_CONF, type Entry } from '../core/types.ts'
 import type { StateMachine } from './driver-api.ts'
@@ -89,4 +89,11 @@ describe('recovery after the loss of quorum', () => {
     await driver.close()
     expect(failed).toEqual([])
   })
+})
+
+it('replaces the applied part of a Raft log with a snapshot, and retains the rest', async () => {
+  const store = survivorLog()
+  await compactApplied({ store, stateMachine: { ...listMachine(), applied: 3 } })
+  expect([store.firstIndex(), store.lastIndex()]).toEqual([4, 7])
+  expect(store.snapshot()).toMatchObject({ index: 3, term: 2, conf: { voters: [1], learners: [] } })
 })

@@ -27,13 +27,35 @@ export interface Replayed {
 export async function replayAll(o: { store: LogStore; stateMachine: StateMachine }): Promise<Replayed> {
   const { store, stateMachine } = o
   const { sessions, applied } = await openState(o)
-  const { hard, conf: first, index: begin } = store.initial()
-  let conf = first
-  for (const e of entriesAfter(store, begin))
-    if (e.kind === 'config') conf = applyConfChange(conf, decodeConfChange(e.data))
+  const { hard } = store.initial()
   replay(entriesAfter(store, applied), sessions, stateMachine)
   const index = store.lastIndex()
-  return { index, term: Math.max(hard.term, store.term(index) ?? 0), commit: hard.commit, conf }
+  return {
+    index,
+    term: Math.max(hard.term, store.term(index) ?? 0),
+    commit: hard.commit,
+    conf: confAt(store, index),
+  }
+}
+
+/** Replaces all applied entries with a snapshot, so that no member gets them from this one. No driver may be running. */
+export async function compactApplied(o: { store: LogStore; stateMachine: StateMachine }): Promise<void> {
+  const { store, stateMachine } = o
+  const { sessions, applied: index } = await openState(o)
+  if (index > (store.snapshot()?.index ?? 0)) {
+    const at = { index, term: store.term(index) ?? 0, conf: confAt(store, index) }
+    await stateMachine.flush(index, [], true)
+    await store.createSnapshot(at, withRows(sessions.rows(), stateMachine.snapshot().data))
+  }
+  if (index >= store.firstIndex()) await store.compact(index)
+}
+
+function confAt(store: LogStore, index: Index): ConfState {
+  const initial = store.initial()
+  let { conf } = initial
+  for (const e of entriesAfter(store, initial.index))
+    if (e.kind === 'config' && e.index <= index) conf = applyConfChange(conf, decodeConfChange(e.data))
+  return conf
 }
 
 function* entriesAfter(store: LogView, index: Index): Generator<Entry> {

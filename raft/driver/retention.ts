@@ -82,7 +82,6 @@ export class Retention {
   }
 
   get #usesSegments(): boolean {
-    const { segments } = this.#o.store
-    return segments !== undefined && (segments.used() || this.#options.useSegments())
+    return this.#o.store.segments !== undefined
   }
 }

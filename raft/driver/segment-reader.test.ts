@@ -28,9 +28,9 @@ const formatOf = async (id: number): Promise<unknown> =>
   JSON.parse(await readFile(path.join(diskOf(id).where, 'identity.json'), 'utf8'))
 
 /** Starts a voter and a learner with a large state. With one voter, a slow disk causes no election. */
-async function start(useSegments = () => true): Promise<void> {
+async function start(): Promise<void> {
   root = await mkdtemp(path.join(tmpdir(), 'raft-segments-'))
-  const options = { snapshotBytes, maxMessageBytes: 16_000, useSegments }
+  const options = { snapshotBytes, maxMessageBytes: 16_000 }
   members = new Members(options, (id) => DiskStore.open(diskOf(id), { id, clusterId: 'lab' }))
   const conf = { ...EMPTY_CONF, voters: [1], learners: [2] }
   for (const id of [1, 2]) {
@@ -126,7 +126,7 @@ test('a Raft leader replaces a corrupt segment with a snapshot', async () => {
 })
 
 test('an idle Raft leader replaces a corrupt snapshot', async () => {
-  await start(() => false)
+  await start()
   const { store } = leader()
   const last = store.lastIndex()
   members.hub.isolate(2)
@@ -195,19 +195,4 @@ test('one snapshot is enough for a new Raft member while more than its size is w
   link.resolve()
   await until(() => joined.machine.list.length === leader().machine.list.length)
   expect(count(3, 'snapshotsInstalled')).toBe(1)
-})
-
-test('a Raft store keeps the format of 0.3 until segments are allowed, and then continues to use them', async () => {
-  let allowed = false
-  await start(() => allowed)
-  await write(100)
-  expect(await diskOf(1).list('segments')).toEqual([])
-  expect(await formatOf(1)).toMatchObject({ format: 1 })
-  allowed = true
-  await miss(100)
-  allowed = false
-  const taken = count(1, 'snapshotsTaken')
-  await miss(200)
-  // One snapshot may have been in progress.
-  expect(count(1, 'snapshotsTaken') - taken).toBeLessThanOrEqual(1)
 })

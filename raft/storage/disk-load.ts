@@ -27,7 +27,7 @@ export interface StoreIdentity {
 /** Keys of the records that are not entries. */
 export const records = { hard: 'hard', base: 'base', snapshot: 'snapshot', checkpoint: 'checkpoint' } as const
 export const names = { identity: 'identity.json', log: 'log' } as const
-/** A store gets the second format with its first segment. Version 0.3 would take such a store for a corrupt one. */
+/** A store gets the second format with its first segment. */
 export const formats = { plain: 1, segmented: 2 } as const
 
 export async function writeIdentity(disk: Disk, o: StoreIdentity, format: number): Promise<void> {

@@ -66,7 +66,6 @@ export class DiskStore extends BaseStore implements LogStore {
     read: (segment) => this.#segments.read(segment),
     move: (to, checkpoint, maxBytes) => this.#inTurn(() => this.#move(to, checkpoint, maxBytes)),
     memoryBytes: () => this.tail.bytesAfter(0),
-    used: () => this.#checkpoint !== undefined,
     lost: () => this.#lost,
   }
 

@@ -71,8 +71,6 @@ export interface LogSegments {
   move(to: Index, checkpoint: Checkpoint, maxBytes: number): Promise<void>
   /** Returns the size in bytes of the entries in memory. */
   memoryBytes(): number
-  /** Returns whether the store has ever had a segment. */
-  used(): boolean
   /** Returns the newest segment whose file was missing when the store was opened. */
   lost(): Segment | undefined
 }

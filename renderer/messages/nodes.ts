@@ -52,10 +52,6 @@ export const t = texts({
   history: ['Utilization history', '历史使用率'],
   span: ['Time range', '时间范围'],
   inPercent: ['Utilization (%)', '使用率（%）'],
-  sinceStart: [
-    'This node runs release 0.3, which has at most a week of history and resets it at a restart.',
-    '此节点运行 0.3 版本，历史记录最多保留一周，重启后清空。',
-  ],
   eachGpu: ['Utilization by GPU (%)', '各 GPU 使用率（%）'],
   freeSpace: ['Free disk space (GiB)', '磁盘剩余空间（GiB）'],
   historyNote: [

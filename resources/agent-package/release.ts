@@ -6,15 +6,13 @@ import { pipeline } from 'node:stream/promises'
 import { parseArgs } from 'node:util'
 import { create } from 'tar'
 import manifest from '../../package.json' with { type: 'json' }
-import { stateLevel } from '../../agent/daemon/version.ts'
+import { stateLevel, upgradesFrom } from '../../agent/daemon/version.ts'
 import { ReleaseManifest } from '../../contract/cluster/upgrade.ts'
 import { type Architecture, architectures } from './architecture.ts'
 import { root } from './code.ts'
 import { packageAgent } from './package.ts'
 import { signFile } from './signature.ts'
 
-/** The oldest version that can be upgraded to this one. */
-export const upgradesFrom = '0.2.0'
 /** Installers of the console as electron-builder.yml names them. */
 const installer = /^submarine-console_(?<version>[^_]+)_(?!\w+_portable\.)\w+\.(?:deb|exe|dmg)$/
 

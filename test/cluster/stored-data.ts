@@ -14,7 +14,7 @@ export interface Seeded {
   readonly text: string
   readonly experiment: string
   readonly run: string
-  /** The number of lines of an output that is too large for a pack. The frozen data up to 0.3 has no such file. */
+  /** The number of lines of an output that is too large for a pack. */
   readonly largeLines?: number
 }
 

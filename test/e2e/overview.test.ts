@@ -71,7 +71,6 @@ describe('the overview', needs.chromium, () => {
     const { world } = served
     world.addUser('ana')
     for (const node of world.log.state.nodes.keys()) {
-      world.report(node, { state_level: 3 })
       world.log.liveness.set(node, { liveness: 'ready', silent_ms: 0, usage: null })
     }
     async function open(user: string) {

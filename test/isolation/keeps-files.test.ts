@@ -1,7 +1,7 @@
 // Jobs print the digests of what they write. Whatever keeps the cluster from storing a file, sha256sum(1) must accept
 // the download. host-1 has one file system. host-2 has its state, its tasks and its engine on three.
-import { existsSync, statfsSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { statfsSync } from 'node:fs'
+import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -338,29 +338,17 @@ describe("a job's files", allOf(needs.engine, needs.loopDisks), () => {
       await expect(read(site.as('ana'), file)).rejects.toMatchObject({ code: 'not_found' })
   })
 
-  it('offers the results of an attempt that was given up when its node returns, and those that version 0.3 rescued', async () => {
-    const old = await site.lab.ended((await site.submit('ana', 'exit 1', agent(1))).id)
+  it('offers the results of an attempt that was given up when its node returns', async () => {
     const { id } = await site.submit('ana', `${writer}; sleep 600`, agent(1))
     await printed(id, 'written')
     const log = await site.lab.logOf(id)
     await agent(1).kill()
-    const rescued = path.join(tasksOf(1), `.rescued/${old.id}-worker-0.1`)
-    await exec('sh', [
-      '-c',
-      'mkdir -p $0/output; echo weights > $0/output/old.pt; touch -d "8 days ago" $0',
-      rescued,
-    ])
     await site.lab.until(id, ({ tasks }) => !!tasks[0]?.node_unreachable_since)
     await site.lab.client().call('nodes.confirm_down', { params: { node: 'host-2' } })
     expect((await site.lab.ended(id)).state).toBe('Failed')
     await agent(1).start()
-    for (const one of [id, old.id]) await site.lab.until(one, ({ tasks }) => !!tasks[0]?.unsaved)
+    await site.lab.until(id, ({ tasks }) => !!tasks[0]?.unsaved)
     await expectIntact(id, { log })
-    await cli('cp', `${old.id}:old.pt`, 'old.pt')
-    expect([await readFile(path.join(scratch, 'old.pt'), 'utf8'), existsSync(rescued)]).toEqual([
-      'weights\n',
-      false,
-    ])
     await expect(site.lab.client().call('nodes.remove', { params: { node: 'host-2' } })).rejects.toThrow(
       /unsaved files/,
     )

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { it, onTestFinished } from 'vitest'
-import { upgradesFrom } from '../../resources/agent-package/release.ts'
+import { upgradesFrom } from '../../agent/daemon/version.ts'
 import { Agent, endTasksIn, freePorts, patientClient } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { verifyLargeFiles } from './frozen-files.ts'
@@ -14,7 +14,6 @@ import { extractFrozen, type Frozen, frozenClock, verifyFrozen } from './frozen-
 const changelog = await readFile(path.join(import.meta.dirname, '../../CHANGELOG.md'), 'utf8')
 const versions: string[] = changelog.match(/(?<=^## \[)\d[^\]]*/gm) ?? []
 const releases = [...versions.slice(0, versions.indexOf(upgradesFrom)), upgradesFrom]
-const withLargeFiles = releases.filter((version) => version !== '0.2.0')
 const args = ['--no-docker', '--process-runtime', '--share-cpu', '2', '--share-memory', '1Gi']
 
 /** Starts an agent on an archive twice, because the second start reads the data that the first one has converted. */
@@ -41,12 +40,11 @@ it.for(releases)('starts and restarts on the data of release %s', needs.faketime
   startTwice(version, async (agent, frozen) => {
     const client = patientClient([agent], () => frozen.token)
     await verifyFrozen(client, agent.url, frozen)
-    if (frozen.hasRecords)
-      await verifyRecords({ url: agent.url, token: frozen.token, directory: path.dirname(agent.data) })
+    await verifyRecords({ url: agent.url, token: frozen.token, directory: path.dirname(agent.data) })
   }),
 )
 
-it.for(withLargeFiles)(
+it.for(releases)(
   'reads the large outputs, models, datasets and volumes of release %s',
   needs.faketime,
   (version) =>

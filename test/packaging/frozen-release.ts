@@ -21,8 +21,6 @@ export interface Frozen {
   readonly seeded: Seeded[]
   /** The API's replies at that time, by path. */
   readonly replies: Record<string, object>
-  /** Whether the data includes that of `storeRecords`. Absent up to 0.3. */
-  readonly hasRecords?: boolean
 }
 
 const archiveOf = (version: string) => path.join(import.meta.dirname, `releases/${version}.tar.gz`)
@@ -86,7 +84,7 @@ async function freeze(lab: Lab): Promise<void> {
     frozen.replies[route] = await send(agent.url, token, route)
   await verifyFrozen(lab.client(), agent.url, frozen)
   await verifyRecords(access)
-  await archive(lab, agentVersion, { ...frozen, hasRecords: true })
+  await archive(lab, agentVersion, frozen)
 }
 
 /** The large files have their own archive, so that the other one stays quick to replicate in upgrade tests. */

@@ -1,5 +1,5 @@
 // Packaged agents, started as their service starts them, are upgraded while tasks run and writes continue.
-// The cluster starts from the data directory that the oldest supported release wrote.
+// The cluster starts from the data directory that the previous release wrote.
 import { type ChildProcess, execFile, spawn, execFileSync } from 'node:child_process'
 import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
@@ -10,10 +10,11 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { releaseBundle } from '../../agent/api/testing/releases.ts'
+import { upgradesFrom } from '../../agent/daemon/version.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { type Client, createClient, type Upgrade } from '../../contract/index.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
-import { packageRelease, upgradesFrom } from '../../resources/agent-package/release.ts'
+import { packageRelease } from '../../resources/agent-package/release.ts'
 import { endTasksIn, eventually, freePorts, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { extractFrozen, type Frozen, frozenClock, verifyFrozen } from './frozen-release.ts'

@@ -213,7 +213,6 @@ function someOptions(setup: World['rng']['setup'], segments: boolean): Partial<D
     snapshotEntries: setup.pick([10, 30, 100]),
     // Entries move to segments only if the state is larger than this.
     snapshotBytes: segments ? setup.pick([30, 100]) : 1 << 20,
-    useSegments: () => segments,
     trailingEntries: setup.pick([0, 5, 20]),
     maxMessageBytes: setup.pick([200, 1000, 1 << 20]),
     maxUncommittedBytes: setup.pick([150, 1 << 20, 1 << 20]),

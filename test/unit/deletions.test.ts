@@ -23,10 +23,6 @@ async function runAfterPurge(user: User, run: string) {
   return all[user].call('runs.get', { params: { run } })
 }
 
-beforeEach(() => {
-  for (const node of state().nodes.keys()) world().report(node, { state_level: 3 })
-})
-
 describe('user delete', () => {
   it('retains shared runs, jobs and the UID, and ends logins and sessions', async () => {
     const run = await createRun('ana')
@@ -40,12 +36,6 @@ describe('user delete', () => {
     expect(uidOf(state(), 'ana')).toBe(uid)
     await expect(all.ana.call('me.get', {})).rejects.toMatchObject({ code: 'unauthenticated' })
     expect(await cli('admin', 'project delete ana/vision --yes')).toMatchObject({ code: 0 })
-  })
-
-  it('refuses while an older node would delete the work of the user', async () => {
-    await createRun('ana')
-    world().report('node-1', { state_level: 2 })
-    expect((await cli('admin', 'user delete ana --yes')).stderr).toContain('submarine user disable ana')
   })
 })
 

@@ -1,5 +1,5 @@
 // Tests the names that a leaver can plant, and how aliases meet deletion and the trash.
-import { beforeEach, expect, it, vi } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { mayReadEvent } from '../../agent/api/access/redact.ts'
 import { Access } from '../../agent/gateway/access.ts'
 import { MirrorSources } from '../../agent/kinds/mirror/sources.ts'
@@ -30,10 +30,6 @@ function addModel(user: User, name: string, weights: string, is_ungated = true) 
   const source = { kind: 'hub', repository: 'org/model', commit: 'c', path: null } as const
   return addVersion(world().deps(), actorOf(user), name, { tree, source, is_ungated })
 }
-
-beforeEach(() => {
-  for (const node of state().nodes.keys()) world().report(node, { state_level: 3 })
-})
 
 it("keeps the receiver's runs and weights out of shared resources with likely names", async () => {
   await cli('mallory', 'project set huggingface')

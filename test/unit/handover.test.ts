@@ -1,4 +1,4 @@
-import { beforeEach, expect, it, vi } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { admin } from '../../agent/api/testing/world.ts'
 import { callerOf } from '../../agent/api/tracking/caller.ts'
 import { callerOf as gatewayCallerOf, mayCall } from '../../agent/gateway/callers.ts'
@@ -63,10 +63,6 @@ function addReplica(id: string) {
   propose({ type: 'endpoint.add_replica', id, revision, created })
   return replicasOf(state(), id).find(({ workload }) => !before.has(workload.id))!.workload
 }
-
-beforeEach(() => {
-  for (const node of state().nodes.keys()) world().report(node, { state_level: 3 })
-})
 
 it("moves a deleted user's experiments, runs and quota charge, also after an interruption", async () => {
   addFinished('exp-live')

@@ -19,7 +19,7 @@ const [ana, ben] = ['ana', 'ben'].map((name) => ({ kind: 'user', name, role: 'me
 const latest = { model: 'ana/net', version: 'latest' }
 const snapshot = `models--org--net/snapshots/${'a'.repeat(40)}`
 
-/** Stores the endpoint as version 0.3 did. */
+/** Stores the endpoint as an old row, without the editor of its alias. */
 function forgetAliasEditor({ world: { log } }: Served): void {
   const row = endpointOf(log.state, 'ana/chat') ?? expect.unreachable()
   const revisions = row.status.revisions.map(({ template: { alias_by: _, ...template }, ...rest }) => ({
@@ -70,7 +70,7 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
 
   beforeEach(async () => {
     served = await serve({ nodes: 1 })
-    served.world.report('node-1', { state_level: 3, runtimes: ['docker'] })
+    served.world.report('node-1', { runtimes: ['docker'] })
     for (const name of ['ana', 'ben']) served.world.addUser(name)
     root = await mkdtemp(path.join(tmpdir(), 'host-models-'))
     const policy = ContainerPolicy.parse({ mounts: [{ path: root, for: ['user:ana'] }] })
@@ -150,34 +150,37 @@ describe('a model on a host path', { timeout: 60_000 }, () => {
     await expect(deploy(ben, 'ana/net')).rejects.toThrow('Only ana can add a model on a host path')
   })
 
-  test.each(['0.3', '0.4'])('is not deployed by an alias that an editor chose in %s', async (version) => {
-    const { models } = served.services
-    const tree = { sha256: 'a', files: 1, bytes: 1, stored: 1, holders: ['node-1'], as_of: '' }
-    const content = { tree, digest: 'a', format: 'other', file: null, source: { kind: 'upload' } } as const
-    served.world.log.propose(
-      { type: 'model.register', id: 'ana/net', content, fields: { aliases: ['best'] } },
-      ana,
-    )
-    await share('model', 'net')
-    await deploy(ana, 'net@1')
-    await share('endpoint', 'chat')
-    await deploy(ben, 'ana/net@best')
-    await deploy(ben, 'ana/net@best', { command: ['cat', '{model}'] })
-    if (version === '0.3') forgetAliasEditor(served)
-    const moveTo = async (name: string) => {
-      sh(`put ${name}`)
-      await models.register(ana, 'net', { from: { url: `${root}/${name}` }, aliases: ['best'] })
-      served.world.log.propose({ type: 'endpoint.follow', id: 'ana/chat' }, { kind: 'system' })
-      return endpointOf(served.world.log.state, 'ana/chat')?.status.revisions.at(-1)?.refused
-    }
-    expect(await moveTo('a')).toContain('Only ana can add a model on a host path')
-    await expect(deploy(ben, 'ana/net@2')).rejects.toThrow('Only ana can add')
-    await deploy(ana, 'net@best')
-    await deploy(ben, 'ana/net@best', { command: ['other'] })
-    expect(await moveTo('b')).toBeUndefined()
-  })
+  test.each(['an old row', 'a new row'])(
+    'is not deployed by an alias that an editor chose in %s',
+    async (version) => {
+      const { models } = served.services
+      const tree = { sha256: 'a', files: 1, bytes: 1, stored: 1, holders: ['node-1'], as_of: '' }
+      const content = { tree, digest: 'a', format: 'other', file: null, source: { kind: 'upload' } } as const
+      served.world.log.propose(
+        { type: 'model.register', id: 'ana/net', content, fields: { aliases: ['best'] } },
+        ana,
+      )
+      await share('model', 'net')
+      await deploy(ana, 'net@1')
+      await share('endpoint', 'chat')
+      await deploy(ben, 'ana/net@best')
+      await deploy(ben, 'ana/net@best', { command: ['cat', '{model}'] })
+      if (version === 'an old row') forgetAliasEditor(served)
+      const moveTo = async (name: string) => {
+        sh(`put ${name}`)
+        await models.register(ana, 'net', { from: { url: `${root}/${name}` }, aliases: ['best'] })
+        served.world.log.propose({ type: 'endpoint.follow', id: 'ana/chat' }, { kind: 'system' })
+        return endpointOf(served.world.log.state, 'ana/chat')?.status.revisions.at(-1)?.refused
+      }
+      expect(await moveTo('a')).toContain('Only ana can add a model on a host path')
+      await expect(deploy(ben, 'ana/net@2')).rejects.toThrow('Only ana can add')
+      await deploy(ana, 'net@best')
+      await deploy(ben, 'ana/net@best', { command: ['other'] })
+      expect(await moveTo('b')).toBeUndefined()
+    },
+  )
 
-  test('is deployed by an alias of version 0.3 once the owner has repeated it, which restarts nothing', async () => {
+  test('is deployed by the alias of an old row once the owner has repeated it, which restarts nothing', async () => {
     const { log } = served.world
     const moveTo = (name: string) =>
       served.services.models.register(ana, 'net', { from: { url: `${root}/${name}` }, aliases: ['best'] })

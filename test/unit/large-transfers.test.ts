@@ -37,7 +37,6 @@ function forward(from: net.Socket, to: net.Socket): void {
 beforeEach(async () => {
   served = await serve({ nodes: 2 })
   served.world.addUser('ana')
-  for (const node of ['node-1', 'node-2']) served.world.report(node, { state_level: 3 })
   proxy = net.createServer((client) => {
     const agent = net.connect(Number(new URL(served.origin).port), '127.0.0.1')
     forward(client, agent)

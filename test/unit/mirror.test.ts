@@ -26,7 +26,6 @@ afterAll(() => served.close())
 beforeEach(async () => {
   await served.reset()
   const { world } = served
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 2 })
   for (const name of ['ana', 'bob']) world.addUser(name)
   const keyOf = (owner: User) => {
     world.submit(`exp-${owner}`, { owner })
@@ -161,7 +160,7 @@ describe('access to the mirror', () => {
     expect((await served.fetch('/mirror/hub/~wrong/api/whoami-v2')).status).toBe(401)
   })
 
-  it("retains a deleted user's approved imports and their files, and drops the others below state level 3", async () => {
+  it("retains a deleted user's approved imports and their files", async () => {
     const gated = repository({ 'config.json': 'gated' }, { private: true })
     const { id } = await add('ana', { [`wheels/${numpy}`]: 'real', ...gated })
     await add('ana', repository({ 'config.json': '{}' }))

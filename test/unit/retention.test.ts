@@ -206,7 +206,6 @@ describe('retention of run artifacts', () => {
       await services.runs.edit(ana, id, { status: 'FINISHED', end_time: input.start_time ?? world.now })
     return [id, model] as const
   }
-  beforeEach(() => ['node-1', 'node-2'].forEach((node) => world.report(node, { state_level: 2 })))
 
   it('deletes files, media and logged models under their own rule, and frees the quota', async () => {
     const [id, model] = await logged()

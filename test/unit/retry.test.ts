@@ -64,7 +64,7 @@ async function timedOut(spec: Partial<ExperimentInput> = {}, report: Partial<Tas
 beforeAll(async () => void (served = await serve({ nodes: 1 })))
 beforeEach(async () => {
   await served.reset()
-  served.world.report('node-1', { state_level: 3, gpuIds: ['a', 'b', 'c', 'd'] })
+  served.world.report('node-1', { gpuIds: ['a', 'b', 'c', 'd'] })
   ana = memberOf(served, 'ana')
 })
 afterAll(() => served.close())
@@ -187,11 +187,8 @@ describe('experiment retry', () => {
     await expect(retry()).rejects.toMatchObject({ errors: [{ pointer: '/force' }] })
   })
 
-  it('continues a job from before the upgrade with outputs on a storage, unless it is in the trash', async () => {
-    served.world.report('node-1', { state_level: 2 })
+  it('continues a job with outputs on a storage, unless it is in the trash', async () => {
     await timedOut()
-    await expect(retry()).rejects.toThrow('version 0.4')
-    served.world.report('node-1', { state_level: 3 })
     propose({ type: 'task.moved', task: task().id, sha256: task().artifacts!.sha256, target: 0 })
     const { artifacts } = task()
     await cli('experiment delete llama')

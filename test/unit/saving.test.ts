@@ -31,7 +31,7 @@ import { type Client, summaryOf } from '../../contract/index.ts'
 import { render } from '../../contract/messages/cluster.ts'
 
 let lab: Replica
-beforeEach(() => void (lab = cluster([1, 0], { state_level: 3 })))
+beforeEach(() => void (lab = cluster([1, 0])))
 
 const first = 'first-worker-0'
 const retries = { limit: 1, backoff_seconds: 0, max_backoff_seconds: 0 }
@@ -72,13 +72,6 @@ it('frees everything but the disk at the exit, also in the quotas', () => {
   expect(pass(lab).placed).toEqual([])
   lab.end('first', 0)
   expect(pass(lab).placed).toEqual(['large'])
-})
-
-it('holds the GPU during a save while a node has version 0.3', () => {
-  lab = cluster([1], { state_level: 2 })
-  train()
-  exit()
-  expect(task()).not.toHaveProperty('saving')
 })
 
 it.each([

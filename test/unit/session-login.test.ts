@@ -22,7 +22,6 @@ let ana: string
 beforeEach(async () => {
   await served.reset()
   world = served.world
-  world.report('node-1', { state_level: 3 })
   world.addUser('ana', 'admin')
   world.addUser('ben')
   world.addTeam('bio', { ana: 'admin', ben: 'member' })

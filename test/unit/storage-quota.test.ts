@@ -215,9 +215,6 @@ describe('shared content and the trash', () => {
   const remove = (target: DeletionTarget, options = {}, actor = ana) =>
     served.services.deletions.create(actor, DeletionRequest.parse({ targets: [target], ...options }))
   const trash = { kind: 'trash', ref: 'user:ana' } as const
-  beforeEach(() => {
-    for (const node of state().nodes.keys()) served.world.report(node, { state_level: 3 })
-  })
 
   const clientOf = (user: string) =>
     createClient((path, init) => {

@@ -29,7 +29,7 @@ describe('work without a team', () => {
   beforeEach(async () => {
     served = await serve({ nodes: 1 })
     world = served.world
-    world.report('node-1', { state_level: 4, gpuIds: ['GPU-0', 'GPU-1'] })
+    world.report('node-1', { gpuIds: ['GPU-0', 'GPU-1'] })
     for (const user of ['ana', 'lead']) world.addUser(user)
     world.addTeam('vision', { ana: 'member', lead: 'admin' })
   })

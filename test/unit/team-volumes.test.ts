@@ -28,7 +28,6 @@ const submit = async (user: User, mount = 'ana/data:/data') =>
     .id
 
 beforeEach(async () => {
-  for (const node of state().nodes.keys()) world().report(node, { state_level: 3 })
   world().addTeam('vision', { ana: 'member', mallory: 'member' })
   await cli('admin', 'cluster quota set team:vision --storage 5Gi')
   await cli('ana', 'volume set data --team vision --team-writable')
@@ -54,8 +53,6 @@ it('refuses a team volume without a quota, without a GID on shared storage, and 
   await expect(cli('ana', 'team set speech --gid 3000')).rejects.toThrow('team:admin')
   world().log.propose({ type: 'volumes.storage', shared_path: '/nfs' }, admin)
   await expect(create('vision')).rejects.toThrow('team set vision --gid')
-  world().report('node-1', { state_level: 2 })
-  await expect(create('vision')).rejects.toThrow('version 0.4')
 })
 
 it('places a team volume only on a node that has ID-mapped mounts', async () => {
@@ -67,7 +64,7 @@ it('places a team volume only on a node that has ID-mapped mounts', async () => 
     runtimes: [],
     id_mapped_mounts: false,
   }
-  world().report('node-1', { state_level: 3, docker })
+  world().report('node-1', { docker })
   const id = await submit('ana')
   const constraints = workloadOf(state(), id)?.constraints ?? []
   const unfit = state().nodes.filter((node) => !constraints.every((one) => meets(node, one)))

@@ -11,7 +11,6 @@ let world: World
 beforeEach(async () => {
   served = await serve({ nodes: 1 })
   world = served.world
-  world.report('node-1', { state_level: 2 })
   for (const user of ['ana', 'ben']) world.addUser(user)
 })
 afterEach(() => served.close())
@@ -146,19 +145,6 @@ it('no longer attributes an endpoint to a token after its owner has deployed it 
   for (const { token } of [old, rotated])
     await clientOf(token).call('endpoints.put', { params: { endpoint: 'chat' }, body })
   expect([await workOf(ana, old.id), await workOf(ana, rotated.id)]).toEqual([[], ['endpoint chat']])
-})
-
-it('records no token while a node runs version 0.2, and still revokes it', async () => {
-  world.report('node-1', { state_level: 1 })
-  const ana = world.logIn('ana')
-  const { id, token } = await createToken(ana, 'ci')
-  const job = await submit(token, 'train')
-  expect(world.log.state.workloads.get(job.id)).not.toHaveProperty('via')
-  expect(await revoke(ana, ['--stop', id])).toMatchObject({
-    code: 0,
-    stdout: expect.stringContaining('no active work') as string,
-  })
-  await expect(submit(token, 'again')).rejects.toMatchObject({ status: 401 })
 })
 
 /** Runs `meanwhile` just before the next command of this type is committed. */

@@ -32,7 +32,6 @@ import { tried } from '../../state/apply.ts'
 import { message, reasonView, render } from '../../../contract/messages/cluster.ts'
 
 const loadPath = '/load/'
-/** The path has a span that 0.3 knows. Later releases read the whole query from this header. */
 const loadHeader = 'x-load-query'
 const logPath = '/agent-log/'
 const mostBytes = 8 * 1024 * 1024
@@ -45,9 +44,7 @@ export function createNodes(
   // A node reads and saves its history in one queue, which a read does not leave if its client disconnects.
   const historyReads = new UserSlots(1, "reads of one node's history in progress", limits.requestsPerUser)
   cluster.peers.serve(loadPath, async (_from, request, response) => {
-    const header = request.headers[loadHeader]
-    const query: unknown =
-      typeof header === 'string' ? JSON.parse(header) : { span: request.url?.slice(loadPath.length) }
+    const query: unknown = JSON.parse(String(request.headers[loadHeader]))
     response.setHeader('content-type', 'application/json')
     response.end(JSON.stringify(await load(LoadQuery.parse(query))))
   })
@@ -102,13 +99,12 @@ export function createNodes(
     /** Fetches the load history from the node, which is the only place that stores it. */
     async load(actor: Actor, ref: string, query: LoadQuery): Promise<NodeLoad> {
       authorize(actor, 'node:read')
-      const { span, from, to } = query
+      const { from, to } = query
       if ((from ?? 0) > (to ?? Infinity))
         throw invalidField('/query/from', `expected a time no later than ${to}`)
-      const oldSpan = (from ?? to) === undefined && ['1h', '24h'].includes(span) ? span : '7d'
       const { id } = nodeFor(cluster.state(), ref)
       return historyReads.run(`${actorName(actor)} ${id}`, () =>
-        ofNode(id, loadPath + oldSpan, NodeLoad, () => load(query), { [loadHeader]: JSON.stringify(query) }),
+        ofNode(id, loadPath, NodeLoad, () => load(query), { [loadHeader]: JSON.stringify(query) }),
       )
     },
     /** Fetches the recent log lines of the node's agent. */

@@ -135,8 +135,8 @@ describe('usage reports', () => {
     return replica
   }
 
-  it('reports waiting times by month, and none for the months of release 0.3', () => {
-    const replica = cluster([2], { state_level: 3 })
+  it('reports waiting times by month, and none for months without records', () => {
+    const replica = cluster([2])
     replica.state = { ...replica.state, ledger: clusterWithUsage().state.ledger }
     replica.now = Date.parse('2026-05-01')
     for (const owner of ['ana', 'bob']) replica.submit(owner, { gpu: 1, owner })

@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { stateLevel } from '../../daemon/version.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { nextStep } from '../../upgrade/coordinator.ts'
 import { readManifest } from '../../upgrade/verify.ts'
@@ -126,7 +127,7 @@ describe('release import', () => {
       'has no public key',
     )
     await importRelease()
-    await expect(importRelease({ state_level: 2 })).rejects.toThrow('different release 2.0.0')
+    await expect(importRelease({ state_level: stateLevel + 1 })).rejects.toThrow('different release 2.0.0')
   })
 })
 
@@ -202,25 +203,23 @@ describe('rolling upgrades', () => {
   })
 
   it('allows rolling back an upgrade if the old version can read the new data format', async () => {
-    for (const node of world.log.state.nodes.keys())
-      world.report(node, { agent_version: '1.0.0', state_level: 2 })
-    await importRelease({ state_level: 2 })
+    await importRelease({})
     await upgrade.start(admin, { version: '2.0.0' })
     upgradeAll('2.0.0')
     expect(await upgrade.get(admin, strong)).toMatchObject({ state: 'done', no_way_back: null })
   })
 
   it('switches to the new data format after all nodes upgrade, then refuses a rollback', async () => {
-    await importRelease({ state_level: 2 })
+    await importRelease({ state_level: stateLevel + 1 })
     await upgrade.start(admin, { version: '2.0.0' })
-    expect((await upgrade.get(admin, strong)).state_level).toBe(1)
+    expect((await upgrade.get(admin, strong)).state_level).toBe(stateLevel)
     upgradeAll('2.0.0')
     expect(await upgrade.get(admin, strong)).toMatchObject({
-      state_level: 2,
+      state_level: stateLevel + 1,
       no_way_back: expect.stringContaining('older versions cannot read'),
     })
     await expect(upgrade.rollback(admin)).rejects.toThrow('Cannot roll back')
-    await importRelease({ version: '3.0.0', state_level: 1 })
+    await importRelease({ version: '3.0.0' })
     await expect(upgrade.start(admin, { version: '3.0.0' })).rejects.toThrow('cannot read the current format')
   })
 

@@ -18,7 +18,6 @@ let services: Services
 
 beforeEach(async () => {
   world = await World.create(2)
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
   world.addUser('eve')
   services = createServices(world.deps())
   await services.resources('volume').put(eve, 'data', {})

@@ -10,7 +10,6 @@ import {
 import { type Actor, invalidField, limits, permits, ProblemError } from '../../../contract/index.ts'
 import { trashSeconds } from '../../state/rules/trash.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -100,7 +99,7 @@ export class DeletionService {
   async #auditOverrides(actor: Actor, request: DeletionRequest, plans: readonly PlannedDeletion[]) {
     const options = (['force', 'permanent'] as const).filter((option) => request[option])
     const [first] = plans.flatMap(({ objects }) => objects.slice(0, 1))
-    if (!first || !options.length || !supportsLevel(this.#deps.cluster.state(), 3)) return
+    if (!first || !options.length) return
     const { kind, id } = first
     const name = (first.name ?? kind).slice(0, 200)
     const text = message('audit.deletion_override', { name, more: plans.length - 1, options })

@@ -11,7 +11,6 @@ import type { KindTable } from '../../state/kind-table.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { itemsOfTrash, replicatedContent } from '../../state/replicated-content.ts'
 import { contentOfResource, uploadsAmong } from '../../state/resource-content.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { ResourceRow, State, TrashRow } from '../../state/state.ts'
 import { unsyncedBytesOf, type VolumeRow, volumeTeam } from '../../state/volumes.ts'
 import { userOf } from '../access/actors.ts'
@@ -29,16 +28,18 @@ export function planResourceDeletion(
 ): PlannedDeletion {
   const state = cluster.state()
   const { kind, id, owner } = row
-  const mode = modeOf(state, actor, row, deletion === 'trash', options)
+  const mode = modeOf(actor, row, deletion === 'trash', options)
   const command = {
     ...({ type: 'resource.delete', kind, id, if_version: options.ifVersion } as const),
-    ...(mode && { ...mode, ...ofRuns, planned_at: row.updated_at }),
+    ...mode,
+    ...ofRuns,
+    planned_at: row.updated_at,
   }
-  tried(state, { ...command, force: !!mode, runs_checked: undefined }, Date.now(), actor)
+  tried(state, { ...command, force: true, runs_checked: undefined }, Date.now(), actor)
   const { bytes, refs, trees } = contentOfResource(state, row)
   const target = { name: `${kind} ${id}`, access: resourceTarget(row) }
   return {
-    objects: [{ kind, id, name: id, owner, count: 1, bytes, action: mode?.trash ? 'trash' : 'delete' }],
+    objects: [{ kind, id, name: id, owner, count: 1, bytes, action: mode.trash ? 'trash' : 'delete' }],
     dependants: dependantViews(
       actor,
       state,
@@ -60,17 +61,15 @@ export function planResourceDeletion(
 }
 
 /**
- * Returns the fields of a deletion command, or undefined while an older node would ignore them. Throws ProblemError
+ * Returns the fields of a deletion command. Throws ProblemError
  * `forbidden` if the actor bypasses a trash that they could not empty.
  */
 export function modeOf(
-  state: State,
   actor: Actor,
   row: ResourceRow,
   isRestorable: boolean,
   { force, permanent }: DeletionOptions,
 ) {
-  if (!supportsLevel(state, 3)) return undefined
   const isInCharge = mayForce(actor, resourceTarget(row))
   if (permanent && isRestorable && !isInCharge)
     throw new ProblemError(
@@ -83,7 +82,7 @@ export function modeOf(
   return { force: !!force && isInCharge, trash: isRestorable && !permanent }
 }
 
-/** Returns the IDs of the new trash entries. A leader of an older version returns none. */
+/** Returns the IDs of the new trash entries. */
 export async function proposeDeletion(cluster: Cluster, actor: Actor, command: Command): Promise<string[]> {
   const result = (await cluster.propose(command, actor)) as { trash?: string[] } | null
   return result?.trash ?? []

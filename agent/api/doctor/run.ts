@@ -10,7 +10,6 @@ import { parseAddress } from '../../net/host-port.ts'
 import { within } from '../../node/host/deadline.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import { deviceFaults } from '../../state/rules/devices.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { NodeRow } from '../../state/state.ts'
 import { missingStoreOf } from '../../store/data-directory/missing-stores.ts'
 import { aboutCertificate } from '../cluster/warnings.ts'
@@ -92,8 +91,7 @@ export class DoctorRun {
       )
     for (const text of aboutCertificate(cluster))
       this.#tell(null, 'certificate', failed(text, message('doctor.fix.public_certificate')))
-    if (!hasLeader) return message('doctor.no_leader')
-    return supportsLevel(state, 2) ? undefined : message('doctor.fix.versions')
+    return hasLeader ? undefined : message('doctor.no_leader')
   }
 
   async #inspect(node: NodeRow): Promise<Inspected> {

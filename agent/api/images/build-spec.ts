@@ -1,18 +1,9 @@
-import { ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
+import type { RoleSpec, WorkloadSpec } from '../../../contract/index.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 
 const buildSeconds = 2 * 3600
-
-/** Throws ProblemError `conflict` while an agent is too old to know image builds. */
-function checkBuildSupport(state: State): void {
-  if (!supportsLevel(state, 2))
-    throw new ProblemError('conflict', 'Image builds need version 0.3 on all nodes.', {
-      hint: 'Try again when the upgrade has finished.',
-    })
-}
 
 /** Returns 1 CPU and 2 GiB, or less if no node is that large. */
 export function buildResources({ nodes }: State): RoleSpec['resources'] {
@@ -29,7 +20,6 @@ export function imageBuildSpec(
   fields: Partial<WorkloadSpec> & Pick<WorkloadSpec, 'name'>,
   role: Partial<RoleSpec>,
 ): WorkloadSpec {
-  checkBuildSupport(state)
   const { proxy } = environmentSettingsOf(state)
   const names = ['http_proxy', 'https_proxy', 'HTTP_PROXY', 'HTTPS_PROXY']
   const env = Object.fromEntries(proxy ? names.map((name) => [name, proxy]) : [])

@@ -18,7 +18,6 @@ let world: World
 let services: Services
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 2 })
   world.addUser('ana')
   services = createServices(world.deps())
 })
@@ -97,7 +96,6 @@ describe("an admin's environment that a member can edit", () => {
       .put(actor, environment, { 'docker-image': image, apt: ['hello'], ...fields })
   const build = (actor: Actor, ref = environment) => services.builds.build(actor, ref)
   beforeEach(async () => {
-    world.report('node-1', { state_level: 3 })
     await edit(admin, 'some/base')
     await services
       .resources('environment')
@@ -215,9 +213,4 @@ test("limits a member's Dockerfile to her own names and to approved images", asy
   await expect(build('ana/x', 'FROM python:3\nCOPY --from=other / /')).rejects.toThrow('not approved')
   await expect(submit({ environment: { image: 'ubuntu' } })).rejects.toThrow('not approved')
   expect(await build('ana/x')).toMatchObject({ owner: 'ana' })
-})
-
-test('refuses image builds while a node runs version 0.2', async () => {
-  world.report('node-1', { state_level: 1 })
-  await expect(submit()).rejects.toThrow('0.3')
 })

@@ -17,11 +17,11 @@ const cuda126 =
   'NVIDIA_REQUIRE_CUDA=cuda>=12.6 brand=nvidia,driver>=535,driver<536 brand=nvidia,driver>=550,driver<551'
 
 let world: World
-function report(state_level: number): void {
+function report(): void {
   for (const [at, gpu] of gpus.entries()) {
     const uuid = `GPU-${at}`
     const device = { ...gpu, uuid, index: 0, vendor: 'nvidia', memory: 2 ** 34 } as const
-    world.report(`node-${at + 1}`, { state_level, gpuIds: [uuid], gpus: [device] })
+    world.report(`node-${at + 1}`, { gpuIds: [uuid], gpus: [device] })
   }
 }
 beforeEach(async () => void (world = await World.create(3)))
@@ -69,13 +69,13 @@ it.each([
   [['NVIDIA_REQUIRE_CUDA=cuda>=13.0 arch>=7.0'], [1, 2, 3]],
   [['PATH=/bin'], [1, 2, 3]],
 ])('runs an image with %j on the nodes %j', async (variables, nodes) => {
-  report(3)
+  report()
   await importImage(...variables)
   expect(await allowed()).toEqual(nodes)
 })
 
 it('refuses an image for a newer major version, unless the job needs no GPU or turns the check off', async () => {
-  report(3)
+  report()
   await importImage('NVIDIA_REQUIRE_CUDA=cuda>=13.0')
   await expect(submit()).rejects.toThrow(/tool:v1 needs cuda>=13.0.*host-3 has CUDA 12.8/)
   expect(await allowed({ resources: 'cpu=1' })).toEqual([1, 2, 3])
@@ -83,14 +83,14 @@ it('refuses an image for a newer major version, unless the job needs no GPU or t
 })
 
 it('accepts an older minor version if the job could not run otherwise', async () => {
-  report(3)
+  report()
   await importImage(cuda126)
   expect(await allowed({ constraints: ['node = host-1'] })).toEqual([1])
   expect(await allowed({ roles: { worker: { replicas: 3 } } })).toEqual([1, 2, 3])
 })
 
 it('uses the requirement of an image that a node has pulled, and explains the wait', async () => {
-  report(3)
+  report()
   const image = {
     id: 'sha256:1',
     names: ['tool:v1'],
@@ -113,10 +113,4 @@ it('uses the requirement of an image that a node has pulled, and explains the wa
     "does not meet the image's requirement cuda>=12.8",
   )
   expect(await allowed()).toEqual([3])
-})
-
-it('adds no requirement while a node runs version 0.3', async () => {
-  report(2)
-  await importImage(cuda126)
-  expect(await allowed()).toEqual([1, 2, 3])
 })

@@ -8,7 +8,6 @@ import {
 } from '../../../contract/index.ts'
 import { cudaOf, mainRequirement, meetsCuda } from '../../state/image-cuda.ts'
 import { idsOf, imageToRun } from '../../state/images.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import type { ServiceDeps } from '../context.ts'
 import { suitableNodes } from '../workloads/default-resources.ts'
@@ -23,7 +22,7 @@ export async function withCudaRequirements(
   spec: WorkloadSpec,
 ): Promise<WorkloadSpec> {
   const state = cluster.state()
-  if (spec.cluster || !supportsLevel(state, 3)) return spec
+  if (spec.cluster) return spec
   const roles = Object.entries(spec.roles).map(([name, role]) => {
     const declared = declaredBy(state, role)
     const overrides = Object.entries(role.env).map((pair) => pair.join('='))
@@ -45,7 +44,7 @@ function declaredBy(state: State, { image, image_digest }: RoleSpec): string | u
       keys.some((key) => key === id || names.includes(key) || digests?.includes(key)),
     ),
   )
-  // Version 0.3 did not read the requirement at an import.
+  // Old imports have no recorded requirement.
   return anyOf(imported?.manifests) || anyOf(pulled)
 }
 

@@ -13,7 +13,6 @@ let digest: string
 
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 3 })
   world.addUser('ana')
   services = createServices(world.deps())
   const archive = savedArchive([{ layers: [layerOf('tool')], names: ['ana/tool:1', 'ana/tool:2'] }])

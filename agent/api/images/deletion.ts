@@ -16,7 +16,6 @@ import { bytesOf } from '../../state/images.ts'
 import { allBuilds } from '../../state/kernels.ts'
 import { resourceRefs } from '../../state/references.ts'
 import { replicatedContent } from '../../state/replicated-content.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { ImageRow, State, WorkloadRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { dependantViews } from '../deletion/dependants.ts'
@@ -52,7 +51,7 @@ export function planImageDeletion(
     }),
     async apply() {
       const command = { type: 'image.remove', digest, ...(name && { name }) } as const
-      await cluster.propose({ ...command, ...(supportsLevel(state, 3) && { fail }) }, actor)
+      await cluster.propose({ ...command, fail }, actor)
       return []
     },
   }

@@ -15,7 +15,6 @@ let world: World
 let services: Services
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 2 })
   for (const { name } of [ana, bob]) world.addUser(name)
   services = createServices(world.deps())
 })

@@ -1,7 +1,6 @@
 import { json } from 'node:stream/consumers'
 import {
   detachedGraceSeconds,
-  failedWith,
   holdsResources,
   isFinal,
   keepAliveGraceSeconds,
@@ -89,12 +88,9 @@ export class KeepAlives {
     const { peers, self } = this.#cluster
     const ask = async (peer: string) =>
       json((await peers.request(peer, { method: 'GET', path: `${terminalPrefix}${id}/${attempt}` })).body)
-    const answer = await (
-      node === null || node === self.node ? this.#hasTerminal({ task: id, attempt }) : ask(node)
-    ).catch(
-      // An agent of version 0.2 does not know the request.
-      (error: unknown) => (failedWith(error, 'not_found') ? false : Promise.reject(error as Error)),
-    )
+    const answer = await (node === null || node === self.node
+      ? this.#hasTerminal({ task: id, attempt })
+      : ask(node))
     if (answer === true) this.#withTerminal.set(workload, attempt)
     return answer === true
   }

@@ -23,7 +23,6 @@ export class GpuLab {
       world.report(node, {
         gpus,
         gpuIds: gpus.map(({ uuid }) => uuid),
-        state_level: 3,
         allocatable: { cpu: 64 },
       })
       // The scheduler does not use a GPU without a reading.

@@ -1,4 +1,5 @@
 import { createHash, createPublicKey, generateKeyPairSync, sign } from 'node:crypto'
+import { stateLevel } from '../../daemon/version.ts'
 import { tarOf } from './image-archives.ts'
 
 const { privateKey } = generateKeyPairSync('ed25519')
@@ -22,7 +23,7 @@ export function releaseBundle(options: MadeRelease = {}): Buffer {
   const {
     version = '9.0.0',
     upgrades_from = '0.0.0',
-    state_level = 1,
+    state_level = stateLevel,
     key = privateKey,
     changed = {},
   } = options

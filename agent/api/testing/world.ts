@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { Readable } from 'node:stream'
+import { stateLevel } from '../../daemon/version.ts'
 import { features } from '../../compose/features.ts'
 import { entriesOf, manifestOf } from '../../store/testing/trees.ts'
 import {
@@ -58,7 +59,7 @@ const inventory: Inventory = {
   default_image: 'base',
   agent_version: '0',
   node_version: '24',
-  state_level: 1,
+  state_level: stateLevel,
   self_upgrade: true,
 }
 

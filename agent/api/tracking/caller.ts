@@ -2,7 +2,6 @@ import { type Action, type Actor, permits, ProblemError, type UserActor } from '
 import { resourceTarget } from '../../state/references.ts'
 import type { RunLogger } from '../../state/rows/tracking.ts'
 import { hasHadGuests } from '../../state/rules/sharing.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { ResourceRow, Sender, State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
@@ -58,7 +57,7 @@ function taskCaller(state: State, actor: Extract<Actor, { kind: 'task' }>): Call
 }
 
 /** Returns the attempt of a caller that is a task. */
-export function senderOf(state: State, { job }: Caller): Sender | undefined {
+export function senderOf({ job }: Caller): Sender | undefined {
   if (!job) return undefined
   const { id, attempt } = job.task
   const { kind, spec } = job.workload
@@ -66,13 +65,13 @@ export function senderOf(state: State, { job }: Caller): Sender | undefined {
   return {
     task: id,
     attempt,
-    ...(attempt > 1 && !startsAnew && supportsLevel(state, 3) && { continues: true }),
+    ...(attempt > 1 && !startsAnew && { continues: true }),
   }
 }
 
 /** Returns the caller's attempt, if its writes go to this node's spool. */
-export function spooledSender({ cluster, tracking }: ServiceDeps, caller: Caller): Sender | undefined {
-  const sender = senderOf(cluster.state(), caller)
+export function spooledSender({ tracking }: ServiceDeps, caller: Caller): Sender | undefined {
+  const sender = senderOf(caller)
   return sender && tracking.spools(sender) ? sender : undefined
 }
 

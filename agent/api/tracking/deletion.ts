@@ -3,7 +3,6 @@ import type { Dependant } from '../../../contract/data/deletion.ts'
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { projectByNumber } from '../../state/projects.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { TrackingWrite } from '../../state/state.ts'
 import { deletedRunMs } from '../../tracking/maintenance.ts'
 import type { RunHeader } from '../../tracking/sqlite/runs.ts'
@@ -86,11 +85,10 @@ export class RunDeletion {
         hint: 'Unpin the run or its experiment first.',
       })
     const trash = { id: `f-${randomBytes(16).toString('hex')}`, by: caller.user.name }
-    const hasTrash = supportsLevel(this.#deps.cluster.state(), 3)
     const text = message('audit.run_files_deleted', { id, path: path.slice(0, 200) })
-    if (hasTrash && !isOwnJob)
+    if (!isOwnJob)
       await this.#audit.note(caller.user, { action: 'run.delete_files', object: { kind: 'run', id }, text })
-    await this.#runs.write(caller, { type: 'delete_files', id, path, ...(hasTrash && { trash }) })
+    await this.#runs.write(caller, { type: 'delete_files', id, path, trash })
   }
 
   async #dependants({ user }: Caller, run: RunHeader): Promise<Dependant[]> {
@@ -103,11 +101,14 @@ export class RunDeletion {
   }
 
   async #moveToTrash(caller: Caller, id: string): Promise<void> {
-    const by = supportsLevel(this.#deps.cluster.state(), 3) && { deleted_by: caller.user.name }
     // Without a leader, the spool takes a deletion even if its audit record is refused.
     const isSpooled = spooledSender(this.#deps, caller)
     if (isSpooled) await this.#note(caller, 'run.delete', id)
-    await this.#runs.write(caller, { type: 'edit', id, change: { deleted: true, ...by } })
+    await this.#runs.write(caller, {
+      type: 'edit',
+      id,
+      change: { deleted: true, deleted_by: caller.user.name },
+    })
     if (!isSpooled) await this.#note(caller, 'run.delete', id)
   }
 

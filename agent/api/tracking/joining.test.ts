@@ -22,7 +22,6 @@ let task: Extract<Actor, { kind: 'task' }>
 let started = 0
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 2 })
   world.addUser('ana')
   const deps = world.deps()
   store = deps.tracking

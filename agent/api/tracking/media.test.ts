@@ -14,7 +14,6 @@ let store: TrackingStore
 let id: string
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 2 })
   const deps = world.deps()
   store = deps.tracking
   api = createServices(deps)
@@ -69,11 +68,6 @@ describe('media of runs', () => {
     await api.runs.purge(admin, id)
     id = (await api.runs.create(admin, {})).id
     expect([await usage(), await keys()]).toEqual([before, []])
-  })
-
-  it('refuses media while a node runs the previous version', async () => {
-    world.report('node-1', { state_level: 1 })
-    await expect(append(text('a', 1))).rejects.toThrow('version 0.3')
   })
 
   it('derives media from the files of a run, except those of stored entries', async () => {

@@ -3,7 +3,6 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { checkTeamStorage } from '../../state/rules/storage.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import type { RunHeader } from '../../tracking/sqlite/runs.ts'
 import { authorize } from '../access/authorize.ts'
@@ -18,10 +17,6 @@ import { checkWritable } from './starter.ts'
  */
 export async function prepareMove(deps: ServiceDeps, caller: Caller, run: RunHeader, ref: string) {
   const state = deps.tracking.state()
-  if (!supportsLevel(state, 2))
-    throw new ProblemError('conflict', 'Runs cannot be moved while a node runs an older version.', {
-      hint: 'Ask an admin to upgrade all nodes.',
-    })
   const from = projectByNumber(state, run.project) as ProjectRow
   // A token that may only log could otherwise publish a private run.
   authorize(caller.user, 'project:read', resourceTarget(from))

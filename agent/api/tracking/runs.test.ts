@@ -259,7 +259,6 @@ describe('moving a run', () => {
     api
       .resources('project')
       .share(actor, name, { visibility: 'private', shares: [{ with: `user:${user}`, level }] })
-  beforeEach(() => world.log.state.nodes.keySeq().forEach((node) => world.report(node, { state_level: 2 })))
 
   it('takes its nested runs and logged models along, while its task goes on logging', async () => {
     const task = taskOf('exp-1')

@@ -10,7 +10,6 @@ import {
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
 import type { Rewind, RunLogger } from '../../state/rows/tracking.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Field, RunChange, TaskRow, TrackingWrite } from '../../state/state.ts'
 import { encodeMedia } from '../../tracking/media.ts'
 import { encodePoints, type Point } from '../../tracking/points.ts'
@@ -167,12 +166,11 @@ export class RunService {
     const id = await this.#ownRun(caller, part, replaces ? points[0]?.time : undefined)
     if (params) await this.append(caller, id, [], fieldsOf('param', params))
     for (let at = 0; at < points.length; at += 1000)
-      await this.append(caller, id, points.slice(at, at + 1000), [], replaces && this.#canRollBack())
+      await this.append(caller, id, points.slice(at, at + 1000), [], replaces)
   }
 
   /** Rolls back metrics that `logForTask` has stored. */
   async rewindForTask(task: TaskRow, rewind: Rewind, part = ''): Promise<void> {
-    if (!this.#canRollBack()) return
     const { caller, id } = await this.runOfEventFiles(task, part, rewind.time)
     await this.write(caller, { type: 'rewind', id, ...rewind })
   }
@@ -205,7 +203,7 @@ export class RunService {
 
   /**
    * Stores up to 1,000 points and some fields, all or nothing. Throws ProblemError `conflict` for a changed `param`.
-   * To set a parameter that may change, use a field of the kind `config` (state level 2), which null removes. If
+   * To set a parameter that may change, use a field of the kind `config`, which null removes. If
    * another logger of the run uses a key too, one of them is stored as LOGGER/KEY: see `SharedKeys`.
    */
   async append(
@@ -226,15 +224,11 @@ export class RunService {
 
   /**
    * Stores any number of entries, which must be valid for `MediaEntry`. Their files belong below `media/`, where they
-   * are not listed a second time. Throws ProblemError `conflict` while a node runs version 0.2.
+   * are not listed a second time.
    */
   async appendMedia(caller: Caller, ref: string, entries: readonly MediaEntry[], replaces = false) {
     if (!entries.length) return
     const { id } = await this.find(caller, ref, 'write')
-    if (!supportsLevel(this.#deps.cluster.state(), 2))
-      throw new ProblemError('conflict', 'Logging media needs version 0.3 on all nodes.', {
-        hint: 'Try again when the upgrade has finished.',
-      })
     this.#deps.space.check(0.5)
     for (const some of encodeMedia(entries))
       await this.write(caller, { type: 'media', id, entries: some, ...(replaces && { replaces }) })
@@ -285,12 +279,8 @@ export class RunService {
     if (spooled)
       return this.#deps.tracking.spool.write(user.name, { ...write, sender: spooled }, caller.skipsResults)
     const isLateRun = job && ['create', 'join'].includes(write.type) && isFinal(job.task.state)
-    const sender = isLateRun ? undefined : senderOf(this.#deps.cluster.state(), caller)
+    const sender = isLateRun ? undefined : senderOf(caller)
     return this.#deps.tracking.write({ ...write, sender })
-  }
-
-  #canRollBack(): boolean {
-    return supportsLevel(this.#deps.cluster.state(), 2)
   }
 
   async #visible(caller: Caller, id: string) {

@@ -4,7 +4,6 @@ import { parentTag } from '../../../contract/tracking/run.ts'
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
 import type { LoggerEntry, RunLogger } from '../../state/rows/tracking.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Field, NewRun, TrackingWrite } from '../../state/state.ts'
 import { loggerField, type TaskRun } from '../../tracking/sqlite/loggers.ts'
 import { formerProjectKey } from '../../tracking/sqlite/moves.ts'
@@ -43,7 +42,7 @@ export class RunStarter {
     const start = { ...given, id: given.id ?? (kind === 'model' ? 'm-' : '') + idFrom(randomUUID()) }
     const relative = source_run ?? fields.find(([, key]) => key === parentTag)?.[2]
     const project = (relative && (await this.#projectAfterMove(caller, relative, asked))) || asked
-    const job = this.#jobThatJoins(caller)
+    const { job } = caller
     if (!job || !logger || kind !== 'run') return this.#create(caller, project, start, fields)
     this.#checkProject(caller, project)
     const entry = {
@@ -57,7 +56,7 @@ export class RunStarter {
       if (known) return known.id
       const runs = await this.#runsOf(job)
       const newcomer = { logger, entry, name, isSession: !!job.workload.session }
-      const { continues } = senderOf(this.#deps.cluster.state(), caller) ?? {}
+      const { continues } = senderOf(caller) ?? {}
       const run = (continues && runToContinue(runs, newcomer, relative ?? null)) ?? runToJoin(runs, newcomer)
       if (!run || !this.#mayLogTo(caller, run))
         return this.#create(caller, project, start, [
@@ -87,7 +86,7 @@ export class RunStarter {
       const start_time = job.task.started_at ? Date.parse(job.task.started_at) : undefined
       return this.#create(caller, await ensureProject(this.#deps, caller), { id, name, start_time }, fields)
     }
-    if (!this.#jobThatJoins(caller)) return create([])
+    if (!caller.job) return create([])
     const alias = idFrom('task', job.task.id, part, logger, String(entry.attempt))
     const known = async () => (await tracking.read('header', alias))?.id
     const join = async () => {
@@ -149,10 +148,6 @@ export class RunStarter {
   #mayLogTo(caller: Caller, run: TaskRun): boolean {
     const project = projectByNumber(this.#deps.tracking.state(), run.project)
     return !!project && callerMay({ ...caller, isConfined: false }, 'project:log', project)
-  }
-
-  #jobThatJoins({ job }: Caller): Job | undefined {
-    return supportsLevel(this.#deps.cluster.state(), 2) ? job : undefined
   }
 
   #runsOf({ workload, task }: Job): Promise<TaskRun[]> {

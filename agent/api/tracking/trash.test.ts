@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import { pino } from 'pino'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { ProjectService } from '../../kinds/project/service.ts'
 import { type DeletionKind, DeletionRequest } from '../../../contract/data/deletion.ts'
 import type { Actor, UserActor } from '../../../contract/index.ts'
 import { pinnedTag, RunSearch } from '../../../contract/tracking/run.ts'
@@ -21,7 +22,6 @@ let store: TrackingStore
 let experiment_id: number
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 3 })
   for (const { name } of [ana, bob]) world.addUser(name)
   api = createServices(world.deps())
   store = api.mlflow.deps.tracking
@@ -290,21 +290,13 @@ describe("MLflow's deletion of an experiment", () => {
     expect(await names(bob)).toEqual(['a'])
   })
 
-  it('archives the project while a node runs an older version, which never expires', async () => {
+  it('lists an archived project as deleted, and never expires it', async () => {
     await finished(ana, 'a')
-    world.report('node-1', { state_level: 2 })
-    await mlflow(ana, 'experiments/delete')
-    world.report('node-1', { state_level: 3 })
+    await new ProjectService(world.deps()).put(ana, 'vision', { archived: true })
     await api.trash.expire(world.now + 99 * day)
     await purgeRuns(world.cluster, store, world.now + 99 * day)
     expect(await deleted(ana)).toMatchObject({ experiments: [{ name: 'vision' }] })
     await mlflow(ana, 'experiments/restore')
     expect(await names(ana)).toEqual(['a'])
   })
-})
-
-it("refuses to delete a teammate's run with its project while a node has no trash", async () => {
-  await remove(bob, 'run', await finished(bob, 'b'))
-  world.report('node-1', { state_level: 2 })
-  await refused(remove(ana, 'project', 'vision', { force: true }), 'conflict')
 })

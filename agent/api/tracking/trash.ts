@@ -11,7 +11,6 @@ import {
   trashedProjects,
 } from '../../state/projects.ts'
 import { trashAccess } from '../../state/rules/trash.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { serversOf } from '../../state/servers.ts'
 import type { State, TrackingWrite } from '../../state/state.ts'
 import { deletedRunMs, publishUsage } from '../../tracking/maintenance.ts'
@@ -89,13 +88,10 @@ export async function purgeNow(
   runs: readonly Pick<Extract<TrackingWrite, { type: 'purge' }>, 'id' | 'only_if'>[],
 ): Promise<void> {
   if (!runs.length) return
-  const hasConditions = supportsLevel(cluster.state(), 3)
   // Small batches let the writes of other users in between.
   for (let at = 0; at < runs.length; at += 200)
     await Promise.all(
-      runs
-        .slice(at, at + 200)
-        .map(({ id, only_if }) => tracking.write({ type: 'purge', id, ...(hasConditions && { only_if }) })),
+      runs.slice(at, at + 200).map(({ id, only_if }) => tracking.write({ type: 'purge', id, only_if })),
     )
   // The leader repeats this every few seconds.
   await publishInTurn(publishUsage, cluster, tracking).catch(() => undefined)
@@ -142,11 +138,6 @@ export class RunTrash implements TrashHandler<RunEntry> {
       })
     const project = projectByNumber(cluster.state(), run.project)
     const moves = kind !== 'files' && !(project && mayKnowResource(actor, project))
-    if (moves && !supportsLevel(cluster.state(), 3))
-      throw new ProblemError(
-        'conflict',
-        `Cannot restore run ${id}: its project is deleted, or is not shared with you.`,
-      )
     await tracking.write({
       type: 'edit',
       id,

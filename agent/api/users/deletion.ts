@@ -6,8 +6,7 @@ import { imageOwnerOf } from '../../state/image-storage.ts'
 import { blobsOf } from '../../state/images.ts'
 import { projectByNumber } from '../../state/projects.ts'
 import { contentOfResource } from '../../state/resource-content.ts'
-import { hasPersonalWork, workOf } from '../../state/rules/resources.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { workOf } from '../../state/rules/resources.ts'
 import type { State } from '../../state/state.ts'
 import { storedBytesOf } from '../../state/storage-totals.ts'
 import { accessTo } from '../../state/team-volumes.ts'
@@ -34,10 +33,7 @@ export async function planAccountDeletion(
   const state = cluster.state()
   checkDeletable(state, kind, name, now())
   const command = { type: `${kind}.delete`, name } as const
-  const forced =
-    kind === 'team' && supportsLevel(state, 3)
-      ? ({ type: 'team.delete', name, force: true } as const)
-      : command
+  const forced = kind === 'team' ? ({ type: 'team.delete', name, force: true } as const) : command
   const after = tried(state, forced, now(), actor)
   const effects = [...effectsOf(state, after)]
   const kept = await keptWork(deps, after, state, (owner, team) => (kind === 'user' ? owner : team) === name)
@@ -110,14 +106,6 @@ function checkDeletable(state: State, kind: AccountKind, name: string, now: numb
     throw new ProblemError('conflict', `Reservation ${reserved.name} is only for ${subjectName(subject)}.`, {
       hint: `Delete it first: \`submarine cluster reservation delete ${reserved.id}\`.`,
     })
-  if (kind === 'user' && !supportsLevel(state, 3) && hasPersonalWork(state, name))
-    throw new ProblemError(
-      'conflict',
-      `Cannot delete ${name} yet: a node runs an older version, which would delete this user's work.`,
-      {
-        hint: `Finish the upgrade first. To block the account now, run \`submarine user disable ${name}\`.`,
-      },
-    )
 }
 
 function single(

@@ -17,7 +17,6 @@ import { checkPathParameter } from '../path-parameter.ts'
 import { present } from '../present.ts'
 import { planAccountDeletion } from './deletion.ts'
 import { applyPlan } from '../deletion/plan.ts'
-import { checkTeamVolumeSupport } from '../../state/team-volumes.ts'
 
 export function createTeams(deps: ServiceDeps) {
   const { cluster } = deps
@@ -49,7 +48,6 @@ export function createTeams(deps: ServiceDeps) {
       // Groups add members automatically, and a GID gives access to files, so only an admin may set them.
       if (!row || input.groups !== undefined || input.gid !== undefined)
         authorize(actor, 'team:admin', { team: name })
-      if (input.gid !== undefined) checkTeamVolumeSupport(cluster.state())
       if (!row) checkPathParameter(Name, name, 'team')
       await cluster.propose({ type: 'team.put', name, change: present(input), if_version: ifVersion }, actor)
       return teamView(need(name), actor)

@@ -12,7 +12,6 @@ import type { TokenWork } from '../../../contract/cluster/users.ts'
 import { newToken } from '../../pki/crypto/seal.ts'
 import { tokenId } from '../../state/token-trail.ts'
 import { workOfToken } from '../../state/rules/token-work.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State, TokenRow, WorkloadRow } from '../../state/state.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -75,8 +74,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       const caller = onlyUsers(actor)
       await cluster.barrier()
       const { sha256, work } = findToken(cluster.state(), caller, id)
-      // Nodes of version 0.2 do not know the command, and no work is recorded while there are any.
-      if (stop && supportsLevel(cluster.state(), 2)) {
+      if (stop) {
         for (const one of work) authorizeOwn(actor, actionToStop(one, caller))
         await cluster.propose({ type: 'token.stop_work', id, sha256 }, actor)
       } else if (sha256) await cluster.propose({ type: 'token.delete', sha256 }, actor)

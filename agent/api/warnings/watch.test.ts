@@ -18,8 +18,7 @@ let api: Services
 let disks: NodeLoad['disks']
 beforeEach(async () => {
   world = await World.create()
-  for (const node of ['node-2', 'node-3']) world.report(node, { state_level: 3 })
-  world.report('node-1', { state_level: 3, gpuIds: ['GPU-0', 'GPU-1'] })
+  world.report('node-1', { gpuIds: ['GPU-0', 'GPU-1'] })
   for (const name of ['ana', 'bob']) world.addUser(name)
   api = createServices(world.deps())
   await api.notifications.put(admin, 'mail', { type: 'email', events: ['end', 'cluster'] })
@@ -216,10 +215,4 @@ it("gives the cluster's warnings only to current admins", async () => {
     statusOf(row).queue.map((notice) => api.notifications.deliver(system, row, notice)),
   )
   expect(await Promise.all(deliveries)).toEqual([expect.stringContaining('no longer an admin')])
-})
-
-it('proposes nothing while a node runs version 0.3', async () => {
-  world.report('node-2', { state_level: 2 })
-  await check({ disk_low: true })
-  expect(sent('admin')).toEqual([])
 })

@@ -5,7 +5,6 @@ import { type Chore, startChore } from '../../cluster/leader-chore.ts'
 import type { Log } from '../../daemon/log.ts'
 import { system } from '../../state/commands.ts'
 import type { Warning } from '../../state/rows/cluster.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { isSameEpisode, openWarnings } from '../../state/rules/warnings.ts'
 import { period } from '../../time/time-scale.ts'
 import { aboutCertificate } from '../cluster/warnings.ts'
@@ -40,7 +39,6 @@ export function startWarningWatch({ cluster, log, historyOf, now = Date.now }: W
   }
 
   async function work(): Promise<void> {
-    if (!supportsLevel(cluster.state(), 3)) return
     const disks = await readDueHistories()
     // A new leader may not have applied the last warnings of the previous one.
     await cluster.barrier()

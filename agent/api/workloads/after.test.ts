@@ -18,7 +18,6 @@ let runner: ControllerRunner
 
 beforeEach(async () => {
   world = await World.create(2)
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
   for (const { name } of [ana, bob]) world.addUser(name)
   services = createServices(world.deps())
   const controllers = [services.afterController, services.flowController]
@@ -116,7 +115,6 @@ it('refuses a dependency that is unknown, unreadable or cannot succeed', async (
   // Slurm ignores a failed dependency that it has purged from memory (desihub/desispec#1727).
   world.log.propose({ type: 'workloads.archive', ids: [llama] }, system)
   expect(await refusal({})).toBe('llama (exp-llama) was stopped')
-  world.report('node-2', { state_level: 2 })
   expect(await refusal({})).toContain('version 0.4')
 })
 

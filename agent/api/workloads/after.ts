@@ -13,7 +13,6 @@ import type { Controller } from '../../controllers/controller.ts'
 import { awaitedBy, endStateOf, failureReason, firstActive, waitingReason } from '../../state/awaited.ts'
 import { type CommandOf, system } from '../../state/commands.ts'
 import { workloadRefs } from '../../state/references.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { withinSession } from '../../state/session-login.ts'
 import { userActorOf } from '../../state/user-ids.ts'
@@ -36,10 +35,6 @@ export async function resolveAfter(
   refs: readonly string[],
 ): Promise<string[]> {
   await deps.cluster.barrier()
-  if (!supportsLevel(deps.cluster.state(), 3))
-    throw new ProblemError('conflict', 'Waiting for another job needs version 0.4 on all nodes.', {
-      hint: 'Try again when the upgrade has finished.',
-    })
   const ids: string[] = []
   for (const [at, ref] of refs.entries()) {
     const refuse = (why: string, hint = 'Choose a job from `submarine ps -a`.') =>

@@ -15,7 +15,6 @@ import { hasImage, imageFor, isImageMissing } from '../../state/images.ts'
 import { isBuilt } from '../../state/kernels.ts'
 import { buildsOf } from '../../state/references.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { delegateOf } from '../../state/user-ids.ts'
 import { queueOf } from '../../state/workloads.ts'
@@ -72,10 +71,6 @@ export function actingOwner(state: State, actor: Actor, { name, owner }: Job): A
 }
 
 function checkSupported(state: State, { name, spec }: Job, { queue }: JobChanges): void {
-  if (!supportsLevel(state, 3))
-    throw new ProblemError('conflict', 'Retrying or changing a job needs version 0.4 on all nodes.', {
-      hint: 'Try again when the upgrade has finished.',
-    })
   const hint = 'Submit it again with `submarine experiment rerun`.'
   if (spec.cluster)
     throw new ProblemError(

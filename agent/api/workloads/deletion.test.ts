@@ -20,7 +20,6 @@ let upload: string
 
 beforeEach(async () => {
   world = await World.create(2)
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
   for (const { name } of [ana, bob]) world.addUser(name)
   services = createServices(world.deps())
   upload = world.uploadTree({ 'train.py': 'pass' })
@@ -211,12 +210,6 @@ describe('experiment deletion', () => {
       return world.cluster.propose(command, actor)
     })
     await empty()
-    expect(await categories()).toEqual([])
-  })
-
-  it('deletes permanently while a node runs an older version', async () => {
-    world.report('node-2', { state_level: 2 })
-    expect(await remove('train')).toMatchObject({ objects: [{ action: 'delete' }], trash: [] })
     expect(await categories()).toEqual([])
   })
 })

@@ -6,7 +6,6 @@ import { readFamily, recall } from '../../cluster/recall.ts'
 import type { Command, ResultOf } from '../../state/commands.ts'
 import { itemsOfTask, itemsOfTrash } from '../../state/replicated-content.ts'
 import { workloadVersion } from '../../state/rules/status.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { checkDeletable, checkEnded, trashedOutputsOf } from '../../state/rules/workload-deletion.ts'
 import type { Archived, TrashRow, WorkloadRow } from '../../state/state.ts'
 import { storedBytesOf } from '../../state/storage-totals.ts'
@@ -42,9 +41,8 @@ export async function planExperimentDeletion(
   const records = await readFamily(cluster, root.id)
   const family = rowsOf(records)
   checkEnded(family)
-  const hasTrash = supportsLevel(cluster.state(), 3)
   // A build is a cache, which is filled again when it is needed.
-  const trash = hasTrash && !permanent && !root.build
+  const trash = !permanent && !root.build
   const outputs = trashedOutputsOf(cluster.state(), family)
   return {
     objects: [
@@ -68,7 +66,7 @@ export async function planExperimentDeletion(
         flows: isForced ? await flowsReading(cluster, root, family) : [],
       }
       const command = { type: 'workload.delete', id: root.id, if_version: ifVersion } as const
-      const entry = await proposeLive(cluster, actor, family, { ...command, ...(hasTrash && { plan }) })
+      const entry = await proposeLive(cluster, actor, family, { ...command, plan })
       return entry ? [entry] : []
     },
   }

@@ -15,7 +15,6 @@ let experiments: ExperimentService
 
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 3 })
   world.log.liveness.set('node-1', { liveness: 'ready', silent_ms: 0, usage: null })
   for (const { name } of [ana, bob]) world.addUser(name)
   world.log.propose({ type: 'queue.put', name: 'short', change: { max_runtime_seconds: 3600 } }, admin)

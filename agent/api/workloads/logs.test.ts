@@ -54,7 +54,6 @@ describe('log reading', () => {
   })
 
   it('records an event for a log whose end could not be saved', async () => {
-    for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 3 })
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     world.finish(task, { log_truncated: true })

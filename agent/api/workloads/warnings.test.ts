@@ -18,7 +18,7 @@ const digestNow: DigestNow = async (_, warn) => {
 }
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { runtimes: ['docker'], default_image: null, state_level: 4 })
+  world.report('node-1', { runtimes: ['docker'], default_image: null })
   services = createServices(world.deps(undefined, { digestNow }))
   isDown = false
 })

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DiskStore, EMPTY_CONF, levelDisk } from '../../../raft/index.ts'
+import { stateLevel } from '../../daemon/version.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import { createCa, createKeyAndRequest, signNode } from '../../pki/crypto/ca.ts'
 import { checkUnused, initFolder } from '../../store/data-directory/data-folder.ts'
@@ -56,7 +57,7 @@ export async function foundCluster({
       ca: ca.cert,
       sealed_ca_key: seal(clusterKey, ca.key, caKeyContext(id)),
       admin: { name: 'admin', password_hash: await hashPassword(password), ...once },
-      node: { name, address },
+      node: { name, address, state_level: stateLevel },
     },
   }
   await initFolder(data, {

@@ -14,6 +14,7 @@ import {
 } from '../../../contract/index.ts'
 import { tlsEndpoint } from '../../net/host-port.ts'
 import { fingerprint, memberOf } from '../../pki/crypto/ca.ts'
+import { stateLevel } from '../../daemon/version.ts'
 import { type JoinTicket, parseJoinToken } from './token.ts'
 
 export interface Joiner {
@@ -84,12 +85,21 @@ async function askOne(
 ): Promise<JoinReply> {
   const signal = AbortSignal.timeout(timeoutMs)
   const ca = await pinnedCa(ticket, address, signal)
-  const body: JoinRequest = { secret: ticket.secret, ...joiner }
+  const body: JoinRequest = { secret: ticket.secret, ...joiner, state_level: stateLevel }
   const [status, answer] = await post(address, ca, JSON.stringify(body), signal)
   if (status !== 201) {
     const problem = Problem.safeParse(answer)
     if (!problem.success) throw new ProblemError('internal', `Unexpected response: HTTP ${status}.`)
     const { code, detail, title, hint } = problem.data
+    // Version 0.4 rejects the field that it does not know.
+    if (code === 'invalid_request' && JSON.stringify(answer).includes('state_level'))
+      throw new ProblemError(
+        'unsupported',
+        'Cannot join: the cluster runs an older version than this host.',
+        {
+          hint: 'Finish the upgrade of the cluster first, or add the host with `submarine cluster join`.',
+        },
+      )
     throw new ProblemError(code, detail ?? title, { hint })
   }
   const reply = JoinReply.safeParse(answer)

@@ -7,6 +7,7 @@ import type {
   ProblemError,
   Resources,
 } from '../../../contract/index.ts'
+import { stateLevel } from '../../daemon/version.ts'
 import { apply } from '../../state/apply.ts'
 import type { Command, TaskReport } from '../../state/commands.ts'
 import type { State } from '../../state/state.ts'
@@ -99,7 +100,7 @@ export function cluster(
       replica.do({ type: 'joinToken.create', sha256: `t${n}`, expires_at: '2027-01-01T00:00:00.000Z' })
       replica.do({ type: 'node.join', token_sha256: `t${n}`, name: `host-${n}`, address: `h${n}:7460` })
     }
-    const { model = 'A100', shared = false, state_level, ...resources } = of
+    const { model = 'A100', shared = false, state_level = stateLevel, ...resources } = of
     const devices = Array.from({ length: count }, (_, index): Gpu => ({
       uuid: `GPU-${n}-${index}`,
       index,
@@ -117,7 +118,7 @@ export function cluster(
         runtimes: ['docker'],
         default_image: 'base',
         gpus: devices,
-        ...(state_level && { state_level }),
+        state_level,
       } as unknown as Inventory,
       allocatable: { cpu: 64, memory: 256 * GiB, disk: 100 * GiB, ...resources, gpu: count },
     })

@@ -4,7 +4,6 @@ import { permits, ProblemError } from '../../../contract/index.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { projectKind } from '../../../contract/kinds/project.ts'
 import { authorize, mayKnowResource } from '../../api/access/authorize.ts'
-import { checkDependants } from '../../api/deletion/plan.ts'
 import { ResourceService } from '../../api/resources.ts'
 import { type Caller, callerMay, confinedError, reaches } from '../../api/tracking/caller.ts'
 import { applyDespiteRunning } from '../../api/tracking/deletion.ts'
@@ -117,10 +116,7 @@ const deleteExperiment = route('project:edit', id, async ({ experiment_id }, con
   const row = entryInTrash(context, experiment_id) ? undefined : await editable(context, experiment_id)
   if (!row || row.spec.archived) throw notFound(`Active experiment ${experiment_id}`)
   const plan = await new ProjectService(context.deps).planDeletion(deleter(context.caller), row.id, {})
-  if (plan.objects[0]?.action === 'trash') return void (await applyDespiteRunning(plan))
-  // Clients expect to be able to restore an experiment, also while an older node has no trash.
-  checkDependants(plan.dependants, { force: true })
-  await update(context, experiment_id, () => ({ archived: true }))
+  await applyDespiteRunning(plan)
 })
 
 const restoreExperiment = route('project:edit', id, async ({ experiment_id }, context) => {

@@ -1,8 +1,6 @@
 import { z } from 'zod'
 import { message } from '../../../contract/messages/cluster.ts'
-import { system } from '../../state/commands.ts'
 import { notificationsOf } from '../../state/rules/notify.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { parse } from '../mlflow/route.ts'
 import { type Context, now, placeOf, runIdOf } from './context.ts'
 import { progressOf } from './row-writer.ts'
@@ -47,10 +45,9 @@ export class Alerts {
       const notice = message('notification.alert', { run: run.name, severity, title, text })
       const alert = { owner, text: notice, at: new Date(time).toISOString() }
       // A task's writes wait on its node's disk while there is no leader.
-      const sending = supportsLevel(deps.cluster.state(), 3)
-        ? runs.write(caller, { type: 'media', id: run.id, entries: [], alert })
-        : deps.cluster.propose({ type: 'notification.alert', owner, text: notice }, system)
-      await sending.catch((error: Error) => warnings.add(`sending the alert ${title}`, error.message))
+      await runs
+        .write(caller, { type: 'media', id: run.id, entries: [], alert })
+        .catch((error: Error) => warnings.add(`sending the alert ${title}`, error.message))
     }
     await warnings.save(context, run.id)
   }

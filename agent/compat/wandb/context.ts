@@ -16,7 +16,6 @@ import {
 import type { RunQueries } from '../../api/tracking/queries.ts'
 import type { RunService } from '../../api/tracking/runs.ts'
 import { allProjects, projectByNumber, type ProjectRow, titleOf, ownProject } from '../../state/projects.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Manifests } from './manifests.ts'
 import type { RunLists } from './run-lists.ts'
@@ -55,11 +54,9 @@ export interface QueryContext extends Context {
   readonly readsNaN: boolean
 }
 
-/** Returns the caller. Throws ProblemError `forbidden`, or `unsupported` during an upgrade from 0.2. */
+/** Returns the caller. Throws ProblemError `forbidden`. */
 export function wandbCaller({ deps }: WandbServices, actor: Actor, action: Action): Caller {
-  const caller = callerOf(deps.cluster.state(), actor, action)
-  if (supportsLevel(deps.cluster.state(), 2)) return { ...caller, logger: 'wandb' }
-  throw unsupported('wandb while a node runs version 0.2', 'Ask an admin to finish the upgrade.')
+  return { ...callerOf(deps.cluster.state(), actor, action), logger: 'wandb' }
 }
 
 /** A project as the client names it. */

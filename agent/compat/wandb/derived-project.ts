@@ -20,7 +20,7 @@ export async function placeOfRun(
   const code = context.caller.job?.workload.spec.code
   const root = posix.join('/code', code?.directory ?? '')
   if (!code?.git || !`${given.project}-`.startsWith(`${posix.basename(root)}-`)) return given
-  // A run that began under the given name, as in version 0.3, continues there.
+  // A run that began under the given name continues there.
   if (await existingRun(context, given, name)) return given
   const place = { ...given, project: projectOfJob(context.caller, given) }
   if ([posix.basename(root), derivedName(root, program ?? '')].includes(given.project)) return place

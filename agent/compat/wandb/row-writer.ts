@@ -2,7 +2,6 @@ import { hash } from 'node:crypto'
 import { xAxisTag } from '../../../contract/tracking/run.ts'
 import { senderOf } from '../../api/tracking/caller.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Field } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import { membersOf, objectText } from '../../tracking/wandb/json-text.ts'
@@ -78,7 +77,7 @@ export class RowWriter {
     this.#context = context
     this.#run = run
     this.#progress = progressOf(run)
-    const sender = senderOf(context.deps.cluster.state(), context.caller)
+    const sender = senderOf(context.caller)
     if (
       sender?.continues &&
       sender.task === run.job?.task &&
@@ -103,7 +102,6 @@ export class RowWriter {
     let isShared = this.#noteRequest(lines)
     const last = new Map<string, number | undefined>()
     const withGlobalStep: string[] = []
-    const storesRows = supportsLevel(this.#context.deps.cluster.state(), 3)
     await this.#eachRow(lines, async (row, line, text) => {
       // Several processes that share a run leave the step to the server.
       const hasStep = Number.isSafeInteger(row._step)
@@ -116,7 +114,7 @@ export class RowWriter {
       if (this.#progress.importedUntil) this.#progress.importedUntil = time
       const values = this.#valuesOf(row)
       isShared ||= !hasStep && values.size > 0
-      if (storesRows && hasStep && values.size) {
+      if (hasStep && values.size) {
         const keys = [...values.keys(), ...Object.keys(row).filter((key) => !values.has(key))]
         const json = step === given ? text : objectText(membersOf(text).set('_step', String(step)))
         this.#queue.rows.add(step, time, keys, json)

@@ -7,7 +7,6 @@ import { hasBegun } from '../../state/rules/loss.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads.ts'
 import { leaseLength } from '../../time/time-scale.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 /**
  * A safety margin on top of the lease and grace period. It covers clock drift (5% at the shortest usual lease) and a
@@ -46,7 +45,7 @@ export function awaitsReplacement(state: State, lost: Lost): boolean {
   const row = task && state.workloads.get(task.workload)
   if (!row || lost.unstarted || task.evict || row.stop_requested) return false
   // Replicas and builds have no work of a user to lose, and their controllers count on the loss.
-  return (lost.resumes !== undefined || row.kind === 'experiment') && supportsLevel(state, 3)
+  return lost.resumes !== undefined || row.kind === 'experiment'
 }
 
 function lossOf(
@@ -76,5 +75,5 @@ function lossOf(
   return { ...lost('lease'), resumes: task.resumes ?? 0 }
 }
 
-/** Returns the longest grace period that the task's node may apply. Version 0.2 stops a task instead of pausing it. */
+/** Returns the longest grace period that the task's node may apply. */
 const graceOf = (task: TaskRow, usual: number) => Math.max(usual, task.evict?.grace_seconds ?? 0)

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest'
-import type { Inventory } from '../../../contract/index.ts'
 import { cluster, GiB, hour, type Replica } from '../../cluster/testing/replica.ts'
 import { ClusterIndex, finish } from '../../scheduler/cluster-index.ts'
 import { plan, planSteps } from '../../scheduler/plan.ts'
@@ -11,13 +10,8 @@ import { awaitsReplacement, lossesDue } from './losses.ts'
 type Spec = Parameters<Replica['submit']>[1]
 let replica: Replica
 
-function setUp(gpus: number[], state_level = 3): void {
+function setUp(gpus: number[]): void {
   replica = cluster(gpus)
-  const nodes = replica.state.nodes.map((row) => ({
-    ...row,
-    inventory: { ...row.inventory, state_level } as Inventory,
-  }))
-  replica.state = { ...replica.state, nodes }
   replica.do({ type: 'user.create', name: 'ana', role: 'member', password_hash: 'x' })
   const content = { team: null, description: '', spec: { size: GiB } }
   replica.do({ type: 'resource.put', kind: 'volume', id: 'ana/data', version: 1, ...content })
@@ -111,13 +105,6 @@ describe('an attempt on an unreachable node', () => {
     replica.do({ type: 'workload.stop', id: 'job' })
     lead()
     expect(tasksOf('job')).toEqual(['Stopped 1 node-1'])
-  })
-
-  it('is queued again while a node runs an older version', () => {
-    setUp([1, 0, 0], 2)
-    run('job', ['1-0'])
-    lead()
-    expect(tasksOf('job')).toEqual(['Pending'])
   })
 
   it('is replaced independently of the other tasks of its array', () => {

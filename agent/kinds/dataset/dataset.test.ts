@@ -192,7 +192,6 @@ describe('datasets', () => {
   })
 
   test('a dataset shares the blobs of outputs, outlives them, and is not granted by its manifest', async () => {
-    for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
     const { id } = await submit(ana, {})
     world.run(id)
     world.finish(`${id}-worker-0`, { artifacts: world.keep({ 'd/a': 'a'.repeat(5000), 'd/b': 'b' }) })
@@ -211,7 +210,6 @@ describe('datasets', () => {
   })
 
   test('a manifest that the quota refuses stays on no node', async () => {
-    for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
     const { id } = await submit(ana, {})
     world.run(id)
     world.finish(`${id}-worker-0`, { artifacts: world.keep({ a: 'a'.repeat(5000) }) })

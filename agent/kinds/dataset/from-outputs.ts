@@ -9,7 +9,6 @@ import type { findOutput } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster/recall.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
 import { isCheapCopy } from '../../state/rules/storage.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { Provisional } from '../../store/blobs/provisional.ts'
 import { paidBytes } from '../../store/quota/measure.ts'
 
@@ -18,7 +17,7 @@ type Warnings = ReturnType<OutputsCopy['warnings']>
 
 /**
  * Returns a tree of the actor's that outlives the experiment, and shares the blobs of its outputs. The files are copied
- * only if they have left the nodes for a storage, or while a node has version 0.3. Throws ProblemError.
+ * only if they have left the nodes for a storage. Throws ProblemError.
  */
 export async function treeFromOutputs(
   deps: ServiceDeps,
@@ -35,7 +34,7 @@ export async function treeFromOutputs(
       ...part.warnings(),
     }
   }
-  if (sources.some(({ tree }) => isOnStorage(tree)) || !supportsLevel(cluster.state(), 3)) return copy()
+  if (sources.some(({ tree }) => isOnStorage(tree))) return copy()
   checkDailyUploads(deps, actor)
   const added = new Provisional(blobs)
   const { manifest, files, bytes } = await writeManifest(added, part)

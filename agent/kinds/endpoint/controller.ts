@@ -17,7 +17,6 @@ import {
   scaledDown,
   trafficOf,
 } from '../../state/endpoints.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 
 /** The leader's knowledge of an endpoint's requests on all gateways. Times are wall-clock ms. */
@@ -68,7 +67,7 @@ export const endpointController = (loads: Loads, follow: (id: string) => Promise
     if (!row) return { commands: replicas.filter(hasEnded).map(deletion) }
     // The replicas are decided in the next round, which the change of the status triggers.
     const update = statusUpdate(state, row, replicas)
-    const isInspected = update?.type === 'endpoint.follow' && needsInspection(state, row)
+    const isInspected = update?.type === 'endpoint.follow' && needsInspection(row)
     if (update && !isInspected) return { commands: [update] }
     const load = loads.of(id)
     const live = replicas.filter(isLive)
@@ -88,8 +87,7 @@ export const endpointController = (loads: Loads, follow: (id: string) => Promise
   },
 })
 
-const needsInspection = (state: State, row: EndpointRow) =>
-  !!revisionOf(row, row.status.target)?.template.fingerprint && supportsLevel(state, 2)
+const needsInspection = (row: EndpointRow) => !!revisionOf(row, row.status.target)?.template.fingerprint
 
 const hasEnded = ({ state }: Replica) => state === 'failed' || state === 'stopped'
 const isReady = ({ state }: Replica) => state === 'ready'

@@ -1,12 +1,11 @@
 import type { RoleSpec } from '../../../contract/index.ts'
-import { gpuFraction, type MemoryUse, totalBytes } from '../../../contract/serving/memory.ts'
+import { type MemoryUse, totalBytes } from '../../../contract/serving/memory.ts'
 import { present } from '../../api/present.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Template } from '../../state/state.ts'
 import { refusal } from './refusal.ts'
 import { usesRuntime } from './served-model.ts'
 import { measuresContext, notesOf, tooLarge } from './sizing/advice.ts'
-import { defaultCpus, devicesOf } from './sizing/capacity.ts'
+import { defaultCpus } from './sizing/capacity.ts'
 import { MiB, type Sizing } from './sizing/estimator.ts'
 import { LlamaEstimator } from './sizing/llama.ts'
 import { contextNear, MemoryPlan, memoryStep } from './sizing/plan.ts'
@@ -37,7 +36,7 @@ export function sizedFor(sizing: Sizing): Sized {
   const memory = given ?? Math.min(limit, Math.max(1, Math.ceil(totalBytes(host) / memoryStep)) * memoryStep)
   const perGpu =
     plan.device && !role.gpu?.mig && Math.min(plan.gpuLimit, Math.ceil(totalBytes(gpu) / MiB) * MiB)
-  const fraction = fractionOf(sizing)
+  const fraction = role.gpu?.share && !sizing.spec.cluster ? '{gpu_fraction}' : undefined
   const isLimited = needsUnifiedLimit(sizing)
   // Repacked weights are copies, which the kernel cannot drop and read again.
   const paging = totalBytes(bare) > memory && { LLAMA_ARG_REPACK: '0' }
@@ -89,13 +88,4 @@ function checkMemory(plan: MemoryPlan, host: MemoryUse, gpu: MemoryUse): void {
     throw tooLarge(plan, 'gpu', gpu)
   const needed = hostMemory.given === undefined ? totalBytes(host) : role.resources.gpu ? 0 : minBytes(host)
   if (needed > hostMemory.limit) throw tooLarge(plan, 'host', host)
-}
-
-/** Returns the fraction of a shared GPU that the runtime may use. Nodes of version 0.3 cannot fill in the placeholder. */
-function fractionOf(sizing: Sizing): string | undefined {
-  const share = sizing.role.gpu?.share
-  if (!share || sizing.spec.cluster) return undefined
-  return supportsLevel(sizing.state, 3)
-    ? '{gpu_fraction}'
-    : gpuFraction(share, devicesOf(sizing).at(-1)?.bytes)
 }

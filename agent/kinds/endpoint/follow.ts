@@ -9,7 +9,7 @@ import { checkDelegatedModels } from './rules/revisions.ts'
 import { fingerprintOf, inspectModel, type ServedModel } from './served-model.ts'
 import { templateOf } from './template.ts'
 
-/** Version 0.3 stored no estimate, and hashed other fields, so the model of such a revision is inspected again. */
+/** An old revision has no estimate, and a hash of other fields, so its model is inspected again. */
 async function currentFingerprint(
   { template, model, refused }: Revision,
   inspect: (model: NonNullable<Revision['model']>) => Promise<ServedModel>,

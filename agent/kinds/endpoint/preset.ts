@@ -1,12 +1,11 @@
 // The `transformers` runtime has no image of its own. Its packages are a preset, which is built once for each user.
-import { type Actor, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
+import type { Actor, RoleSpec, WorkloadSpec } from '../../../contract/index.ts'
 import type { Kernel } from '../../../contract/kernels/kernel.ts'
 import { presets } from '../../../contract/kernels/presets.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { runtimeFor } from '../../scheduler/fit.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { withDefaultImage } from '../environment/default-image.ts'
 
 /**
@@ -22,8 +21,6 @@ export async function withPreset(
 ): Promise<{ spec: WorkloadSpec; preset?: Kernel }> {
   if (runtime.name !== 'transformers') return { spec }
   const state = deps.cluster.state()
-  if (!supportsLevel(state, 2))
-    throw new ProblemError('conflict', 'Runtime transformers cannot be used until all nodes are upgraded.')
   const server = { ...(spec.roles['server'] as RoleSpec) }
   const hasGpus = server.resources.gpu > 0
   if (source.environment || runtime.environment || runtime.image || (hasGpus && runtime.gpu_image))

@@ -47,7 +47,6 @@ beforeEach(async () => {
   for (const name of ['ana', 'ben']) sim.world.addUser(name)
   for (const node of ['node-1', 'node-2'])
     sim.world.report(node, {
-      state_level: 2,
       default_image: null,
       runtimes: ['docker'],
       gpus: [{ uuid: node, index: 0, vendor: 'nvidia', model: 'L4', memory: 24 * GiB }],
@@ -296,7 +295,7 @@ describe('moving the alias of an inspected model', () => {
     expect(sim.view('chat')).toMatchObject({ stable_revision: 3, model_task: 'chat', protocols: ['openai'] })
   })
 
-  test('keeps a template of version 0.3, whose fingerprint covers other fields', async () => {
+  test('keeps an old template, whose fingerprint covers other fields', async () => {
     const [first] = sim.row('chat').status.revisions as [Revision]
     const { estimate: _, ...template } = { ...first.template, fingerprint: 'of-0.3' }
     await register('m', below('checkpoint-4', classifier))

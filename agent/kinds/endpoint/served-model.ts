@@ -115,7 +115,7 @@ export async function inspectModel(
 }
 
 /**
- * A directory of checkpoints has the format `other`, and so has an adapter that version 0.2 registered. A runtime that an
+ * A directory of checkpoints has the format `other`, and so has an adapter in an old row. A runtime that an
  * admin has added for that format gets the files as they are.
  */
 export const mayBeDirectory = ({ runtime = 'vllm' }: Deployment, { format }: ServedModel): boolean =>

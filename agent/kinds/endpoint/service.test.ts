@@ -78,7 +78,6 @@ test("retains the code of an endpoint's earlier revision for a rollback", async 
 })
 
 test('each revision of an endpoint installs the project in its code, unless its runtime runs no code', async () => {
-  for (const id of sim.state.nodes.keys()) sim.world.report(id, { state_level: 2 })
   const filesFor = async (files: Record<string, string>, fields: object = { script: 'serve.py' }) => {
     const code = { upload: sim.world.uploadTree({ 'serve.py': '', 'requirements.txt': 'six', ...files }) }
     await sim.serve('chat', { command: undefined, environment: { image: 'python:3.12' }, code, ...fields })

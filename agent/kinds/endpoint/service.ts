@@ -21,8 +21,6 @@ import { inspectModel } from './served-model.ts'
 import { templateOf } from './template.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { notAdopted } from '../../state/rules/resources.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
-import type { State } from '../../state/state.ts'
 
 /** A command that a user sends, without the endpoint's ID. */
 type Change<C = EndpointCommand> = C extends { type: `endpoint.${'edit' | 'rollback' | 'restart'}` }
@@ -81,12 +79,7 @@ export class EndpointService extends ResourceService<'endpoint'> {
       ...(requested.base_model && model?.base && { base_model: model.base.ref }),
     }
     const template = await templateOf(this.#deps, actor, { id, owner, team, source, model })
-    const alias_by = aliasEditor(
-      this.#deps.cluster.state(),
-      before as EndpointRow | undefined,
-      userOf(actor),
-      source,
-    )
+    const alias_by = aliasEditor(before as EndpointRow | undefined, userOf(actor), source)
     const data: Release = {
       template: { ...template, ...(alias_by && { alias_by }) },
       model: model ? { id: model.id, version: model.version, file: model.file } : null,
@@ -96,15 +89,9 @@ export class EndpointService extends ResourceService<'endpoint'> {
 }
 
 /** Returns the user who has chosen the alias that a deployment follows. */
-function aliasEditor(
-  state: State,
-  row: EndpointRow | undefined,
-  user: string,
-  { model }: Deployment,
-): string | undefined {
+function aliasEditor(row: EndpointRow | undefined, user: string, { model }: Deployment): string | undefined {
   if (!model || /@\d+$/.test(model)) return undefined
-  // An agent of version 0.3 would take the new field for a new revision.
-  if (!row || user === row.owner) return supportsLevel(state, 3) ? user : undefined
+  if (!row || user === row.owner) return user
   return model === row.spec.model ? revisionOf(row, row.status.target)?.template.alias_by : user
 }
 

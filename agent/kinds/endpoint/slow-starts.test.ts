@@ -23,7 +23,7 @@ async function serving(more: object = {}): Promise<Simulation> {
   const sim = await Simulation.create(2)
   for (const at of [1, 2]) {
     const gpus = [{ uuid: `GPU-${at}`, model: 'L4', memory: 24 * 1024 ** 3 } as Gpu]
-    sim.world.report(`node-${at}`, { gpuIds: [`GPU-${at}`], gpus, state_level: 3 })
+    sim.world.report(`node-${at}`, { gpuIds: [`GPU-${at}`], gpus })
   }
   sim.train('first')
   sim.run(2)

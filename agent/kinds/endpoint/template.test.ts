@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { type Actor, normalImage } from '../../../contract/index.ts'
+import type { Actor } from '../../../contract/index.ts'
 import { defaultSettings, type Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ModelFormat } from '../../../contract/kinds/model.ts'
 import { admin, World } from '../../api/testing/world.ts'
@@ -29,7 +29,6 @@ function report(runtimes: ('docker' | 'process')[]) {
   world.report('node-1', {
     runtimes,
     default_image: null,
-    state_level: 2,
     gpus,
     gpuIds: gpus.map(({ uuid }) => uuid),
     allocatable,
@@ -134,28 +133,6 @@ test("builds the transformers preset once for a user's endpoints, unless they ha
   onTestFinished(() => report(['docker']))
   await services.environmentDefaults.set(ana, 'user', null)
   expect(await kernelsOf({})).toBeUndefined()
-})
-
-test("uses a runtime's tag of version 0.2 while the cluster has imported only that", async () => {
-  function add(name: string, digit: string) {
-    const image = {
-      digest: `sha256:${digit.repeat(64)}`,
-      media_type: '',
-      manifests: [],
-      names: [normalImage(name)],
-    }
-    world.log.propose(
-      { type: 'image.import', ...image, holders: ['node-1'], created_at: null, replaces: [] },
-      admin,
-    )
-    onTestFinished(() => void world.log.propose({ type: 'image.remove', digest: image.digest }, admin))
-  }
-  const imageOf = async () => (await roleOf({ resources: 'gpu=1' }, model('transformers')))?.image ?? ''
-  const pinned = await imageOf()
-  add('vllm/vllm-openai:latest', '1')
-  expect(await imageOf()).toMatch(/:latest$/)
-  add(pinned, '2')
-  expect(await imageOf()).toBe(pinned)
 })
 
 test('lets an admin edit, add and reset serving runtimes', async () => {

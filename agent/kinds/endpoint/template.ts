@@ -33,7 +33,6 @@ import { refusal } from './refusal.ts'
 import { sizedFor } from './fit.ts'
 import { codeOf, imageMisfit } from './image-fit.ts'
 import { noPromptCache } from './sizing/prompt-cache.ts'
-import { availableImage } from './runtime-image.ts'
 import { withPreset } from './preset.ts'
 import { protocolsOf, withModelOptions } from './model-options.ts'
 import { fingerprintOf, type ServedModel, taskFor, usesRuntime } from './served-model.ts'
@@ -73,14 +72,6 @@ export function planOf(whole: State, actor: Actor, request: DeployRequest): Plan
       '/base_model',
       'only a Hugging Face model that a runtime loads can have a base model',
       'Omit --base-model.',
-    )
-  if ((source.task ?? source.trust_remote_code ?? model?.base) !== undefined && !supportsLevel(whole, 2))
-    throw new ProblemError(
-      'conflict',
-      'Base models, --task and --trust-remote-code need version 0.3 on every node.',
-      {
-        hint: 'Finish the upgrade of the cluster first.',
-      },
     )
   const chosen = chooseRuntime(state, source, model, gpusOf(source))
   const compute = clusterOf(state, actor, request)
@@ -272,8 +263,7 @@ function specOf(
   const { image, ...role } = parsed.spec.roles['worker'] as RoleSpec
   if (runtime.needs_gpu && !role.resources.gpu)
     throw refusal('/resources', `runtime ${runtime.name} needs a GPU`, 'Add --gpu 1, or omit --runtime.')
-  const pinned = (role.resources.gpu > 0 && runtime.gpu_image) || image
-  const own = pinned && availableImage(state, pinned)
+  const own = (role.resources.gpu > 0 && runtime.gpu_image) || image
   const server = {
     ...role,
     ...present({ image: environment ? image : !cluster && hasOnlyProcesses(state) ? undefined : own }),

@@ -11,7 +11,6 @@ import { occupantsOf, usageOf } from '../../state/rules/allocations.ts'
 import { freeOf, nothing } from '../../state/rules/capacity.ts'
 import { meets } from '../../state/rules/constraints.ts'
 import { remainingQuota } from '../../state/rules/quota.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { mayUse } from '../../state/storages.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
@@ -190,8 +189,7 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
   return {
     ...access,
     ...(layer.project?.code && { code: layer.project.code }),
-    // Nodes below level 3 take the kernel's directory from this name, instead of from the command.
-    name: layer.job && supportsLevel(state, 3) ? layer.job : layer.name,
+    name: layer.job || layer.name,
     type: 'script',
     tags: [],
     queue: queue.name,

@@ -10,7 +10,7 @@ export type EnvironmentCommand =
       environment: string | null
       owner: string
       spec: WorkloadSpec
-      /** See `BuildOf.base`. Needs state level 2. */
+      /** See `BuildOf.base`. */
       base?: string | undefined
       reuse?: BuildOf['reuse']
     }

@@ -63,15 +63,11 @@ test('builds a Python environment once for two jobs, and starts them after the b
   expect(row((await submit(ana)).id)?.awaits).toBeUndefined()
 })
 
-test.for([
-  [2, 'project'],
-  [3, 'unet'],
-] as const)('at state level %i, names the package build of a job %s', async ([state_level, name]) => {
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level })
+test('names the package build of a job after the job', async () => {
   await shareEnvironment()
   const { builds, build } = await submit(ben, { name: 'unet', environment: 'ana/lab', kernel })
   // Ana can read the environment's build, and must not learn the name of Ben's job.
-  expect(builds.map((id) => row(id)?.name)).toEqual(['lab', name])
+  expect(builds.map((id) => row(id)?.name)).toEqual(['lab', 'unet'])
   expect(row(build)?.spec.roles['build']?.command.at(-1)).toBe('project')
   expect((await submit(ben, { name: 'vit', environment: 'ana/lab', kernel })).builds).toEqual(builds)
 })

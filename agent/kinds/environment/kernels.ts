@@ -21,7 +21,6 @@ import { imageToRun, isMadeOnHost } from '../../state/images.ts'
 import { environmentSettingsOf, usableBuild } from '../../state/kernels.ts'
 import { resourceOf } from '../../state/references.ts'
 import { meets } from '../../state/rules/constraints.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { NodeRow, ResourceRow, State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { type Base, buildKey, buildSpec, type Layer } from './build-spec.ts'
@@ -186,7 +185,7 @@ async function use({ cluster, actor }: Request, given: Layer, base: Base): Promi
         environment,
         owner,
         spec: buildSpec(state, layer, base),
-        ...(supportsLevel(state, 2) && withEarlierBuild(state, layer, base)),
+        ...withEarlierBuild(state, layer, base),
       },
       actor,
     ))

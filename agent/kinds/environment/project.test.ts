@@ -8,7 +8,6 @@ let world: World
 let services: Services
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 2 })
   services = createServices(world.deps())
 })
 afterEach(async () => {

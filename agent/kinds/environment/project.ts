@@ -1,12 +1,6 @@
 // Turns the project in a run's code, or the packages in its spec, into the run's own kernel.
 import { isDeepStrictEqual } from 'node:util'
-import {
-  type Actor,
-  actorName,
-  ProblemError,
-  type RoleSpec,
-  type WorkloadSpec,
-} from '../../../contract/index.ts'
+import { type Actor, actorName, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
 import { countPackages, type Kernel, needsBuild, packagesOf } from '../../../contract/kernels/kernel.ts'
 import { readCommand } from '../../../contract/kernels/project-command.ts'
 import { type Project, selectProject } from '../../../contract/kernels/project.ts'
@@ -17,7 +11,6 @@ import { present } from '../../api/present.ts'
 import { unsupported } from '../../api/workloads/compute.ts'
 import { runtimeFor } from '../../scheduler/fit.ts'
 import { computeOf } from '../../state/computes.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 import type { Layer } from './build-spec.ts'
 import { type CodeFiles, codeSearches, openCode } from './code-files.ts'
@@ -79,14 +72,6 @@ export async function runLayer(
     }
   const isCovered = !!plan.kernel && isInstalled(plan.kernel)
   if (isCovered && !plan.args.length && !plan.editable && !more.length) return { notes }
-  if (!supportsLevel(state, 2))
-    throw new ProblemError(
-      'conflict',
-      "A project's packages cannot be installed until all nodes are upgraded.",
-      {
-        hint: 'Try again after the upgrade, or use --no-kernel.',
-      },
-    )
   const { upload } = spec.code ?? {}
   // Another user's setup.py must not get this user's credentials, or leave files for their other builds.
   const author = !upload || hasUploaded(state, actor, upload) ? common.author : upload

@@ -13,7 +13,6 @@ let world: World
 let services: Services
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 3 })
   services = createServices(world.deps())
 })
 afterEach(async () => {
@@ -89,11 +88,6 @@ test.each([{ asOf: '2023-02-30' }, { asOf: '2023-11-01T10:00:00' }, { python: '3
     }),
 )
 
-test('refuses a version that a node of 0.3 would ignore', async () => {
-  world.report('node-1', { state_level: 2 })
-  await expect(submit({ python: '3.10' })).rejects.toThrow('0.4 on all nodes')
-})
-
 test.each([{ python: '3.9' }, { file: 'gpu.txt' }])(
   'keeps the date for a step or a resumed run with %j',
   (kernel) =>
@@ -103,7 +97,7 @@ test.each([{ python: '3.9' }, { file: 'gpu.txt' }])(
     }),
 )
 
-test('keeps the key that version 0.3 gave the build of a lock', async () => {
+test('keeps the key of existing builds of a lock', async () => {
   const pyproject = '[project]\nname = "p"\n[dependency-groups]\ndev = []'
   const keys = []
   for (const lock of ['uv.lock', 'poetry.lock']) {

@@ -6,7 +6,6 @@ import { gitRecordPath } from '../../../contract/workload/git-record.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { environmentSettingsOf, usableBuild } from '../../state/kernels.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 import { type Base, buildKey, type Layer } from './build-spec.ts'
 import { codeSearches, openCode } from './code-files.ts'
@@ -15,18 +14,7 @@ import { codeSearches, openCode } from './code-files.ts'
 const maxOffsetMs = 14 * 3600_000
 
 /** Throws ProblemError `invalid_spec` for a date in the future, and `conflict` while a node would ignore the fields. */
-export function checkVersions(
-  { cluster, now = Date.now }: Pick<ServiceDeps, 'cluster' | 'now'>,
-  { python, asOf }: Kernel = {},
-): void {
-  if ((python ?? asOf) && !supportsLevel(cluster.state(), 3))
-    throw new ProblemError(
-      'conflict',
-      'Choosing the Python version or the date of packages needs version 0.4 on all nodes.',
-      {
-        hint: 'Try again when the upgrade has finished.',
-      },
-    )
+export function checkVersions({ now = Date.now }: Pick<ServiceDeps, 'now'>, { asOf }: Kernel = {}): void {
   if (asOf && Date.parse(asOf) > now() + maxOffsetMs)
     throw new ProblemError('invalid_spec', `Cannot install packages as of ${asOf}, which is in the future.`, {
       hint: 'Use an earlier date, or leave out --as-of to get the newest packages.',

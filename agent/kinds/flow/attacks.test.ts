@@ -108,7 +108,6 @@ it('rejects a pipeline or sweep whose child jobs exceed the total limits', async
 it("lets a job call endpoints only with the submitter's consent and scope, on an upgraded cluster", async () => {
   const step = { command: 'true', call_endpoints: true }
   expect(await submit(step, ana)).toContain('needs version 0.3')
-  for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 2 })
   expect(await submit(step, { ...ana, scopes: ['experiment:*'] })).toContain('endpoint:call')
   await put({ experiment: { steps: [{ name: 'a', ...step }] } })
   await services.templates.share(eve, 't', { visibility: 'everyone', shares: [] })

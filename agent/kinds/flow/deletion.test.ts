@@ -14,7 +14,6 @@ let runner: ControllerRunner
 
 beforeEach(async () => {
   world = await World.create(2)
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
   world.addUser('ana')
   services = createServices(world.deps())
   const log = { warn: () => undefined }

@@ -307,9 +307,6 @@ describe('sweeps', () => {
   })
 
   describe('resuming', () => {
-    beforeEach(() => {
-      for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 2 })
-    })
     const retry = (document?: Record<string, unknown>) => services.flows.retry(ana, 'job', document)
     async function stop(...running: string[]) {
       await services.experiments.stop(ana, 'job')
@@ -396,7 +393,6 @@ describe('sweeps', () => {
       }
       let finished: string
       beforeEach(async () => {
-        for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 3 })
         await submit(pipeline())
         for (const name of ['split', 'a.prepare']) await complete(name, { files: { data: '1' } })
         finished = await complete('a.tune.0', { loss: 1 })
@@ -437,7 +433,7 @@ describe('sweeps', () => {
     })
 
     it('counts the GPU-hours of interrupted trials when a sweep is resumed', async () => {
-      world.report('node-1', { gpuIds: ['GPU-1', 'GPU-2'], state_level: 2 })
+      world.report('node-1', { gpuIds: ['GPU-1', 'GPU-2'] })
       await sweep({ parallel: 1, max_gpu_hours: 1.5 }, { resources: 'gpu=1' })
       const first = await start('0')
       await eventually(async () => (await get(first)).stop_requested).toBe(true)
@@ -460,7 +456,6 @@ describe('sweeps', () => {
 })
 
 it("a pipeline's steps inherit the choices for its project, and an SQL step installs nothing", async () => {
-  for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 2 })
   const code = { upload: world.uploadTree({ 'requirements.txt': 'six', 'gpu.txt': 'torch' }) }
   const steps = [
     step('more', { kernel: { with: ['b'] } }),

@@ -4,7 +4,6 @@ import { type Document, formOf } from '../../../contract/flows/document.ts'
 import type { Sweep } from '../../../contract/flows/sweep.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { childrenOf, isFlow, replacedChildrenOf } from '../../state/flows.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { ChildOf, State } from '../../state/state.ts'
 import { invalidSpec } from '../template/expand.ts'
 import type { Flow } from './driver.ts'
@@ -21,10 +20,6 @@ const changedField = (before: Sweep | undefined, next: Sweep | undefined) =>
 export function checkResumable(state: State, id: string, next: Sweep, now: number): void {
   const row = state.workloads.get(id)
   if (!isFlow(row) || !row.spec.sweep) return
-  if (!supportsLevel(state, 2))
-    throw new ProblemError('conflict', 'Resuming a sweep needs version 0.3 on all nodes.', {
-      hint: 'Try again when the upgrade has finished.',
-    })
   const before = row.spec.sweep
   const changed = changedField(before, next)
   if (changed)
@@ -51,7 +46,7 @@ export async function resumeStep(
   name: string,
   document: Document,
 ): Promise<'resumed' | Pick<ChildOf, 'restarted'>> {
-  if (formOf(document) === 'spec' || !supportsLevel(state, 3)) return {}
+  if (formOf(document) === 'spec') return {}
   const earlier = replacedChildrenOf(state, row.id)
     .filter(({ child, flow }) => flow && child.name === name)
     .sort((a, b) => Date.parse(a.created_at) - Date.parse(b.created_at))
@@ -67,7 +62,7 @@ export async function resumeStep(
   if (field) return { restarted: { earlier: earlier.id, field } }
   if (sweep) checkResumable(state, earlier.id, sweep, now())
   await cluster.propose(
-    { type: 'workload.retry', id: earlier.id, flow: flowToStore(state, flow), code, ...(sweep && { sweep }) },
+    { type: 'workload.retry', id: earlier.id, flow: flowToStore(flow), code, ...(sweep && { sweep }) },
     actor,
   )
   return 'resumed'

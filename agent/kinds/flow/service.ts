@@ -22,7 +22,6 @@ import type { FlowOf } from '../../state/state.ts'
 import { authorize, experimentFor, findExperiment, isOthersName } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { actingOwner } from '../../api/workloads/changes.ts'
 import { retryJob, type RetryRequest } from '../../api/workloads/retry.ts'
 import { viewOf } from '../../api/workloads/submit.ts'
@@ -140,10 +139,10 @@ export class FlowService {
     const hint = `Use \`submarine experiment ${parent ? `retry ${parent}` : `rerun ${id}`}\`.`
     const isOwner = owner === userOf(actor)
     actingOwner(cluster.state(), actor, { name, owner, spec })
-    if (!isOwner && (corrected || !supportsLevel(cluster.state(), 3)))
+    if (!isOwner && corrected)
       throw new ProblemError(
         'forbidden',
-        `Permission denied: only ${owner} can ${corrected ? 'change' : 'retry'} ${name}, because its ${spec.sweep ? 'trials' : 'steps'} run as that user.`,
+        `Permission denied: only ${owner} can change ${name}, because its ${spec.sweep ? 'trials' : 'steps'} run as that user.`,
         { hint },
       )
     if (!before || parent)
@@ -159,7 +158,7 @@ export class FlowService {
       flow: fresh,
       spec: { code, sweep },
     } = flowOf(actor, document, corrected ? undefined : !!before.by_session)
-    const flow = (corrected ?? before.reads_job_scripts) ? flowToStore(cluster.state(), fresh) : fresh
+    const flow = (corrected ?? before.reads_job_scripts) ? flowToStore(fresh) : fresh
     await recallChildren(cluster, id)
     if (sweep) checkResumable(cluster.state(), id, sweep, now())
     // An admin must not widen the scopes that the owner gave it.

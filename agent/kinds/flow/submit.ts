@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import {
   type Actor,
   type Experiment,
@@ -13,7 +12,7 @@ import { Code } from '../../../contract/data/sources.ts'
 import { Document, formOf, pickFields, unwrap, uploadsIn } from '../../../contract/flows/document.ts'
 import { sessionLimitsOf, userOf } from '../../api/access/actors.ts'
 import { invalidSpec } from '../template/expand.ts'
-import type { FlowOf, State } from '../../state/state.ts'
+import type { FlowOf } from '../../state/state.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { type ServiceDeps, spacePatienceMs } from '../../api/context.ts'
 import {
@@ -29,7 +28,6 @@ import {
 } from '../../api/workloads/submit.ts'
 import { readSweep, stepsOf } from './documents.ts'
 import { located, Preparation } from './prepare.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 /** Submits a pipeline, a sweep or the call of a template. Throws ProblemError. */
 export async function submitDocument(
@@ -98,7 +96,7 @@ export async function submitPrepared(
     id: newId(now()),
     owner,
     spec,
-    flow: flowToStore(cluster.state(), flow),
+    flow: flowToStore(flow),
     ...options.lineage,
     ...(idempotency && { idempotency }),
   }
@@ -106,18 +104,7 @@ export async function submitPrepared(
   return viewOf(cluster.state(), id)
 }
 
-/** A leader of version 0.3 would refuse `job_script`, so during an upgrade a flow with that field is stored as 0.3 does. */
-export function flowToStore(state: State, flow: FlowOf): FlowOf {
-  const document = supportsLevel(state, 3) ? flow.document : withoutJobScript(flow.document)
-  return isDeepStrictEqual(document, flow.document)
-    ? { ...flow, reads_job_scripts: true }
-    : { ...flow, document }
-}
-
-const withoutJobScript = ({ job_script: _, ...document }: Document): Document =>
-  Array.isArray(document.steps)
-    ? { ...document, steps: (document.steps as Document[]).map(withoutJobScript) }
-    : document
+export const flowToStore = (flow: FlowOf): FlowOf => ({ ...flow, reads_job_scripts: true })
 
 const Head = ExperimentInput.pick({
   name: true,

@@ -13,7 +13,6 @@ export interface ResourceMove extends Move {
   readonly is_name_taken: boolean
 }
 
-/** These commands need level 3. */
 export type HandoverCommand =
   | { type: 'handover.resources'; moves: readonly ResourceMove[] }
   /** `records` are the archived ones among the workloads, as of the log entry `read_at`. */

@@ -17,7 +17,6 @@ import { tried } from '../../state/apply.ts'
 import { currentRevisions, type EndpointRow } from '../../state/endpoints.ts'
 import { workOf } from '../../state/rules/resources.ts'
 import { storageOf, teamStorageOf } from '../../state/rules/storage.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { tasksOfSpec } from '../../state/spec-tasks.ts'
 import type { Archived, State } from '../../state/state.ts'
 import { uidOf } from '../../state/user-ids.ts'
@@ -68,10 +67,6 @@ export class HandoverService {
   async #plan(actor: Actor, request: HandoverRequest) {
     const { cluster, tracking } = this.#deps
     await cluster.barrier()
-    if (!supportsLevel(cluster.state(), 3))
-      throw new ProblemError('conflict', 'Work cannot be handed over while a node runs an older version.', {
-        hint: 'Finish the upgrade first.',
-      })
     const scope = await scopeOf(cluster, actor, request)
     const runs = tracking.isUsed ? await tracking.read('runGroups') : []
     const state = cluster.state()

@@ -2,7 +2,6 @@ import { hash } from 'node:crypto'
 import { limits } from '../../../contract/index.ts'
 import type { MirrorMiss, MirrorMissInput } from '../../../contract/mirror/mirror.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 type Miss = Omit<MirrorMiss, 'owner' | 'time'>
 
@@ -28,7 +27,7 @@ export class MissRecorder {
     const misses = inputs
       .map((input) => ({ id: idOf(owner, input), ...input, workload }))
       .filter(({ id }) => state.mirrorMisses.get(id)?.workload !== workload)
-    if (!misses.length || !supportsLevel(state, 2)) return
+    if (!misses.length) return
     const batch = this.#open.get(owner) ?? this.#begin(owner)
     for (const miss of misses) if (batch.misses.size < limits.mirrorMisses) batch.misses.set(miss.id, miss)
     await batch.saved

@@ -3,7 +3,6 @@ import type { CommandOf } from '../../state/commands.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import type { MirrorCommand } from './commands.ts'
 import type { MirrorImportRow } from '../../state/rows/mirror.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 
 export const mirrorRules: Rules<MirrorCommand> = {
@@ -18,7 +17,7 @@ export const mirrorRules: Rules<MirrorCommand> = {
   'mirror.delete'(tx, { id }) {
     const row = tx.getOrThrow('mirrorImports', id, 'import')
     // The approval may be newer than the service's check.
-    if (supportsLevel(tx.state, 3)) checkMayDelete(tx.state, tx.who, row)
+    checkMayDelete(tx.state, tx.who, row)
     tx.delete('mirrorImports', id)
     tx.record('mirror.deleted', { kind: 'mirror', id }, { who: tx.who, id, owner: row.owner })
   },

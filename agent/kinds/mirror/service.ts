@@ -15,7 +15,6 @@ import { type Download, started } from '../../api/tree-files.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import type { MirrorImportRow } from '../../state/rows/mirror.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { confinementOf } from '../../state/shared-workloads.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { type Catalog, type PackageFile, readStored, type StoredFile } from './catalog.ts'
@@ -85,10 +84,6 @@ export class MirrorService {
     const { cluster } = this.#deps
     await cluster.barrier()
     const state = cluster.state()
-    if (!supportsLevel(state, 2))
-      throw new ProblemError('conflict', 'The mirror needs a newer version on all nodes.', {
-        hint: 'Finish the upgrade first.',
-      })
     const tree = state.blobs.get(upload)?.tree
     if (
       !tree ||

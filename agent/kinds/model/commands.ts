@@ -14,15 +14,14 @@ export type ModelCommand =
       readme?: string | undefined
       /** The task outputs that the content is part of. They keep it from being collected until the version exists. */
       outputs?: SourceOutputs | undefined
-      /** These do the same for the other sources of `VersionContent`. They need state level 3. */
+      /** These do the same for the other sources of `VersionContent`. */
       reuses_tree?: boolean | undefined
       run?: RunCheck | undefined
-      /** The bytes of the content that the model's owner already pays for. It needs state level 3. */
+      /** The bytes of the content that the model's owner already pays for. */
       paid?: number
       idempotency?: Idempotency | undefined
     }
   | { type: 'model.edit_version'; id: string; version: number; patch: ModelVersionPatch }
-  /** `force` and `trash` need level 3. */
   | {
       type: 'model.delete_version'
       id: string

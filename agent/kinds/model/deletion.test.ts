@@ -22,7 +22,6 @@ const status = (of = id) => modelOf(sim.state, of)?.status
 
 beforeEach(async () => {
   sim = await Simulation.create()
-  sim.world.report('node-1', { state_level: 3 })
   services = createServices(sim.world.deps())
   for (const digest of ['one', 'two']) {
     const tree = { ...sim.world.keep({ weights: digest }), stored: 3, as_of: '2026-03-01T00:00:00.000Z' }

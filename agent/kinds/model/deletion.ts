@@ -40,7 +40,7 @@ export function planVersionDeletion(
 ): PlannedDeletion {
   const state = cluster.state()
   const [id, owner] = [`${row.id}@${version}`, row.owner]
-  const mode = modeOf(state, actor, row, true, options)
+  const mode = modeOf(actor, row, true, options)
   const target = { name: `model ${id}`, access: resourceTarget(row) }
   const can_force = mayForce(actor, target.access)
   const aliases = aliasesOf(row, version).map((name): Dependant => ({

@@ -19,7 +19,6 @@ import { hostFileOf, registeredFiles } from '../../node/host/mounts/model-reques
 import type { HostFile, ModelResult } from '../../node/host/mounts/model-steps.ts'
 import { whyUnavailable } from '../../state/host-paths.ts'
 import type { VersionContent } from '../../state/models.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { serversOf } from '../../state/servers.ts'
 import type { State } from '../../state/state.ts'
 import { hostPathOf, storageFor } from '../../state/storages.ts'
@@ -38,10 +37,6 @@ export async function contentOnHost(deps: ServiceDeps, actor: Actor, url: string
   // A token for models alone must not be a way to read the hosts.
   authorize(actor, 'experiment:create')
   const state = deps.cluster.state()
-  if (!supportsLevel(state, 3))
-    throw new ProblemError('conflict', 'Models on host paths need version 0.4 on every node.', {
-      hint: 'Finish the upgrade of the cluster first.',
-    })
   const user = userOf(actor)
   const path = hostPathOf(url, locationOf(url).type === 'nfs' ? storageFor(state, user, url) : undefined)
   if (!path) throw invalidField('/from/url', 'expected /HOST/PATH or nfs://STORAGE/PATH')

@@ -25,7 +25,6 @@ import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster/recall.ts'
 import { type ModelRow, type VersionContent, versionView } from '../../state/models.ts'
 import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { userOf } from '../../api/access/actors.ts'
@@ -83,7 +82,7 @@ export async function addVersion(
     tree,
   )
   const run = await recheckRun?.()
-  const checks = { outputs, ...(supportsLevel(cluster.state(), 3) && { reuses_tree, run }) }
+  const checks = { outputs, reuses_tree, run }
   const { version } = await cluster.propose(
     {
       type: 'model.register',

@@ -30,7 +30,6 @@ import { dependantsOfResource } from '../../state/dependants.ts'
 import { batchesAfter, trackingOf } from '../../state/rules/tracking.ts'
 import { checkNoDependants, settleDependants } from '../../state/rules/dependants.ts'
 import { putInTrash, takeFromTrash, withCurrentHolders } from '../../state/rules/trash.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 export const modelRules: Rules<ModelCommand> = {
   'model.register': register,
@@ -164,8 +163,7 @@ function deleteVersion(
     throw new ProblemError('conflict', `Version ${version} of model ${id} has the alias ${name}.`, {
       hint: `Move the alias, or remove it with \`submarine model alias ${id} ${name} --remove\`.`,
     })
-  if (supportsLevel(tx.state, 3)) settleDependants(tx, row, force, version)
-  else checkUnused(tx, row, version)
+  settleDependants(tx, row, force, version)
   const aliases = Object.fromEntries(Object.entries(row.status.aliases).filter(([, to]) => to !== version))
   save(tx, row, { aliases, versions: row.status.versions.filter((one) => one !== deleted) })
   tx.record('model.version_deleted', subjectOf(row), about(tx, row, version))
@@ -259,12 +257,10 @@ function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rename'>): 
     throw new ProblemError('already_exists', `Model ${to} already exists.`)
   if (isReserved(tx.state, 'model', to, before.owner)) throw reservedId('model', to)
   checkUnused(tx, before)
-  if (supportsLevel(tx.state, 3)) {
-    const { workloads, resources } = dependantsOfResource(tx.state, before)
-    // A rename has no override, and the owner cannot change the templates and schedules of readers.
-    const blocking = resources.filter(({ kind, owner }) => kind === 'endpoint' || owner === before.owner)
-    checkNoDependants(tx, before, [...blocking, ...workloads])
-  }
+  const { workloads, resources } = dependantsOfResource(tx.state, before)
+  // A rename has no override, and the owner cannot change the templates and schedules of readers.
+  const blocking = resources.filter(({ kind, owner }) => kind === 'endpoint' || owner === before.owner)
+  checkNoDependants(tx, before, [...blocking, ...workloads])
   remove(tx, { type: 'resource.delete', kind: 'model', id, force: true })
   const { title: _, ...spec } = before.spec
   const row = { ...before, id: to, spec: { ...spec, ...(title && { title }) } }

@@ -18,7 +18,7 @@ export type NotebookCommand =
       shared: boolean
       tensorboard?: string[]
       warnings?: readonly Message[]
-      /** Gives it a workspace volume. Needs state level 3. */
+      /** Gives it a workspace volume. */
       workspace?: SessionDefaults
     }
   /** Puts one of the owner's notebooks into the session's workspace. */

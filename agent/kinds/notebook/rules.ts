@@ -13,7 +13,6 @@ import { create } from '../../state/rules/workloads.ts'
 import { notebooksIn, type NotebookStatus, type SessionRow, sessionsOf } from './state.ts'
 import { hasUnreviewedShares, isReserved, resolveId } from '../../state/ownership.ts'
 import { earlierFilesTarget } from '../../../contract/notebooks/workspace.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { workspaceOf } from '../../state/workspaces.ts'
 import { liftHomeSize, withWorkspace } from './rules/workspace-volume.ts'
 
@@ -57,7 +56,7 @@ function createSession(tx: Transaction, command: CommandOf<'session.create'>): v
     : (command.workspace ?? spec.code ?? spec.cluster)
       ? `code:${name}`
       : 'home'
-  if (workspace === 'home' && !tensorboard && supportsLevel(tx.state, 3)) liftHomeSize(tx, owner)
+  if (workspace === 'home' && !tensorboard) liftHomeSize(tx, owner)
   // Every user of a shared session can serve pages from it, so it must not have the origin of the owner's other sessions.
   // The same holds for TensorBoard, which shows the files of other users.
   const session = tensorboard

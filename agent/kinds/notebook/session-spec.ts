@@ -9,7 +9,6 @@ import { withKernels } from '../environment/kernels.ts'
 import { resourceOf } from '../../state/references.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { authorizeOwn } from '../../api/access/authorize.ts'
@@ -37,14 +36,9 @@ export async function sessionStart(
   input: SessionInput,
 ): Promise<SessionStart> {
   await deps.cluster.barrier()
-  if (input.editor !== 'jupyterlab' && !supportsLevel(deps.cluster.state(), 2))
-    throw new ProblemError('conflict', 'VS Code needs version 0.3 on all nodes.', {
-      hint: 'Try again when the upgrade has finished.',
-    })
   // Volumes are on our own nodes, so a remote session works in /code.
   const remote = chooseCluster(deps.cluster.state(), actor, input)
-  const start =
-    remote || !supportsLevel(deps.cluster.state(), 3) ? undefined : await workspaceStart(deps, owner, input)
+  const start = remote ? undefined : await workspaceStart(deps, owner, input)
   for (const action of start ? (['volume:read', 'volume:edit'] as const) : []) authorizeOwn(actor, action)
   return { remote, start }
 }
@@ -97,7 +91,7 @@ function packagesName({ environment, image }: RoleSpec, project: string | undefi
   return `${project ? `${project}@` : ''}${base.slice(-100)}`
 }
 
-/** Returns the volume in which version 0.3 stored the packages of a shared session. They work only at their old path. */
+/** Returns the volume in which an old shared session stored its packages. They work only at their old path. */
 function packagesVolumeOf(state: State, owner: string, session: string): string | undefined {
   const name = `${packagesVolumePrefix}${session.length > 54 ? hash('sha1', session) : session}`
   return resourceOf(state, 'volume', resourceId(owner, name)) && name

@@ -102,9 +102,7 @@ test('builds a separate JupyterLab installation for each notebook container imag
 const roleOf = ({ id }: { id: string }) =>
   Object.values(world.log.state.workloads.get(id)?.spec.roles ?? {})[0]
 
-test('starts VS Code with its own kernel, and refuses while a node runs version 0.2', async () => {
-  await expect(start(ana, { editor: 'vscode' })).rejects.toThrow('needs version 0.3 on all nodes')
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 2 })
+test('starts VS Code with its own kernel', async () => {
   const session = await start(ana, { editor: 'vscode' })
   expect([session.editor, roleOf(session)?.kernels?.at(-1)?.name]).toEqual(['vscode', 'vscode'])
   expect((await services.sessions.open(ana, session.id)).page).toBe('')
@@ -155,7 +153,6 @@ test("denies access to another user's private notebook by name or by content has
 })
 
 test('passes the option to call endpoints on to the workload of a session', async () => {
-  for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 2 })
   const { id } = await start(ana, { call_endpoints: true })
   expect(world.log.state.workloads.get(id)?.spec.call_endpoints).toBe(true)
 })

@@ -18,7 +18,6 @@ beforeEach(async () => {
   world = await World.create(2)
   world.addUser('ana')
   services = createServices(world.deps())
-  for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 3 })
 })
 afterEach(async () => {
   await services.close()
@@ -76,7 +75,6 @@ test('gives a start without code the workspace, image and packages of the last o
 
 test('reuses the resources and mounts of the last start', async () => {
   world.report('node-1', {
-    state_level: 3,
     gpuIds: ['GPU-1'],
     gpus: [{ uuid: 'GPU-1', model: 'L4', memory: 2 ** 34 } as Gpu],
   })
@@ -184,7 +182,7 @@ test.for([
   },
 )
 
-test('offers the files of a session of version 0.3 until a workspace has them, and shows the conflicts', async () => {
+test('offers the files of an old session until a workspace has them, and shows the conflicts', async () => {
   const code = codeOf({ 'model.py': 'old' })
   const old = run('ses-1', code, false)
   await services.experiments.stop(ana, 'ses-1')

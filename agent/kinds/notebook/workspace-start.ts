@@ -20,7 +20,7 @@ export interface WorkspaceStart {
   readonly fields: SessionDefaults
   readonly reused: ReusedFields
   readonly volume: VolumeRow | undefined
-  /** A session without a workspace volume, as in version 0.3, whose files no workspace has taken over yet. */
+  /** An old session without a workspace volume, whose files no workspace has taken over yet. */
   readonly earlier: Archived | undefined
 }
 

@@ -61,7 +61,6 @@ export function createWorkspace(deps: ServiceDeps, blobs: BlobService) {
     async report(actor: Actor, { notes }: MergeReport): Promise<{ items: string[] }> {
       const { row, sender } = callerOf(actor)
       const stored = supportsLevel(cluster.state(), 4) ? notes : forOlderNodes(notes)
-      // Nodes of version 0.3 do not know the command, and no session has a workspace while there are any.
       if (workspaceVolumeOf(row.spec))
         await cluster.propose({ type: 'workspace.report', ...sender, notes: stored }, actor)
       return { items: warningsOf(row.name, notes).map(({ message }) => message) }

@@ -87,7 +87,6 @@ it('names the kind and the subject of open and new warnings in a webhook', async
     { kind: 'backup', id: 'backup-1' },
   ] as const
   const warnings = subjects.map((one) => ({ ...one, text: message('end.evicted') }))
-  world.report('node-1', { state_level: 3 })
   world.log.propose({ type: 'cluster.warnings', warnings: warnings.slice(0, 1) }, { kind: 'system' })
   await service.setSettings(admin, { webhook_hosts: [host], smtp: null })
   await service.put(admin, 'x', {

@@ -13,7 +13,6 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import { withNames } from '../../state/event-names.ts'
 import type { Notice } from '../../state/rows/notifications.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { resourceContext, smtpContext } from '../../state/sealed.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import { checkHost, sendEmail, sendWebhook, type Webhook } from './send.ts'
@@ -110,10 +109,6 @@ export class NotificationService extends ResourceService<'notification'> {
     if (!permits(actor, 'cluster:admin') || (owner && state.users.get(owner)?.role !== 'admin'))
       throw new ProblemError('forbidden', "Only admins can get the cluster's warnings.", {
         hint: 'Remove `cluster` from the events.',
-      })
-    if (!supportsLevel(state, 3))
-      throw new ProblemError('conflict', 'The event `cluster` needs version 0.4 on all nodes.', {
-        hint: 'Try again when the upgrade has finished.',
       })
   }
 

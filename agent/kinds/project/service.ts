@@ -17,7 +17,6 @@ import { dataOfRuns, mayPurgeRunsOf, purgeNow } from '../../api/tracking/trash.t
 import { type ProjectRow, retainedProject } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { trackingOf } from '../../state/rules/tracking.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { TrashRow } from '../../state/state.ts'
 import { deleteOrphans } from '../../tracking/maintenance.ts'
 import { projectTable } from './state.ts'
@@ -52,11 +51,10 @@ export class ProjectService extends ResourceService<'project'> {
   override async planDeletion(actor: Actor, ref: string, options: DeletionOptions): Promise<PlannedDeletion> {
     const { cluster, tracking } = this.#deps
     const row = (await this.authorized(actor, ref, 'delete')) as ProjectRow
-    const hasTrash = supportsLevel(cluster.state(), 3)
     // A teammate who creates runs all the time must not be able to prevent an override.
     const isForced = options.force && mayForce(actor, resourceTarget(row))
     const checked = !isForced && { runs_checked: trackingOf(cluster.state()).last }
-    const owners = tracking.isUsed ? await tracking.read('runOwners', row.status.number, !hasTrash) : []
+    const owners = tracking.isUsed ? await tracking.read('runOwners', row.status.number) : []
     const total = owners.reduce((sum, { bytes }) => sum + bytes, 0)
     const plan = planResourceDeletion(cluster, actor, row, projectTable, options, {
       ...checked,
@@ -64,7 +62,7 @@ export class ProjectService extends ResourceService<'project'> {
     })
     const isPermanent = plan.objects[0]?.action === 'delete'
     const actionFor = (owner: string) =>
-      !hasTrash || (isPermanent && owner === row.owner && mayPurgeRunsOf(actor, owner)) ? 'delete' : 'trash'
+      isPermanent && owner === row.owner && mayPurgeRunsOf(actor, owner) ? 'delete' : 'trash'
     const runs = owners.map(
       ({ owner, runs: count, bytes }) =>
         ({ kind: 'run', id: null, name: null, owner, count, bytes, action: actionFor(owner) }) as const,
@@ -88,11 +86,10 @@ export class ProjectService extends ResourceService<'project'> {
   ): Promise<Dependant[]> {
     if (!owners.length) return []
     const state = this.#deps.cluster.state()
-    const hasTrash = supportsLevel(state, 3)
     const can_force = mayForce(actor, resourceTarget(row))
     const common = { target: `project ${row.id}`, kind: 'run', blocks: true, can_force }
-    // An admin acts for the project's owner unless an older node has no trash and that user still exists.
-    const actsForOwner = mayPurgeRunsOf(actor, row.owner) && (hasTrash || !state.users.has(row.owner))
+    // An admin acts for the project's owner.
+    const actsForOwner = mayPurgeRunsOf(actor, row.owner)
     const others = owners
       .filter(({ owner }) => !(actsForOwner && owner === row.owner) && owner !== userOf(actor))
       .map(({ owner }): Dependant => ({
@@ -101,7 +98,6 @@ export class ProjectService extends ResourceService<'project'> {
         kind: 'user',
         name: owner,
         owner,
-        can_force: hasTrash ? can_force : mayPurgeRunsOf(actor, owner),
       }))
     const pinned = [...state.workloads.values()].filter((one) => one.pinned).map(({ id }) => id)
     const runs = await this.#deps.tracking.read('protectedRuns', row.status.number, pinned)
@@ -126,7 +122,7 @@ export class ProjectService extends ResourceService<'project'> {
       this.#deps,
       ids.map((id) => ({ id, only_if: { project, deleted: false } })),
     )
-    if (supportsLevel(cluster.state(), 3)) await deleteOrphans(tracking, project)
+    await deleteOrphans(tracking, project)
     return result
   }
 }

@@ -100,13 +100,13 @@ const storeAsBefore = (kind: 'schedule' | 'template', spec: object) =>
 const submitted = () => world.cluster.state().workloads.first()
 
 it.each([
-  ['0.3', job, undefined],
-  ['0.3', { experiment: job }, undefined],
-  ['0.3', { ...job, command: '#SBATCH --nodes=2\ntrue' }, undefined],
-  ['0.3', { ...job, job_script: true }, 60],
-  ['0.4', job, 60],
-])('gives a resumed schedule of %s with %j the time limit %s', async (version, experiment, seconds) => {
-  if (version === '0.3') await storeAsBefore('schedule', { experiment, paused: true })
+  ['old', job, undefined],
+  ['old', { experiment: job }, undefined],
+  ['old', { ...job, command: '#SBATCH --nodes=2\ntrue' }, undefined],
+  ['old', { ...job, job_script: true }, 60],
+  ['new', job, 60],
+])('gives a resumed %s schedule with %j the time limit %s', async (version, experiment, seconds) => {
+  if (version === 'old') await storeAsBefore('schedule', { experiment, paused: true })
   await put({ experiment })
   await tick(2)
   expect(submitted()?.spec.timeout_seconds).toBe(seconds)
@@ -117,12 +117,11 @@ it.each([
 })
 
 it.each([
-  ['0.3', undefined],
-  ['0.4', 60],
-])('gives a scheduled template of %s the time limit %s', async (version, seconds) => {
-  world.report('node-1', { state_level: 3 })
+  ['old', undefined],
+  ['new', 60],
+])('gives a scheduled %s template the time limit %s', async (version, seconds) => {
   const template = { parameters: [], experiment: job }
-  if (version === '0.3') await storeAsBefore('template', template)
+  if (version === 'old') await storeAsBefore('template', template)
   await new TemplateService(world.deps()).put(ana, 'x', template)
   await put({ experiment: { template: 'x' } })
   await tick(2)
@@ -130,19 +129,12 @@ it.each([
   expect(submitted()?.spec.timeout_seconds).toBe(seconds)
 })
 
-it.each([
-  [2, [undefined, undefined]],
-  [3, [false, true]],
-])(
-  'ignores #SBATCH lines in a scheduled pipeline of 0.3 at state level %i',
-  async (state_level, expected) => {
-    world.report('node-1', { state_level })
-    const experiment = { name: 'x', steps: [{ ...job, command: '#SBATCH --nodes=2\ntrue' }] }
-    await storeAsBefore('schedule', { experiment })
-    await put({ experiment })
-    await tick(2)
-    const flow = submitted()?.flow
-    expect(flow).toBeDefined()
-    expect([flow?.document.job_script, flow?.reads_job_scripts]).toEqual(expected)
-  },
-)
+it('ignores #SBATCH lines in an old scheduled pipeline', async () => {
+  const experiment = { name: 'x', steps: [{ ...job, command: '#SBATCH --nodes=2\ntrue' }] }
+  await storeAsBefore('schedule', { experiment })
+  await put({ experiment })
+  await tick(2)
+  const flow = submitted()?.flow
+  expect(flow).toBeDefined()
+  expect([flow?.document.job_script, flow?.reads_job_scripts]).toEqual([false, true])
+})

@@ -16,7 +16,6 @@ import { resourceOf } from '../../state/references.ts'
 import type { State } from '../../state/state.ts'
 import { checkNotByAlias } from '../../state/ownership.ts'
 import type { JobScriptDefault } from '../../../contract/job-script/stored.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 /** A template that can be run. A built-in one has no owner, and may have a directory with its code. */
 export type FoundTemplate = SpecOf<'template'> &
@@ -82,7 +81,7 @@ export class TemplateService extends ResourceService<'template'> {
     for (const call of callsIn(id, fields.experiment))
       if (this.#leadsTo(actor, call.id, id, seen))
         throw refuse(call.path, `the templates form a cycle: ${call.id} leads back to ${id}`)
-    const isNew = !request.before && supportsLevel(this.#deps.cluster.state(), 3)
+    const isNew = !request.before
     return isNew ? { ...prepared, data: { reads_job_scripts: true } } : prepared
   }
 

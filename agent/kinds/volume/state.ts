@@ -8,7 +8,6 @@ import {
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import { resourceKey, workloadRefs } from '../../state/references.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { type State, theCluster, type VolumeStatus } from '../../state/state.ts'
 import {
   isDirty,
@@ -81,9 +80,7 @@ export const volumeTable: KindTable<'volume'> = {
       ...cluster,
       ...(group && { volume_trash_groups: { ...cluster.volume_trash_groups, [directory]: group } }),
       volume_trash: [...(cluster.volume_trash ?? []), directory],
-      ...(supportsLevel(tx.state, 2) && {
-        volume_trash_owners: { ...cluster.volume_trash_owners, [directory]: row.owner },
-      }),
+      volume_trash_owners: { ...cluster.volume_trash_owners, [directory]: row.owner },
     })
   },
 

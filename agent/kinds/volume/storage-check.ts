@@ -9,7 +9,6 @@ import { PathResolver } from '../../node/host/mounts/resolver.ts'
 import type { PathResult } from '../../node/host/mounts/walker.ts'
 import { SharedVolume } from '../../node/volumes/shared-volume.ts'
 import { whyUnavailable } from '../../state/host-paths.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { serversOf } from '../../state/servers.ts'
 
 const Trial = z.object({
@@ -48,10 +47,9 @@ export class StorageCheck {
     }
     try {
       await check(self, true)
-      // Agents of version 0.2 cannot be asked.
-      const others = supportsLevel(state, 2)
-        ? [...serversOf(state).values()].filter((node) => node.id !== self && !node.unreachable_since)
-        : []
+      const others = [...serversOf(state).values()].filter(
+        (node) => node.id !== self && !node.unreachable_since,
+      )
       await Promise.all(others.map(({ id }) => check(id, false)))
     } finally {
       await volume.remove(AbortSignal.timeout(5000)).catch(() => undefined)

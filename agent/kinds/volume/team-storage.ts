@@ -6,7 +6,7 @@ import { SharedVolume } from '../../node/volumes/shared-volume.ts'
 import { whyUnavailable } from '../../state/host-paths.ts'
 import { teamStorageOf } from '../../state/rules/storage.ts'
 import { type State, theCluster, type VolumeGroup, type VolumeStatus } from '../../state/state.ts'
-import { accessTo, checkTeamVolumeSupport } from '../../state/team-volumes.ts'
+import { accessTo } from '../../state/team-volumes.ts'
 import { uidOf } from '../../state/user-ids.ts'
 
 /** All requests share one resolver, which limits the number of its processes. */
@@ -18,7 +18,6 @@ export async function teamStorageFor(
   team: string,
   creator: string,
 ): Promise<Pick<VolumeStatus, 'shared_root' | 'group'>> {
-  checkTeamVolumeSupport(state)
   const row = state.teams.get(team)
   if (!row) throw new ProblemError('not_found', `Team ${team} not found.`)
   // Without a limit, a team volume would be a way around its members' quotas.

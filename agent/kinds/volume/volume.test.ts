@@ -351,11 +351,9 @@ describe('volume failover', () => {
   )
 })
 
-test('refuses to delete a volume in use, unless its owner is deleted below state level 3', () => {
+test('refuses to delete a volume in use', () => {
   replica.submit('pending', writes)
   expect(replica.refusal({ type: 'resource.delete', kind: 'volume', id })).toMatch(/in use by pending/)
-  replica.do({ type: 'user.delete', name: 'ana' })
-  expect(row()).toBeUndefined()
 })
 
 test('a user whose volumes fill the quota can still open a shell to delete files', () => {
@@ -376,40 +374,26 @@ test('mounts a volume on shared storage from any node, and schedules cleanup on 
   expect(replica.state.cluster.first()?.volume_trash).toEqual([directory])
 })
 
-test.for([
-  [1, undefined],
-  [2, 'ana'],
-] as const)(
-  'never takes a deleted volume for that of a user with a similar name, at state level %i',
-  ([level, owner]) => {
-    for (const node of replica.state.nodes.values())
-      replica.state = {
-        ...replica.state,
-        nodes: replica.state.nodes.set(node.id, {
-          ...node,
-          inventory: node.inventory && { ...node.inventory, state_level: level },
-        }),
-      }
-    replica.do({ type: 'user.create', name: 'ana.li', role: 'member', password_hash: 'x' })
-    replica.do({ type: 'volumes.storage', shared_path: '/nfs' })
-    const volume = { kind: 'volume', id: 'ana/li.data' } as const
-    replica.do({
-      type: 'resource.put',
-      ...volume,
-      version: 1,
-      team: null,
-      description: '',
-      spec: { size: GiB },
-    })
-    start('first', { volumes: [{ name: 'li.data', target: '/data', read_only: false }] })
-    replica.end('first', 1000)
-    replica.do({ type: 'resource.delete', ...volume })
-    const directories = replica.state.cluster.first()?.volume_trash ?? []
-    expect(directories.map((one) => ownerOfTrash(replica.state, one))).toEqual([owner])
-    asNode('node-1', { type: 'volumes.purged', directories })
-    expect(replica.state.cluster.first()?.volume_trash_owners).toEqual(owner && {})
-  },
-)
+test('never takes a deleted volume for that of a user with a similar name', () => {
+  replica.do({ type: 'user.create', name: 'ana.li', role: 'member', password_hash: 'x' })
+  replica.do({ type: 'volumes.storage', shared_path: '/nfs' })
+  const volume = { kind: 'volume', id: 'ana/li.data' } as const
+  replica.do({
+    type: 'resource.put',
+    ...volume,
+    version: 1,
+    team: null,
+    description: '',
+    spec: { size: GiB },
+  })
+  start('first', { volumes: [{ name: 'li.data', target: '/data', read_only: false }] })
+  replica.end('first', 1000)
+  replica.do({ type: 'resource.delete', ...volume })
+  const directories = replica.state.cluster.first()?.volume_trash ?? []
+  expect(directories.map((one) => ownerOfTrash(replica.state, one))).toEqual(['ana'])
+  asNode('node-1', { type: 'volumes.purged', directories })
+  expect(replica.state.cluster.first()?.volume_trash_owners).toEqual({})
+})
 
 test('the doctor checks an earlier storage for as long as it holds volumes', () => {
   replica.do({ type: 'resource.delete', kind: 'volume', id })
@@ -423,7 +407,7 @@ test('the doctor checks an earlier storage for as long as it holds volumes', () 
 
 describe('a volume in the trash', () => {
   beforeEach(() => {
-    replica = cluster([0, 0, 0], { cpu: 4, state_level: 3 })
+    replica = cluster([0, 0, 0], { cpu: 4 })
     replica.do({ type: 'user.create', name: 'ana', role: 'member', password_hash: 'x' })
   })
   function remove(force = false): string {

@@ -31,13 +31,11 @@ export interface UnsavedRecord extends FileTotals {
  * no cluster state, so it also works before the agent has started.
  */
 export class UnsavedDirectories {
-  readonly #dataDir: string
   readonly #root: string
   readonly #recordDirectory: string
   readonly #records = new Map<string, UnsavedRecord>()
 
   constructor(dataDir: string, storeDir = dataDir) {
-    this.#dataDir = dataDir
     this.#root = path.join(storeDir, 'tasks', '.unsaved')
     this.#recordDirectory = path.join(dataDir, 'node', 'unsaved')
   }
@@ -54,16 +52,8 @@ export class UnsavedDirectories {
     }
   }
 
-  /** Returns the keys of all directories and records. It first takes over the directories of version 0.3. */
+  /** Returns the keys of all directories and records. */
   async keys(): Promise<string[]> {
-    for (const old of [path.join(this.#dataDir, 'rescued'), path.join(this.#root, '../.rescued')])
-      for (const key of await keysIn(old)) {
-        await mkdir(this.#root, { recursive: true, mode: 0o700 })
-        await rename(path.join(old, key), this.pathOf(key)).catch(async (error: unknown) => {
-          if (!hasCode(error, 'EXDEV')) throw error
-          await this.#linkOtherDisk(key, path.join(old, key))
-        })
-      }
     return [...new Set([...(await keysIn(this.#root)), ...this.#records.keys()])]
   }
 

@@ -21,7 +21,7 @@ export interface Lease {
 /** The leases that the watchdog enforces if the agent dies. Times are in ms since boot. */
 export interface Deadlines {
   readonly v: 1
-  /** Absent if version 0.2 wrote the file. That version stops attempts, and cannot resume them. */
+  /** A watchdog of version 0.4 exits without this field. */
   readonly pauses?: true
   /** The boot ID. Times from another boot are meaningless. */
   readonly boot: string

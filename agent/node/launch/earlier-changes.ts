@@ -1,4 +1,4 @@
-// A session of version 0.3 left no base for the first merge of its workspace, so its upload serves as that.
+// A session without a workspace volume leaves no base for the first merge, so its upload serves as that.
 import { earlierFilesTarget } from '../../../contract/notebooks/workspace.ts'
 import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { isBelow } from '../../../contract/trees/path.ts'

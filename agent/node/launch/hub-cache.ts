@@ -15,7 +15,6 @@ import {
   mayUsePublicName,
 } from '../../state/hub-models.ts'
 import { readableVersion } from '../../state/models.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
@@ -169,8 +168,7 @@ export async function addModelNotes(
   const added = without(modelNotes)
   if (!added.length) return
   const notes = without(cluster.state().workloads.get(id)?.model_notes)
-  if (notes.length && supportsLevel(cluster.state(), 3))
-    await cluster.propose({ type: 'workload.model_notes', id, notes }, { kind: 'node', node })
+  if (notes.length) await cluster.propose({ type: 'workload.model_notes', id, notes }, { kind: 'node', node })
   await attempt.remember({ modelNotes: [...modelNotes, ...added] })
   await appendNotes(
     context,

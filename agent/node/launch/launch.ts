@@ -4,7 +4,6 @@ import { ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import { uidOf } from '../../state/user-ids.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { cacheName } from '../host/cache/caches.ts'
@@ -129,13 +128,7 @@ async function announce(attempt: Attempt, { reports }: RunnerContext, signal: Ab
 }
 
 /** The record outlives this supervisor, so that an adopter cannot start the command again in a replaced container. */
-async function claim(
-  instance: string,
-  attempt: Attempt,
-  { cluster, reports }: RunnerContext,
-  signal: AbortSignal,
-) {
-  if (!supportsLevel(cluster.state(), 2)) return true
+async function claim(instance: string, attempt: Attempt, { reports }: RunnerContext, signal: AbortSignal) {
   await reports.send({ ...attempt.report('Starting'), instance }, signal)
   return reports.current(attempt.task.id, attempt.task.attempt)?.instance === instance
 }

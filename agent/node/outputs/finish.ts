@@ -8,7 +8,6 @@ import type { RunnerContext } from '../attempt/context.ts'
 import { addWarnings, appendNotes } from '../attempt/notes.ts'
 import { cacheWarnings } from './dropped-caches.ts'
 import { collectOutputs, lastSync, type SavedOutputs } from './outputs.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { Flushes } from '../host/flushes.ts'
 import { repeatedDirectoryNotes } from './repeated-directory.ts'
 import { countUnsaved } from './unsaved/survey.ts'
@@ -135,13 +134,12 @@ async function findUnsaved(
   signal: AbortSignal,
 ): Promise<Finished['unsaved']> {
   const { task, workload, record } = attempt
-  const { blobs, folders, cluster } = context
+  const { blobs, folders } = context
   const source = outputSource(workload, record, folders.of(task.id, task.attempt))
   const torn = await new Flushes(folders.root).hasCrashed(bootOf(task, record))
   const proof = { blobs, tree: saved?.tree ?? lastSync(attempt, context), isFinal: !!saved && !torn }
   const totals = await countUnsaved(source, proof, signal)
-  // An agent of version 0.3 would ignore the list. The node reports it when the upgrade has finished.
-  const isListed = hasUserFiles(workload) && supportsLevel(cluster.state(), 3)
+  const isListed = hasUserFiles(workload)
   return totals.files
     ? { cause: cause.slice(0, 400), ...(isListed && { listed: { ...totals, torn } }) }
     : undefined

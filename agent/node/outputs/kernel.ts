@@ -17,8 +17,7 @@ import { listedEntries } from '../inputs/kernels/cache.ts'
 import { changedPaths, makeReadOnly } from '../inputs/kernels/links.ts'
 
 export type KernelSaveOptions = Pick<SaveOptions, 'reused' | 'digests' | 'sharesInodes'>
-/** A result that an agent of version 0.2 has recorded lacks the blobs. */
-type SavedKernel = Pick<Saved, 'tree'> & Partial<Pick<Saved, 'blobs'>>
+type SavedKernel = Pick<Saved, 'tree' | 'blobs'>
 
 /** Tasks wait this many ms for the second replica. The leader's replicator then completes it. */
 const replicationMs = 3000
@@ -98,12 +97,10 @@ export class KernelSaver {
   /** Replicates a saved kernel. Throws ProblemError `not_found` if one of its blobs was collected. */
   async publish<T extends SavedKernel>(saved: T): Promise<T> {
     const holders = await this.#replicate(saved)
-    // An agent that ignores the list would compute another storage use.
-    const listed = supportsLevel(this.#context.cluster.state(), 2) && { blobs: listBlobs(saved.blobs ?? []) }
-    return { ...saved, tree: { ...saved.tree, holders, ...listed } }
+    return { ...saved, tree: { ...saved.tree, holders, blobs: listBlobs(saved.blobs) } }
   }
 
-  async #replicate({ tree, blobs: all = [] }: SavedKernel): Promise<string[]> {
+  async #replicate({ tree, blobs: all }: SavedKernel): Promise<string[]> {
     const { blobs, node } = this.#context
     // This sends nothing, but protects the base's blobs from collection until the state has the new tree.
     for (const [blob] of all) await blobs.replicate(blob, AbortSignal.abort())

@@ -1,7 +1,6 @@
 import { lstat, mkdir, rename } from 'node:fs/promises'
 import path from 'node:path'
 import { message } from '../../../contract/messages/cluster.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { addWarnings, appendNotes } from '../attempt/notes.ts'
@@ -62,8 +61,8 @@ async function reportMissing(attempt: Attempt, context: RunnerContext, missing: 
   const notes = missing.slice(0, 10).map((name) => `Not saved: ${name}`)
   await appendNotes(context, task.id, task.attempt, notes)
   const hasSucceeded = record.exit?.exitCode === 0 && !record.exit.failure && !record.violation
-  const code = supportsLevel(context.cluster.state(), 3) ? 'outputs_lost' : 'output_not_kept'
-  if (hasSucceeded) await attempt.remember({ violation: { code, text: message('unsaved.layer', { cause }) } })
+  if (hasSucceeded)
+    await attempt.remember({ violation: { code: 'outputs_lost', text: message('unsaved.layer', { cause }) } })
 }
 
 /** The container never got the results of the earlier attempt. They stay in the outputs unless they were written again. */

@@ -74,8 +74,7 @@ export async function collectOutputs(
 ): Promise<SavedOutputs> {
   const { blobs, folders } = context
   const staging = path.join(folders.of(attempt.task.id, attempt.task.attempt).root, 'staging')
-  // Version 0.3 writes `saved.json`. After a rollback it must save again, because it would miss the staged files.
-  const [result, olderResult] = [path.join(staging, 'result.json'), path.join(staging, 'saved.json')]
+  const result = path.join(staging, 'result.json')
   const mayLink = await linkablePaths(attempt.workload, attempt.record, context)
   const { build, spec } = attempt.workload
   const kernel = build && !spec.image_recipe ? new KernelSaver(attempt, context, signal) : undefined
@@ -83,7 +82,7 @@ export async function collectOutputs(
     stage(attempt, context, { ...options, linkInto: staging, mayLink, mayWait, signal })
   // A file that enters the store can get a new mode, so the result is recorded first.
   const saved =
-    (((await readJson(result)) ?? (await readJson(olderResult))) as SavedOutputs | undefined) ??
+    ((await readJson(result)) as SavedOutputs | undefined) ??
     (await (kernel ? kernel.save(stageWith) : stageWith({})))
   if (kernel || (await hasStagedFiles(staging))) await writeJson(result, saved)
   await adoptStaged(staging, blobs, signal)

@@ -2,7 +2,6 @@
 import { stat } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { addsToBacklog } from '../../state/rules/saving.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { spareFloors } from '../../store/space.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
@@ -24,15 +23,11 @@ export async function watchSave(
 }
 
 /** A quick save needs no entry in the Raft log besides its final report. */
-async function release(
-  attempt: Attempt,
-  { cluster, reports, space, timing }: RunnerContext,
-  signal: AbortSignal,
-) {
+async function release(attempt: Attempt, { reports, space, timing }: RunnerContext, signal: AbortSignal) {
   await delay(timing.slowSave / (attempt.task.gpus.length ? 10 : 1), undefined, { signal })
   // The scheduler may not know of a low disk yet, and the next job would fail to start.
   while (isShortOfSpace(space)) await delay(timing.retry, undefined, { signal })
-  if (supportsLevel(cluster.state(), 3)) await reports.send({ ...attempt.exitReport(), saving: true }, signal)
+  await reports.send({ ...attempt.exitReport(), saving: true }, signal)
 }
 
 function isShortOfSpace(space: RunnerContext['space']): boolean {

@@ -252,7 +252,7 @@ export class VolumeSync {
       return shortestRetryMs
     }
     if (!live) await directories.endWriting(copyName(row), signal)
-    // A writer that version 0.2 has started has left no record.
+    // An old writer may have left no record.
     else if (await isMounted(records, directory, true)) await directories.beginWriting(copyName(row))
     if (live && waits.length) await untilStable(directory, waits, live.stableMs, signal)
     // A volume that is somewhat over its size is still protected.

@@ -4,7 +4,6 @@ import { namesTeamVolume, type VolumeUse, volumeUses } from '../../../contract/k
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import { storageKey, whyUnavailable } from '../../state/host-paths.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { sharedPathOf, volumeOf, type VolumeRow } from '../../state/volumes.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
@@ -293,11 +292,10 @@ export class Volumes implements AttemptVolumes {
     if (error) throw unavailable(message('mount.failed', { path: volume.directory, cause: error }))
     if (status === 'found') return { dev }
     // Without this report, the scheduler would place the task here again at once.
-    if (supportsLevel(cluster.state(), 2))
-      await cluster.propose(
-        { type: 'node.paths', node, changes: { [storageKey(volume.root)]: status } },
-        { kind: 'node', node },
-      )
+    await cluster.propose(
+      { type: 'node.paths', node, changes: { [storageKey(volume.root)]: status } },
+      { kind: 'node', node },
+    )
     const names = {
       node: cluster.state().nodes.get(node)?.name ?? node,
       cause: whyUnavailable(status, volume.root),

@@ -9,7 +9,6 @@ import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { portTaken } from '../launch/server.ts'
 import { endpointOf, revisionOf } from '../../state/endpoints.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { askContext } from './server-context.ts'
 import { Loading } from './loading.ts'
 
@@ -96,7 +95,7 @@ class Health {
     const { replica } = this.#attempt.workload
     const row = replica && endpointOf(state, replica.endpoint)
     const isModel = row && revisionOf(row, replica.revision)?.template.protocols.includes('openai')
-    if (!isModel || !supportsLevel(state, 3)) return undefined
+    if (!isModel) return undefined
     return askContext((signal) => this.#ports.dial(this.#server.port, signal))
   }
 

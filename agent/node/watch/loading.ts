@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { message } from '../../../contract/messages/cluster.ts'
 import { loadingCode } from '../../state/rules/readiness.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import type { Found } from '../attempt/runtime.ts'
@@ -45,14 +44,14 @@ export class Loading {
 
   /** Reports the progress as the task's reason, until `signal` aborts. Never rejects. */
   async report(signal: AbortSignal): Promise<void> {
-    const { reports, cluster, timing, log } = this.#context
+    const { reports, timing, log } = this.#context
     try {
       while (this.#attempt.workload.kind === 'replica') {
         await delay(Math.max(timing.probe, this.ageMs / 50), undefined, { signal })
         await this.#measure()
         // A warning matters more than the progress.
         const { code = loadingCode } = reports.current(this.#found.task, this.#found.attempt)?.reason ?? {}
-        if (code !== loadingCode || !supportsLevel(cluster.state(), 3)) continue
+        if (code !== loadingCode) continue
         const text = message('server.loading', { bytes: this.#bytes, seconds: Math.round(this.ageMs / 1000) })
         await reports.send({ ...this.#attempt.runningReport(this.#found), reason: { code, text } }, signal)
       }

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { formatDuration, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { sinceBoot } from '../host/lease-deadlines.ts'
 import type { AttemptPorts } from '../attempt/task-ports.ts'
 import type { Found } from '../attempt/runtime.ts'
@@ -76,11 +75,6 @@ export class LeasePause {
     const deadline = this.#leases.deadlineOf(task)
     if (sinceBoot() >= deadline) return false
     await cluster.barrier()
-    if (!supportsLevel(cluster.state(), 2)) {
-      // Version 0.2 cannot confirm an attempt, so the task starts again.
-      await runtime.stop(this.#found, 0)
-      return false
-    }
     const confirmation = { task: task.id, attempt: task.attempt, seconds: Math.ceil(pausedMs / 1000) }
     await cluster.propose({ type: 'task.resume', ...confirmation }, { kind: 'node', node })
     await this.#leases.release(task)

@@ -12,7 +12,7 @@ export type AttemptCommand =
       eviction: Omit<Eviction, 'at' | 'grace_seconds'> & { readonly grace_seconds?: number }
     }
   | LostAttempt
-  /** Frees capacity for a later `task.replace`. Needs level 3. */
+  /** Frees capacity for a later `task.replace`. */
   | { type: 'task.preempt_to_replace'; lost: readonly LostAttempt[]; preemption: Preempt }
   /** Asks to continue an attempt that its node paused `seconds` ago. */
   | { type: 'task.resume'; task: string; attempt: number; seconds: number }

@@ -22,7 +22,7 @@ export type ImageCommand =
       type: 'image.remove'
       digest: string
       name?: string
-      /** Set if a plan has checked the dependants: the IDs of the workloads that may be failed. Needs level 3. */
+      /** Set if a plan has checked the dependants: the IDs of the workloads that may be failed. */
       fail?: readonly string[]
     }
   /** Asks nodes to pull or remove an image. */

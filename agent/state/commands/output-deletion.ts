@@ -17,7 +17,7 @@ export interface OutputChange {
   readonly to: StoredOutput
 }
 
-/** These commands need format level 3. `id` is the experiment, sweep or pipeline that the user has named. */
+/** `id` is the experiment, sweep or pipeline that the user has named. */
 export type OutputDeletionCommand =
   | {
       type: 'workload.delete_outputs'

@@ -10,11 +10,11 @@ export type PolicyCommand =
   /** Replaces the list of datasets in a node's cache. */
   | { type: 'node.upcoming'; node: string; tasks: readonly string[] }
   | { type: 'node.datasets'; node: string; datasets: readonly string[] }
-  /** Limits background transfers, in bytes per second. It needs state level 3. */
+  /** Limits background transfers, in bytes per second. */
   | { type: 'bandwidth.set'; background: number | null }
   | { type: 'retention.set'; change: RetentionChange }
   /** `lineage` has the IDs of the workload's ancestors, which may be archived. */
   | { type: 'workload.expire'; id: string; kind: WorkloadDataKind; lineage: readonly string[] }
   | { type: 'teams.storage'; usage: readonly (readonly [team: string, bytes: number, trash?: number])[] }
-  /** Records a measurement, unless a later one is known. It needs state level 3. */
+  /** Records a measurement, unless a later one is known. */
   | { type: 'user.storage'; user: string; corrections: StorageParts; read_at: number }

@@ -31,9 +31,9 @@ export type ResourceCommand =
   | (Target & { type: 'resource.share'; sharing: Sharing })
   | (Target & {
       type: 'resource.delete'
-      /** For a project: the log index up to which the owners of its runs were checked. Needs level 3. */
+      /** For a project: the log index up to which the owners of its runs were checked. */
       runs_checked?: number | undefined
-      /** The resource's `updated_at` when the deletion was planned. Like the next fields, it needs level 3. */
+      /** The resource's `updated_at` when the deletion was planned. */
       planned_at?: string
       force?: boolean
       trash?: boolean

@@ -2,7 +2,7 @@ import type { TrackingRow, TrackingWrite } from '../rows/tracking.ts'
 
 export type TrackingCommand =
   /**
-   * `bytes` is the size of the writes as JSON. With `spool` (state level 2), they are the entries of a node's spool up to
+   * `bytes` is the size of the writes as JSON. With `spool`, they are the entries of a node's spool up to
    * `through`, and are refused unless `after` is the newest entry that has arrived.
    */
   | {

@@ -1,6 +1,6 @@
 import type { StoredOutput } from '../state.ts'
 
-/** Commands about outputs that are not stored. They need format level 3. */
+/** Commands about outputs that are not stored. */
 export type UnsavedCommand =
   /** Asks the nodes to save the unsaved files of a workload. */
   | { type: 'workload.save'; id: string }

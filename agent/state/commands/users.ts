@@ -23,7 +23,7 @@ export type UserCommand =
   | { type: 'user.delete'; name: string }
   /** Creates or updates a team. Omitted fields are unchanged. */
   | { type: 'team.put'; name: string; change: TeamChange; if_version?: number }
-  /** `force` stops the team's work, and needs level 3. */
+  /** `force` stops the team's work. */
   | { type: 'team.delete'; name: string; force?: true }
   /** A `role` of null removes the member. */
   | { type: 'team.member'; team: string; user: string; role: TeamRole | null }
@@ -57,7 +57,6 @@ export interface UserChange {
 }
 
 export interface TeamChange {
-  /** Needs level 3. */
   readonly gid?: number
   readonly description?: string
   readonly groups?: readonly string[]

@@ -42,7 +42,7 @@ export interface ClusterRow extends Versioned {
   readonly trash_seconds?: number
   /** As last measured by the leader. Empty unless a team has a storage quota. */
   readonly team_storage?: readonly (readonly [team: string, bytes: number, trash?: number])[]
-  /** The bytes to add to each user's running totals, as measured at the log entry `read_at`. It needs state level 3. */
+  /** The bytes to add to each user's running totals, as measured at the log entry `read_at`. */
   readonly user_storage?: readonly {
     user: string
     corrections: StorageParts
@@ -53,12 +53,11 @@ export interface ClusterRow extends Versioned {
   readonly volume_path?: string | null
   /** The directories of deleted volumes that are still on shared storage. */
   readonly volume_trash?: readonly string[]
-  /** The names of their owners, by directory. They are recorded from state level 2 on. */
+  /** The names of their owners, by directory. Old entries have none. */
   readonly volume_trash_owners?: Readonly<Record<string, string>>
   /** The groups of the team volumes among them. */
   readonly volume_trash_groups?: Readonly<Record<string, VolumeGroup>>
   readonly output_targets?: readonly OutputTarget[]
-  /** Needs state level 3. */
   readonly warnings?: readonly Warning[]
 }
 
@@ -102,6 +101,8 @@ export interface NodeRow extends Versioned {
   /** Set if the node only votes. It runs no tasks, and stores only the replicated state. */
   readonly tie_breaker?: true
   readonly joined_at: string
+  /** The node's state level until it has an inventory, so that a join does not lower the cluster's level. */
+  readonly joined_at_level?: number
   readonly inventory: Inventory | null
   /** Detected minus the reserve, or the explicit share. */
   readonly allocatable: Resources | null

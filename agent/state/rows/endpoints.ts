@@ -12,7 +12,7 @@ export interface Template {
   /** The former owner who deployed it. Its replicas have that user's UID, and none of the current owner's access. */
   readonly runs_as?: PolicySubject
   /**
-   * The user who chose the model's alias. Following it gives them no more than an edit would. Version 0.3 did not
+   * The user who chose the model's alias. Following it gives them no more than an edit would. Old rows do not
    * record it, so an alias without it may be any editor's.
    */
   readonly alias_by?: string

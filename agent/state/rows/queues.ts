@@ -61,7 +61,7 @@ export interface LedgerRow extends Versioned {
   readonly wasted_gpu_seconds: number
   readonly idle_gpu_seconds: number
   readonly money: number
-  /** The placements of GPU jobs, and the sum and maximum of their waiting times. Release 0.3 recorded none. */
+  /** The placements of GPU jobs, and the sum and maximum of their waiting times. Old rows have none. */
   readonly gpu_starts?: number
   readonly wait_seconds?: number
   readonly max_wait_seconds?: number

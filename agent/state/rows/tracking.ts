@@ -30,7 +30,7 @@ export interface LoggerEntry {
   readonly attempt: number
   /** When the logger started. */
   readonly time: number
-  /** The name that the script gave, or "" if it gave none. Version 0.3 did not record it. */
+  /** The name that the script gave, or "" if it gave none. Old runs lack it. */
   readonly name?: string
   /** Set if this logger created the run. */
   readonly created?: true
@@ -41,7 +41,7 @@ export interface LoggerEntry {
 }
 
 /**
- * A named text of a run. null removes it. A `param` cannot be changed. A `config` (state level 2) is stored as a `param`,
+ * A named text of a run. null removes it. A `param` cannot be changed. A `config` is stored as a `param`,
  * and replaces its value. A `dataset` is JSON with at least `name`, `digest`
  * and `context`. The key of an `input` or `output` is the ID of a logged model.
  */
@@ -61,13 +61,11 @@ export interface StoredFile {
 export interface RunChange {
   readonly name?: string | undefined
   readonly status?: string | undefined
-  /** Needs state level 2. */
   readonly start_time?: number | undefined
   readonly end_time?: number | undefined
   readonly deleted?: boolean | undefined
-  /** Needs state level 3. */
   readonly deleted_by?: string | undefined
-  /** The number of the project to move the run to. Needs state level 2. */
+  /** The number of the project to move the run to. */
   readonly project?: number | undefined
 }
 
@@ -91,18 +89,18 @@ export interface Rewind {
 export interface Sender {
   readonly task: string
   readonly attempt: number
-  /** The attempt goes on with the runs of the earlier ones. Needs state level 3. */
+  /** The attempt goes on with the runs of the earlier ones. */
   readonly continues?: true
 }
 
 /** A change to the run database. Each one is applied completely or not at all, and can be repeated. */
 export type TrackingWrite =
-  /** `deleted_project` (state level 3) is the project that the run was meant for. */
+  /** `deleted_project` is the project that the run was meant for. */
   (
     | { type: 'create'; run: NewRun; fields: readonly Field[]; deleted_project?: number }
-    /** `recover_for` (state level 3) moves the run to that user's project for recovered runs. */
+    /** `recover_for` moves the run to that user's project for recovered runs. */
     | { type: 'edit'; id: string; change: RunChange; recover_for?: string }
-    /** Adds a logger to a run, and makes `alias` another ID of the run. Needs state level 2. */
+    /** Adds a logger to a run, and makes `alias` another ID of the run. */
     | {
         type: 'join'
         id: string
@@ -113,7 +111,7 @@ export type TrackingWrite =
         fields: readonly Field[]
       }
     /**
-     * `series` has the points of each key, as `encodePoints` returns them. With `replaces` (state level 2), a step that does
+     * `series` has the points of each key, as `encodePoints` returns them. With `replaces`, a step that does
      * not rise rolls its series back, as in TensorBoard.
      */
     | {
@@ -123,24 +121,23 @@ export type TrackingWrite =
         series: readonly (readonly [string, string])[]
         replaces?: true
       }
-    /** Needs state level 2. */
     | ({ type: 'rewind'; id: string } & Rewind)
-    /** Needs state level 2. `replaces` works as for `log`. `alert` (state level 3) is sent when the write is committed. */
+    /** `replaces` works as for `log`. `alert` is sent when the write is committed. */
     | { type: 'media'; id: string; entries: readonly EncodedMedia[]; replaces?: true; alert?: Alert }
-    /** Gives one user's runs in a project to another, or only those of `workloads`. Needs state level 3. */
+    /** Gives one user's runs in a project to another, or only those of `workloads`. */
     | { type: 'hand_over'; project: number; from: string; to: string; workloads?: readonly string[] }
     | { type: 'put_file'; id: string; file: StoredFile }
-    /** `trash` (state level 3) has the ID under which the files can be restored, and the user who deletes them. */
+    /** `trash` has the ID under which the files can be restored, and the user who deletes them. */
     | { type: 'delete_files'; id: string; path: string; trash?: { id: string; by: string } }
     | { type: 'copied'; sha256: string; holders: readonly string[] }
     | { type: 'task_ended'; task: string; status: string; reason: StoredReason | null; time: number }
-    /** With `only_if` (state level 3), a run that was moved or restored meanwhile is skipped. */
+    /** With `only_if`, a run that was moved or restored meanwhile is skipped. */
     | { type: 'purge'; id: string; only_if?: { project: number; deleted: boolean } | undefined }
-    /** Marks up to 500 runs of a project that no longer exists as deleted. Needs state level 3. */
+    /** Marks up to 500 runs of a project that no longer exists as deleted. */
     | { type: 'delete_orphans'; project: number }
     /** Deletes the metric history of a run, unless the run is pinned or running. */
     | { type: 'expire'; id: string }
-    /** Like `expire`, for the files and media of a run, logged model or artifact. Needs state level 2. */
+    /** Like `expire`, for the files and media of a run, logged model or artifact. */
     | { type: 'expire_files'; id: string }
     /** Adds tags to a project, or creates one that a task needed during an outage. Only a spool has this write. */
     | {

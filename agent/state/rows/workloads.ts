@@ -39,7 +39,7 @@ export interface WorkloadRow extends Versioned {
   readonly handed_over_from?: string
   /** For a replica: see `Template.runs_as`. */
   readonly runs_as?: PolicySubject
-  /** The IDs of the token that started it, and of that token's creators. Absent for work from before version 0.3. */
+  /** The IDs of the token that started it, and of that token's creators. Old rows lack them. */
   readonly via?: readonly string[]
   /** Set for a private session. */
   readonly login?: SessionLogin
@@ -76,7 +76,7 @@ export interface WorkloadRow extends Versioned {
     readonly limit_seconds: number
     readonly ends_at: string
   }
-  /** The grace period of a GPU job whose spec has none. Other workloads, and those from version 0.3, get 10 seconds. */
+  /** The grace period of a GPU job whose spec has none. Other workloads, and old rows, get 10 seconds. */
   readonly default_grace_seconds?: number
   /** Its tasks have their user's name in $USER. Work from version 0.4 keeps `uUID`, which may be in its checkpoints' paths. */
   readonly named_account?: true

@@ -5,7 +5,6 @@ import { idledUntil } from './idle.ts'
 import { moneyPerSecond } from './prices.ts'
 import { chargeShares } from './fair-share.ts'
 import { billOf, gpusOf, sharersOf } from './billing.ts'
-import { supportsLevel } from './upgrade.ts'
 
 const dayMs = 24 * 3600_000
 const GiB = 1024 ** 3
@@ -151,14 +150,12 @@ function pruneLedger(tx: Transaction): void {
   // Count distinct days, so that a clock that is years ahead cannot expire all other rows.
   const days = new Set(ledger.valueSeq().map(({ day }) => day))
   const oldest = [...days].toSorted().at(-keepDays) ?? ''
-  const hasMonths = supportsLevel(tx.state, 3)
   const oldestMonth = monthOf(oldest)
   const old: [string, LedgerRow][] = []
   let first: string | undefined
   for (const [key, row] of ledger) {
     const { day, name } = row
-    if (!hasMonths && day < oldest) tx.delete('ledger', key)
-    else if (day < oldestMonth && day !== monthOf(day)) old.push([key, row])
+    if (day < oldestMonth && day !== monthOf(day)) old.push([key, row])
     else if (name !== '' && (first === undefined || day < first)) first = day
   }
   const named = [...ledger].filter(([, { day, name }]) => name !== '' && day === first)

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { stateLevel } from '../../daemon/version.ts'
 import type { Actor, WorkloadSpec, Inventory, ProblemError } from '../../../contract/index.ts'
 import { defaultContainerPolicy } from '../../../contract/cluster/policy.ts'
 import { message } from '../../../contract/messages/cluster.ts'
@@ -68,7 +69,7 @@ class Replica {
 }
 
 const inventory = { runtimes: ['docker'], default_image: 'base', gpus: [] } as unknown as Inventory
-const nodeReport = (n: number, boot_id = 'b1', state_level = 1): Command => ({
+const nodeReport = (n: number, boot_id = 'b1', state_level = stateLevel): Command => ({
   type: 'node.report',
   node: `node-${n}`,
   address: `h${n}:1`,
@@ -529,12 +530,6 @@ describe('default leases', () => {
     replica.run('default', retries(1))
     replica.run('asked', { loss_policy: { kind: 'lease', seconds: 60 } })
     expect([leaseOf(replica, 'default'), leaseOf(replica, 'asked')]).toEqual([undefined, 60])
-  })
-
-  it('waives no lease while a node runs version 0.2', () => {
-    const replica = twoNodes(1)
-    replica.run('e', retries(1))
-    expect(leaseOf(replica, 'e')).toBe(600)
   })
 
   it('gives a task a lease only with its next attempt after a third node has joined', () => {

@@ -9,7 +9,6 @@ import { type End, finish, requeue } from './attempts.ts'
 import { evictPeers } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { completeGang, withRank } from './ranks.ts'
-import { supportsLevel } from './upgrade.ts'
 import { lostVolumeReason } from '../team-volumes.ts'
 
 /** A retry would fail in the same way. For example, files that filled the disk are restored to /output. */
@@ -63,7 +62,7 @@ export function rankExited(tx: Transaction, task: TaskRow, { state, reason, fini
   if (state !== 'Failed') return
   const { text } = withRank(tx, task, reason ?? unexplained)
   const { retried } = nextTry(tx, { ...task, finished_at: finished_at ?? null }, workload)
-  const next = isRetried(tx, workload, retried, reason ?? unexplained)
+  const next = isRetried(workload, retried, reason ?? unexplained)
     ? ({ cause: 'retry', reason: { code: 'peer_retried', text }, then: 'queue' } as const)
     : ({ cause: 'peer_failed', reason: { code: 'peer_failed', text }, then: 'stop' } as const)
   evictPeers(tx, task, { ...next, grace_seconds: workload.grace_seconds })
@@ -80,11 +79,11 @@ export function requeueUnstarted(tx: Transaction, task: TaskRow, reason: StoredR
   else requeueGang(tx, task, reason)
 }
 
-function isRetried(tx: Transaction, { retries, restart }: Workload, retried: number, { code }: StoredReason) {
+function isRetried({ retries, restart }: Workload, retried: number, { code }: StoredReason) {
   // A job would continue from checkpoints that it has computed from the damaged input.
-  if (code === 'input_damaged' && restart === 'never' && supportsLevel(tx.state, 3)) return false
+  if (code === 'input_damaged' && restart === 'never') return false
   // The script ran to its end, so a retry would repeat its other work and miss the same command.
-  if (code === 'step_not_run' && supportsLevel(tx.state, 3)) return false
+  if (code === 'step_not_run') return false
   return retried <= retries.limit && !notRetried.has(code)
 }
 
@@ -92,7 +91,7 @@ function isRetried(tx: Transaction, { retries, restart }: Workload, retried: num
 export function retryOrFail(tx: Transaction, task: TaskRow, workload: Workload, reason: StoredReason): void {
   const { limit } = workload.retries
   const { retried, not_before, pause } = nextTry(tx, task, workload)
-  if (!isRetried(tx, workload, retried, reason)) return finish(tx, task, { state: 'Failed', reason })
+  if (!isRetried(workload, retried, reason)) return finish(tx, task, { state: 'Failed', reason })
   const text = message('end.retry', {
     cause: reason.text,
     seconds: pause,

@@ -10,7 +10,6 @@ import { tasksFor, waits } from './gangs.ts'
 import { updatePosition } from './queue-position.ts'
 import { reservedFor } from './reserved.ts'
 import { tasksOf, workloadEvent } from './status.ts'
-import { supportsLevel } from './upgrade.ts'
 
 /** Extends the time limit of an active workload. The command has the new total, so repeating it changes nothing. */
 export function extend(tx: Transaction, command: CommandOf<'workload.extend'>): Results['workload.extend'] {
@@ -42,7 +41,7 @@ export function extend(tx: Transaction, command: CommandOf<'workload.extend'>): 
     'extended',
     message('workload.extended', { who: tx.who, name: row.name, seconds: timeout_seconds }),
   )
-  return open.some(waits) && supportsLevel(tx.state, 3) ? updatePosition(tx, workload) : null
+  return open.some(waits) ? updatePosition(tx, workload) : null
 }
 
 /** Throws ProblemError `conflict` unless the running tasks of a workload may have a longer time limit. */
@@ -54,7 +53,7 @@ export function checkExtension(
 ): void {
   const open = tasksFor(tx, workload).filter((task) => !isFinal(task.state))
   // The start may have been a backfill, which relies on the old limit.
-  if (whilePending && supportsLevel(tx.state, 3) && open.some(holdsCompute))
+  if (whilePending && open.some(holdsCompute))
     throw new ProblemError('conflict', `${workload.name} has just started.`, { hint: 'Try again.' })
   for (const node of new Set(open.map((task) => task.node)))
     if (node && !workload.cluster)

@@ -3,7 +3,6 @@ import type { Resources } from '../../../contract/index.ts'
 import { endpointOf, isLive, replicasOf, revisionOf } from '../endpoints.ts'
 import type { Nomination, TaskRow, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { supportsLevel } from './upgrade.ts'
 
 /** Enough for the controller to add a replica, also after an election. */
 const holdMs = 60_000
@@ -12,7 +11,7 @@ const holdMs = 60_000
 export function holdAfterFailedUpdate(tx: Transaction, before: WorkloadRow, task: TaskRow | undefined): void {
   const { id, replica, nominated, spec } = before
   const row = replica && endpointOf(tx.state, replica.endpoint)
-  if (!row || !task || task.server || spec.cluster || !supportsLevel(tx.state, 3)) return
+  if (!row || !task || task.server || spec.cluster) return
   const { stable, size } = row.status
   if (row.spec.stopped || stable === null || stable === replica.revision) return
   if (replicasOf(tx.state, row.id).filter(({ state }) => state === 'ready').length >= size) return
@@ -47,7 +46,7 @@ export function passHeldResources(tx: Transaction, endpoint: string): void {
   const all = replicasOf(tx.state, endpoint)
   const from = all.findLast((one) => !isLive(one) && one.workload.nominated)?.workload
   const to = all.find(({ state, workload }) => state === 'pending' && !workload.nominated)?.workload
-  if (!from?.nominated || !to || !supportsLevel(tx.state, 3)) return
+  if (!from?.nominated || !to) return
   tx.put('workloads', from.id, { ...from, nominated: null })
   if (from.nominated.until > tx.at) tx.put('workloads', to.id, { ...to, nominated: from.nominated })
 }

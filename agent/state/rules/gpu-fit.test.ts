@@ -41,7 +41,7 @@ function install(...nodes: Partial<Gpu>[][]): void {
           ...gpu,
         }) as const,
     )
-    world.report(`node-${at + 1}`, { state_level: 4, gpuIds: gpus.map(({ uuid }) => uuid), gpus })
+    world.report(`node-${at + 1}`, { gpuIds: gpus.map(({ uuid }) => uuid), gpus })
   }
 }
 

@@ -5,7 +5,6 @@ import { hasImage, idsOf, isWanted } from '../images.ts'
 import type { ImageRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
-import { supportsLevel } from './upgrade.ts'
 import { removalOf, workloadsNeeding } from '../image-removal.ts'
 import { failDependants } from './dependants.ts'
 
@@ -59,7 +58,7 @@ function takeName(tx: Transaction, name: string, digest: string, replaces: reado
     if (!replaces.includes(row.digest)) throw overtaken(name)
     const names = row.names.filter((one) => one !== name)
     // An image without names counts toward its importer's quota, who may have deleted their own name long ago.
-    const heir = !names.length && supportsLevel(tx.state, 2) && row.named_by?.[name]
+    const heir = !names.length && row.named_by?.[name]
     tx.put('images', row.digest, { ...row, names, ...(heir && { imported_by: heir }) })
     tx.event(
       'image.renamed',

@@ -4,7 +4,6 @@ import type { CommandOf } from '../commands.ts'
 import type { State, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { workloadOf } from '../workloads.ts'
-import { supportsLevel } from './upgrade.ts'
 
 /** Returns the length of the lease of a task's current attempt in seconds, or undefined if it has none. */
 export function leaseSecondsOf(state: State, task: TaskRow): number | undefined {
@@ -14,7 +13,7 @@ export function leaseSecondsOf(state: State, task: TaskRow): number | undefined 
 
 /** Whether a task has a lease only by default, and the cluster has too few nodes for three voters. */
 export function waivesLease(state: State, task: TaskRow): boolean {
-  if (state.nodes.size >= 3 || !supportsLevel(state, 2)) return false
+  if (state.nodes.size >= 3) return false
   const row = state.workloads.get(task.workload)
   // The lease in a session's spec is not the user's choice.
   const isDefault = row?.kind === 'session' || !row?.spec.loss_policy
@@ -36,7 +35,7 @@ export function resume(tx: Transaction, { task: id, attempt, seconds }: CommandO
   tx.put('tasks', id, { ...task, resumes: (task.resumes ?? 0) + 1 })
   // Capacity that was freed for a successor is no longer needed. That of an array may be for another task.
   const row = tx.getOrThrow('workloads', task.workload, 'workload')
-  if (row.nominated && !row.spec.array && !task.evict && supportsLevel(tx.state, 3))
+  if (row.nominated && !row.spec.array && !task.evict)
     tx.put('workloads', row.id, { ...row, nominated: null })
   tx.record('task.resumed', { kind: 'task', id }, { id, seconds })
 }

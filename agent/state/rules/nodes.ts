@@ -17,7 +17,7 @@ export function createCluster(tx: Transaction, command: CommandOf<'cluster.creat
   tx.put('cluster', theCluster, { id, name, created_at: tx.at, ca, sealed_ca_key, next_member: 1 })
   addUser(tx, { role: 'admin', ...admin })
   tx.record('cluster.created', { kind: 'cluster', id }, { name })
-  addNode(tx, command.node.name, command.node.address)
+  addNode(tx, command.node)
 }
 
 export function createJoinToken(
@@ -28,10 +28,8 @@ export function createJoinToken(
   tx.put('joinTokens', sha256, { expires_at })
 }
 
-export function joinNode(
-  tx: Transaction,
-  { token_sha256, name, address, tie_breaker }: CommandOf<'node.join'>,
-): Results['node.join'] {
+export function joinNode(tx: Transaction, command: CommandOf<'node.join'>): Results['node.join'] {
+  const { token_sha256, name, tie_breaker } = command
   const token = tx.get('joinTokens', token_sha256)
   if (!token || token.expires_at <= tx.at)
     throw new ProblemError(
@@ -51,10 +49,13 @@ export function joinNode(
       hint: `To replace it, run \`submarine node remove ${other.name}\` first.`,
     })
   tx.delete('joinTokens', token_sha256)
-  return addNode(tx, name, address, tie_breaker)
+  return addNode(tx, command)
 }
 
-function addNode(tx: Transaction, name: string, address: string, tie_breaker?: true): Results['node.join'] {
+function addNode(
+  tx: Transaction,
+  { name, address, tie_breaker, state_level }: Omit<CommandOf<'node.join'>, 'type' | 'token_sha256'>,
+): Results['node.join'] {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   // Skip IDs that another node uses as its name.
   const isTaken = (id: string) => id !== name && tx.state.nodes.some((node) => node.name === id)
@@ -69,6 +70,7 @@ function addNode(tx: Transaction, name: string, address: string, tie_breaker?: t
     address,
     ...(tie_breaker && { tie_breaker }),
     joined_at: tx.at,
+    ...(state_level && { joined_at_level: state_level }),
     inventory: null,
     allocatable: null,
     gpus: [],

@@ -404,7 +404,7 @@ describe('usage accounting', () => {
   })
 
   it('merges the days before the last 400 into months', () => {
-    const replica = cluster([1], { state_level: 3 })
+    const replica = cluster([1])
     const rows = Array.from({ length: manyRows }, (_, n): [string, LedgerRow] => {
       const date = new Date(Date.parse('2024-01-30') + Math.floor(n / 49) * day).toISOString().slice(0, 10)
       const waits = { gpu_starts: 1, wait_seconds: n, max_wait_seconds: n }

@@ -5,7 +5,7 @@ import { resourceKey } from '../references.ts'
 import type { ReplicaOf } from '../rows/endpoints.ts'
 import type { Transaction } from '../transaction.ts'
 
-/** The code of a reason that gives the progress of a starting server. Nodes report it from state level 3. */
+/** The code of a reason that gives the progress of a starting server. */
 export const loadingCode = 'loading'
 
 /** Records whether the server of an attempt is ready. A repeated report has no effect. */

@@ -6,7 +6,7 @@ import { tableOf } from '../../kinds/index.ts'
 import type { CommandOf } from '../commands.ts'
 import type { ResourceCommand } from '../commands/resources.ts'
 import { resourceKey, resourceRefs, resourceTarget } from '../references.ts'
-import type { Ref, ResourceRow, ResourceVersion, State, TrashRow } from '../state.ts'
+import type { Ref, ResourceRow, ResourceVersion, TrashRow } from '../state.ts'
 import { trailOf } from '../token-trail.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
@@ -17,7 +17,6 @@ import { checkVersion } from './versions.ts'
 import { trashEntryOf } from '../resource-content.ts'
 import { settleDependants } from './dependants.ts'
 import { putInTrash, takeFromTrash } from './trash.ts'
-import { supportsLevel } from './upgrade.ts'
 import { purgeExperiment } from './workload-deletion.ts'
 import { isNamedBy, isReserved, reservedId, resolveId } from '../ownership.ts'
 
@@ -149,7 +148,7 @@ export function remove(tx: Transaction, command: CommandOf<'resource.delete'>): 
       { hint: 'Try again.' },
     )
   table.checkDelete?.(tx, row, command)
-  if (supportsLevel(tx.state, 3) && !isCredential(row)) settleDependants(tx, row, command.force)
+  if (!isCredential(row)) settleDependants(tx, row, command.force)
   const isKept = !!command.trash && table.deletion === 'trash'
   drop(tx, row, isKept)
   if (!isKept) return { trash: [] }
@@ -195,10 +194,6 @@ const isPersonal = ({ team, kind }: ResourceRow) => team === null && kind !== 'c
 
 const isCredential = ({ kind }: ResourceRow) => tableOf(kind).deletion === 'credential'
 
-/** Returns whether a user has personal resources other than credentials. */
-export const hasPersonalWork = ({ resources }: State, owner: string): boolean =>
-  resourceRefs.find(resources, `owner:${owner}`).some((row) => isPersonal(row) && !isCredential(row))
-
 /** Before a user is deleted, deletes their personal credentials, and stops their schedules and personal endpoints. */
 export function retainOwnedBy(tx: Transaction, owner: string): void {
   for (const row of ownedBy(tx, owner)) {
@@ -208,11 +203,6 @@ export function retainOwnedBy(tx: Transaction, owner: string): void {
     // A team's endpoint blocks the plan instead. A team's schedule could only submit as the deleted user.
     else if ((isPersonal(row) || row.kind === 'schedule') && work?.isActive(row)) work.stop(tx, row)
   }
-}
-
-/** Deletes a user's personal resources, even those in use, as state levels below 3 do. */
-export function removeOwnedBy(tx: Transaction, owner: string): void {
-  for (const row of ownedBy(tx, owner)) if (isPersonal(row)) drop(tx, row)
 }
 
 /** Before a team is deleted, gives its resources back to the members who created them. The others are left to admins. */

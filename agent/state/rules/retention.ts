@@ -33,7 +33,7 @@ export function retentionOf(state: State, change: RetentionChange = {}): Retenti
 export function setRetention(tx: Transaction, { change }: CommandOf<'retention.set'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   const { run_artifacts, trash, ...rules } = retentionOf(tx.state, change)
-  // Version 0.2 must get the same row from the changes that it knows.
+  // The rule for runs is stored only once it has been set. All versions must write the same row.
   const hasRunRule = change.run_artifacts ?? cluster.retention?.run_artifacts
   tx.put('cluster', theCluster, {
     ...cluster,

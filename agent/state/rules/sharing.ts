@@ -16,7 +16,6 @@ import { userActorOf } from '../user-ids.ts'
 import { sharingOf } from '../visibility.ts'
 import { checkVersion } from './versions.ts'
 import { wholeFamily } from '../flows.ts'
-import { supportsLevel } from './upgrade.ts'
 
 /** Whether a share has ever let another user open a shell in the workload's tasks. */
 export const hasHadGuests = ({ had_guests, sharing }: WorkloadRow): boolean =>
@@ -66,7 +65,7 @@ export function checkSharing(
     seen.add(whom)
     const row = kind === 'team' ? tx.get('teams', name) : tx.get('users', name)
     // Clients send the whole list back, including the shares of deleted users and teams.
-    const isOld = before.shares.some((one) => one.with === whom) && supportsLevel(tx.state, 3)
+    const isOld = before.shares.some((one) => one.with === whom)
     if (!row && !isOld) throw refusal(`/shares/${at}/with`, invalid('notFound', { kind, name }))
   }
 }

@@ -22,7 +22,6 @@ import {
   type VolumeRow,
   volumeTeam,
 } from '../volumes.ts'
-import { supportsLevel } from './upgrade.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { trashAdvice } from '../../../contract/messages/format.ts'
 import { editorOf } from '../../../contract/notebooks/editors.ts'
@@ -97,8 +96,7 @@ export function nominalParts(state: State, user: string): StorageParts {
     outputs: outputsByUser(state).get(user, 0) - sharedKernelBytes(state, user) + archived + runs,
     volumes: volumeBytesOf(state, user),
     models: treeBytesOf(state, user, modelsOwnedBy(state, user).flatMap(treesOfModel)),
-    // Rules check the quota, and must agree with the nodes of version 0.2, which do not count images.
-    images: supportsLevel(state, 2) ? imageBytesOf(state, user) : 0,
+    images: imageBytesOf(state, user),
     trash: treeBytesOf(state, user, trees) + unsynced,
   }
 }
@@ -157,14 +155,14 @@ export function checkStorage(state: State, user: string, added = 0, what = 'uplo
 
 /** Like `checkStorage`, but allows a shell or session with a volume, in which the user can delete files. */
 export function checkSubmission(state: State, user: string, spec: WorkloadSpec): void {
-  if (canFreeStorage(state, spec)) return
+  if (canFreeStorage(spec)) return
   checkStorage(state, user)
   checkTeamStorage(state, spec.team)
 }
 
-function canFreeStorage(state: State, spec: WorkloadSpec): boolean {
+function canFreeStorage(spec: WorkloadSpec): boolean {
   const isSession = Object.values(spec.roles).some(({ command, server }) => server && editorOf(command))
-  return (!!spec.interactive || (isSession && supportsLevel(state, 3))) && volumeUses(spec).length > 0
+  return (!!spec.interactive || isSession) && volumeUses(spec).length > 0
 }
 
 /** Returns the pending reason of a job or session whose owner is at the storage quota, or null. */
@@ -174,7 +172,7 @@ export function overStorage(
   usageOf = (user: string) => storageOf(state, user),
 ): StoredReason | null {
   const row = state.workloads.get(id)
-  if (!row || !['experiment', 'session'].includes(row.kind) || canFreeStorage(state, row.spec)) return null
+  if (!row || !['experiment', 'session'].includes(row.kind) || canFreeStorage(row.spec)) return null
   const { trash, ...usage } = usageOf(row.owner)
   if (usage.used < usage.limit) return null
   return {

@@ -48,15 +48,14 @@ export function report(tx: Transaction, command: TaskReport): void {
       finished_at,
       ...(results && { results }),
     }
-    if (command.log_truncated && supportsLevel(tx.state, 3))
+    if (command.log_truncated)
       tx.event('task.troubled', { kind: 'task', id: task.id }, message('task.log_truncated', { id: task.id }))
     if (command.unsaved) return failUnsaved(tx, ended, command, command.unsaved)
     if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
     if (reason?.code === unhealthyCode) return leaveUnhealthyNode(tx, ended, reason)
     if (reason?.code === 'rank_port_taken' || reason?.code === 'remote_not_submitted')
       return requeueUnstarted(tx, ended, reason)
-    if (reason?.code === 'gpu_not_attachable' && supportsLevel(tx.state, 2))
-      return requeueUnstarted(tx, ended, reason)
+    if (reason?.code === 'gpu_not_attachable') return requeueUnstarted(tx, ended, reason)
     const loss = lossOf(tx, command)
     return loss ? lose(tx, ended, loss) : endAttempt(tx, ended, { state, reason })
   }
@@ -72,7 +71,7 @@ export function report(tx: Transaction, command: TaskReport): void {
 
 function exited(tx: Transaction, task: TaskRow, command: TaskReport): void {
   if (task.saving) return
-  const isSaving = command.saving && supportsLevel(tx.state, 3)
+  const { saving: isSaving } = command
   if (!lossOf(tx, command) && (!isSaving || task.rank !== undefined)) rankExited(tx, task, command)
   if (!isSaving) return
   if (command.image_id !== undefined && command.image_id !== task.image_id) noteUse(tx, command.image_id)

@@ -11,7 +11,6 @@ import {
 import { resourceKey } from '../references.ts'
 import type { State, TrackingBatchRow, TrackingRow, TrackingWrite } from '../state.ts'
 import { Transaction } from '../transaction.ts'
-import { supportsLevel } from './upgrade.ts'
 import { sendAlert } from './notify.ts'
 
 /** Writers must wait while the retained batches take more than this many bytes. */
@@ -54,8 +53,7 @@ export function append(tx: Transaction, command: CommandOf<'tracking.append'>): 
     outOfDeletedProject(tx, spool ? inProject(tx, write) : fenced(tx, write)),
   )
   for (const [at, write] of writes.entries())
-    if (write.type === 'media' && write.alert && supportsLevel(tx.state, 3))
-      sendAlert(tx, `alert-${tx.index}-${at}`, write.alert)
+    if (write.type === 'media' && write.alert) sendAlert(tx, `alert-${tx.index}-${at}`, write.alert)
   const forwarded = spool && { forwarded: { ...head.forwarded, [spool.node]: spool.through } }
   const batch = { previous: head.last, time: Date.parse(tx.at), bytes }
   tx.put('trackingBatches', String(tx.index), { ...batch, writes })
@@ -87,7 +85,7 @@ const firstRecoveredNumber = 2 ** 46
 
 /** Keeps a run out of a deleted project, where it would be purged although the deletion has never checked it. */
 function outOfDeletedProject(tx: Transaction, write: TrackingWrite): TrackingWrite {
-  const isDeleted = (number: number) => !projectByNumber(tx.state, number) && supportsLevel(tx.state, 3)
+  const isDeleted = (number: number) => !projectByNumber(tx.state, number)
   if (write.type === 'edit' && write.recover_for)
     return { ...write, change: { ...write.change, project: recoveredProject(tx, write.recover_for) } }
   if ('change' in write && write.change.project && isDeleted(write.change.project)) {
@@ -140,7 +138,7 @@ function putProject(tx: Transaction, { number, create, tags }: ProjectWrite): vo
     const aliases = [...(row.status.aliases ?? []), number].slice(-100)
     const status = known ? row.status : { ...row.status, aliases }
     tx.put('resources', resourceKey(row), { ...row, ...updated, version: row.version + 1, spec, status })
-  } else if (create && (tx.get('users', create.owner) || supportsLevel(tx.state, 3))) {
+  } else if (create) {
     const { owner, title } = create
     const name = unusedProjectName(tx.state, owner, create.name)
     const subject = { kind: 'project', id: `${owner}/${name}` } as const

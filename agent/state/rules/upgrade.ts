@@ -22,11 +22,41 @@ export const manifestOf = ({ manifest }: Pick<ReleaseRow, 'manifest'>): ReleaseM
 export function supportsLevel(state: Pick<State, 'upgrade' | 'nodes'>, level: number): boolean {
   if (levelOf(state) >= level) return true
   if (['running', 'paused'].includes(upgradeOf(state)?.state ?? '')) return false
-  return levelOfNodes(state) >= level
+  return state.nodes.every((node) => levelOfNode(node) >= level)
 }
 
-const levelOfNodes = ({ nodes }: Pick<State, 'nodes'>): number =>
-  nodes.map(({ inventory }) => inventory?.state_level ?? 1).min() ?? 1
+/** Returns a node's level. Version 0.4 recorded none at a join, so its clusters have level 1 until the node reports. */
+export const levelOfNode = (node: NodeRow | undefined): number =>
+  node?.inventory?.state_level ?? node?.joined_at_level ?? 1
+
+/** This version has no rules for lower levels. */
+const minLevel = 3
+
+/**
+ * Throws ProblemError `unsupported` if entries on top of this state follow the rules of a level that this version lacks.
+ * Applying them with newer rules would silently give another state than on the other nodes. Three measures keep such
+ * entries away: a rolling upgrade fixes the level before the first node changes, a node replaces its log with a
+ * snapshot at its first start of this version, and hosts join only a cluster of their own level.
+ */
+export function checkMinLevel(state: Pick<State, 'upgrade' | 'nodes'>): void {
+  if (supportsLevel(state, minLevel)) return
+  const node = state.nodes.find((one) => levelOfNode(one) < minLevel)
+  if (node && !node.inventory)
+    throw new ProblemError(
+      'unsupported',
+      `Cannot continue from this cluster state: ${node.name} joined under an earlier release, and has not reported its version.`,
+      {
+        hint: `Run version 0.4 on this node until ${node.name} is ready or removed, and then upgrade again.`,
+      },
+    )
+  throw new ProblemError(
+    'unsupported',
+    'Cannot read the cluster state: it has the format of version 0.3 or older.',
+    {
+      hint: 'Install version 0.4 on this node, finish the upgrade of all nodes to 0.4, and then upgrade again.',
+    },
+  )
+}
 
 /** Returns the version that a node should run, or undefined if the upgrade does not affect it. */
 export function wantedOf({ direction, version, from }: UpgradeRow, node: string): string | undefined {
@@ -64,7 +94,7 @@ export function start(tx: Transaction, { version }: CommandOf<'upgrade.start'>):
       hint: 'See `submarine cluster upgrade status`.',
     })
   // A level that every node supports may be in use already, so it does not prevent a rollback.
-  const level = Math.max(levelOf(tx.state), levelOfNodes(tx.state))
+  const level = Math.max(levelOf(tx.state), tx.state.nodes.map(levelOfNode).min() ?? 1)
   checkAll(tx.state, manifestOf(release), level)
   const done = [...tx.state.nodes.values()].filter(({ inventory }) => inventory?.agent_version === version)
   if (done.length === tx.state.nodes.size)

@@ -5,12 +5,11 @@ import type { UserChange } from '../commands/users.ts'
 import type { State, UserRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkNew, retire } from './names.ts'
-import { removeOwnedBy, retainOwnedBy } from './resources.ts'
+import { retainOwnedBy } from './resources.ts'
 import { leaveTeams } from './teams.ts'
 import { endTokens } from './tokens.ts'
 import { checkUid, nextUid } from './uids.ts'
 import { checkVersion } from './versions.ts'
-import { supportsLevel } from './upgrade.ts'
 import { stop } from './workloads.ts'
 
 export type NewUser = Omit<CommandOf<'user.create'>, 'type'>
@@ -77,13 +76,8 @@ export function remove(tx: Transaction, { name }: CommandOf<'user.delete'>): voi
   endTokens(tx, name)
   leaveTeams(tx, name)
   for (const { id, owner } of tx.rows('mirrorMisses')) if (owner === name) tx.delete('mirrorMisses', id)
-  if (supportsLevel(tx.state, 3)) {
-    retainOwnedBy(tx, name)
-    stopSessions(tx, name)
-  } else {
-    removeOwnedBy(tx, name)
-    leaveMirror(tx, name)
-  }
+  retainOwnedBy(tx, name)
+  stopSessions(tx, name)
   tx.delete('users', name)
   retire(tx, 'user', name, row.uid)
   tx.event(
@@ -98,12 +92,6 @@ function stopSessions(tx: Transaction, user: string): void {
   for (const { id, owner, session, spec, state } of tx.rows('workloads'))
     if (owner === user && (session || spec.interactive) && !isFinal(state))
       stop(tx, { type: 'workload.stop', id })
-}
-
-function leaveMirror(tx: Transaction, user: string): void {
-  for (const row of tx.rows('mirrorImports').filter(({ owner }) => owner === user))
-    if (row.approved_by === null) tx.delete('mirrorImports', row.id)
-    else tx.put('mirrorImports', row.id, { ...row, owner_deleted: true })
 }
 
 /** Whether the user is an admin who can log in without an identity provider. */

@@ -7,7 +7,7 @@ const waits = ({ state }: Replica, id: string) => {
 }
 
 it('counts the wait of a gang once, and not that of a job without GPUs', () => {
-  const replica = cluster([2], { state_level: 3 })
+  const replica = cluster([2])
   replica.submit('a', { gpu: 1, replicas: 2 })
   replica.submit('cpu')
   replica.now += hour
@@ -21,7 +21,7 @@ it('counts the wait of a gang once, and not that of a job without GPUs', () => {
 })
 
 it('does not count an earlier attempt or the retry delay as waiting', () => {
-  const replica = cluster([1], { state_level: 3 })
+  const replica = cluster([1])
   replica.submit('a', { gpu: 1, retries: { limit: 1, backoff_seconds: 600, max_backoff_seconds: 600 } })
   replica.now += 50_000
   replica.run('a', 'node-1', ['GPU-1-0'])
@@ -32,7 +32,7 @@ it('does not count an earlier attempt or the retry delay as waiting', () => {
 })
 
 it('does not count the wait for a dependency', () => {
-  const replica = cluster([1], { state_level: 3 })
+  const replica = cluster([1])
   replica.submit('first')
   replica.submit('a', { gpu: 1, after: ['first'] })
   replica.run('first', 'node-1')
@@ -47,7 +47,7 @@ it.each([
   [1, 10],
   [2, 3610],
 ])('counts the wait in an array with limit %i from when a slot was free', (limit, seconds) => {
-  const replica = cluster([1], { state_level: 3 })
+  const replica = cluster([1])
   replica.submit('a', { gpu: 1, array: { indices: [0, 1, 2], limit } })
   replica.run('a', 'node-1', ['GPU-1-0'])
   replica.end('a', hour)

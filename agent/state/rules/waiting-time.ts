@@ -5,7 +5,6 @@ import { gangsOf, type Workload } from '../workloads.ts'
 import { addToLedger } from './accounting.ts'
 import { holdsCompute } from './allocations.ts'
 import { tasksFor } from './gangs.ts'
-import { supportsLevel } from './upgrade.ts'
 
 /**
  * Records how long each gang of these pending tasks has waited for GPUs. Call it before they are placed. Time that more
@@ -13,7 +12,7 @@ import { supportsLevel } from './upgrade.ts'
  */
 export function recordWaits(tx: Transaction, workload: Workload, placed: readonly TaskRow[]): void {
   if (workload.cluster || !['experiment', 'session'].includes(workload.kind)) return
-  if (!placed.some(({ resources }) => resources.gpu) || !supportsLevel(tx.state, 3)) return
+  if (!placed.some(({ resources }) => resources.gpu)) return
   const { spec } = tx.getOrThrow('workloads', workload.id, 'workload')
   const built = buildsOf(spec).map((id) => tx.get('workloads', id)?.finished_at)
   const slots = freeSlots(tx, workload)

@@ -128,7 +128,7 @@ export function defaultsOf(
     ...(usual === null || flow !== undefined || kind === 'replica' || kind === 'session'
       ? {}
       : { usual_limit_seconds: usual }),
-    ...(isGpuJob && supportsLevel(tx.state, 3) && { default_grace_seconds: gpuGraceSeconds }),
+    ...(isGpuJob && { default_grace_seconds: gpuGraceSeconds }),
   }
 }
 

@@ -36,9 +36,8 @@ export async function push(node: string, options: PushOptions): Promise<'stored'
   }
   do
     try {
-      const isFetched =
-        bytes > smallBlobBytes && !options.belowFloor && (await askToFetch(node, { ...options, onArrived }))
-      if (!isFetched) await put(node, { ...options, onArrived })
+      const deliver = bytes > smallBlobBytes && !options.belowFloor ? askToFetch : put
+      await deliver(node, { ...options, onArrived })
       return 'stored'
     } catch (error) {
       if (failedWith(error, 'data_damaged')) throw error
@@ -53,19 +52,17 @@ export async function push(node: string, options: PushOptions): Promise<'stored'
   return 'failed'
 }
 
-/** Returns false for an agent of version 0.3, which cannot fetch on request. */
 async function askToFetch(
   node: string,
   { group, sha256, priority, idleMs, signal, onArrived }: PushOptions,
-): Promise<boolean> {
+): Promise<void> {
   const request = {
     method: 'POST',
     path: `/blobs/${sha256}`,
     headers: { 'x-priority': priority },
     signal,
   } as const
-  const response = await group.peers.request(node, request).catch(unless('unsupported'))
-  if (!response) return false
+  const response = await group.peers.request(node, request)
   let [rest, last]: [string, FetchReport] = ['', { bytes: 0 }]
   for await (const chunk of chunksOf(response.body, idleMs, signal)) {
     const lines = (rest + chunk.toString()).split('\n')
@@ -74,13 +71,14 @@ async function askToFetch(
     onArrived?.(last.bytes)
   }
   if (!last.stored) throw new ProblemError(last.problem?.code ?? 'node_unreachable', last.problem?.detail)
-  return true
 }
 
 async function put(node: string, options: PushOptions): Promise<void> {
   const { group, local, bandwidth, sha256, bytes, priority, signal, onArrived } = options
   const path = `/blobs/${sha256}`
-  const head = await group.peers.request(node, { method: 'HEAD', path, signal }).catch(unless('not_found'))
+  const head = await group.peers.request(node, { method: 'HEAD', path, signal }).catch((error: unknown) => {
+    if (!failedWith(error, 'not_found')) throw error
+  })
   if (head) discard(head)
   if (Number(head?.headers['x-size']) === bytes) return
   let damage: Damaged | undefined
@@ -102,9 +100,3 @@ async function put(node: string, options: PushOptions): Promise<void> {
     (error: Error) => Promise.reject(damage ?? error),
   )
 }
-
-const unless =
-  (code: 'not_found' | 'unsupported') =>
-  (error: unknown): undefined => {
-    if (!failedWith(error, code)) throw error
-  }

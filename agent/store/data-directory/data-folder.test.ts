@@ -15,6 +15,7 @@ import {
   openFolder,
   raiseFormat,
   writeClusterKeys,
+  writeIdentity,
 } from './data-folder.ts'
 
 let root: string
@@ -45,7 +46,7 @@ async function contents(more: { ca?: Pair; cluster?: string; member?: number } =
 
 const modeOf = async (path: string) => ((await stat(path)).mode & 0o777).toString(8)
 
-test('remembers a separate store directory, in a format that version 0.3 refuses', async () => {
+test('remembers a separate store directory', async () => {
   const store = join(root, 'store')
   // The first attempt stands for a join that failed.
   for (const _ of [1, 2]) await initStore(data, store)
@@ -54,7 +55,6 @@ test('remembers a separate store directory, in a format that version 0.3 refuses
   await directory.close()
   expect(directory.folders).toMatchObject({ blobs: join(store, 'blobs'), log: join(data, 'log') })
   expect(await modeOf(store)).toBe('700')
-  expect(await readFile(join(data, 'identity.json'), 'utf8')).toContain('"version": 3')
   await expect(initStore(join(root, 'second'), store)).rejects.toThrow("another node's files")
 })
 
@@ -106,12 +106,11 @@ test("an agent can open its data directory before it has the cluster's encryptio
   await again.close()
 })
 
-test('writes the format that version 0.2 opens, until the format is raised', async () => {
+test('creates a data directory in the newest format, and raises that of an older one', async () => {
   const stored = async () => JSON.parse(await readFile(join(data, 'identity.json'), 'utf8')) as unknown
   await initFolder(data, await contents())
-  expect(await stored()).toEqual({ version: 1, ...identity })
-  await raiseFormat({ path: data, identity }, formatAtLevel(2))
-  expect(await stored()).toEqual({ version: 2, ...identity })
+  expect(await stored()).toEqual({ version: stateLevel, ...identity })
+  await writeIdentity(data, identity, 1)
   await raiseFormat({ path: data, identity }, formatAtLevel(3))
   expect(await stored()).toEqual({ version: 3, ...identity })
   // Each new state level needs a format that the previous release refuses.

@@ -8,9 +8,7 @@ import { makeFolder, writeFileDurably } from './files.ts'
 import { lockFolder } from './lock.ts'
 import { chooseStore, isPresent, layoutFile, readLayout, storeParts } from './store-directory.ts'
 
-/** Version 0.3 must refuse a directory whose store is elsewhere, because it would find no files. */
-export const separateStoreFormat = 3
-/** The newest format. A directory has format 1 for as long as version 0.2 may have to open it again. */
+/** The newest format. A directory of the previous release keeps its own for as long as a rollback is possible. */
 const formatVersion = 4
 
 /** Returns the oldest format that all versions without this state level refuse. */
@@ -140,13 +138,17 @@ export async function initFolder(data: string, contents: NewFolder): Promise<voi
     if (contents.clusterKey) await writeClusterKeys(data, [contents.clusterKey])
     await contents.prepare?.(directories)
     await syncFolder(data)
-    await writeIdentity(data, contents.identity, store ? separateStoreFormat : 1)
+    await writeIdentity(data, contents.identity)
   } finally {
     await unlock()
   }
 }
 
-export async function writeIdentity(data: string, identity: Identity, version = 1): Promise<void> {
+export async function writeIdentity(
+  data: string,
+  identity: Identity,
+  version = formatVersion,
+): Promise<void> {
   await writeFileDurably(join(data, identityFile), JSON.stringify({ version, ...identity }, null, 2) + '\n')
 }
 
@@ -185,7 +187,6 @@ export async function openFolder(data: string): Promise<DataFolder> {
     const { store: location } = await readLayout(data)
     const store = location?.path ?? data
     const folders = pathsOf(data, store)
-    if (location) await raiseFormat({ path: data, identity }, separateStoreFormat)
     // Nothing may be written to the mount point of a missing disk.
     if (await isPresent(location))
       for (const path of [...Object.values(folders), join(store, 'node')])

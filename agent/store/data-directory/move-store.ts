@@ -9,7 +9,7 @@ import { removeTree, whenAbsent } from '../disk.ts'
 import { StateDb } from '../metadata/state-db.ts'
 import { isWritable, releaseReserve } from '../space.ts'
 import { checkRsync, type CopyOptions, copyStore } from './copy-store.ts'
-import { type DataFolder, openFolder, raiseFormat, separateStoreFormat } from './data-folder.ts'
+import { type DataFolder, openFolder } from './data-folder.ts'
 import { FolderInUse, lockFolder } from './lock.ts'
 import { aliasesOf, readMounts } from './mount-table.ts'
 import {
@@ -88,7 +88,6 @@ async function copyAndSwitch(from: string, options: MoveOptions): Promise<void> 
     await copyStore(from, to, { ...options, lock, isLive: false, verifies: boot !== (await bootId()) })
     for (const one of [store, target]) await checkPresent(one)
     signal.throwIfAborted()
-    await raiseFormat(folder, separateStoreFormat)
     await update(data, { store: target, copy: store, boot: undefined })
   } finally {
     await folder.close()

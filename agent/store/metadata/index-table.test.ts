@@ -58,7 +58,7 @@ test(
     }
     let store = await openArchive()
     for (let round = 0; round < 24; round++) {
-      // Version 0.3 changes records without their indexes, and writes its own mark.
+      // Another version changes records without their indexes, and writes its own mark.
       if (round % 3 === 1)
         store = await reopen(store, (table) => [
           ...table.rowsOf(randomChange()),

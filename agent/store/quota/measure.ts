@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from 'node:util'
 import { system } from '../../state/commands.ts'
 import { trashRefs } from '../../state/references.ts'
 import { nominalParts, noStorage } from '../../state/rules/storage.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { StorageParts, StoredTree } from '../../state/state.ts'
 import { unlessAborted } from '../peer-io.ts'
 import { DistinctBytes, forEachInSlices } from './blob-lists.ts'
@@ -31,7 +30,6 @@ const measured = new WeakMap<Snapshot, unknown>()
 /** Records the corrections to the storage usage of some users, or of all. */
 export async function publishUserUsage(sources: ContentSources, users?: readonly string[]): Promise<void> {
   const { cluster } = sources
-  if (!supportsLevel(cluster.state(), 3)) return
   const index = ContentIndex.of(sources)
   const snapshot = await index.snapshot()
   const recorded = () => cluster.state().cluster.first()?.user_storage
@@ -93,7 +91,6 @@ export async function paidBytes(
   user: string,
   { sha256, holders, stored }: Pick<StoredTree, 'sha256' | 'holders' | 'stored'>,
 ): Promise<number> {
-  if (!supportsLevel(sources.cluster.state(), 3)) return 0
   const index = ContentIndex.of(sources)
   const added: Holding = { ...unshared(user, stored, false), form: 'tree', sha256, holders }
   const { holdings = [] } = (await ifQuick(index.snapshot())) ?? {}

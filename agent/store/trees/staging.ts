@@ -7,7 +7,7 @@ import type { Blobs } from '../store.ts'
 import { hasAttributes, mayHaveWriter } from '../system-calls.ts'
 import type { Found } from './walk.ts'
 
-/** A link is named `SHA256.INODE.MODE`, and lacks the digest until that is known. Version 0.3 used only the digest. */
+/** A link is named `SHA256.INODE.MODE`, and lacks the digest until that is known. */
 const stagedName = /^([0-9a-f]{64})?(?:\.(\d+)\.(\d+))?$/
 const isRoot = () => process.getuid?.() === 0
 

@@ -10,7 +10,6 @@ import { DistinctBytes, forEachInSlices } from '../quota/blob-lists.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
 import { ContentIndex, type ContentSources } from '../quota/content-index.ts'
 import { serversOf } from '../../state/servers.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 
 export interface DataSources {
   readonly cluster: Cluster
@@ -110,7 +109,7 @@ export async function publishTeamUsage(sources: DataSources & ContentSources): P
     if (total && (deleted || trashedProject(state, project))) total[1] = Math.min(total[0], total[1] + bytes)
   }
   const usage = Array.from(totals, ([team, [used, trash]]) =>
-    trash && supportsLevel(state, 3) ? ([team, used, trash] as const) : ([team, used] as const),
+    trash ? ([team, used, trash] as const) : ([team, used] as const),
   ).sort()
   if (String(usage) !== String(state.cluster.first()?.team_storage ?? []))
     await sources.cluster.propose({ type: 'teams.storage', usage }, { kind: 'system' })

@@ -83,7 +83,7 @@ async function submit(api: Api, settings: Settings, { owner, helper }: Connectio
   return { notes }
 }
 
-/** Creates the NetworkPolicy. Returns a warning if that is forbidden, as it is for the Role of version 0.2. */
+/** Creates the NetworkPolicy. Returns a warning if that is forbidden. */
 async function isolate(api: Api, service: Stored): Promise<string[]> {
   try {
     await api.create('networkpolicies', networkPolicy(service)).catch(ignore(409))

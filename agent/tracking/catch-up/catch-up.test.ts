@@ -164,13 +164,6 @@ it('deletes the oldest segments beyond their limit', async () => {
   expect(await segments.after(0)).toBeUndefined()
 })
 
-it('copies the database of a node that has only the routes of version 0.3', async () => {
-  await missRuns()
-  intercept = ({ path }, send) =>
-    /-(sync|export)$/.test(path) ? send() : Promise.reject(new ProblemError('not_found'))
-  await expectAllRuns(await start(1))
-})
-
 it('deletes segments when all nodes have them, or after a week', async () => {
   await missRuns()
   await first.store.replica.catchUp.sweep()
@@ -231,7 +224,6 @@ it('asks for no more copies while its disk has no space for one', async () => {
 
 it('loses nothing if the only complete database is destroyed, but another can catch up', async () => {
   await missRuns()
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 3 })
   await first.stop()
   await writeFile(join(first.db.directory, 'runs.db'), Buffer.alloc(8192, 7))
   const repaired = Promise.withResolvers<void>()

@@ -5,7 +5,6 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { batchesAfter, trackingOf } from '../../state/rules/tracking.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { serversOf } from '../../state/servers.ts'
 import type { State } from '../../state/state.ts'
 import { Bandwidth } from '../../store/blobs/transfer/bandwidth.ts'
@@ -180,7 +179,6 @@ export class CatchUp {
       throw new Error('no reachable node has a complete run database')
     if (
       best > 0 &&
-      supportsLevel(state, 3) &&
       (await this.#segmentAfter(
         best,
         ranking.map(([node]) => node),

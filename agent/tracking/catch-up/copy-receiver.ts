@@ -11,7 +11,6 @@ import { chunksOf } from '../../store/peer-io.ts'
 import type { RunDatabase } from '../database.ts'
 
 const path = '/tracking-copy'
-const exportMs = 30 * 60_000
 /** The sender can restart within `patienceMs`. */
 const timing = { retryMs: 500, patienceMs: 60_000, lingerMs: 0 }
 
@@ -47,7 +46,6 @@ export class CopyReceiver {
     const progress: this['progress'] = (this.progress = { node, bytes: 0 })
     try {
       const sums = await this.#offerOf(node, after)
-      if (!sums) return await this.#receiveExport(node)
       progress.total = sums.bytes
       await this.#download(node, sums, (bytes) => (progress.bytes += bytes))
       await this.delete()
@@ -63,8 +61,8 @@ export class CopyReceiver {
     return rm(this.#directory, { recursive: true, force: true })
   }
 
-  /** Waits until a node has prepared its copy. Returns undefined for a node of version 0.3. */
-  async #offerOf(node: string, after: number): Promise<BlockSums | undefined> {
+  /** Waits until a node has prepared its copy. */
+  async #offerOf(node: string, after: number): Promise<BlockSums> {
     const signal = this.#signal
     const request = {
       method: 'POST',
@@ -73,15 +71,10 @@ export class CopyReceiver {
       timeoutMs: 30_000,
       signal,
     } as const
-    try {
-      for (;;) {
-        const { status, headers, body } = await this.#peers.request(node, request)
-        const encoded = await buffer(chunksOf(body, 30_000, signal))
-        if (status === 200) return new BlockSums(String(headers['x-sha256']), encoded)
-      }
-    } catch (error) {
-      if (failedWith(error, 'not_found')) return undefined
-      throw error
+    for (;;) {
+      const { status, headers, body } = await this.#peers.request(node, request)
+      const encoded = await buffer(chunksOf(body, 30_000, signal))
+      if (status === 200) return new BlockSums(String(headers['x-sha256']), encoded)
     }
   }
 
@@ -115,12 +108,5 @@ export class CopyReceiver {
       download.stop('The agent is stopping.')
       await download.ended
     }
-  }
-
-  async #receiveExport(node: string): Promise<void> {
-    const signal = this.#signal
-    const request = { method: 'POST', path: '/tracking-export', timeoutMs: exportMs, signal } as const
-    const { body } = await this.#peers.request(node, request)
-    await this.#db.replace(chunksOf(body, 60_000, signal)).finally(() => body.destroy())
   }
 }

@@ -44,10 +44,6 @@ export class CopySender {
         this.#usedAt = performance.now()
       }
     })
-    // Version 0.3 asks for this.
-    peers.serve('/tracking-export', async (_from, _request, response) =>
-      pipeline(await this.#lane.run(() => db.export()), response),
-    )
   }
 
   /** Returns the stored copy, if there is one. */

@@ -46,7 +46,6 @@ async function restartAgent(between = async () => {}): Promise<void> {
 
 beforeEach(async () => {
   world = await World.create(2)
-  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 2 })
   world.addUser('ana')
   task = { kind: 'task', task: world.submit('job', { owner: 'ana' })[0] ?? '', workload: 'job', attempt: 1 }
   world.run('job')
@@ -309,12 +308,8 @@ it('repairs a spool whose index is damaged', async () => {
   expect(await stepsOf(other, ana, id)).toEqual(range(5))
 })
 
-it('does not spool the writes of users, or while a node runs the previous version', async () => {
+it('does not spool the writes of users', async () => {
   const { id } = await here.api.runs.create(task, {})
   loseLeader()
   await expect(here.api.runs.log(ana, id, point(0))).rejects.toMatchObject({ code: 'no_leader' })
-  await recover()
-  world.report('node-2', { state_level: 1 })
-  loseLeader()
-  await expect(logSteps(id, 0, 1)).rejects.toMatchObject({ code: 'no_leader' })
 })

@@ -127,7 +127,7 @@ export function verifyAll(db: Connection): void {
       (SELECT count(*) FROM checksums WHERE part = ${parts[part].id})`)
 }
 
-/** Computes the checksums if version 0.2 has written to the database, and updates them with each later write. */
+/** Computes the checksums if the database was written without them, and updates them with each later write. */
 export function maintainChecksums(db: Connection): void {
   // Part 0 counts the batches that were applied without the temporary triggers.
   const count = (change: string) =>

@@ -207,11 +207,10 @@ const queries = {
        SELECT number FROM found WHERE number NOT NULL`,
     ),
   /** Returns some of the runs that were deleted before a time, or whose project is one of these. */
-  expired: (db: Connection, time: number, projects: readonly number[]) =>
+  expired: (db: Connection, time: number) =>
     db.all<{ id: string; project: number }>(
-      `SELECT id, project FROM runs WHERE deleted_at < ? AND ${intact.runs} UNION ALL
-       SELECT id, project FROM runs WHERE project IN (SELECT value FROM json_each(?)) AND ${intact.runs} LIMIT 100`,
-      ...[time, JSON.stringify(projects)],
+      `SELECT id, project FROM runs WHERE deleted_at < ? AND ${intact.runs} LIMIT 100`,
+      time,
     ),
   blobs: blobsAfter,
   content,

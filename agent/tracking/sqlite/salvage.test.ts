@@ -35,7 +35,7 @@ function withFile<T>(work: (db: Connection) => T): T {
   }
 }
 
-/** Changes the database as version 0.2 would, without checksums. */
+/** Changes the database without checksums. */
 function changeDirectly(sql: string): void {
   writeFileSync(file, original)
   using db = new DatabaseSync(file)
@@ -128,7 +128,7 @@ it('still serves the metrics of a run that has lost only media', () => {
   expect(() => contentOf(db, runId(0))).toThrow('has lost some of its media')
 })
 
-it('lists the images in a tracking database of agent version 0.2 as media', () => {
+it('lists the images in an old tracking database as media', () => {
   changeDirectly(`DROP TRIGGER any_batch; DROP TABLE checksums; DROP TABLE media;
     UPDATE files SET path = 'images/val#x%step%3%timestamp%7%a.png'`)
   expect(
@@ -156,7 +156,7 @@ it.each([
     'changed after a rollback',
     "UPDATE progress SET applied = 10; INSERT INTO fields VALUES (2, 'tag', 'a', NULL, 'b')",
   ],
-])('the integrity check accepts a tracking database that agent version 0.2 has %s', (_, sql) => {
+])('the integrity check accepts a tracking database that an agent without checksums has %s', (_, sql) => {
   changeDirectly(sql)
   withFile(verifyAll)
   expect(withFile((db) => contentOf(db, runId(0)))).toBe(expected[0])

@@ -71,11 +71,11 @@ export function trashedRuns(db: Connection, query: TrashSearch): TrashedRun[] {
 }
 
 /** Counts a project's runs by owner. A logged model or artifact counts unless it is a part of a run. */
-export const runOwners = (db: Connection, project: number, withDeleted: boolean) =>
+export const runOwners = (db: Connection, project: number) =>
   db.all<{ owner: string; runs: number; bytes: number }>(
     `SELECT owner, count(*) AS runs, total(${bytesWithParts}) AS bytes FROM runs
-     WHERE project = ? AND (? AND kind = 'run' OR ${isLiveRoot}) GROUP BY owner ORDER BY owner`,
-    ...[project, Number(withDeleted)],
+     WHERE project = ? AND ${isLiveRoot} GROUP BY owner ORDER BY owner`,
+    project,
   )
 
 /** Returns the IDs of a user's runs in a project, without the deleted ones. */

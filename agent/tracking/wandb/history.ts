@@ -47,7 +47,7 @@ export function wandbHistory(db: Connection, id: string, query: HistoryQuery): s
         hint: 'Read its last values from `run.summary`.',
       },
     )
-  // A run that began under version 0.3 has no blocks for its first steps.
+  // An old run can lack the blocks for its first steps.
   const early = { ...query, to: Math.min(query.to, firstBlock) }
   const sources = [
     seriesRows(db, run, early.from < early.to ? columnsOf(db, run, isSystem) : [], early, samples),

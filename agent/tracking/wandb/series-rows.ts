@@ -1,4 +1,4 @@
-// Joins metrics and media to rows, for system metrics, other loggers, and wandb runs that version 0.3 has stored.
+// Joins metrics and media to rows, for system metrics, other loggers, and old wandb runs.
 import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Media } from '../../../contract/tracking/media.ts'
 import { unpackMedia } from '../media.ts'

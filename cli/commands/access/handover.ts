@@ -8,7 +8,7 @@ import { type Column, plain, table } from '../../output/table.ts'
 import { askText, confirm, confirmationRequired, requireConfirmation, yesOption } from '../../prompt.ts'
 import type { Terminal } from '../../terminal.ts'
 import { connected, type Tool, verb } from '../../tool.ts'
-import { deleteWithPlan, type DeletionOptions, deletionOptions, explainOldAgent } from '../deletion.ts'
+import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 
 type Request = CallInput<'handovers.create'>['body']
 type AccountKind = 'user' | 'team'
@@ -43,9 +43,7 @@ async function handOver(
   { dryRun, yes }: DeletionOptions,
 ) {
   const body = { ...request, to: request.to.includes(':') ? request.to : `user:${request.to}` }
-  const plan = await client
-    .call('handovers.create', { body: { ...body, dry_run: true } })
-    .catch(explainOldAgent)
+  const plan = await client.call('handovers.create', { body: { ...body, dry_run: true } })
   if (!plan.objects.some(({ to }) => to)) return { plan, text: `${planText(plan)}Nothing to hand over.\n` }
   if (dryRun)
     return { plan, text: `${planText(plan)}${commandsText(plan)}Dry run: nothing was handed over.\n` }
@@ -94,7 +92,7 @@ export function deleteAccountVerb(parent: Command, tool: Tool, kind: AccountKind
         // The work must not move if the deletion is certain to be refused.
         const plan = () => client.call('deletions.create', { body: { targets, dry_run: true } })
         let to = options.handOverTo
-        if (to) await plan().catch(explainOldAgent)
+        if (to) await plan()
         else if (
           asks &&
           (await plan().catch(() => undefined))?.objects.some(({ action }) => action === 'keep')
@@ -108,9 +106,7 @@ export function deleteAccountVerb(parent: Command, tool: Tool, kind: AccountKind
         for (const target of targets)
           if (to) terminal.err((await handOver(terminal, client, { ...target, to }, options)).text)
         if (to && options.dryRun) terminal.err('The following plan does not include the handover.\n')
-        const done = await deleteWithPlan(terminal, client, targets, options, {
-          legacy: legacyCalls(client)[kind],
-        })
+        const done = await deleteWithPlan(terminal, client, targets, options)
         if (!to && kind === 'user' && done?.objects.some(({ action }) => action === 'keep'))
           terminal.err(
             'To give their work a new owner, run: submarine admin hand-over user NAME --to RECEIVER\n',
@@ -118,14 +114,3 @@ export function deleteAccountVerb(parent: Command, tool: Tool, kind: AccountKind
       }),
   )
 }
-
-const legacyCalls = (client: Client) => ({
-  user: {
-    find: (user: string) => client.call('users.get', { params: { user } }),
-    remove: (user: string) => client.call('users.delete', { params: { user } }),
-  },
-  team: {
-    find: (team: string) => client.call('teams.get', { params: { team } }),
-    remove: (team: string) => client.call('teams.delete', { params: { team } }),
-  },
-})

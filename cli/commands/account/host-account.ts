@@ -1,5 +1,5 @@
 import type { UserPatch } from '../../../contract/cluster/users.ts'
-import { type Client, failedWith } from '../../../contract/index.ts'
+import type { Client } from '../../../contract/index.ts'
 import { plain } from '../../output/table.ts'
 import { confirm } from '../../prompt.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -14,14 +14,9 @@ export async function offerHostAccount(
   name: string,
   hasGroups: boolean,
 ): Promise<UserPatch> {
-  const account = await client
-    .call('users.host_account', { params: { user: name } })
-    .catch((error: unknown) => {
-      // An agent of version 0.2 has no such route.
-      if (!failedWith(error, 'not_found')) throw error
-    })
-  for (const note of account?.notes ?? []) terminal.err(`note: ${plain(note)}\n`)
-  if (!account?.offer) return {}
+  const account = await client.call('users.host_account', { params: { user: name } })
+  for (const note of account.notes) terminal.err(`note: ${plain(note)}\n`)
+  if (!account.offer) return {}
   const { uid } = account.offer
   const groups = hasGroups ? [] : account.offer.groups
   const gids = groups.map(({ gid }) => gid)

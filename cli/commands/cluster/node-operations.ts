@@ -35,8 +35,6 @@ export function loadVerb(node: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const load = await client.call('nodes.load', { params: { node: name }, query: { span } })
         print(tool.terminal, options.output, load, () => table(columns, load.points))
-        if (load.from === undefined)
-          tool.terminal.err('This node runs release 0.3, which has at most a week of history.\n')
         if (load.save_error)
           tool.terminal.err(`The newest points are not saved yet: ${plain(load.save_error)}\n`)
       }),

@@ -124,7 +124,6 @@ const directoryTable = (rows: NonNullable<StorageReport['directories']>) =>
     rows,
   )
 
-/** Agents of version 0.3 report no resources. */
 function largestTable({ largest = [], resources = [], used }: Partial<StorageReport>): string {
   const experiments = table<StorageReport['largest'][number]>(
     [

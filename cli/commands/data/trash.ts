@@ -8,7 +8,7 @@ import { type Column, plain, table } from '../../output/table.ts'
 import { ago, localTime } from '../../output/time.ts'
 import { confirmationRequired } from '../../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
-import { deleteWithPlan, type DeletionOptions, deletionOptions, explainOldAgent } from '../deletion.ts'
+import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 import { oneOf } from '../options.ts'
 import { listAll } from '../pages.ts'
 
@@ -34,7 +34,7 @@ export function trashVerbs(program: Command, tool: Tool): void {
     .option('--kind <kind>', 'Filter by kind, such as experiment or dataset', oneOf(DeletionKind.options))
     .action(({ owner, kind, ...options }: CommonOptions & { owner?: string; kind?: DeletionKind }) =>
       connected(tool, options, async ({ client }) => {
-        const page = await listAll(client, 'trash.list', {}, { owner, kind }).catch(explainOldAgent)
+        const page = await listAll(client, 'trash.list', {}, { owner, kind })
         print(tool.terminal, options.output, page, () => table(columns, page.items))
       }),
     )
@@ -52,9 +52,7 @@ function restoreVerb(trash: Command, tool: Tool): void {
         throw new UsageError('--name applies to only one entry.', 'Restore the entries one at a time.')
       return connected(tool, options, async ({ client }) => {
         for (const entry of entries) {
-          const restored = await client
-            .call('trash.restore', { params: { entry }, body: { name } })
-            .catch(explainOldAgent)
+          const restored = await client.call('trash.restore', { params: { entry }, body: { name } })
           const line = `Restored ${kindText(restored.kind)} ${plain(restored.name)}.\n`
           printItem(tool.terminal, options.output, restored, () => line)
         }
@@ -82,7 +80,7 @@ function emptyVerb(trash: Command, tool: Tool): void {
       const refs = entries.length ? entries : [`user:${owner ?? (await client.call('me.get', {})).name}`]
       const targets = refs.map((ref) => ({ kind: 'trash' as const, ref }))
       if (!entries.length && owner === undefined) {
-        const { items } = await client.call('trash.list', {}).catch(explainOldAgent)
+        const { items } = await client.call('trash.list', {})
         if (items.some((entry) => !refs.includes(`user:${entry.owner}`)))
           terminal.err("Other users' entries stay. To include them, add --all.\n")
       }

@@ -7,7 +7,6 @@ import { UsageError } from '../../failure.ts'
 import { connected, type Tool, verb } from '../../tool.ts'
 import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
 import { integerOption } from '../options.ts'
-import { findToChange } from './resolve.ts'
 
 interface Options extends DeletionOptions {
   path?: string[]
@@ -32,12 +31,8 @@ export function deleteVerb(group: Command, tool: Tool): void {
           await deleteWithPlan(tool.terminal, client, outputTargets(names, options), options, { describe })
           return
         }
-        // In version 0.3, a name can also mean another user's experiment.
-        const find = (ref: string) => findToChange(client, ref)
-        const remove = async (ref: string) =>
-          client.call('experiments.delete', { params: { experiment: (await find(ref)).id } })
         const targets = names.map((ref) => ({ kind: 'experiment' as const, ref }))
-        await deleteWithPlan(tool.terminal, client, targets, options, { legacy: { find, remove } })
+        await deleteWithPlan(tool.terminal, client, targets, options)
       }),
     )
 }

@@ -1,6 +1,5 @@
 import type { Client } from '../../../contract/api/client.ts'
 import type { Experiment } from '../../../contract/api/objects.ts'
-import { failedWith } from '../../../contract/api/problem.ts'
 import { isDocument, omitFields } from '../../../contract/flows/document.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 import type { ExperimentInput } from '../../../contract/workload/spec.ts'
@@ -56,8 +55,6 @@ export async function lineageText(client: Client, job: Experiment): Promise<stri
   try {
     return await lineageTable(client, job)
   } catch (error) {
-    // An agent of version 0.3 lacks the route.
-    if (failedWith(error, 'not_found')) return ''
     return `\nLineage: unknown. ${plain((error as Error).message)}\n`
   }
 }

@@ -70,15 +70,7 @@ function deleteVerb(group: Command, tool: Tool): void {
         const targets = refs.map(
           (ref) => ({ kind: ref.includes('@') ? 'model_version' : 'model', ref }) as const,
         )
-        await deleteWithPlan(tool.terminal, client, targets, options, {
-          legacy: {
-            find: (ref) => client.call('models.get', { params: splitModelRef(ref) }),
-            remove: (ref) =>
-              client.call(ref.includes('@') ? 'models.delete_version' : 'models.delete', {
-                params: splitModelRef(ref),
-              }),
-          },
-        })
+        await deleteWithPlan(tool.terminal, client, targets, options)
       }),
     )
 }

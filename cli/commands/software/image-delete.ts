@@ -25,10 +25,8 @@ export function deleteVerb(group: Command, tool: Tool): void {
     .action((names: string[], options: Options) =>
       connected(tool, options, async ({ client }) => {
         if (options.node || options.engines) return evict(tool, client, names, options)
-        const find = (image: string) => client.call('images.get', { params: { image } })
-        const remove = (image: string) => client.call('images.remove', { params: { image } })
         const targets = names.map((ref) => ({ kind: 'image' as const, ref }))
-        if (await deleteWithPlan(tool.terminal, client, targets, options, { legacy: { find, remove } }))
+        if (await deleteWithPlan(tool.terminal, client, targets, options))
           tool.terminal.err(
             'Any copies in Docker on the nodes stay. An admin can remove them with --engines.\n',
           )

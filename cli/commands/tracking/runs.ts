@@ -37,13 +37,7 @@ export function runsVerbs(program: Command, tool: Tool): void {
     (run: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const found = await client.call('runs.get', { params: { run } })
-        // An agent of version 0.2 lacks this route.
-        const keys = await client
-          .call('runs.mediaKeys', { body: { runs: [found.id] } })
-          .catch((error: unknown) => {
-            if (failedWith(error, 'not_found')) return { items: [] }
-            throw error
-          })
+        const keys = await client.call('runs.mediaKeys', { body: { runs: [found.id] } })
         const media = keys.items.map(({ key, type }) => ({ key, type }))
         print(tool.terminal, options.output, { ...found, media }, () => describeRun(found, media))
       }),
@@ -78,7 +72,6 @@ function addDelete(runs: Command, tool: Tool): void {
     verb(runs, 'delete <runs...>', 'Delete runs\n\nWithout --permanent, a run can be restored for 30 days.'),
   ).action((ids: string[], options: DeletionOptions) =>
     connected(tool, options, async ({ client }) => {
-      const find = (run: string) => client.call('runs.get', { params: { run } })
       const remove = (run: string) =>
         options.permanent
           ? client.call('runs.purge', { params: { run } })
@@ -97,7 +90,7 @@ function addDelete(runs: Command, tool: Tool): void {
         return
       }
       const targets = ids.map((ref) => ({ kind: 'run' as const, ref }))
-      await deleteWithPlan(tool.terminal, client, targets, options, { legacy: { find, remove } })
+      await deleteWithPlan(tool.terminal, client, targets, options)
     }),
   )
 }

@@ -43,7 +43,7 @@ export function told(event: Pick<Event, 'subject' | 'message' | 'text'>, known: 
   const experiment = known.experiment(kind === 'task' ? experimentOfTask(id) : id)
   if (!experiment) return undefined
   const at = href('experiment', { id: experiment.id })
-  // The events of version 0.2 have the ID of a task instead of its name.
+  // Old events have the ID of a task instead of its name.
   const old =
     kind === 'task' && cut(message, id, `${experiment.name} ${id.slice(experiment.id.length + 1)}`, at)
   return old || cut(message, experiment.name, experiment.name, at)

@@ -76,14 +76,14 @@
     />
   {/snippet}
   {#if reading.value}
-    {@const { overall, gpus, disks, range, every_seconds, save_error } = reading.value}
+    {@const { overall, gpus, disks, every_seconds, save_error } = reading.value}
     <div class="stack">
       {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
       {@render chart(t.inPercent, overall, { upTo: 100 })}
       {#if gpus.length > 1}{@render chart(t.eachGpu, gpus, { upTo: 100 })}{/if}
       {#if disks.length}{@render chart(t.freeSpace, disks, { fromZero: true })}{/if}
     </div>
-    <p>{range ? t.historyNote(timeLimit(every_seconds)) : t.sinceStart}</p>
+    <p>{t.historyNote(timeLimit(every_seconds))}</p>
     {#if save_error}<p role="alert">{t.historyUnsaved(save_error)}</p>{/if}
   {:else}<Loading problem={reading.problem} />{/if}
 </Card>

@@ -98,8 +98,7 @@
         />
       </Card>
     {/if}
-    <!-- The desktop app can be connected to an agent of version 0.3, which reports no resources. -->
-    {#if !of && report.resources?.length}
+    {#if !of && report.resources.length}
       <Card title={t.largestResources} flush>
         <Table
           label={t.largestResources}

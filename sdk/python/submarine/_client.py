@@ -58,11 +58,7 @@ class Resources(Collection):
 
     def delete(self, name: str, *, dry_run: bool = False, force: bool = False, permanent: bool = False) -> Json:
         """Deletes a resource, and returns the plan. See `Client.delete`."""
-        if "deletions.create" in self._client._operations or dry_run or force:
-            return self._client.delete(self._name[:-1], name, dry_run=dry_run, force=force, permanent=permanent)
-        warn("The agent has version 0.3 or older, which has no trash. Deletions are permanent.")
-        self._client.call(f"{self._name}.delete", name)
-        return {"trash": [], "restorable_until": None}
+        return self._client.delete(self._name[:-1], name, dry_run=dry_run, force=force, permanent=permanent)
 
 
 class Trash(Collection):

@@ -25,15 +25,10 @@ class LargeFiles:
 
     def __init__(self, client: Client) -> None:
         transport = client._transport
-        #: The bytes received of each unfinished upload, by agent. There are no agents if the current one has version 0.3.
+        #: The bytes received of each unfinished upload, by agent.
         self.agents: dict[Transport, dict[str, int]] = {}
-        try:
-            # This also fails over from a node that takes no uploads, such as a tie-breaker.
-            client._send(Request("GET", "/uploads"))
-        except SubmarineError as error:
-            if error.code == "not_found":
-                return
-            raise
+        # This also fails over from a node that takes no uploads, such as a tie-breaker.
+        client._send(Request("GET", "/uploads"))
         for address in dict.fromkeys([transport._address, *transport.config.addresses]):
             agent = Transport(replace(transport.config, addresses=[address]))
             if not self.agents:

@@ -122,7 +122,7 @@ class _Packer:
         entry, digest, parts = dict(file), sha256(), []
         content, piece_bytes = entry.pop("content"), max(_CHUNK_BYTES, self._smallest)
         is_large = entry["bytes"] >= max(_USUAL_PACK_BYTES, self._smallest)
-        if is_large and isinstance(content, Path) and self._large_files.agents:
+        if is_large and isinstance(content, Path):
             entry["sha256"], entry["bytes"] = self._large_files.send(file)
             return entry
         with BytesIO(content) if isinstance(content, bytes) else content.open("rb") as stream:

@@ -117,7 +117,7 @@ describe("Kubeflow's training operator", { ...needsKubernetes, timeout: 600_000 
       expect(await notes('uneven')).toContain('not as a PyTorchJob. Its master and its workers differ')
     })
 
-    it('uses Jobs and says why with the Role of version 0.2', () =>
+    it('uses Jobs and says why with a Role that lacks the operators', () =>
       kubernetes.withoutPermissions(['pytorchjobs', 'networkpolicies'], async () => {
         await cluster.cli(...run('old', 'true', ...two))
         expect(await notes('old')).toMatch(/not as a PyTorchJob.*forbidden.*has no NetworkPolicy/s)

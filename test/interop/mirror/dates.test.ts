@@ -53,7 +53,7 @@ describe(
 
     beforeAll(async () => {
       site = await Site.start(cleanup, 1)
-      // A file of version 0.3 has no dates.
+      // An old file has no dates.
       const file = await site.fetch(['six==1.16.0', 'six==1.17.0', 'setuptools==69.0.3', 'wheel==0.42.0'])
       const { requested, files } = await readMirrorFile(processTerminal(), file)
       const undated = new Map([...files].filter(([at]) => !at.endsWith('upload-times.json')))

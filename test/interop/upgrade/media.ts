@@ -5,6 +5,7 @@ import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
+import { agentVersion } from '../../../agent/daemon/version.ts'
 import { root } from '../../../resources/agent-package/code.ts'
 import { packageRelease } from '../../../resources/agent-package/release.ts'
 import { startEngine } from '../../docker/engine.ts'
@@ -14,17 +15,19 @@ import { buildPythonImage, pythonImage } from '../serving/programs.ts'
 const exec = promisify(execFile)
 
 export const project = path.join(import.meta.dirname, 'project')
-export const previous = { version: '0.3.0', commit: '459e78f8cb7afa0e2d28db36bf1b1468eb08cfcf' }
+export const previous = { version: '0.4.0', commit: '1de7b01e6e9d8b34e6c16d8d5367a5442d59427f' }
+/** A checkout has the version of the previous release until the next one is prepared. */
+export const nextVersion = agentVersion === previous.version ? '0.5.0' : agentVersion
 
 const cache = path.join(root, 'node_modules/.cache/releases', previous.commit)
 /** A cluster accepts only releases that have the signature of its own package. */
-const keyFile = path.join(cache, 'key.pem')
+export const keyFile = path.join(cache, 'key.pem')
 
 export const hasPreviousCommit = (): boolean =>
   spawnSync('git', ['cat-file', '-e', `${previous.commit}^{commit}`], { cwd: root }).status === 0
 
 /** Returns the path of the previous agent's tar file. The first call builds it with that commit's own scripts and lock. */
-async function previousPackage(): Promise<string> {
+export async function previousPackage(): Promise<string> {
   const name = `submarine-agent-${previous.version}-linux-${process.arch}.tar.gz`
   const file = path.join(cache, name)
   if (existsSync(file)) return file
@@ -82,6 +85,6 @@ export async function prepareMedia(media: string): Promise<void> {
     await engine.stop()
   }
 
-  await packageRelease({ outDir: at('next'), keyFile })
+  await packageRelease({ outDir: at('next'), keyFile, version: nextVersion })
   await symlink(await presetPack('jupyterlab'), at('next/jupyterlab.pack.tar'))
 }

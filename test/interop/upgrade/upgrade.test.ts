@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { agentVersion, stateLevel } from '../../../agent/daemon/version.ts'
+import { stateLevel } from '../../../agent/daemon/version.ts'
 import { labels } from '../../../agent/node/runtimes/docker/spec.ts'
 import type { CreateResult } from '../../../cli/hosts/host-batch.ts'
 import type { CliInstallCommands } from '../../../contract/api/routes/cli.ts'
@@ -17,7 +17,7 @@ import { allOf, commands, needs, outside } from '../../setup/needs.ts'
 import { type Shell, type Site, startSite } from '../journey/site.ts'
 import { LabPage } from '../notebooks/lab-page.ts'
 import { pythonImage } from '../serving/programs.ts'
-import { hasPreviousCommit, prepareMedia, previous, project } from './media.ts'
+import { hasPreviousCommit, nextVersion, prepareMedia, previous, project } from './media.ts'
 import { streamRequests } from './request-stream.ts'
 
 const requirements = allOf(
@@ -174,7 +174,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
         submarine run --name first --cpu 0.4 -- python train.py
         submarine model register linear --from first/linear.json --alias champion
         submarine serve linear@champion --script serve.py`),
-      admin(`submarine cluster upgrade import next/submarine-release-${agentVersion}.tar`),
+      admin(`submarine cluster upgrade import next/submarine-release-${nextVersion}.tar`),
     ])
     token = await ana('submarine account token create script')
 
@@ -207,8 +207,8 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
   it('answers every request to the endpoint while the previous CLI upgrades the nodes', async () => {
     const urls = site.hosts.map(({ address }) => `https://${address}:7461/endpoints/ana/linear/invocations`)
     endStream = streamRequests(urls, await ana('submarine endpoint api-key create client'), request)
-    await admin(`submarine cluster upgrade start ${agentVersion} --wait`)
-    const ready = { liveness: 'ready', inventory: { agent_version: agentVersion } }
+    await admin(`submarine cluster upgrade start ${nextVersion} --wait`)
+    const ready = { liveness: 'ready', inventory: { agent_version: nextVersion } }
     await expect.poll(nodes, slow).toMatchObject(Array(3).fill(ready))
     const status = () => json<Upgrade>(admin, 'submarine cluster upgrade status')
     await expect.poll(status, slow).toMatchObject({ state: 'done', state_level: stateLevel })
@@ -283,7 +283,7 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
     it('installs the new CLI over the previous one, which stays logged in', async () => {
       await admin('rm ~/.local/bin/submarine')
       for (const shell of [admin, ana]) await installCli(shell)
-      expect(await ana('submarine --version')).toBe(agentVersion)
+      expect(await ana('submarine --version')).toBe(nextVersion)
       expect(await ana('submarine account whoami')).toContain('ana')
     })
 
@@ -355,11 +355,11 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
       const recover =
         'PATH=/usr/local/bin:$PATH submarine cluster recover --from-data /var/lib/submarine --yes'
       await expect(host.run(recover)).rejects.toThrow('The data directory has format 4')
-      const bundle = `next/submarine-agent-${agentVersion}-linux-${process.arch}.tar.gz`
+      const bundle = `next/submarine-agent-${nextVersion}-linux-${process.arch}.tar.gz`
       await host.put(path.join(media, bundle), '/root/agent.tar.gz')
       await host.run('cd /root && tar -xzf agent.tar.gz && sh submarine-agent-*/install.sh')
       await host.run('systemctl start submarine')
-      expect(await host.run('PATH=/usr/local/bin:$PATH submarine --version')).toContain(agentVersion)
+      expect(await host.run('PATH=/usr/local/bin:$PATH submarine --version')).toContain(nextVersion)
       await expect.poll(nodes, slow).toMatchObject(Array(3).fill({ liveness: 'ready' }))
       await expect.poll(predict, slow).toEqual(reply)
     })

@@ -72,7 +72,7 @@ function settle(replica: Replica, rng: Rng): number {
 
 function run(seed: number): number {
   const rng = new Rng(seed)
-  const replica = cluster([4, 2, 0], { cpu: 16, memory: 64 * GiB, shared: rng.chance(0.3), state_level: 3 })
+  const replica = cluster([4, 2, 0], { cpu: 16, memory: 64 * GiB, shared: rng.chance(0.3) })
   for (const subject of ['user:ana', 'user:bob'])
     if (rng.chance(0.4))
       replica.do({ type: 'quota.put', subject, change: { guaranteed_gpu: 1 + rng.int(3) } })

@@ -1,9 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { stateLevel } from '../../../agent/daemon/version.ts'
 import { Admission } from '../../../agent/pki/admission.ts'
 import { createCa, createKeyAndRequest, memberOf, type Pair } from '../../../agent/pki/crypto/ca.ts'
 import { parseJoinToken } from '../../../agent/cluster/join/token.ts'
 import { seal } from '../../../agent/pki/crypto/seal.ts'
 import { caKeyContext, ClusterSigner } from '../../../agent/pki/signer.ts'
+import { supportsLevel } from '../../../agent/state/rules/upgrade.ts'
 import { type ClusterRow, theCluster } from '../../../agent/state/state.ts'
 import { serve, type Served } from '../../../agent/http/testing/served.ts'
 import { JoinReply, type JoinRequest, JoinToken } from '../../../contract/index.ts'
@@ -40,12 +42,23 @@ const host = async (secret: string, name: string): Promise<JoinRequest> => ({
   secret,
   name,
   address: '10.0.0.9:7460',
+  state_level: stateLevel,
   request: (await createKeyAndRequest()).request,
 })
 const join = (request: JoinRequest) => post('/api/v2/cluster/join', json, request)
 const codeOf = async (answer: Response) => [answer.status, ((await answer.json()) as { code: string }).code]
 const nodes = () => [...served.world.log.state.nodes.values()].map(({ name }) => name)
 const refused = [401, 'bad_credentials']
+
+it('refuses a host with an older version, and any host during an upgrade, without spending the token', async () => {
+  const request = await host(await secret(), 'host-2')
+  expect((await codeOf(await join({ ...request, state_level: undefined })))[1]).toBe('unsupported')
+  served.world.report('node-1', { state_level: stateLevel - 1 })
+  expect((await codeOf(await join(request)))[1]).toBe('conflict')
+  served.world.report('node-1')
+  expect((await join(request)).status).toBe(201)
+  expect(supportsLevel(served.world.log.state, stateLevel)).toBe(true)
+})
 
 describe('attack: reuse of a join token', () => {
   it('rejects a used join token, in a replayed or a new request', async () => {

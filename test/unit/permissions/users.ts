@@ -72,8 +72,7 @@ export async function openScene(previous?: Scene): Promise<Scene> {
   world.addUser('vic', 'viewer')
   world.addTeam('bio', { ana: 'member', mia: 'member', tess: 'admin', vic: 'viewer' })
   world.addTeam('nlp', { otto: 'member' })
-  world.report('node-1', { gpuIds, state_level: 2 })
-  world.report('node-2', { state_level: 2 })
+  world.report('node-1', { gpuIds })
   mirrored.upload = world.uploadTree({ 'wheels/a-1-py3-none-any.whl': 'a' }, 'user:ana')
   const ana = { kind: 'user', name: 'ana', role: 'member' } as const
   mirrored.id = (await served.services.mirror.import(ana, { upload: mirrored.upload, requested: [] })).id
@@ -139,8 +138,7 @@ export function sessionLogin({ world }: Served): string {
   const { log } = world
   const known = log.state.workloads.has('ses-login') && sessionLogins.get(world)
   if (known) return known
-  world.report('node-1', { gpuIds, state_level: 3, allocatable: { cpu: 16 } })
-  world.report('node-2', { state_level: 3 })
+  world.report('node-1', { gpuIds, allocatable: { cpu: 16 } })
   log.propose({ type: 'user.edit', name: 'ana', change: { role: 'admin' } }, admin)
   world.apiToken('ana', { id: 'tok-starter' })
   const spec = { ...(log.state.workloads.get('ses-lab') as WorkloadRow).spec, name: 'login' }

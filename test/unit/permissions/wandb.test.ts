@@ -95,7 +95,6 @@ it.each(columns)(
     const { served, tokens } = await openScene()
     onTestFinished(() => served.close())
     const { world } = served
-    for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 2 })
     world.submit('exp-team-job', { owner: 'ana', team: 'bio' })
     world.addUser('rita')
     const all = {

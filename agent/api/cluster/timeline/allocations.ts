@@ -52,7 +52,7 @@ export async function readAllocations(
   for await (const one of recorded) count(one)
   if (missingMs < toleranceMs) return 0
 
-  // Version 0.3 recorded no allocations, but jobs that still exist list their last attempts.
+  // Old jobs have no recorded allocations, but those that still exist list their last attempts.
   const known = new Set<string>()
   for await (const { attempt } of cluster.allocations(period)) known.add(attempt)
   for await (const record of workloadsIn(state, archive, period))

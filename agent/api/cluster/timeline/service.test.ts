@@ -72,7 +72,7 @@ describe('the GPU timeline', () => {
     expect(await read(admin, '30h', '28h')).toMatchObject({ gpu_hours: 2, missing_gpu_hours: 0 })
   })
 
-  it('shows the jobs that version 0.3 ran, and reports the hours of those that are gone', async () => {
+  it('shows jobs without recorded allocations, and reports the hours of those that are gone', async () => {
     const ids = ['live', 'archived', 'deleted', 'new']
     for (const [gpu, id] of ids.entries()) lab.start(id, 'node-1', [gpu])
     world.now += hour

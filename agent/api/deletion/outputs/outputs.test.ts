@@ -40,7 +40,6 @@ let services: Services
 
 beforeEach(async () => {
   world = await World.create(3)
-  for (const node of [a, b, c]) world.report(node, { state_level: 3 })
   for (const { name } of [ana, bob]) world.addUser(name)
   deps = world.deps()
   services = createServices(deps)
@@ -148,7 +147,6 @@ it('changes nothing for an unmatched pattern, a changed plan, a reader, or durin
   await expect(remove('*', {}, {}, bob)).rejects.toMatchObject({ code: 'not_found' })
   propose({ type: 'workload.share', id: 'job', sharing: { visibility: 'everyone', shares: [] } })
   await expect(remove('*', {}, {}, bob)).rejects.toMatchObject({ code: 'forbidden' })
-  world.report(a, { state_level: 2 })
   await expect(remove('*')).rejects.toThrow('version 0.4')
   expect(treeNow()).toBe(before)
 })

@@ -7,7 +7,6 @@ import { listed } from '../../../../contract/messages/format.ts'
 import type { OutputSlot } from '../../../state/commands/output-deletion.ts'
 import { itemsOfTask } from '../../../state/replicated-content.ts'
 import { isActivePipeline, isShown, slotsOf } from '../../../state/rules/output-deletion.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { StoredOutput, TaskRow, WorkloadRow } from '../../../state/state.ts'
 import { hasUnsaved } from '../../../state/unsaved.ts'
 import { Glob, namesOf } from '../../../store/trees/glob.ts'
@@ -54,14 +53,6 @@ export function outputsPlanner(deps: ServiceDeps): DeletionPlanner {
     const patterns = [...new Set(target.paths)]
     if (!patterns.length)
       throw new ProblemError('invalid_request', 'Name at least one path or pattern to delete.')
-    if (!supportsLevel(scope.state, 3))
-      throw new ProblemError(
-        'conflict',
-        'Single outputs can be deleted only when every node has version 0.4.',
-        {
-          hint: 'Ask an admin to finish the upgrade.',
-        },
-      )
     if (options.permanent && !mayForce(actor, workloadTarget(scope.root)))
       throw new ProblemError(
         'forbidden',

@@ -17,7 +17,6 @@ beforeAll(async () => {
   })) {
     const gpus = [0, 1, 2, 3].map((index) => ({ uuid: `${node}-${index}`, index, model }) as Gpu)
     world.report(node, {
-      state_level: 3,
       gpus,
       gpuIds: gpus.map(({ uuid }) => uuid),
       allocatable: { cpu: 64, memory: 2048 * GiB },

@@ -14,7 +14,6 @@ import { message, render } from '../../../../contract/messages/cluster.ts'
 import { commandText, scriptOf } from '../../../../contract/workload/command-text.ts'
 import { arrayText } from '../../../../contract/workload/spec-to-input.ts'
 import { hasGpuCount, ignoresJobScript, pendingScripts } from '../../../../contract/workload/spec.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { State } from '../../../state/state.ts'
 import { timeSlices } from '../../../time/time-slices.ts'
 import type { ServiceDeps } from '../../context.ts'
@@ -109,10 +108,6 @@ function applied(
   const { file, text } = script
   const options = new ScriptOptions(file, text)
   const spec = withJobFields(given, options)
-  if (!supportsLevel(state, 3) && options.last('array') && !given.array)
-    throw new ProblemError('conflict', `The job array in ${file} needs version 0.4 on all nodes.`, {
-      hint: 'Try again when the upgrade has finished.',
-    })
   const { role, tasks } = withResources(
     { state, spec, options, hasGpuCount: hasGpuCount(of.input, of.name) },
     of.role,
@@ -120,7 +115,7 @@ function applied(
   const line = options.last('job-name')
   const name = toName(line?.value ?? '')
   if (name) options.choose(line, { option: '--name', given: spec.name, expected: 'a name', read: () => name })
-  const { notes, ...body } = readBody(file, text, spec, role, supportsLevel(state, 3))
+  const { notes, ...body } = readBody(file, text, spec, role)
   const {
     signal,
     command,

@@ -19,7 +19,6 @@ export function readBody(
   text: string,
   { array }: WorkloadSpec,
   { env }: RoleSpec,
-  isUpgraded: boolean,
 ): { variables: string[]; notes: Message[]; handles_srun?: true } {
   const lines = text.split('\n').map((line) => line.replace(/(^|\s)#.*/, ''))
   const body = lines.join('\n')
@@ -31,9 +30,8 @@ export function readBody(
     ...usualVariables.filter((name) => !!array || !name.includes('ARRAY')),
     ...optional,
   ]
-  // A node of version 0.3 sets none.
   const unset = [...named].filter(
-    (name) => !(isUpgraded && variables.includes(name)) && !assigned.has(name) && !(name in env),
+    (name) => !variables.includes(name) && !assigned.has(name) && !(name in env),
   )
   const notes = calls
     .map(([key, pattern]) => ({ key, line: lines.findIndex((one) => one && pattern.test(one)) + 1 }))

@@ -10,7 +10,7 @@ beforeAll(async () => {
   services = createServices(world.deps())
   const gpus = [0, 1].map((index) => ({ uuid: `GPU-${index}`, index, model: 'A100' }) as Gpu)
   const gpuIds = gpus.map(({ uuid }) => uuid)
-  world.report('node-1', { state_level: 4, gpus, gpuIds, allocatable: { cpu: 64, memory: 64 * GiB } })
+  world.report('node-1', { gpus, gpuIds, allocatable: { cpu: 64, memory: 64 * GiB } })
 })
 afterAll(async () => {
   await services.close()

@@ -14,7 +14,6 @@ beforeAll(async () => {
   for (const node of ['node-1', 'node-2']) {
     const gpus = [0, 1, 2, 3].map((index) => ({ uuid: `${node}-${index}`, index, model: 'A100' }) as Gpu)
     world.report(node, {
-      state_level: 3,
       gpus,
       gpuIds: gpus.map(({ uuid }) => uuid),
       allocatable: { cpu: 64, memory: 64 * GiB },

@@ -11,7 +11,6 @@ import { message, render } from '../../../../contract/messages/cluster.ts'
 import { encodeName } from '../../../../contract/trees/path.ts'
 import { obstacleToResume, pairTasks, uploadBehind } from '../../../state/rules/resume.ts'
 import { checkStorage } from '../../../state/rules/storage.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { StoredOutput, TaskRow } from '../../../state/state.ts'
 import { uploadedTree } from '../../../state/uploads.ts'
 import { ifQuick, paidBytes } from '../../../store/quota/measure.ts'
@@ -37,8 +36,6 @@ export async function withResume(
   if (!spec.resume) return spec
   if (spec.cluster) throw unsupported(spec, '/resume', 'resuming a job')
   await deps.cluster.barrier()
-  if (!supportsLevel(deps.cluster.state(), 3))
-    throw invalidSpecField('/resume', 'needs version 0.4 on all nodes', 'Ask an admin to finish the upgrade.')
   const source = await findSource(deps.cluster, actor, spec.resume)
   const { row } = source
   await checkSameScript(deps.cluster, actor, { name: spec.resume, newest: row }, spec)

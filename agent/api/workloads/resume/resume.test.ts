@@ -26,8 +26,7 @@ let runner: ControllerRunner
 
 beforeEach(async () => {
   world = await World.create(2)
-  for (const node of ['node-1', 'node-2'])
-    world.report(node, { state_level: 3, gpuIds: [`${node}-a`, `${node}-b`] })
+  for (const node of ['node-1', 'node-2']) world.report(node, { gpuIds: [`${node}-a`, `${node}-b`] })
   for (const { name } of [ana, bob]) world.addUser(name)
   deps = world.deps()
   services = createServices(deps)

@@ -8,6 +8,7 @@ import {
   isFinal,
   type LossPolicy,
 } from '../../../../contract/index.ts'
+import { stateLevel } from '../../../daemon/version.ts'
 import { isOver } from '../../../node/host/lease-deadlines.ts'
 import { apply } from '../../../state/apply.ts'
 import type { NodeLiveness } from '../../../cluster/cluster.ts'
@@ -310,7 +311,7 @@ export class World {
         runtimes: ['process'],
         default_image: null,
         gpus: [],
-        state_level: 3,
+        state_level: stateLevel,
       } as unknown as Inventory,
       allocatable: { cpu: 6, memory: GiB, gpu: 0, disk: GiB },
     }

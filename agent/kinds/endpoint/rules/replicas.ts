@@ -19,7 +19,6 @@ import type { Transaction } from '../../../state/transaction.ts'
 import { userActorOf } from '../../../state/user-ids.ts'
 import { workloadOf } from '../../../state/workloads.ts'
 import { passHeldResources } from '../../../state/rules/failed-update.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import { tasksFor, waits } from '../../../state/rules/gangs.ts'
 import { recheckModels } from '../../../state/rules/host-paths.ts'
 import { checkActive, sizeOfSpec } from '../../../state/rules/limits.ts'
@@ -80,7 +79,7 @@ export function addReplica(
 
 /** Adds a preference for the node that last had the model, on its disk and perhaps in its page cache. */
 function nearModel(state: State, row: EndpointRow, wanted: Revision, spec: WorkloadSpec): WorkloadSpec {
-  if (spec.cluster || !supportsLevel(state, 3)) return spec
+  if (spec.cluster) return spec
   const models = modelsOf(wanted)
   const last = replicasOf(state, row.id).findLast((one) => {
     const revision = revisionOf(row, one.revision)

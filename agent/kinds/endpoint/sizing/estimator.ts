@@ -3,7 +3,6 @@ import type { Deployment } from '../../../../contract/kinds/endpoint.ts'
 import type { MemoryUse } from '../../../../contract/serving/memory.ts'
 import type { ServingRuntime } from '../../../../contract/serving/runtimes.ts'
 import type { ModelTask } from '../../../../contract/serving/tasks.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { State } from '../../../state/state.ts'
 import { isLanguageTask } from '../../model/inspect/profile.ts'
 import { type ServedModel, usesRuntime } from '../served-model.ts'
@@ -84,8 +83,8 @@ export function evenEstimator(sizing: Sizing): Estimator {
 }
 
 /** Whether the weights go to the GPU piece by piece. Other loaders first build the whole model in host memory. */
-function streamsWeights({ state, runtime, source, model, task }: Sizing): boolean {
+function streamsWeights({ runtime, source, model, task }: Sizing): boolean {
   if (!usesRuntime(source) || runtime.partial_load) return false
   if (runtime.name !== 'transformers') return runtime.needs_gpu || !!model.profile
-  return supportsLevel(state, 3) && task !== 'embedding' && task !== 'reranking'
+  return task !== 'embedding' && task !== 'reranking'
 }

@@ -1,3 +1,4 @@
+import { stateLevel } from '../../../daemon/version.ts'
 import type { RoleSpec } from '../../../../contract/index.ts'
 import type { Deployment } from '../../../../contract/kinds/endpoint.ts'
 import { render } from '../../../../contract/messages/cluster.ts'
@@ -6,7 +7,12 @@ import type { ModelProfile } from '../../model/inspect/profile.ts'
 import { planOf } from '../template.ts'
 
 /** Gives the first node shareable GPUs with these sizes in MiB. null is a GPU that uses the host's memory. */
-export function equip(world: World, sizes: (number | null)[], memoryGiB = 256, state_level = 3): void {
+export function equip(
+  world: World,
+  sizes: (number | null)[],
+  memoryGiB = 256,
+  state_level = stateLevel,
+): void {
   const gpus = sizes.map((size, index) => ({
     uuid: `GPU-${index}`,
     index,

@@ -36,7 +36,7 @@ export async function contentFromMirror(
   }
   const snapshot = content.snapshot('model', repository, revision)
   if (!snapshot) throw await missing()
-  // Version 0.3 imported a model without its projector, or with another one.
+  // An old import can lack the model's projector, or have another one.
   const omitted = snapshot.omitted?.filter((path) => !isProjector(path) || path === pattern) ?? []
   const all = [...snapshot.files.keys(), ...omitted].map((path) => ({ path }))
   const { files, prefix } = selectFiles(all, repository, pattern)

@@ -126,7 +126,7 @@ export class HubImports {
     }
     return this.#inTurn(JSON.stringify([names[0], commit, pattern]), progress, async () => {
       signal.throwIfAborted()
-      // Version 0.3 selected fewer files for some sources, such as no projector.
+      // Old imports have fewer files for some sources, such as no projector.
       const complete = earlier().filter(({ tree }) => tree.bytes === progress.totalBytes)
       const tree = (await this.#storedTreeOf(source, complete)) ?? (await download())
       return addVersion(

@@ -26,7 +26,7 @@ const flushAfterMs = 30_000
 /** File times lag the clock by up to a scheduler tick. */
 const tickMs = 20
 
-/** Entries of version 0.3 have none. */
+/** Old entries have none. */
 interface Description {
   /** It differs from that of an earlier entry with the same name. */
   readonly id: string
@@ -85,7 +85,7 @@ export class CacheEntries {
     if (await this.has(path.join(entry, contentName))) {
       await utimes(entry, new Date(), new Date())
       if (await readDescription(entry)) return
-      // Only the datasets of version 0.3 still have the same names.
+      // Among old entries, only datasets still have the same names.
       if (path.basename(entry).startsWith('dataset-'))
         await allowWrites(path.join(entry, contentName)).catch(() => undefined)
       return writeDescription(entry, { id: randomUUID(), origin })

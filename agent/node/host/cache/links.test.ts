@@ -106,7 +106,7 @@ test('evicts cached inputs for a file that would not fit beside them', async () 
   expect(digestOf((await input('b', await output())).model)).toBe(sha256)
 })
 
-test('retains the age of a blob of version 0.3 when it is linked', async () => {
+test('retains the age of an old blob when it is linked', async () => {
   const { blobs } = rig.agent('b')
   await blobs.put(Readable.from([weights]))
   fs.utimesSync(blobOn('b'), 5000, 5000)

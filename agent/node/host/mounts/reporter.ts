@@ -7,7 +7,6 @@ import { allEndpoints, replicasOf } from '../../../state/endpoints.ts'
 import { isStorageKey, parsePathKey, pathKey, pathKeysOf, storageKey } from '../../../state/host-paths.ts'
 import type { PathStatus } from '../../../state/rows/cluster.ts'
 import { policyOf } from '../../../state/rules/policy.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { State } from '../../../state/state.ts'
 import { versionOf } from '../../../state/models.ts'
 import type { Blobs } from '../../../store/store.ts'
@@ -183,6 +182,6 @@ function wantedPaths(state: State, node: string): Set<string> {
   const mounted = [...Map.groupBy([...active, ...served], ({ owner }) => owner).values()].flatMap((rows) =>
     [...new Set(rows.flatMap(pathKeysOf))].slice(0, limits.hostPathsPerUser),
   )
-  const storages = supportsLevel(state, 2) ? storageRoots(state).map(storageKey) : []
+  const storages = storageRoots(state).map(storageKey)
   return new Set([...allowed, ...storages, ...mounted])
 }

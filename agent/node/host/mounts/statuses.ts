@@ -1,6 +1,5 @@
 import { encodeName } from '../../../../contract/trees/path.ts'
 import type { PathStatus } from '../../../state/rows/cluster.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { State } from '../../../state/state.ts'
 import { isSystemId } from './host-account.ts'
 import type { PathRequest, PathResult } from './walker.ts'
@@ -13,7 +12,7 @@ export function statusOf(state: State, request: PathRequest, result: PathResult)
 
 /** A denial gets the UID and the groups that would give the user access, unless they are the system's or another user's. */
 function withIdentity(state: State, { user }: PathRequest, { status, owner }: PathResult): PathStatus {
-  if (!user || !owner || !supportsLevel(state, 2)) return status
+  if (!user || !owner) return status
   const { uid, gid, mode, isDirectory } = owner
   const groups = user.groups ?? []
   const isForeign = (id: number) =>

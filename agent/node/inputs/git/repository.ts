@@ -60,7 +60,7 @@ export async function createRepository(
 
 const statOf = (file: string) => lstat(file).catch(absent)
 
-/** Returns the code's git record, which is empty for clients before 0.3. Throws BadGitRecord. */
+/** Returns the code's git record, which is empty if the client sent none. Throws BadGitRecord. */
 export async function readRecord(codeDirectory: string): Promise<GitRecord> {
   const file = path.join(codeDirectory, gitRecordPath)
   const stats = (await statOf(path.dirname(file)))?.isDirectory() ? await statOf(file) : undefined

@@ -33,7 +33,7 @@ let state: State
 beforeEach(async () => {
   rig = await Rig.start('a', 'b')
   root = mkdtempSync(path.join(tmpdir(), 'kernels-'))
-  const node = { inventory: { state_level: 2 } } as never
+  const node = { inventory: { state_level: 4 } } as never
   state = { ...emptyState, nodes: emptyState.nodes.set('a', node).set('b', node) }
   warn.mockClear()
 })

@@ -34,7 +34,6 @@ test.each([
 test('does not reveal whether the target of a symlink exists on the host', async () => {
   const world = await World.create(1)
   onTestFinished(() => world.close())
-  world.report('node-1', { state_level: 3 })
   await using code = await mkdtempDisposable(path.join(os.tmpdir(), 'code-'))
   await symlink(process.execPath, path.join(code.path, 'requirements.txt'))
   await writeFile(path.join(code.path, 'setup.py'), '')

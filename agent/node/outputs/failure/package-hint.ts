@@ -2,7 +2,6 @@ import path from 'node:path'
 import { commitTime } from '../../../../contract/kernels/as-of.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { Attempt } from '../../attempt/attempt.ts'
 import type { RunnerContext } from '../../attempt/context.ts'
 import { readRecord } from '../../inputs/git/repository.ts'
@@ -23,8 +22,7 @@ export async function withPackageHint(
   const env = (isBuild ? workload : state.workloads.get(id ?? ''))?.spec.roles['build']?.env
   const file = env && (env['KERNEL_FILE'] ?? '')
   const isOutOfMemory = !!record.oomKilled || !!record.exit?.oomKilled
-  if (!code || (isBuild && !file) || isOutOfMemory || task.runtime === 'process' || !supportsLevel(state, 3))
-    return failure.hint
+  if (!code || (isBuild && !file) || isOutOfMemory || task.runtime === 'process') return failure.hint
   const directory = folders.of(task.id, task.attempt).code
   const isConda = isBuild && env?.['KERNEL_CONDA'] && /(?<!\.lock)\.ya?ml$/.test(file ?? '')
   const times = () => codeTimes(directory, signal)

@@ -15,9 +15,8 @@ function recordOf([tag = '', step, value]: string[], ms: number): Buffer {
   return framed(Buffer.from([...head, ...body]))
 }
 
-async function cluster(state_level = 2) {
+async function cluster() {
   const world = await World.create(1)
-  world.report('node-1', { state_level })
   const deps = world.deps()
   const api = createServices(deps)
   onTestFinished(() => api.close().then(() => world.close()))
@@ -93,9 +92,4 @@ test('a retried task replaces TensorBoard steps after its checkpoint, even witho
   expect(await collect(resumed, { startMs: 1000 })).toEqual({ x })
   const { metrics } = await api.runs.get({ ...task, kind: 'task', task: task.id }, 'self')
   expect(metrics['x']).toMatchObject({ count: 8, step: 7, last: 0.125, min: 0.125, max: 1 })
-})
-
-test('retains TensorBoard steps that a resumed run replaces while any agent is an older version', async () => {
-  const { collect } = await cluster(1)
-  expect(await collect(['a x 6 99', 'b purge 6', ...resumed])).toEqual({ x: '6:99 6:0.25 7:0.125' })
 })

@@ -4,7 +4,6 @@ import { recall } from '../../../cluster/recall.ts'
 import type { CommandOf } from '../../../state/commands.ts'
 import { withFiles } from '../../../state/rules/attempts.ts'
 import { isBeingDeleted } from '../../../state/unsaved.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { TaskRow, UnsavedFiles, WorkloadRow } from '../../../state/state.ts'
 import { absent } from '../../host/files.ts'
 import { attemptKey, parseKey } from '../../attempt/key.ts'
@@ -90,7 +89,6 @@ export class UnsavedReconciler {
     }
     if (files && (files !== known?.files || bytes !== known.bytes))
       await unsaved.put(key, { ...record, usage: await unsaved.usageOf(key, this.#stop.signal) })
-    if (!supportsLevel(cluster.state(), 3)) return
     const { isTorn: torn, isDiscarded: discarded } = record
     await this.#report(rows, { attempt, files, bytes, torn, discarded, cause, handled: entry?.request?.id })
     if (!files) await unsaved.remove(key)

@@ -62,7 +62,7 @@ export function claim(
   { id, window, resumes }: ExecRequest,
 ): Claim & { readonly isFirst: boolean } {
   const before = claimOf(info)
-  // The containers of version 0.2 have no terminal.
+  // An old container can lack a terminal.
   const next = { client: resumes?.shell ?? id, hasTerminal: window !== null && info.Config.Tty }
   if (resumes && before && before.client !== next.client)
     throw new ProblemError('precondition_failed', takenOver.message)

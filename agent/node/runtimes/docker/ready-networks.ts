@@ -11,7 +11,7 @@ import type { Owner } from './owner.ts'
 
 /** Marks the containers that do nothing but hold a network. */
 const holderLabel = 'submarine.holds-network'
-/** The label's value. The holders of version 0.2 have none, and let tasks bind ports below 1024. */
+/** The label's value. A holder with another value has other settings, and is not used. */
 const holderVersion = '2'
 
 /** The engine copies the DNS configuration from these files when it creates a holder, so a change makes holders stale. */

@@ -23,7 +23,7 @@ export interface ProcessLaunch {
   readonly task: string
   readonly attempt: number
   readonly command: readonly string[]
-  /** Whether the command starts with the supervisor, which passes SIGTERM on. Version 0.3 had none. */
+  /** Whether the command starts with the supervisor, which passes SIGTERM on. */
   readonly isSupervised?: true
   readonly cwd: string
   readonly env: Readonly<Record<string, string>>

@@ -5,7 +5,6 @@ import { z } from 'zod'
 import { sha256Of } from '../../../pki/crypto/seal.ts'
 import { computeOf } from '../../../state/computes.ts'
 import { storageOf } from '../../../state/rules/storage.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
 import type { Space } from '../../../store/store.ts'
 import { within } from '../../host/deadline.ts'
 import type { LogBatch } from '../../attempt/log/spool.ts'
@@ -99,10 +98,7 @@ export class RemoteRuntime implements Runtime {
           // A task that ended before its start holds up the others, until the cluster stops them.
           .filter((one) => runsRemotely(one) || !one.started_at)
           .map(({ id, attempt }) => this.#engines.find(id, attempt)),
-      // A node of version 0.2 could not adopt the job of an operator.
-      type: supportsLevel(cluster.state(), 2)
-        ? cluster.state().workloads.get(launch.workload)?.spec.type
-        : undefined,
+      type: cluster.state().workloads.get(launch.workload)?.spec.type,
       deadlineSeconds: spec?.start_deadline ?? 0,
       allowsNoIsolation: spec?.settings['allow_no_isolation'] === 'true',
       signal,
@@ -134,9 +130,8 @@ export class RemoteRuntime implements Runtime {
     let failure = exitCode === null ? (task.cause ?? task.reason('lost')) : null
     let notes: string[] | undefined
     if (!failure) {
-      // A retry would train again, and lose its results in the same way. Version 0.3 does not know this code.
-      const code = supportsLevel(this.#options.cluster.state(), 3) ? 'outputs_lost' : 'output_not_kept'
-      const lost = (cause: string) => ({ code, text: message('unsaved.remote', { cause }) })
+      // A retry would train again, and lose its results in the same way.
+      const lost = (cause: string) => ({ code: 'outputs_lost', text: message('unsaved.remote', { cause }) })
       notes = await this.#pullFinal(task, signal).catch(
         (error: Error) =>
           void (failure = isDiskLow(error) ? lost(error.message) : task.reason('failed', error.message)),

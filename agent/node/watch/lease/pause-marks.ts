@@ -4,7 +4,6 @@ import path from 'node:path'
 import { attemptKey } from '../../attempt/key.ts'
 import { leaseFolder, sinceBoot } from '../../host/lease-deadlines.ts'
 
-/** Version 0.2 wrote empty files to the same directory for the attempts that it stopped. */
 const fileOf = (dataDir: string, task: string, attempt: number) =>
   path.join(leaseFolder(dataDir), 'stopped', attemptKey(task, attempt))
 

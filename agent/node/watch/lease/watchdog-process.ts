@@ -7,13 +7,10 @@ import { leaseFolder } from '../../host/lease-deadlines.ts'
 
 export const watchdogFile = (dataDir: string): string => path.join(leaseFolder(dataDir), 'watchdog.json')
 
-/** `pauses` is absent for a watchdog of version 0.2. */
-type Watchdog = ProcessId & { readonly pauses?: true }
-
 /** Returns the last watchdog of a data directory, running or not, or undefined if there never was one. */
-export function watchdogOf(dataDir: string): Watchdog | undefined {
+export function watchdogOf(dataDir: string): ProcessId | undefined {
   try {
-    return JSON.parse(readFileSync(watchdogFile(dataDir), 'utf8')) as Watchdog
+    return JSON.parse(readFileSync(watchdogFile(dataDir), 'utf8')) as ProcessId
   } catch {
     return undefined
   }
@@ -25,12 +22,7 @@ const spawned = new Set<string>()
 /** Starts the watchdog unless it is running. It has its own session, so it survives the agent. */
 export function ensureWatchdog(dataDir: string): void {
   const known = watchdogOf(dataDir)
-  if (known && isAlive(known)) {
-    // A watchdog outlives an upgrade. The next call starts the successor of an old one.
-    if (!known.pauses) process.kill(known.pid)
-    return
-  }
-  if (spawned.has(dataDir)) return
+  if ((known && isAlive(known)) || spawned.has(dataDir)) return
   const env = { PATH: process.env['PATH'] ?? '/usr/bin:/bin', LANG: 'C.UTF-8' }
   const child = spawn(process.execPath, [shippedFiles.watchdog, dataDir], {
     cwd: leaseFolder(dataDir),

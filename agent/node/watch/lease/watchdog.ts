@@ -35,6 +35,7 @@ function claim(): boolean {
   const other = watchdogOf(dataDir)
   if (other && other.pid !== process.pid && isAlive(other)) return false
   mkdirSync(leaseFolder(dataDir), { recursive: true, mode: 0o700 })
+  // After a rollback, version 0.4 kills a watchdog without `pauses`.
   writeFileSync(watchdogFile(dataDir), JSON.stringify({ ...identify(process.pid), pauses: true }), {
     mode: 0o600,
   })
@@ -46,8 +47,6 @@ async function keep(): Promise<void> {
   for (let needed = sinceBoot(); sinceBoot() - needed < lingerMs; await delay(checkIntervalMs)) {
     const deadlines = readDeadlines(dataDir)
     if (!deadlines?.leases.length) continue
-    // After a rollback, the agent starts a watchdog of its own version.
-    if (!deadlines.pauses) break
     needed = sinceBoot()
     for (const lease of deadlines.leases) {
       // A resumed attempt can expire again.

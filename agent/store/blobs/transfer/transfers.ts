@@ -22,7 +22,7 @@ import type { FileConnection } from './worker.ts'
 export interface TransfersOptions {
   readonly peers: Peers
   readonly bandwidth: Bandwidth
-  /** Without it, this node sends files in its responses, as version 0.3 does. */
+  /** Without it, this node sends files in its responses. */
   readonly expected?: ExpectedConnections | undefined
   /** How long the other side may do nothing, in ms. */
   readonly idleMs: number

@@ -13,7 +13,6 @@ const digest = digestOf('first')
 let world: World
 beforeEach(async () => {
   world = await World.create(1)
-  world.report('node-1', { state_level: 4 })
 })
 afterEach(() => world.close())
 

@@ -1,0 +1,157 @@
+// A cluster of the previous release applies its log with older rules while a host joins. This release lacks those
+// rules, and must still reach the same state on every node.
+import { execFile } from 'node:child_process'
+import { existsSync, openAsBlob } from 'node:fs'
+import { mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { ClusterStateMachine } from '../../../agent/cluster/state-machine.ts'
+import { identityIn } from '../../../agent/store/data-directory/data-folder.ts'
+import { StateDb } from '../../../agent/store/metadata/state-db.ts'
+import { DiskStore, levelDisk, replayAll } from '../../../raft/index.ts'
+import { packageRelease } from '../../../resources/agent-package/release.ts'
+import { Agent, eventually, Lab } from '../../cluster/lab.ts'
+import { outside } from '../../setup/needs.ts'
+import { hasPreviousCommit, keyFile, nextVersion, previous, previousPackage } from './media.ts'
+
+const requirements = outside(hasPreviousCommit(), `the git history with release ${previous.version}`)
+const resources = 'cpu=0.1, memory=32Mi'
+const slow = { timeout: 180_000, interval: 200 }
+let directory: string
+let release: string
+
+/** Makes an agent start as the service of an installed package does. */
+function install(agent: Agent, name: 'previous' | 'next'): void {
+  agent.wrap = (line) => {
+    const options = line.slice(line.indexOf('--name'))
+    const first = options.findIndex((word) => word === '--create' || word === '--join')
+    return [
+      'env',
+      `SUBMARINE_DATA=${agent.data}`,
+      `SUBMARINE_FIRST_START=${first < 0 ? '' : options.splice(first).join(' ')}`,
+      `SUBMARINE_OPTIONS=${options.join(' ')}`,
+      path.join(directory, name, 'bin/start-agent'),
+    ]
+  }
+}
+
+/** Kills all agents at once, and returns the digests of their states at one index. */
+async function digestsOf(agents: readonly Agent[]): Promise<(number | undefined)[]> {
+  await Promise.all(agents.map((agent) => agent.kill()))
+  const digests = []
+  const opening = agents.map(async ({ data }) => {
+    const stateMachine = await ClusterStateMachine.open(await StateDb.open(path.join(data, 'state')))
+    return { data, stateMachine }
+  })
+  const replicas = await Promise.all(opening)
+  const index = Math.max(...replicas.map(({ stateMachine }) => stateMachine.applied))
+  for (const { data, stateMachine } of replicas) {
+    const { member, cluster } = await identityIn(data)
+    const store = await DiskStore.open(levelDisk(path.join(data, 'log')), { id: member, clusterId: cluster })
+    await replayAll({ store, stateMachine })
+    digests.push(stateMachine.digestAt(index))
+    await Promise.all([store.close(), stateMachine.close()])
+  }
+  return digests
+}
+
+const upgrades = {
+  async rolling(lab: Lab, agents: Agent[]) {
+    await lab.client().raw('releases.import', {}, await openAsBlob(release))
+    await lab.client().call('upgrade.start', { body: { version: nextVersion } })
+    await Promise.all(
+      agents.map(async (agent) => {
+        await expect.poll(() => agent.running, slow).toBe(false)
+        await agent.start()
+      }),
+    )
+    await expect.poll(() => lab.client().call('upgrade.get', {}), slow).toMatchObject({ state: 'done' })
+  },
+  async manual(lab: Lab, agents: Agent[]) {
+    for (const agent of agents) {
+      await agent.kill('SIGTERM')
+      install(agent, 'next')
+      await agent.start()
+      const job = await lab.submit({ command: 'true', resources })
+      expect(await lab.ended(job.id)).toMatchObject({ state: 'Succeeded' })
+    }
+  },
+}
+
+describe(
+  `hosts that join around an upgrade from ${previous.version}`,
+  { ...requirements, timeout: 600_000 },
+  () => {
+    beforeAll(async () => {
+      directory = await mkdtemp(path.join(tmpdir(), 'submarine-joins-'))
+      const tars = {
+        previous: await previousPackage(),
+        next: path.join(directory, `submarine-agent-${nextVersion}-linux-${process.arch}.tar.gz`),
+      }
+      release = await packageRelease({
+        outDir: directory,
+        keyFile,
+        version: nextVersion,
+        say: () => undefined,
+      })
+      for (const [name, tar] of Object.entries(tars)) {
+        await mkdir(path.join(directory, name))
+        await promisify(execFile)('tar', [
+          '-xzf',
+          tar,
+          '--strip-components=1',
+          '-C',
+          path.join(directory, name),
+        ])
+      }
+    }, 1_200_000)
+    afterAll(() => rm(directory, { recursive: true, force: true }))
+
+    it.for(['rolling', 'manual'] as const)('have the same state after a %s upgrade', async (way) => {
+      const data = await mkdtemp(path.join(directory, 'lab-'))
+      const args = ['--no-docker', '--process-runtime', '--share-cpu', '2', '--share-memory', '1Gi']
+      const agents = [1, 2, 3].map((at) => new Agent(`host-${at}`, data, args))
+      const [first, second, third] = agents as [Agent, Agent, Agent]
+      const lab = new Lab(data, agents)
+      onTestFinished(() => lab.stop())
+      await lab.newPorts()
+      const nodes = async () => (await lab.client().call('nodes.list', {})).items
+      for (const agent of agents) install(agent, 'previous')
+      await first.start(['--create'])
+      await lab.signIn()
+      await lab.ready(1)
+      const long = await lab.submit({ command: 'sleep 600', resources })
+      await lab.until(long.id, ({ state }) => state === 'Running')
+
+      second.spawn(['--join', (await lab.client().call('joinTokens.create', {})).token])
+      await eventually('the host has joined', () => existsSync(path.join(second.data, 'identity.json')))
+      second.process?.kill('SIGSTOP')
+      // This release would record the token of this job, and the previous one does not at this time.
+      await lab.ended((await lab.submit({ command: 'true', resources })).id)
+      expect((await nodes())[1]).toMatchObject({ inventory: null })
+      second.process?.kill('SIGCONT')
+      await lab.ready(2)
+
+      install(third, 'next')
+      await expect(lab.join(third)).rejects.toThrow('the cluster runs an older version')
+      await upgrades[way](lab, [first, second])
+      await expect
+        .poll(nodes, slow)
+        .toMatchObject(Array(2).fill({ inventory: { agent_version: nextVersion } }))
+      install(third, 'previous')
+      await expect(lab.join(third)).rejects.toThrow('it runs an older version')
+
+      install(third, 'next')
+      await lab.join(third)
+      await lab.ready()
+      expect(await lab.get(long.id)).toMatchObject({ state: 'Running', tasks: [{ attempt: 1 }] })
+      // A replica that differed would have been repaired.
+      const { items } = await lab.client().call('events.list', { query: { page_size: 1000 } })
+      expect(items.map(({ code }) => code)).not.toContain('node.state_differs')
+      const digests = await digestsOf(agents)
+      expect(digests).toEqual(Array(3).fill(digests[0] ?? 'a digest'))
+    })
+  },
+)
