@@ -30,8 +30,8 @@ type Job = Pick<WorkloadRow, 'name' | 'owner' | 'spec' | 'awaits_jobs'>
  * Returns a job's spec with the changes, for a command whose rule calls `changeSpec`. The job keeps the versions that it
  * has pinned, and packages that no longer exist are built again. Call it after a barrier.
  *
- * Throws ProblemError `forbidden` unless the actor is the owner or an admin, `conflict` for a remote job or during an
- * upgrade, and what a submission by the owner with the actor's token would throw.
+ * Throws ProblemError `forbidden` unless the actor is the owner or an admin, `conflict` for a remote job, and
+ * what a submission by the owner with the actor's token would throw.
  */
 export async function changedSpec(
   deps: ServiceDeps,

@@ -42,7 +42,7 @@ const elsewhere: readonly ProblemCode[] = [
   'rate_limited',
 ]
 
-/** A busy cluster is tried this many times. A tie-breaker must wait for the servers that are still starting. */
+/** A busy cluster is tried this many times. */
 const busyRounds = 30
 
 /** Sends a join request. Throws the cluster's ProblemError, or `node_unreachable` with the error for each address. */

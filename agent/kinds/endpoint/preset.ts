@@ -10,7 +10,7 @@ import { withDefaultImage } from '../environment/default-image.ts'
 
 /**
  * Returns the kernel that has a runtime's packages, and the spec with an image for it. There is no kernel if the user or
- * an admin chose an image or an environment, or without Docker. Throws ProblemError `conflict` during an upgrade.
+ * an admin chose an image or an environment, or without Docker.
  */
 export async function withPreset(
   deps: ServiceDeps,

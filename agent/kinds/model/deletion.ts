@@ -62,7 +62,7 @@ export function planVersionDeletion(
         owner,
         count: 1,
         bytes: tree.stored,
-        action: mode?.trash ? 'trash' : 'delete',
+        action: mode.trash ? 'trash' : 'delete',
       },
     ],
     dependants: [

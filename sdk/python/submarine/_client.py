@@ -198,8 +198,6 @@ class Client:
         return self._delete([{"kind": kind, "ref": name} for name in names], dry_run, force, permanent, digest)
 
     def _delete(self, targets: list[Json], dry_run: bool, force: bool, permanent: bool, digest: str | None) -> Json:
-        if "deletions.create" not in self._operations:
-            raise SubmarineError("unsupported", "The agent has no deletion plans and no trash. Upgrade the cluster.")
         send = partial(self.deletions.create, targets=targets, force=force, permanent=permanent)
         if dry_run:
             return dict(send(dry_run=True))

@@ -74,7 +74,7 @@ const upgrades = {
       await agent.kill('SIGTERM')
       install(agent, 'next')
       await agent.start()
-      const job = await lab.submit({ command: 'true', resources })
+      const job = await lab.submit({ name: 'job', command: 'true', resources })
       expect(await lab.ended(job.id)).toMatchObject({ state: 'Succeeded' })
     }
   },
@@ -122,14 +122,14 @@ describe(
       await first.start(['--create'])
       await lab.signIn()
       await lab.ready(1)
-      const long = await lab.submit({ command: 'sleep 600', resources })
+      const long = await lab.submit({ name: 'job', command: 'sleep 600', resources })
       await lab.until(long.id, ({ state }) => state === 'Running')
 
       second.spawn(['--join', (await lab.client().call('joinTokens.create', {})).token])
       await eventually('the host has joined', () => existsSync(path.join(second.data, 'identity.json')))
       second.process?.kill('SIGSTOP')
       // This release would record the token of this job, and the previous one does not at this time.
-      await lab.ended((await lab.submit({ command: 'true', resources })).id)
+      await lab.ended((await lab.submit({ name: 'job', command: 'true', resources })).id)
       expect((await nodes())[1]).toMatchObject({ inventory: null })
       second.process?.kill('SIGCONT')
       await lab.ready(2)

@@ -26,7 +26,7 @@ import { readSignal } from './signal.ts'
 
 /**
  * Returns a spec with the defaults from its job scripts. `input` is the document that the spec was parsed from.
- * Throws ProblemError `invalid_spec`, `node_unreachable`, or `conflict` during an upgrade.
+ * Throws ProblemError `invalid_spec` or `node_unreachable`.
  */
 export async function withJobScripts(
   deps: ServiceDeps,
