@@ -44,18 +44,15 @@ export const modelTable: KindTable<'model'> = {
  * Throws ProblemError `conflict` while an endpoint serves a model or a workload mounts it. Users who have lost access do
  * not count, so that they cannot keep an owner from deleting a model.
  */
-export function checkUnused({ state, who }: Transaction, row: ResourceRow, version?: number): void {
-  const what = version === undefined ? row.id : `${row.id}@${version}`
-  const mounting = workloadRefs
-    .find(state.workloads, resourceKey(row))
-    .filter(({ spec }) => version === undefined || spec.models?.some(({ model }) => model === what))
-  const users = [...endpointsServing(state, row.id, version), ...mounting]
+export function checkUnused({ state, who }: Transaction, row: ResourceRow): void {
+  const mounting = workloadRefs.find(state.workloads, resourceKey(row))
+  const users = [...endpointsServing(state, row.id), ...mounting]
     .filter(({ owner }) => mayReadModel(state, owner, row))
     // The names of other users' endpoints and experiments may be private.
     .map(({ kind, id, owner }) => (owner === who ? `${kind} ${id}` : `another user's ${kind}`))
   if (!users.length) return
   const shown = [...new Set(users)].sort().slice(0, 5)
-  throw new ProblemError('conflict', `Model ${what} is in use by: ${shown.join(', ')}.`, {
+  throw new ProblemError('conflict', `Model ${row.id} is in use by: ${shown.join(', ')}.`, {
     hint: 'Delete or update the endpoints and stop the experiments first, or stop sharing the model with their owners.',
   })
 }

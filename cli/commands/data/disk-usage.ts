@@ -1,7 +1,6 @@
 import { type Command, Option } from 'commander'
 import { categoryLabel } from '../../../contract/cluster/data.ts'
 import type { Client } from '../../../contract/api/client.ts'
-import { ProblemError } from '../../../contract/api/problem.ts'
 import {
   diskGroups,
   type DiskShare,
@@ -39,10 +38,6 @@ export function diskUsageVerbs(storage: Command, tool: Tool): void {
           params: await userOrSelf(client, user),
           query: { of: options.of },
         })
-        if (options.of && !report.directories)
-          throw new ProblemError('unsupported', 'This agent is too old to list the largest directories.', {
-            hint: 'Ask an admin to upgrade the cluster.',
-          })
         print(terminal, options.output, report, () =>
           report.directories
             ? directoryTable(report.directories)
@@ -124,7 +119,7 @@ const directoryTable = (rows: NonNullable<StorageReport['directories']>) =>
     rows,
   )
 
-function largestTable({ largest = [], resources = [], used }: Partial<StorageReport>): string {
+function largestTable({ largest, resources, used }: StorageReport): string {
   const experiments = table<StorageReport['largest'][number]>(
     [
       { title: 'ID', cell: (row) => row.id },
