@@ -294,14 +294,9 @@ describe('API routes', () => {
       expect(await codeOf(response)).toBe(id === 'sweeps.sample' ? 'forbidden' : 'conflict')
       return
     }
-    if (id === 'images.build' || id === 'images.push') {
-      // These need a builder and a registry. See agent/api/images/build.test.ts and test/interop/image-builds/.
-      expect(await codeOf(response)).toBe(id === 'images.build' ? 'conflict' : 'not_found')
-      return
-    }
-    if (id === 'mirror.import' || id === 'handovers.create') {
-      // These nodes have the state level of version 0.2. See test/unit/mirror.test.ts.
-      expect(await codeOf(response)).toBe('conflict')
+    if (id === 'images.push') {
+      // This needs a registry. See agent/api/images/build.test.ts and test/interop/image-builds/.
+      expect(await codeOf(response)).toBe('not_found')
       return
     }
     if (id === 'models.import') {

@@ -298,6 +298,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     await put()
     expect(unused()).toEqual([])
     await send('ana', 'DELETE', '/x')
+    await served.services.trash.expire(Date.parse('2100-01-01'))
     expect(unused()).toEqual([sha256])
   })
 

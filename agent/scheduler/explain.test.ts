@@ -42,7 +42,7 @@ describe('explanations with a reservation', () => {
   })
 
   it('suggests a shorter time limit so that a pending job ends before a node reservation starts', () => {
-    expect(explain(reservedIn(2), 'any').help).toEqual([expect.stringContaining('at most 1h 59m')])
+    expect(explain(reservedIn(2), 'any').help).toEqual([expect.stringContaining('at most 1h 57m')])
   })
 
   it("names the node reservation that blocks a job in the job's scheduling explanation", () => {

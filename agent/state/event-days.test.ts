@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { stateLevel } from '../daemon/version.ts'
 import { eventsKeptDays } from '../../contract/index.ts'
 import { StateDb } from '../store/metadata/state-db.ts'
 import type { Command } from './commands.ts'
@@ -47,7 +48,7 @@ beforeEach(() => {
     ca: 'pem',
     sealed_ca_key: 's',
     admin: { name: 'admin', password_hash: 'h' },
-    node: { name: 'host-1', address: 'h1:7460' },
+    node: { name: 'host-1', address: 'h1:7460', state_level: stateLevel },
   })
 })
 const write = (at: number, command: Command) =>

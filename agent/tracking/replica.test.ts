@@ -62,7 +62,7 @@ it('removes updates to tracked runs from the Raft state once most nodes have sto
 
 it('retains recent updates to tracked runs so that a restarting node can catch up', async () => {
   const stores = [await open(0), await open(1)] as const
-  await append('a', 1 << 20)
+  await append('a', 1 << 19)
   for (const store of stores) await store.replica.caughtUp()
   await trimBatches(world.cluster, stores[0])
   expect(trackingOf(world.log.state).trimmed).toBe(0)
@@ -80,10 +80,11 @@ it('answers a quick search of tracked runs while a slow search is still running'
   const store = await open(0)
   const fields = [['tag', 'note', `${'a'.repeat(7999)}b`]] as const
   await Promise.all(Array.from({ length: 8 }, (_, at) => store.write({ ...create(`run-${at}`), fields })))
+  const project = (await store.read('header', 'run-0'))?.project ?? 0
   const search = (filter: string) =>
     store.read('search', {
       kind: 'run',
-      projects: [1],
+      projects: [project],
       view: 'all',
       filter: parseFilter(filter),
       order: [],

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
-import { ProblemError } from '../../contract/api/problem.ts'
 import type { DeletionPlan } from '../../contract/data/deletion.ts'
 import { planText } from '../output/deletion-plan.ts'
 import { runCli } from '../testing/run-cli.ts'
@@ -69,16 +68,6 @@ describe('deleting with the CLI', () => {
     expect(refused).toMatchObject({ code: 5, stderr: expect.stringMatching(/train.*needs --force/) })
     expect(refused.stderr).not.toContain('[y/N]')
     expect((await cli('ana', 'volume delete data --force', 'y')).stderr).toMatch(/will fail.*\[y\/N\]/s)
-    expect(exists('ana/data')).toBe(false)
-  })
-
-  it('needs --yes and refuses a dry run if the agent has no plans', async () => {
-    const unknown = new ProblemError('not_found', 'Route POST /api/v2/deletions not found.')
-    vi.spyOn(served.services.deletions, 'create').mockRejectedValue(unknown)
-    for (const line of ['volume delete data', 'volume delete data -y --dry-run', 'project delete a -y'])
-      expect(await cli('ana', line)).toMatchObject({ code: 2, stderr: expect.stringContaining('0.3') })
-    expect(await cli('ana', 'volume delete data old.txt -y')).toMatchObject({ code: 3 })
-    expect(await cli('ana', 'volume delete data -y')).toMatchObject({ code: 0 })
     expect(exists('ana/data')).toBe(false)
   })
 

@@ -5,6 +5,7 @@ import http, { type IncomingMessage, type ServerResponse } from 'node:http'
 import https from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
+import { limits } from '../../contract/api/limits.ts'
 import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
 import { type RouteId, routes } from '../../contract/api/routes.ts'
 import { isFinal } from '../../contract/workload/states.ts'
@@ -274,6 +275,8 @@ export class DoubleAgent {
         return ranged(c.archive, headers.range)
       case 'blobs.missing':
         return [200, { sha256s: (json().sha256s as string[]).filter((sha256) => !c.blobs.has(sha256)) }]
+      case 'uploads.list':
+        return [200, { uploads: [], max_tree_bytes: limits.treeBytes }]
       case 'trees.create':
         return [201, c.addTree(body)]
       case 'blobs.create': {

@@ -130,8 +130,7 @@ test('an idle Raft leader replaces a corrupt snapshot', async () => {
   const { store } = leader()
   const last = store.lastIndex()
   members.hub.isolate(2)
-  await write(40)
-  await until(() => store.firstIndex() > last + 1)
+  while (store.firstIndex() <= last + 1) await write(20)
   let damaged = Infinity
   vi.spyOn(store, 'holdSnapshot').mockImplementationOnce(() => {
     const { index, term } = store.snapshot()!

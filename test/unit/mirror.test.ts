@@ -163,14 +163,12 @@ describe('access to the mirror', () => {
   it("retains a deleted user's approved imports and their files", async () => {
     const gated = repository({ 'config.json': 'gated' }, { private: true })
     const { id } = await add('ana', { [`wheels/${numpy}`]: 'real', ...gated })
-    await add('ana', repository({ 'config.json': '{}' }))
     await approve(id)
     served.world.log.propose({ type: 'user.delete', name: 'ana' }, actorOf('admin'))
     expect((await mirrorOf('admin')).imports).toMatchObject([{ id }])
     expect([await numpyOf('bob'), await configOf('admin')]).toEqual(['real', 404])
     const { state } = served.world.log
-    expect(unusedUploads(state, '9999')).toHaveLength(1)
-    expect(unusedUploads(state, '9999')).not.toContain(state.mirrorImports.get(id)?.upload)
+    expect(unusedUploads(state, '9999')).toEqual([])
   })
 })
 

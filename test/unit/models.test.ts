@@ -186,7 +186,7 @@ describe("an experiment's output", () => {
     await expect(served.services.models.register(ben, 'net', { from })).rejects.toThrow(
       'Experiment exp-a not found.',
     )
-    propose({ type: 'quota.put', subject: 'user:ana', change: { limits: { storage: 8000 } } }, admin)
+    propose({ type: 'quota.put', subject: 'user:ana', change: { limits: { storage: 4000 } } }, admin)
     await expect(served.services.models.register(ana, 'net', { from })).rejects.toMatchObject({
       code: 'storage_quota_exceeded',
     })
@@ -318,7 +318,7 @@ describe('a mounted model', () => {
     await expect(deleteVersion('2')).rejects.toThrow(
       'Cannot delete model ana/net@2: it is in use by a private experiment of ben.',
     )
-    expect((await cli('delete', 'net', '--yes')).stderr).toMatch(/Model ana\/net is in use/)
+    expect((await cli('delete', 'net', '--yes')).stderr).toMatch(/model ana\/net: it is in use/)
     await share(null)
     await deleteVersion('2')
     await json('delete', 'net', '--yes')

@@ -73,6 +73,8 @@ async function uploadTree(actor: Actor, files: Record<string, string>): Promise<
   return (await served.services.blobs.createTree(actor, bodyOf(manifest))).sha256
 }
 
+const remove = (user: string, job: string) => cli(user, 'experiment', 'delete', job, '--permanent', '--yes')
+
 describe('storage usage', () => {
   it('tracks the storage usage of uploads and outputs through archiving and deletion', async () => {
     expect(used('ana')).toBe(0)
@@ -86,7 +88,7 @@ describe('storage usage', () => {
     expect((await cli('ana', 'storage', 'usage')).stdout).toMatch(
       /ana +2.1 KiB +1 TiB +5 B +2.1 KiB +0 B +0 B +0 B +0 B\n[^]*large .* 2 KiB.*\nsmall .* 100 B.*\n\n/,
     )
-    await served.services.experiments.delete(ana, 'large')
+    await remove('ana', 'large')
     expect([used('ana'), used('ben')]).toEqual([105, 45])
   })
 
@@ -134,7 +136,7 @@ describe('the storage quota', () => {
     await expect(uploadTree(ana, {})).rejects.toMatchObject(exceeded)
     for (const dryRun of [true, false]) await expect(submit(dryRun)).rejects.toMatchObject(exceeded)
     await upload(ben, 'x')
-    await served.services.experiments.delete(ana, 'old')
+    await remove('ana', 'old')
     await upload(ana, 'x')
     await submit()
   })
@@ -192,14 +194,14 @@ describe('pruning', () => {
   it.each(['live', 'archived'])(
     'code deleted by its uploader counts toward the quota of the user whose %s job still uses it',
     async (where) => {
-      const { storage, experiments } = served.services
+      const { storage } = served.services
       finished('rerun', 'ben', 3, await uploadTree(ana, { a: 'code' }))
       if (where === 'archived') archive('rerun')
       const { freed } = await storage.prune(ana, 'ana')
       expect([used('ana'), used('ben'), blobs().size]).toEqual([0, freed + 3, 2])
       // Paying for a blob grants no access to it: it may hold other files of its uploader.
       expect(await served.services.blobs.missing(ben, [...blobs()])).toHaveLength(2)
-      await experiments.delete(ben, 'rerun')
+      await remove('ben', 'rerun')
       await storage.prune(ben, 'ben')
       expect([used('ben'), blobs().size]).toEqual([0, 0])
     },

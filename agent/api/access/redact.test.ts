@@ -120,7 +120,8 @@ describe('usage', () => {
     const visibleTo = async (actor: Actor) =>
       (await createUsage(world.deps()).report(actor, { by: 'workload' })).rows.map(({ workload }) => workload)
     expect(await visibleTo(ana)).toEqual(['own', 'team'])
-    expect(await visibleTo(member('mia', { bio: 'admin' }))).toEqual(['team'])
+    // The other job counts toward the team too, but its name stays private.
+    expect(await visibleTo(member('mia', { bio: 'admin' }))).toEqual(['team', null])
     expect(await visibleTo(otto)).toEqual([])
   })
 })

@@ -137,7 +137,12 @@ describe('usage reports', () => {
 
   it('reports waiting times by month, and none for months without records', () => {
     const replica = cluster([2])
-    replica.state = { ...replica.state, ledger: clusterWithUsage().state.ledger }
+    replica.state = {
+      ...replica.state,
+      ledger: clusterWithUsage().state.ledger.map(
+        ({ gpu_starts: _, wait_seconds: __, max_wait_seconds: ___, ...row }) => row,
+      ),
+    }
     replica.now = Date.parse('2026-05-01')
     for (const owner of ['ana', 'bob']) replica.submit(owner, { gpu: 1, owner })
     replica.run('ana', 'node-1', ['GPU-1-0'])

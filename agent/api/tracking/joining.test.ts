@@ -176,10 +176,7 @@ it("applies wandb's x axis only to its own metrics", async () => {
   ])
 })
 
-it.for([
-  ['resumes its run', ['m=2 own=2 t=2']],
-  ['starts a new run', ['m=1 own=1 t=1', 'm=2 own=2 t=2']],
-] as const)("logs a retry's other values to its MLflow run if it %s", async ([mode, expected]) => {
+it("logs a retry's other values to the MLflow run that it resumes", async () => {
   const first = await start('mlflow')
   await Promise.all([first.log('m', 1), own('own', 1), events('t', 1)])
   await store.spool.flush(task.task, new AbortController().signal)
@@ -191,10 +188,9 @@ it.for([
   )
   world.run(task.workload)
   task = { ...task, attempt: 2 }
-  if (mode === 'starts a new run') await (await start('mlflow')).log('m', 2)
-  else await api.runs.append(api.runs.writer(task, 'mlflow'), first.run, [point('m', 2)])
+  await api.runs.append(api.runs.writer(task, 'mlflow'), first.run, [point('m', 2)])
   await Promise.all([own('own', 2), events('t', 2)])
-  expect(await summaries()).toEqual(expected)
+  expect(await summaries()).toEqual(['m=2 own=2 t=2'])
 })
 
 it("reopens a finished run if the task's event files go on", async () => {

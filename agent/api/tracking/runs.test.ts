@@ -241,7 +241,7 @@ it('counts runs against the storage quota until their project is deleted', async
   await refused(upload(id, 'two', 'y'.repeat(6000)), 'storage_quota_exceeded')
   await publishUsage(world.cluster, store)
   expect(storageOf(world.log.state, 'ana').used).toBeGreaterThan(6000)
-  await api.resources('project').delete(ana, 'vision')
+  await api.resources('project').delete(ana, 'vision', { permanent: true })
   await purgeRuns(world.cluster, store)
   expect([await store.read('usage'), await store.read('blobs', '')]).toEqual([[], []])
 })

@@ -115,7 +115,6 @@ it('refuses a dependency that is unknown, unreadable or cannot succeed', async (
   // Slurm ignores a failed dependency that it has purged from memory (desihub/desispec#1727).
   world.log.propose({ type: 'workloads.archive', ids: [llama] }, system)
   expect(await refusal({})).toBe('llama (exp-llama) was stopped')
-  expect(await refusal({})).toContain('version 0.4')
 })
 
 it('takes a name for the job, although a newer session has it too', async () => {

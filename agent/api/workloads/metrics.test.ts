@@ -27,7 +27,10 @@ describe('metric points', () => {
       const answer = await each.metrics.log(admin, 'exp-1', { points: [point('loss', at, at)] })
       expect(answer).toEqual({ accepted: 1 })
     }
-    const { series } = await (services[2] as Services).metrics.read(admin, 'exp-1', all)
+    const read = () => (services[2] as Services).metrics.read(admin, 'exp-1', all)
+    // The task's node spools its point.
+    await expect.poll(async () => (await read()).series[0]?.points).toHaveLength(3)
+    const { series } = await read()
     expect(series).toMatchObject([{ key: 'loss', task }])
     expect(series[0]?.points.map(([step, value]) => [step, value])).toEqual([
       [0, 0],

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { stateLevel } from '../../daemon/version.ts'
 import { type Actor, type StoredAuditRecord, chainFault } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { StateDb } from '../../store/metadata/state-db.ts'
@@ -12,7 +13,7 @@ import type { AuditNote } from '../../state/commands/audit.ts'
 import type { Origin } from '../../state/audit/origin.ts'
 import { because } from '../testing/reasons.ts'
 
-const ana: Actor = { kind: 'user', name: 'ana', role: 'member', token: 'tok-1' }
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const system: Actor = { kind: 'system' }
 const origin: Origin = { address: '10.0.0.9', request: 'r-1' }
 let directory: string
@@ -39,7 +40,7 @@ const createCluster: Command = {
   ca: 'pem',
   sealed_ca_key: 's',
   admin: { name: 'admin', password_hash: 'h' },
-  node: { name: 'host-1', address: 'h1:7460' },
+  node: { name: 'host-1', address: 'h1:7460', state_level: stateLevel },
 }
 const submit = (id: string): Command => ({
   type: 'workload.create',
@@ -78,7 +79,7 @@ describe('the audit log', () => {
     const log = await machine()
     run(log, createCluster, system)
     run(log, submit('e1'))
-    run(log, { type: 'workload.stop', id: 'e1' })
+    run(log, { type: 'workload.stop', id: 'e1' }, { ...ana, token: 'tok-1' } as Actor)
     expect(() => run(log, { type: 'workload.stop', id: 'none' })).toThrow('none')
     const [created, submitted, stopped, refused] = await all(log)
     expect(created).toMatchObject({ seq: 1, actor: 'system', action: 'cluster.create' })
@@ -86,7 +87,6 @@ describe('the audit log', () => {
       seq: 2,
       index: 2,
       actor: 'user:ana',
-      token: 'tok-1',
       address: '10.0.0.9',
       request: 'r-1',
       action: 'experiment.create',
@@ -96,7 +96,7 @@ describe('the audit log', () => {
       before: null,
       count: 1,
     })
-    expect(stopped?.before).toBe(submitted?.after)
+    expect(stopped).toMatchObject({ token: 'tok-1', before: submitted?.after })
     expect(stopped?.after).not.toBe(submitted?.after)
     expect(refused).toMatchObject({
       action: 'workload.stop',

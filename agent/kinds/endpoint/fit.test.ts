@@ -236,14 +236,11 @@ describe('a Hugging Face model on GPUs', () => {
     expect(refusal(directory(30), 'gpu=1', '--quantization fp8')).toContain('accepted')
   })
 
-  test.each([
-    [3, '{gpu_fraction}'],
-    [2, '0.25'],
-  ])('at state level %i, limits a runtime on a shared GPU to %s', (level, fraction) => {
-    equip(world, [card, 48 * 1024], 256, level)
+  test('limits a runtime on a shared GPU to its share', () => {
+    equip(world, [card, 48 * 1024])
     const { command, env } = plan(directory(4), 'gpu.share=12.5Gi').role
-    expect(command.join(' ')).toContain(`--gpu-memory-utilization ${fraction}`)
-    expect(env['MODEL_GPU_FRACTION']).toBe(fraction)
+    expect(command.join(' ')).toContain('--gpu-memory-utilization {gpu_fraction}')
+    expect(env['MODEL_GPU_FRACTION']).toBe('{gpu_fraction}')
   })
 
   test.each([

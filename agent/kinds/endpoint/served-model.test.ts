@@ -271,6 +271,8 @@ describe('moving the alias of an inspected model', () => {
     await register('base', modelWith(llama), hub)
     await register('m', modelWith(llama), undefined, ben)
     await deploy({ model: 'ben/m@best' })
+    // An old row has no such user.
+    delete (sim.row('chat').status.revisions.at(-1)?.template as { alias_by?: string }).alias_by
     await register('m', adapter(), undefined, ben)
     await sim.service.follow('admin/chat')
     expect(sim.row('chat').status.revisions.at(-1)?.refused).toContain('cannot read its new base model')

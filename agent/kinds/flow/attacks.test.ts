@@ -105,9 +105,8 @@ it('rejects a pipeline or sweep whose child jobs exceed the total limits', async
   expect(await submit(one)).toBe('accepted')
 })
 
-it("lets a job call endpoints only with the submitter's consent and scope, on an upgraded cluster", async () => {
+it("lets a job call endpoints only with the submitter's consent and scope", async () => {
   const step = { command: 'true', call_endpoints: true }
-  expect(await submit(step, ana)).toContain('needs version 0.3')
   expect(await submit(step, { ...ana, scopes: ['experiment:*'] })).toContain('endpoint:call')
   await put({ experiment: { steps: [{ name: 'a', ...step }] } })
   await services.templates.share(eve, 't', { visibility: 'everyone', shares: [] })

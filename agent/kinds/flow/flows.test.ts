@@ -235,8 +235,10 @@ describe('sweeps', () => {
     async function trial(name: string) {
       const id = await start(name)
       const actor = { kind: 'task', workload: id, task: `${id}-worker-0`, attempt: 1 } as const
-      const log = (run: string, value: number) =>
-        services.runs.log(actor, run, { metrics: [{ key: 'loss', value, step: 1, time: ++time }] })
+      const log = async (run: string, value: number) => {
+        await services.runs.log(actor, run, { metrics: [{ key: 'loss', value, step: 1, time: ++time }] })
+        await tracking.spool.flush(actor.task, new AbortController().signal)
+      }
       const run = async (parent?: string) =>
         (await services.runs.create(actor, { name: 'cv', tags: parent ? { [parentTag]: parent } : {} })).id
       const folds = async (parent: string | undefined, ...values: number[]) => {
@@ -467,7 +469,8 @@ it("a pipeline's steps inherit the choices for its project, and an SQL step inst
   await submit({ environment: { image: 'python:3.12' }, code, kernel, steps }, admin)
   const specs = () =>
     steps.flatMap(
-      ({ name }) => world.log.state.workloads.find((row) => row.name === `job.${name}`)?.spec ?? [],
+      ({ name }) =>
+        world.log.state.workloads.find((row) => !row.build && row.name === `job.${name}`)?.spec ?? [],
     )
   await eventually(() =>
     specs().map((spec) => [spec.kernel?.with, spec.roles['worker']?.kernels?.[0]?.files]),

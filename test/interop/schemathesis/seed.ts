@@ -1,6 +1,7 @@
 import { hash, randomUUID } from 'node:crypto'
 import { layerOf, savedArchive } from '../../../agent/api/testing/image-archives.ts'
 import { parseJoinToken } from '../../../agent/cluster/join/token.ts'
+import { stateLevel } from '../../../agent/daemon/version.ts'
 import { exampleParams } from '../../../agent/kinds/testing/examples.ts'
 import { createKeyAndRequest } from '../../../agent/pki/crypto/ca.ts'
 import { entriesOf, manifestOf } from '../../../agent/store/testing/trees.ts'
@@ -132,7 +133,11 @@ async function addSpares(client: Client, send: ReturnType<typeof compatClient>) 
     import: (await client.call('mirror.import', { body: { upload: wheels } })).id,
   }
   // No agent runs on this node.
-  return { spares, wheels, join: { secret, request, name: 'spare', address: '127.0.0.1:1' } }
+  return {
+    spares,
+    wheels,
+    join: { secret, request, name: 'spare', address: '127.0.0.1:1', state_level: stateLevel },
+  }
 }
 
 async function uploadBlob(client: Client, content: string): Promise<string> {

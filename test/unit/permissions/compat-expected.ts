@@ -33,6 +33,7 @@ const may = {
   findProject: '401 401 404 404 404 +   404 +   403 +   +   +   +',
   addRun:      '401 401 403 404 404 +   404 +   403 +   403 +   403',
   editProject: '401 401 403 404 404 +   404 +   403 +   403 403 403',
+  undelete:    '401 401 403 404 404 +   404 +   403 +   403 404 404',
   setTitle:    '401 401 403 404 404 +   404 403 403 +   403 403 403',
 }
 
@@ -180,5 +181,5 @@ export const mlflowRows: readonly Row[] = [
   ['POST mlflow/runs/restore',                                 may.restoreRun],
   ['POST mlflow/experiments/update',                           may.setTitle, { new_name: 'new' }],
   ['POST mlflow/experiments/delete',                           may.editProject],
-  ['POST mlflow/experiments/restore',                          may.editProject],
+  ['POST mlflow/experiments/restore',                          may.undelete],
 ]

@@ -135,7 +135,7 @@ it('takes an existing name literally, and warns of a symlink that loses its targ
   expect(await files()).toEqual(['m1.pt'])
 })
 
-it('changes nothing for an unmatched pattern, a changed plan, a reader, or during an upgrade', async () => {
+it('changes nothing for an unmatched pattern, a changed plan or a reader', async () => {
   finished()
   const { digest } = await remove('checkpoint-1', { dry_run: true })
   await remove('*/model.pt')
@@ -147,7 +147,6 @@ it('changes nothing for an unmatched pattern, a changed plan, a reader, or durin
   await expect(remove('*', {}, {}, bob)).rejects.toMatchObject({ code: 'not_found' })
   propose({ type: 'workload.share', id: 'job', sharing: { visibility: 'everyone', shares: [] } })
   await expect(remove('*', {}, {}, bob)).rejects.toMatchObject({ code: 'forbidden' })
-  await expect(remove('*')).rejects.toThrow('version 0.4')
   expect(treeNow()).toBe(before)
 })
 

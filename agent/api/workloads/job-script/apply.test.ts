@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Experiment, Gpu, ProblemError } from '../../../../contract/index.ts'
 import { withPendingCode } from '../../../../contract/kernels/pending-code.ts'
 import { withChanges } from '../../../../contract/workload/changes.ts'
@@ -213,12 +213,12 @@ test.each([
 })
 
 describe('#SBATCH --signal', () => {
-  const setLevel = (state_level: number) => {
-    for (const node of ['node-1', 'node-2']) world.report(node, { state_level })
-  }
   const roleOf = async (lines: string, fields?: object) => (await submit(lines, fields)).spec.roles['worker']
 
   test('says that the signal needs all nodes to be upgraded', async () => {
+    const { state } = world.log
+    onTestFinished(() => void (world.log.state = state))
+    world.report('node-2', { state_level: 3 })
     expect(notesOf(await submit('--signal=B:USR1@60'))).toMatch(/no effect.*version 0\.5.*--grace/)
   })
 
@@ -227,12 +227,10 @@ describe('#SBATCH --signal', () => {
     ['--signal B:SIGTERM', { name: 'SIGTERM', seconds: 60 }],
     ['--signal=RB:12@5', { name: 'SIGUSR2', seconds: 5 }],
   ])('takes the signal from %s', async (line, signal) => {
-    setLevel(4)
     expect((await roleOf(line))?.job_script?.signal).toEqual(signal)
   })
 
   test('lets the script replace the shell of a command line, which the signal would kill', async () => {
-    setLevel(4)
     for (const command of ['A=1 bash job.sh', 'exec env A=1 bash job.sh'])
       expect((await roleOf('--signal=B:USR1', { command }))?.command[2]).toBe('exec env A=1 bash job.sh')
   })
@@ -243,7 +241,6 @@ describe('#SBATCH --signal', () => {
     ['--signal=B:USR1@600 -t 5', {}, 'below the time limit'],
     ['--signal=B:USR1', { command: 'bash job.sh | tee log' }, 'Move the pipe'],
   ])('says what to do instead of %s', async (line, fields, advice) => {
-    setLevel(4)
     const job = await submit(line, fields)
     expect(job.spec.roles['worker']?.job_script?.signal).toBeUndefined()
     expect(notesOf(job)).toContain(advice)

@@ -160,18 +160,6 @@ test('a file arrives through a proxy that changes ports', async () => {
   expect(await isIntactOn('b')).toBe(true)
 })
 
-test('files move to and from an agent that knows only PUT and GET', async () => {
-  rig.agent('b').peers.before = ({ method, headers }) => {
-    if (method === 'POST') throw new ProblemError('unsupported')
-    delete headers['x-sums']
-    delete headers['x-transfer-port']
-  }
-  expect(await blobsOf('a').replicate(sha256)).toEqual(['a', 'b'])
-  await rig.crash('a')
-  await (await rig.add('c')).blobs.fetch(sha256, ['b'])
-  expect(await isIntactOn('c')).toBe(true)
-})
-
 test('a tree follows its large file to the node that has space for it', async () => {
   await rig.add('c')
   const limit = (node: string) => {

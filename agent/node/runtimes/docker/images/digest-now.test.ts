@@ -172,8 +172,7 @@ it("keeps a last digest when another registry's tags fill the table", () => {
 })
 
 it('stores no digest while a node has version 0.4', async () => {
-  await world.close()
-  world = await World.create(1)
+  world.report('node-1', { state_level: 3 })
   await resolver()((await startRegistry()).image)
   expect(world.log.state.imageTags.size).toBe(0)
 })
