@@ -299,7 +299,8 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(unused()).toEqual([])
     await send('ana', 'DELETE', '/x')
     await served.services.trash.expire(Date.parse('2100-01-01'))
-    expect(unused()).toEqual([sha256])
+    // The trash releases the upload at once.
+    expect(unused()).toEqual([...log.state.blobs.keys()])
   })
 
   describe('deletion', () => {
