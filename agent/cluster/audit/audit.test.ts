@@ -79,7 +79,7 @@ describe('the audit log', () => {
     const log = await machine()
     run(log, createCluster, system)
     run(log, submit('e1'))
-    run(log, { type: 'workload.stop', id: 'e1' }, { ...ana, token: 'tok-1' } as Actor)
+    run(log, { type: 'workload.stop', id: 'e1' }, { ...ana, token: 'tok-1' })
     expect(() => run(log, { type: 'workload.stop', id: 'none' })).toThrow('none')
     const [created, submitted, stopped, refused] = await all(log)
     expect(created).toMatchObject({ seq: 1, actor: 'system', action: 'cluster.create' })

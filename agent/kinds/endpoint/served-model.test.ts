@@ -272,7 +272,7 @@ describe('moving the alias of an inspected model', () => {
     await register('m', modelWith(llama), undefined, ben)
     await deploy({ model: 'ben/m@best' })
     // An old row has no such user.
-    delete (sim.row('chat').status.revisions.at(-1)?.template as { alias_by?: string }).alias_by
+    for (const { template } of sim.row('chat').status.revisions) Reflect.deleteProperty(template, 'alias_by')
     await register('m', adapter(), undefined, ben)
     await sim.service.follow('admin/chat')
     expect(sim.row('chat').status.revisions.at(-1)?.refused).toContain('cannot read its new base model')
