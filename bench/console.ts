@@ -120,7 +120,8 @@ async function shareOfMainThread(page: Page, origin: string, seconds: number): P
   await page.waitForTimeout(5000)
   const cdp = await page.context().newCDPSession(page)
   await cdp.send('Performance.enable', { timeDomain: 'threadTicks' })
-  const [before, begun] = [await busySeconds(cdp), performance.now()]
+  const before = await busySeconds(cdp)
+  const begun = performance.now()
   await page.waitForTimeout(seconds * 1000)
   return ((await busySeconds(cdp)) - before) / ((performance.now() - begun) / 100_000)
 }

@@ -38,7 +38,8 @@ async function throughGateway(
   { gateway, dispatcher, authorization }: Site,
   texts: string[],
 ): Promise<number> {
-  const [queue, begun] = [texts.values(), performance.now()]
+  const queue = texts.values()
+  const begun = performance.now()
   const headers = { authorization, 'content-type': 'application/json' }
   async function client() {
     for (const input of queue) {

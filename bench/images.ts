@@ -79,7 +79,8 @@ async function distribute({ root, lab, links, megabytes, rate, most, name }: Dis
   const replicas = imported.nodes.flatMap((node, at) => (node.layers ? [at] : []))
   const given = () => replicas.reduce((sum, at) => sum + (links[at]?.sent ?? 0), 0)
   for (const link of links) link.rate = rate * MB
-  const [before, begun] = [given(), performance.now()]
+  const before = given()
+  const begun = performance.now()
   const targetNodes = further.map((at) => lab.agents[at]?.name ?? '')
   await lab.client().call('images.pull', { body: { image: name, nodes: targetNodes } })
   await eventually(

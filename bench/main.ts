@@ -218,7 +218,8 @@ async function main(): Promise<number> {
   if (positionals[0] === 'soak' && positionals[1] === 'cluster') {
     const minutes = number(values.minutes, '--minutes')
     const rate = number(values.rate ?? '5', '--rate')
-    const [agents, fill] = [number(values.agents, '--agents'), number(values.fill, '--fill')]
+    const agents = number(values.agents, '--agents')
+    const fill = number(values.fill, '--fill')
     const load = number(values.load, '--load')
     return (await soakCluster({ minutes, rate, agents, fill, load })) ? 0 : 1
   }

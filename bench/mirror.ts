@@ -32,7 +32,8 @@ export function largeMirrorFile({ quick }: { quick: boolean }): Promise<Row[]> {
 
     async function measure(...args: string[]) {
       await exec('sync')
-      const [begun, running] = [performance.now(), site.start(site.root, args, { HF_ENDPOINT: hub.url })]
+      const begun = performance.now()
+      const running = site.start(site.root, args, { HF_ENDPOINT: hub.url })
       const peak = { cli: 0, agent: 0 }
       const sampler = setInterval(() => {
         peak.cli = Math.max(peak.cli, peakOf(running.child.pid))

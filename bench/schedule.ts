@@ -239,7 +239,8 @@ class Slices {
   }
 
   async #through<T>(steps: Generator<void, T, void>): Promise<T> {
-    let [fromOnCore, from] = [onCore(), worked()]
+    let fromOnCore = onCore()
+    let from = worked()
     for (;;) {
       const step = steps.next()
       const to = worked()

@@ -23,7 +23,8 @@ const sizes = {
   quick: { rounds: 3, runs: 250, manyRuns: 3000, points: 300_000 },
 }
 type Size = typeof sizes.full
-const [spikeStep, spike] = [123_456, 99]
+const spikeStep = 123_456
+const spike = 99
 const count = (number: number) => number.toLocaleString('en')
 const range = (length: number) => Array.from({ length }, (_, at) => at)
 const point = (step: number, key = 'loss', value = step === spikeStep ? spike : Math.sin(step)) => ({

@@ -313,7 +313,8 @@ describe('submit', () => {
   })
 
   it('rejects YAML that does not contain an experiment spec', async () => {
-    const [list, words] = [await submit('- a\n- b\n'), await submit('python train.py\n')]
+    const list = await submit('- a\n- b\n')
+    const words = await submit('python train.py\n')
     for (const done of [list, words])
       expect(done).toMatchObject({
         code: 2,

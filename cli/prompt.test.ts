@@ -4,7 +4,8 @@ import { askPassword, askText } from './prompt.ts'
 import type { Terminal } from './terminal.ts'
 
 it('the CLI hides a typed password even right after another prompt', async () => {
-  const [stdin, screen] = [new PassThrough(), new PassThrough()]
+  const stdin = new PassThrough()
+  const screen = new PassThrough()
   const terminal = { stdin, screen, err: (text: string) => screen.write(text) } as unknown as Terminal
   const user = askText(terminal, 'User name: ')
   stdin.write('ana\r')

@@ -132,7 +132,8 @@ it.each<[string, RequestListener]>([
 })
 
 it.each(['POST', 'PUT'])('the API client retries a %s with the same idempotency key', async (method) => {
-  const [first, second] = [vi.fn(disconnect), vi.fn(echo)]
+  const first = vi.fn(disconnect)
+  const second = vi.fn(echo)
   await (await transportTo([first, second])).send('/', { method })
   const keys = [first, second].map(({ mock }) => mock.lastCall?.[0].headers['idempotency-key'])
   expect(keys).toEqual([expect.any(String), keys[0]])
@@ -204,7 +205,8 @@ it('the API client accepts a stale response only if no other agent has a leader'
   const isolated = await agent((_, response) =>
     response.writeHead(200, { 'submarine-consistency': 'stale', 'submarine-age': '90' }).end('old'),
   )
-  const [hanging, healthy] = [await agent(() => undefined), await agent((_, response) => response.end('new'))]
+  const hanging = await agent(() => undefined)
+  const healthy = await agent((_, response) => response.end('new'))
   const read = async (...addresses: string[]) => {
     const onStale = vi.fn()
     const transport = new Transport({ addresses, onStale })

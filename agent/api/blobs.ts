@@ -136,7 +136,8 @@ export const maxTreeBytes = ({ cluster }: Pick<ServiceDeps, 'cluster'>, actor: A
 /** Every upload is a row in each agent's memory, however small it is. */
 export function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, actor: Actor, added = 0): void {
   if (added >= limits.uncountedUploadBytes) return
-  const [since, name] = [new Date(now() - 24 * 3600_000).toISOString(), actorName(actor)]
+  const since = new Date(now() - 24 * 3600_000).toISOString()
+  const name = actorName(actor)
   let recent = 0
   for (const { created_at, uploaders, tree, bytes } of recentOrLargeUploads(cluster.state(), now()).values())
     if (created_at > since && uploaders?.[0] === name)

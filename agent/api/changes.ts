@@ -35,10 +35,12 @@ export function changesOf(
   const experiments = new Set(changed.get('workloads'))
   const nodes = new Set(changed.get('nodes'))
   for (const id of changed.get('tasks') ?? []) {
-    const [was, is] = [before.tasks.get(id), after.tasks.get(id)]
+    const was = before.tasks.get(id)
+    const is = after.tasks.get(id)
     const workload = (is ?? was)?.workload
     if (workload !== undefined) experiments.add(workload)
-    const [left, taken] = [holderOf(was), holderOf(is)]
+    const left = holderOf(was)
+    const taken = holderOf(is)
     if (left !== taken || !was?.saving !== !is?.saving)
       for (const node of [left, taken]) if (node !== null) nodes.add(node)
   }
@@ -79,7 +81,8 @@ function retimed(changed: Applied['changed'], before: State, after: State): Task
     (id) => before.tasks.get(id)?.started_at !== after.tasks.get(id)?.started_at,
   )
   const edited = [...(changed.get('workloads') ?? [])].flatMap((id) => {
-    const [was, is] = [before.workloads.get(id), after.workloads.get(id)]
+    const was = before.workloads.get(id)
+    const is = after.workloads.get(id)
     return was && is && (was.spec !== is.spec || was.session !== is.session) ? is.tasks : []
   })
   const scaled = [...(changed.get('resources') ?? [])].flatMap((key) => {

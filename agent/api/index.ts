@@ -64,7 +64,9 @@ export function createCoreServices(deps: ServiceDeps) {
   const use = new TokenUse(deps.cluster, deps.now ?? Date.now)
   const secrets = new ProviderSecrets(deps)
   const clients = new OidcClients(deps.now ?? Date.now)
-  const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
+  const images = createImages(deps)
+  const blobs = createBlobs(deps)
+  const experiments = createExperiments(deps)
   const downloads = new DownloadService(deps)
   const uploads = new ResumableUploads(deps)
   const imageUploads = new ImageUploads(deps, images)

@@ -308,10 +308,18 @@ export function resourceView<K extends KindName>(
   const status = table.status?.view(state, row)
   const isLost = (ref: string) => ref.startsWith('blob:') && !state.blobs.has(ref.slice('blob:'.length))
   return {
-    ...{ id, name: resourceName(id), owner, team, description, version },
+    id,
+    name: resourceName(id),
+    owner,
+    team,
+    description,
+    version,
     ...row.spec,
     ...(row.kind === 'endpoint' && !mayReadReplicaLogs(actor, row) ? withoutLogQuotes(status) : status),
-    ...{ sharing, created_at, updated_at, updated_by },
+    sharing,
+    created_at,
+    updated_at,
+    updated_by,
     ...(row.refs.some(isLost) && { data_missing: true }),
     used_by: users.map(({ id: workload, name }) => named({ workload, name })),
     resource_version: row.resource_version,

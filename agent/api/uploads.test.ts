@@ -12,7 +12,8 @@ import { ResumableUploads } from './uploads.ts'
 
 const [ana, ben] = ['ana', 'ben'].map((name) => ({ kind: 'user', name, role: 'member' })) as [Actor, Actor]
 const content = randomBytes(700_001)
-const [bytes, sha256] = [content.length, hash('sha256', content)]
+const bytes = content.length
+const sha256 = hash('sha256', content)
 let world: World
 let rig: Rig
 let uploads: ResumableUploads

@@ -23,7 +23,8 @@ it('a node measures how stale its cluster state is from its last leader-confirme
 })
 
 it("treats a node's state as up to date only after the node catches up with the leader", () => {
-  let [now, applied] = [1_000, 7]
+  let now = 1_000
+  let applied = 7
   const freshness = new Freshness(
     () => now,
     () => applied,

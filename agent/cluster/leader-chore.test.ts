@@ -7,7 +7,9 @@ beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
 function start(options: Partial<ChoreOptions<void>>) {
-  const [status, warn, work] = [{ isLeader: true }, vi.fn(), vi.fn(async () => {})]
+  const status = { isLeader: true }
+  const warn = vi.fn()
+  const work = vi.fn(async () => {})
   const cluster = { status: () => status } as unknown as Cluster
   const chore = startChore(cluster, { warn }, { work, failure: 'failed', everyMs: 10, ...options })
   onTestFinished(() => chore.stop())

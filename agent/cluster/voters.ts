@@ -62,7 +62,8 @@ export function nextStep(
 /** Returns the step that replaces a departing leader: a transfer, or first a promotion if there is no other voter. */
 function succession(voters: readonly Candidate[], spare: readonly Candidate[]): Step | undefined {
   const canLead = ({ ready, tieBreaker }: Candidate) => ready && !tieBreaker
-  const [heir, learner] = [voters.find(canLead), spare.find(canLead)]
+  const heir = voters.find(canLead)
+  const learner = spare.find(canLead)
   if (heir) return { handTo: heir.member }
   return voters.length || !learner
     ? undefined

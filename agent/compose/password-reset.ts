@@ -13,7 +13,8 @@ export async function resetRequestedPassword(
   cluster: Cluster,
   users: Services['users'],
 ): Promise<void> {
-  const [request, result] = [join(data, 'reset-password'), join(data, 'one-time-password')]
+  const request = join(data, 'reset-password')
+  const result = join(data, 'one-time-password')
   await rm(result, { force: true })
   const name = await readFile(request, 'utf8').catch(() => undefined)
   if (name === undefined) return

@@ -145,7 +145,8 @@ test('applies quotas to remote jobs in priority order, also in a dry run', async
   propose({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 1 } } })
   await expect(submit(workers(2))).rejects.toMatchObject({ code: 'never_fits' })
   expect((await submit({}, true)).plan).toMatchObject({ placeable: true, cluster: 'big' })
-  const [normal, high] = [await submit(), await submit({ priority: 'high' })]
+  const normal = await submit()
+  const high = await submit({ priority: 'high' })
   reconcile()
   expect([row(normal.id).reason?.code, row(high.id).state]).toEqual(['over_quota', 'Starting'])
   expect((await submit({}, true)).plan?.reason?.code).toBe('over_quota')

@@ -59,7 +59,8 @@ export function guardedAgent(url: string | URL, ca?: string): http.Agent {
     new URL(url).protocol === 'https:'
       ? new https.Agent({ ...options, ...(ca && { ca: [...getCACertificates(), ca] }) })
       : new http.Agent(options)
-  const [connect, reuse] = [agent.createConnection.bind(agent), agent.reuseSocket.bind(agent)]
+  const connect = agent.createConnection.bind(agent)
+  const reuse = agent.reuseSocket.bind(agent)
   agent.createConnection = (target, done) => {
     // Azure's library leaves the brackets on an IPv6 address.
     const host = (target.host ?? '').replace(/^\[|\]$/g, '')

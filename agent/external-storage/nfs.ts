@@ -144,7 +144,8 @@ class Share {
   }
 
   async #inside(file: string, key: string): Promise<string> {
-    const [root, real] = [await this.root(), await realpath(file)]
+    const root = await this.root()
+    const real = await realpath(file)
     if (this.#connection.isPrivate && real !== path.join(root, key))
       throw this.failed(`has a symlink in the path ${key}`, 'Use a directory without symlinks.')
     if (path.join(real, '/').startsWith(path.join(root, '/'))) return real

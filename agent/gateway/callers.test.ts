@@ -20,7 +20,8 @@ beforeEach(async () => {
 
 /** Starts a job of `ana` that may call endpoints, and returns its token. `row` changes its workload. */
 function job(more: Parameters<Rig['world']['submit']>[1] = {}, row: Partial<WorkloadRow> = {}): string {
-  const [id, token] = [`exp-${++jobs}`, newToken()]
+  const id = `exp-${++jobs}`
+  const token = newToken()
   const [task = ''] = rig.world.submit(id, { owner: 'ana', ...more })
   rig.world.run(id)
   rig.change(({ tasks, workloads }) => ({

@@ -62,7 +62,8 @@ async function setUp(
     later(() => connector.close())
     return { ...agent, ports, connector, connect: connector.connect }
   }
-  const [near, far] = [await start(1), await start(2)]
+  const near = await start(1)
+  const far = await start(2)
   const network = { address: '127.0.0.1', isAlive: () => true, pids: async () => [] }
   const attempt = new AttemptPorts(async () => network)
   far.ports.add(task.id, 1, attempt, new AbortController().signal)
@@ -162,7 +163,8 @@ async function betweenThreads(peer = 'current') {
   if (peer === 'behind a proxy') vi.spyOn(far.listener.expected, 'from').mockRejectedValue(new Error('late'))
   const { port1, port2 } = new MessageChannel()
   later(() => thread.close().then(() => port1.close()))
-  const [main] = [new Channel<MainMethods>(port1, {}), new Channel(port2, methodsOf(near.connector))] as const
+  const main = new Channel<MainMethods>(port1, {})
+  void new Channel(port2, methodsOf(near.connector))
   const open = (port = target.port) => connectToTask(main, { ...target, port }, signal)
   return { ...world, open, ordinary: vi.spyOn(far.connector, 'accept').mock.calls }
 }

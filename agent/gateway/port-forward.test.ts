@@ -106,7 +106,8 @@ test('audits a denied port forward, and returns 404 for a bad port or a finished
 test("closes a port-forward connection when the user's token or access is revoked", async () => {
   const { world, open, share, ana, ben } = await setUp()
   share('write')
-  const [own, shared] = [await open(ana), await open(ben)]
+  const own = await open(ana)
+  const shared = await open(ben)
   expect([own.status, shared.status]).toEqual([101, 101])
   share('read')
   world.log.propose({ type: 'token.delete', sha256: sha256Of(ana) }, admin)

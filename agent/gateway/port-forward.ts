@@ -49,7 +49,9 @@ export class PortForwards {
     const [, id = '', port = ''] = /^\/tasks\/([\w.-]{1,200})\/ports\/([1-9]\d{0,4}|session)$/.exec(url) ?? []
     const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? ''
     const actorNow = (): Actor => identify(token) ?? { kind: 'anonymous' }
-    const [actor, address = '', closed] = [actorNow(), client.remoteAddress, new AbortController()]
+    const actor = actorNow()
+    const address = client.remoteAddress ?? ''
+    const closed = new AbortController()
     client.allowHalfOpen = true
     client.on('error', () => undefined).once('close', () => closed.abort())
     try {

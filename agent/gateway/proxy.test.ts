@@ -58,7 +58,8 @@ describe('requests', () => {
 
   it('prevents URL path traversal from one serving endpoint to another', async () => {
     rig.endpoint('ben/secret')
-    const [, secret] = [await rig.replica('ana/chat'), await rig.replica('ben/secret')]
+    await rig.replica('ana/chat')
+    const secret = await rig.replica('ben/secret')
     const forwardedPath = async (path: string) => {
       const { status, text } = await rig.raw(path)
       return status === 200 ? (JSON.parse(text) as { url: string }).url : status
@@ -96,7 +97,8 @@ describe('requests', () => {
   })
 
   it('uses a renewed TLS certificate at the inference gateway, and a site certificate for its name', async () => {
-    const [first, renewed] = [await createCa('first'), await createCa('renewed')]
+    const first = await createCa('first')
+    const renewed = await createCa('renewed')
     await rig.listener.listen('127.0.0.1', 0, first)
     const served = async (servername = '') => {
       const options = {

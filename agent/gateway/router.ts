@@ -43,7 +43,8 @@ export class Router {
 
   /** Catches up with the state, and retires the replicas that must get no more requests. */
   refresh(): void {
-    const [was, is] = [this.#state, this.#cluster.state()]
+    const was = this.#state
+    const is = this.#cluster.state()
     this.#state = is
     if (was.tasks === is.tasks && was.workloads === is.workloads && was.resources === is.resources) return
     for (const endpoint of this.#routes.keys())

@@ -93,7 +93,8 @@ describe('routing', () => {
 
   it('avoids a serving replica for a while after it refuses a connection', async () => {
     const advance = manualClock()
-    const [dead] = [await rig.replica('ana/chat'), await rig.replica('ana/chat')]
+    const dead = await rig.replica('ana/chat')
+    await rig.replica('ana/chat')
     dead.server.close()
     expect(await (await rig.fetch(url, { json: 'whole' })).json()).toMatchObject({ body: '"whole"' })
     await send(4)
@@ -138,7 +139,9 @@ describe('request queueing', () => {
   const failure = (count: number, agoMs = 0): Failure => ({
     reason: { code: 'exited', text: message('endpoint.exited') },
     at: new Date(Date.now() - agoMs).toISOString(),
-    ...{ count, at_start: true, recovered: false },
+    count,
+    at_start: true,
+    recovered: false,
   })
   async function refusal(answer: Promise<Response>) {
     const response = await answer

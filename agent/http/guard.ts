@@ -46,7 +46,8 @@ export function entryOf(
   request: FastifyRequest,
   { publicAccess, cluster }: Pick<CoreServices, 'publicAccess' | 'cluster'>,
 ): Entry {
-  const [scheme, { headers }] = [schemeOf(request), request]
+  const scheme = schemeOf(request)
+  const { headers } = request
   const { localPort, servername } = request.raw.socket as TLSSocket
   const publicUrl = publicUrlOf(request, publicAccess.urls())
   const requestHost = split(publicUrl ? new URL(publicUrl).host : hostOf(request), scheme)

@@ -135,7 +135,8 @@ describe('OpenID Connect login', () => {
 
   it('rejects an OIDC callback that is replayed or comes from another browser', async () => {
     const stolen = await logInUntilCallback('dana')
-    const [own] = [cookie, (cookie = '')]
+    const own = cookie
+    cookie = ''
     expect(problemIn((await get(stolen)).cookies)).toMatchObject({ code: 'bad_credentials' })
     await logInUntilCallback('dana')
     expect(problemIn((await get(stolen)).cookies)).toMatchObject({ code: 'provider_failed' })

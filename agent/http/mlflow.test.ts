@@ -140,7 +140,8 @@ it("does not let a team job's token rename a project through the MLflow API", as
 it('keeps the agent responsive while one user runs several MLflow searches', async () => {
   const context = { ...served.services.mlflow, actor: ana } as Context
   const search = async () => mlflowRoutes['POST mlflow/experiments/search']?.handle({}, context)
-  const [first, ...others] = [search(), search(), search(), search()]
+  const first = search()
+  const others = [search(), search(), search()]
   await first
   expect(
     await Promise.race([Promise.all(others), new Promise((resolve) => setImmediate(resolve, 'turn'))]),

@@ -39,7 +39,8 @@ afterAll(() => {
 it('starts no third wandb history for a user until one is read or given up, and lets them log', async () => {
   const ask = () =>
     post('/wandb/graphql', { query: '{ project(name: "study") { run(name: "first") { config history } } }' })
-  const [first, second] = [ask(), ask()]
+  const first = ask()
+  const second = ask()
   await Promise.all([once(first, 'response'), once(second, 'response')])
   const waits = vi.spyOn(UserSlots.prototype, 'wait')
   const third = ask()

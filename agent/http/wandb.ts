@@ -80,7 +80,9 @@ export async function mountWandb(
     // The address in `wandbVariables` has the end of the token.
     for (const prefix of ['', '/~:end'])
       to.route({
-        ...{ method, url: prefix + url, bodyLimit: 2 * limits.bodyBytes },
+        method,
+        url: prefix + url,
+        bodyLimit: 2 * limits.bodyBytes,
         config: { route: { path: `/wandb${url}`, access, ...transfer }, accessFor },
         async handler(request, reply) {
           const context = await contextOf(services, tickets, request, accessFor ?? (() => access))

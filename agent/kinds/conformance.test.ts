@@ -278,7 +278,9 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     const plaintext = open(old)
     const key = newClusterKey()
     const texts = [...sealedIn(log.state)].map(({ table, id, sealed, context }) => ({
-      ...{ table, id, from: sealedDigest(sealed) },
+      table,
+      id,
+      from: sealedDigest(sealed),
       ...rewrap(old, key, sealed, context),
     }))
     log.propose({ type: 'clusterKey.rotate', key: keyId(key), texts }, admin)

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { EndpointTraffic, mergeTraffic } from './endpoint-traffic.ts'
 
 it("estimates a serving endpoint's latency quantiles from the requests on all agents", () => {
-  const [fast, slow] = [new EndpointTraffic(), new EndpointTraffic()]
+  const fast = new EndpointTraffic()
+  const slow = new EndpointTraffic()
   for (let times = 0; times < 90; times++) fast.record(0, 200, 0.02)
   for (let times = 0; times < 10; times++) slow.record(0, 200, 2)
   for (let times = 0; times < 500; times++) fast.record(0, 429)

@@ -10,7 +10,8 @@ export class ExpectedConnections {
   /** Resolves to the next connection from this address and port. Throws the signal's reason when it aborts. */
   async from(address: string, port: number, signal: AbortSignal): Promise<Socket> {
     signal.throwIfAborted()
-    const [key, { promise, resolve, reject }] = [`${address} ${port}`, Promise.withResolvers<Socket>()]
+    const key = `${address} ${port}`
+    const { promise, resolve, reject } = Promise.withResolvers<Socket>()
     const abort = () => reject(signal.reason)
     signal.addEventListener('abort', abort)
     this.#takers.set(key, resolve)

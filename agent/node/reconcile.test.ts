@@ -294,8 +294,16 @@ test('a retried task gets the outputs of its latest attempt that ran and saved t
   const saved = { ...manifest, files: 1, holders: ['node-1'] }
   const part = { files: 1, bytes: 1, sha256: 'f'.repeat(64), holders: ['node-1'] }
   const past = (attempt: number, started_at: string | null, artifacts: StoredOutput | null): PastAttempt => ({
-    ...{ attempt, started_at, artifacts, node: 'node-2', gpus: [], reason: null, exit_code: null },
-    ...{ finished_at: '2026-01-03T00:00:00Z', log: null, metrics: null },
+    attempt,
+    started_at,
+    artifacts,
+    node: 'node-2',
+    gpus: [],
+    reason: null,
+    exit_code: null,
+    finished_at: '2026-01-03T00:00:00Z',
+    log: null,
+    metrics: null,
   })
   const startedAt = '2026-01-01T00:00:00Z'
   // Attempt 1 was preempted with a checkpoint, 2 was lost with its node, and 3 ended during the restore.
@@ -663,7 +671,8 @@ test("starts a task's retry only after its previous attempt on the same host has
   runtime.hold(task, 1)
   let release = () => {}
   const held = new Promise<void>((resolve) => (release = resolve))
-  const [stop, start] = [runtime.stop.bind(runtime), runtime.start.bind(runtime)]
+  const stop = runtime.stop.bind(runtime)
+  const start = runtime.start.bind(runtime)
   let overlap = false
   runtime.stop = async (found, grace) => {
     await held
@@ -684,7 +693,8 @@ test('starts a task on a GPU only after an abandoned task on that GPU has ended'
   cluster = new DoubleCluster(workloadRow(), taskRow({ gpus: ['GPU-a', 'GPU-b'] }))
   await agent()
   await isRunning()
-  const [stopping, release] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const stopping = Promise.withResolvers<void>()
+  const release = Promise.withResolvers<void>()
   const stop = runtime.stop.bind(runtime)
   vi.spyOn(runtime, 'stop').mockImplementation(async (found, grace) => {
     stopping.resolve()

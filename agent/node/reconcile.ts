@@ -141,7 +141,8 @@ export class NodeReconciler {
     })
     this.#paths = new PathResolver(dataDir)
     this.#pathReporter = new PathReporter({ cluster, resolver: this.#paths, blobs: options.blobs, log })
-    const [records, folders] = [this.#records, this.#directories]
+    const records = this.#records
+    const folders = this.#directories
     const host = { node: options.nodeId, tasks: folders.root, scratch: this.#scratch, timing: this.#timing }
     this.#volumes = new Volumes({
       ...options,
@@ -467,7 +468,8 @@ export class NodeReconciler {
     const { cluster } = this.#options
     await this.#trees.evict()
     await this.#unsavedReconciler.reconcile()
-    const [node, datasets] = [cluster.self.node, (await this.#trees.datasets()).slice(0, 1000)]
+    const node = cluster.self.node
+    const datasets = (await this.#trees.datasets()).slice(0, 1000)
     if (datasets.join() !== (cluster.state().nodes.get(node)?.datasets ?? []).join())
       await cluster.propose({ type: 'node.datasets', node, datasets }, { kind: 'node', node })
   }

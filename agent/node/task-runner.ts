@@ -228,7 +228,8 @@ export class TaskRunner {
 
   /** Accepts connections to the attempt and probes its server, until it is time to drain and stop it. */
   #serve(found: Found, signal: AbortSignal): Promise<unknown> {
-    const [attempt, context] = [this.#attempt, this.#context]
+    const attempt = this.#attempt
+    const context = this.#context
     const ports = new AttemptPorts(
       async () => context.runtime.network?.(found) ?? Promise.reject(new Error('the task has no network')),
     )

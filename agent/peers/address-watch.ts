@@ -79,7 +79,8 @@ export class AddressWatch {
       log.warn({ before, now: host }, "this host's address has changed")
       this.onChange()
     }
-    const [device, seen] = [deviceOf(host), this.#seen]
+    const device = deviceOf(host)
+    const seen = this.#seen
     const warning = !device && seen ? this.#warningAbout(seen) : undefined
     if (warning && !this.#warning) log.warn({}, render(warning))
     this.#warning = warning

@@ -49,7 +49,8 @@ export class CallAround {
 
   #next(): string[] {
     const { self, leader, nodes, voters } = this.#options
-    const [all, voting] = [nodes(), voters()]
+    const all = nodes()
+    const voting = voters()
     const others = all.filter((node) => node !== self && node !== leader())
     const learners = others.filter((node) => !voting.includes(node))
     // Each node starts at a different offset, so that they do not all probe the same learner.

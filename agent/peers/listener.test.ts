@@ -111,7 +111,8 @@ test("an agent drops a removed node's connections only if they are for Raft mess
 test('an agent limits the number of open connections from each other node', async () => {
   const { port, arrivals, lines } = await openPort({ maxSocketsPerMember: 2 })
   const options = { ...(await credentialsOf(3)), ALPNProtocols: [alpn.peer] }
-  const [first] = [await dial(port, options), await dial(port, options)]
+  const first = await dial(port, options)
+  await dial(port, options)
   await arrivals.count(2)
   await closed(await dial(port, options))
   await lines.with('member 3 has 2 connections open')

@@ -45,7 +45,8 @@ async function pair() {
 
 test("delivers Raft messages in order in both directions, and learns the caller's address", async () => {
   const { one, two } = await pair()
-  const [atOne, atTwo] = [inboxOf(one), inboxOf(two)]
+  const atOne = inboxOf(one)
+  const atTwo = inboxOf(two)
   one.transport.send([heartbeat(1, 2, 1), heartbeat(1, 2, 2), append(100_000)])
   expect((await atTwo.count(3)).map((m) => m.type)).toEqual(['heartbeat', 'heartbeat', 'append'])
   expect(await two.book.of(1)).toEqual([`127.0.0.1:${one.port}`])
@@ -129,7 +130,8 @@ test.each([
 ])('sends no Raft messages to a node with a certificate %s', async (_, credentials, reason) => {
   const other = await startAgent(2, { credentials: await credentials() })
   const one = await startAgent(1, { state: new Map([[2, `127.0.0.1:${other.port}`]]) })
-  const [messages, snapshots] = [inboxOf(other), new Inbox<SnapshotMessage>()]
+  const messages = inboxOf(other)
+  const snapshots = new Inbox<SnapshotMessage>()
   other.transport.onSnapshot(async (m) => snapshots.add(m))
   one.transport.send([heartbeat(1, 2)])
   await one.lines.with(reason)
@@ -213,11 +215,10 @@ test('Raft reconnects after all node addresses change once set-peer is run on on
     [1, `127.0.0.1:${one.port}`],
     [2, `127.0.0.1:${two.port}`],
   ])
-  const [newOne, newTwo] = [
-    await startAgent(1, { data: one.data, state: old }),
-    await startAgent(2, { data: two.data, state: old }),
-  ]
-  const [atOne, atTwo] = [inboxOf(newOne), inboxOf(newTwo)]
+  const newOne = await startAgent(1, { data: one.data, state: old })
+  const newTwo = await startAgent(2, { data: two.data, state: old })
+  const atOne = inboxOf(newOne)
+  const atTwo = inboxOf(newTwo)
   newOne.transport.send([heartbeat(1, 2)])
   newTwo.transport.send([heartbeat(2, 1)])
   await Promise.all([newOne, newTwo].map(({ lines }) => lines.with('cannot connect to a member')))

@@ -59,7 +59,10 @@ async function readState(
 ): Promise<{ state: State; sealedKey: string; eventCount: number }> {
   const tables = new Tables()
   let sealedKey: string | undefined
-  let [rows, events, others, end] = [0, 0, 0, -1]
+  let rows = 0
+  let events = 0
+  let others = 0
+  let end = -1
   for await (const line of linesOf(backup, key)) {
     if ('cluster_key' in line) sealedKey = line.cluster_key
     else if ('end' in line) end = line.end

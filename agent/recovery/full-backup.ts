@@ -96,7 +96,8 @@ async function copyFiles(
   { count, signal }: { count: (bytes: number) => void; signal: AbortSignal | undefined },
 ): Promise<void> {
   const sizeOf = await repository.sizes()
-  const [taken, unreadable] = [new Set<string>(), new Set<BackupItem>()]
+  const taken = new Set<string>()
+  const unreadable = new Set<BackupItem>()
   async function* read(item: BackupItem, sha256: string) {
     const chunks = proven(
       sha256,

@@ -53,7 +53,8 @@ async function readFiles(
   save: Save,
   { onProgress }: ReadOptions,
 ) {
-  const [blobs, bad] = [new Set<string>(), new Set<string>()]
+  const blobs = new Set<string>()
+  const bad = new Set<string>()
   let bytes = 0
   async function* read(sha256: string) {
     for await (const chunk of repository.read(sha256)) {
@@ -82,7 +83,8 @@ async function readFiles(
 /** Returns a function that saves files in the stores of a new data directory. */
 export async function saverFor(data: string): Promise<Save> {
   const space = { check: () => undefined, low: () => false }
-  const [blobs, streams] = [await LocalBlobs.open(data, space), await LocalStreams.open(data, space)]
+  const blobs = await LocalBlobs.open(data, space)
+  const streams = await LocalStreams.open(data, space)
   return (content, sha256, { stream }) =>
     stream ? streams.receive(stream, content, sha256) : blobs.put(Readable.from(content))
 }

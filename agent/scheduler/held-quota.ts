@@ -73,7 +73,8 @@ export class HeldQuota {
     for (const subject of subjectsOf(workload)) {
       const claim = this.#claims.get(subject)
       if (!claim || claim.gang.workload.id === workload.id) continue
-      const [ask, use] = [askOf(this.#state, tasks, false), this.#useOf(subject)]
+      const ask = askOf(this.#state, tasks, false)
+      const use = this.#useOf(subject)
       if (!this.#isOver(subject, ask, plus(use, claim.ask))) continue
       if (subject === 'cluster' && ask.gpu && isGuaranteed(this.#state, workload, ask.gpu, this.#useOf))
         continue
@@ -87,7 +88,8 @@ export class HeldQuota {
 
   /** Estimates the claim's start if all tasks run to their limits. This pass's placements are assumed not to end. */
   #startOf(subject: string, { ask, earliest }: Claim): Start {
-    let [at, change] = [earliest, nothingUsed]
+    let at = earliest
+    let change = nothingUsed
     for (const { task, at: end, certain } of this.#index.releases.from(this.#now)) {
       const workload = this.#index.live.get(task.workload)?.workload
       if (!workload || !subjectsOf(workload).includes(subject)) continue

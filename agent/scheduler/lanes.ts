@@ -152,7 +152,8 @@ export class Lanes {
 
 /** Returns the entry's position, or its insertion point, among entries sorted by age. */
 function placeOf(members: readonly Entry[], entry: Entry): number {
-  let [low, high] = [0, members.length]
+  let low = 0
+  let high = members.length
   while (low < high) {
     const middle = (low + high) >> 1
     const other = members[middle]

@@ -60,7 +60,9 @@ export class Leaving {
   }
 
   #sum({ occupants, version }: NodeCapacity, chosen: Left['chosen']): Left {
-    let [cpu, memory, disk] = [0, 0, 0]
+    let cpu = 0
+    let memory = 0
+    let disk = 0
     const gpus = new Map<string, number>()
     for (const task of occupants.values()) {
       if (!task.evict && !chosen?.includes(task.id)) continue

@@ -19,7 +19,9 @@ function current(gpus: number): Replica {
  * Returns the day on which each other job finished.
  */
 function underPressure(replica: Replica, days: number): Record<string, number> {
-  const [start, running, finished] = [replica.now, new Map<string, number>(), {} as Record<string, number>]
+  const start = replica.now
+  const running = new Map<string, number>()
+  const finished = {} as Record<string, number>
   const isWaiting = (id: string) => replica.state.workloads.get(id)?.started_at === null
   for (let next = 0; replica.now < start + days * day; replica.now += hour) {
     for (const [id, since] of running) {

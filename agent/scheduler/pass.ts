@@ -127,7 +127,9 @@ export class Pass {
     yield* this.#runPool('cpu', shares)
     for (const awaited of this.#heldQuota.awaited) this.#commands.push(...this.#reasonUpdates.lineUp(awaited))
     const place = [...this.#place].map(([workload, placements]) => ({ workload, placements }))
-    const [commands, { preempt }, { holds }] = [this.#commands, this.#heads, this.#held]
+    const commands = this.#commands
+    const { preempt } = this.#heads
+    const { holds } = this.#held
     return { commands, place, wait: this.#reasonUpdates.wait, preempt, evict, holds }
   }
 

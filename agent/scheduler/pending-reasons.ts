@@ -180,7 +180,8 @@ function noCapacityText(view: CapacityView, gang: Gang): Message {
 
 /** Returns the nodes to name in a reason, starting with those that could run the shape when empty. */
 function likeliest(view: CapacityView, shape: Shape, nodeCaps: readonly NodeCapacity[]): NodeCapacity[] {
-  const [could, others]: [NodeCapacity[], NodeCapacity[]] = [[], []]
+  const could: NodeCapacity[] = []
+  const others: NodeCapacity[] = []
   for (const nodeCap of nodeCaps) {
     if (could.length === mostNodes) break
     ;(view.canEver(shape, nodeCap) ? could : others).push(nodeCap)

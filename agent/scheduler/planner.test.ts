@@ -14,7 +14,8 @@ afterEach(async () => {
 })
 
 it('reruns the scheduler when the cluster state changes, but not when a placement is rejected', async () => {
-  const [starts_at, ends_at] = ['2026-03-01T10:00:00.000Z', '2026-03-01T12:00:00.000Z']
+  const starts_at = '2026-03-01T10:00:00.000Z'
+  const ends_at = '2026-03-01T12:00:00.000Z'
   const course = {
     id: 'r',
     name: 'course',

@@ -59,7 +59,8 @@ export class Releases {
   }
 
   #placeOf(release: Release): number {
-    let [low, high] = [0, this.#sorted.length]
+    let low = 0
+    let high = this.#sorted.length
     while (low < high) {
       const middle = (low + high) >> 1
       const other = this.#sorted[middle]

@@ -33,7 +33,9 @@ export const victimGangsOf = (
 type Preempted = readonly string[]
 
 function victimGang(workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): VictimGang {
-  let [youngest, billed, billedSince] = [0, 0, 0]
+  let youngest = 0
+  let billed = 0
+  let billedSince = 0
   for (const task of tasks) {
     const since = task.started_at === null || task.evict ? Infinity : Date.parse(task.started_at)
     youngest = Math.max(youngest, since)

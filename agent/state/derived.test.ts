@@ -3,7 +3,8 @@ import { expect, it } from 'vitest'
 import { derived } from './derived.ts'
 
 it('keeps values cached from cluster state separate for each table version and each cache', () => {
-  const [sizes, sums] = [derived<object, number>(), derived<object, number>()]
+  const sizes = derived<object, number>()
+  const sums = derived<object, number>()
   const table = ImmutableMap({ a: 5 })
   sizes.set(table, 0)
   sizes.set(table, 1)

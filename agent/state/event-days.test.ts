@@ -78,7 +78,10 @@ const stored = async ({ db }: Replica) =>
 
 describe('event retention', () => {
   it('expires the same cluster events on every node, even one restored from an old Raft snapshot', async () => {
-    const [a, b, old, late] = [await replica('a'), await replica('b'), await replica('c'), await replica('d')]
+    const a = await replica('a')
+    const b = await replica('b')
+    const old = await replica('c')
+    const late = await replica('d')
     writeDays(0, 10)
     await applyLog(a, 7)
     const before = a.machine.snapshot()
@@ -128,7 +131,8 @@ describe('event retention', () => {
   })
 
   it('retains events from an old-format Raft snapshot for the full retention period', async () => {
-    const [one, other] = [await replica('a'), await replica('b')]
+    const one = await replica('a')
+    const other = await replica('b')
     writeDays(0, 3)
     await applyLog(one, 10)
     const { index, data } = one.machine.snapshot()

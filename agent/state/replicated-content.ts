@@ -270,7 +270,8 @@ export function* itemsOfTask(task: TaskRow, workload?: WorkloadRow): Generator<S
   const common = { source: 'task', id: task.id, owner, team, ...(workload && { workload }) } as const
   for (const { attempt, artifacts, ...streams } of [task, ...(task.past ?? [])]) {
     for (const kind of ['log', 'metrics'] as const) {
-      const [stream, key] = [streams[kind], { task: task.id, attempt, kind }]
+      const stream = streams[kind]
+      const key = { task: task.id, attempt, kind }
       const category = trashed ? 'trash' : kind === 'log' ? 'logs' : 'usage'
       if (stream) yield { category, form: 'stream', key, ...common, ...contentOf(stream) }
     }

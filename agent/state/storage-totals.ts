@@ -84,7 +84,8 @@ export function updateUploadTotals(before: State['blobs'], after: State['blobs']
 export function updateOutputTotals(before: State, after: State, id: string): void {
   const known = outputTotals.get(before.tasks)
   if (!known) return
-  const [was, is] = [before.tasks.get(id), after.tasks.get(id)]
+  const was = before.tasks.get(id)
+  const is = after.tasks.get(id)
   const added = (is ? storedBytesOf(is) : 0) - (was ? storedBytesOf(was) : 0)
   const owner = after.workloads.get((is ?? was)?.workload ?? '')?.owner
   if (added === 0) outputTotals.set(after.tasks, known)

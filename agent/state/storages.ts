@@ -31,7 +31,8 @@ function implicit<K extends 'secret' | 'storage'>(
   user: string,
   kind: K,
 ): ResourceRow<SpecOf<K>>[] {
-  const [actor, teams] = [userActorOf(state, user), teamsOf(state, user)]
+  const actor = userActorOf(state, user)
+  const teams = teamsOf(state, user)
   const order = ({ owner, team }: Ownership) =>
     [owner === user && !team, teams.includes(team ?? ''), state.users.get(owner)?.role === 'admin'].indexOf(
       true,
@@ -78,7 +79,8 @@ export const loginFor = (state: Readable, user: string, url: string): SecretRow 
 
 /** Returns a storage that the user can still read. Throws ProblemError `not_found`. */
 export function readableStorage(state: Readable, user: string, id: string): StorageRow {
-  const [row, actor] = [resourceOf(state, 'storage', id), userActorOf(state, user)]
+  const row = resourceOf(state, 'storage', id)
+  const actor = userActorOf(state, user)
   if (row && actor && permits(actor, 'storage:read', resourceTarget(row))) return row
   throw new ProblemError('not_found', `Storage ${id} was deleted, or is not shared with ${user}.`, {
     hint: 'Ask its owner to share it with `submarine storage share`.',
@@ -129,7 +131,8 @@ export function storagesFor(
   urls: readonly string[],
   named: readonly StorageRow[] = [],
 ): StorageRow[] {
-  const [storages, secretsFor] = [implicit(state, user, 'storage'), secretFinder(state, user)]
+  const storages = implicit(state, user, 'storage')
+  const secretsFor = secretFinder(state, user)
   const logins = new Map(storages.map((row) => [row, secretsFor(row.spec.url).find(isForStorage)]))
   const isTrusted = (row: StorageRow) =>
     ownershipsOf(row).every(({ owner }) => owner === user || state.users.get(owner)?.role === 'admin') ||

@@ -128,7 +128,8 @@ it.each(['a', 'c'])(
 )
 
 it('detects corrupt or wrong data when reading a byte range from external storage', async () => {
-  const [sha256, url] = [await storeOn('a'), path.join(rig.agent('a').data, 'storage')]
+  const sha256 = await storeOn('a')
+  const url = path.join(rig.agent('a').data, 'storage')
   await mkdir(url)
   const remote = await openRemote({ id: 'nfs', type: 'nfs', url, credentials: {} })
   const row = { output_targets: [{ key: 'out' }] }

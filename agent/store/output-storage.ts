@@ -108,7 +108,8 @@ export class OutputStorage {
   /** Returns a client with the credentials of the target's user. A learner needs that user's `token`, except for outputs. */
   async client({ storage, spec, key, user }: Target, token?: string): Promise<Remote> {
     const secret = credentialsFor(this.#cluster.state(), user, spec.url)
-    const [name, version] = [`${spec.url} ${key}`, JSON.stringify([spec, user, secret?.sealed])]
+    const name = `${spec.url} ${key}`
+    const version = JSON.stringify([spec, user, secret?.sealed])
     const known = this.#clients.get(name)
     if (known?.version === version) return known.remote
     const value = secret?.sealed && (await this.#unseal(secret.sealed, resourceContext(secret), token))

@@ -4,7 +4,8 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { DiskSpace, isDiskFull, releaseReserve } from './space.ts'
 
-const [mebi, gibi] = [1024 ** 2, 1024 ** 3]
+const mebi = 1024 ** 2
+const gibi = 1024 ** 3
 let directory: string
 let space: DiskSpace | undefined
 beforeEach(async () => {

@@ -5,7 +5,8 @@ import { timeLimited } from './time-limit.ts'
 
 test('an AbortSignal with a time limit fires on timeout or when its parent signal aborts', async () => {
   const stop = new AbortController()
-  const [long, brief] = [timeLimited(stop.signal, 60_000), timeLimited(stop.signal, 1)]
+  const long = timeLimited(stop.signal, 60_000)
+  const brief = timeLimited(stop.signal, 1)
   await once(brief, 'abort')
   expect([long.aborted, brief.reason]).toMatchObject([false, { name: 'TimeoutError' }])
   stop.abort('enough')

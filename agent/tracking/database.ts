@@ -167,7 +167,8 @@ export class DiskDatabase implements RunDatabase {
   }
 
   async replace(content: AsyncIterable<Uint8Array>): Promise<void> {
-    const [copy, space] = [this.#temporary(), this.#space]
+    const copy = this.#temporary()
+    const space = this.#space
     const checked = async function* () {
       for await (const chunk of content) {
         space?.check(0.5, chunk.length)

@@ -41,7 +41,8 @@ export const encodeMedia = (entries: readonly MediaEntry[]) =>
 
 /** Yields the entries in groups that each fit into one write. */
 export function* groupMedia(entries: Iterable<EncodedMedia>): Generator<EncodedMedia[]> {
-  let [group, bytes]: [EncodedMedia[], number] = [[], 0]
+  let group: EncodedMedia[] = []
+  let bytes: number = 0
   for (const entry of entries) {
     const [key, , , , content] = entry
     const size = content.length + Buffer.byteLength(key) + 60

@@ -25,7 +25,8 @@ export const decodePoints = (text: string): Point[] => unpackPoints(Buffer.from(
 
 /** A total order. NaN sorts right after 0, because MLflow stores it as 0 with a flag. */
 function byValue(a: Point, b: Point): number {
-  const [left, right] = [a[1] || 0, b[1] || 0]
+  const left = a[1] || 0
+  const right = b[1] || 0
   if (left !== right) return left < right ? -1 : 1
   return Number(Number.isNaN(a[1])) - Number(Number.isNaN(b[1]))
 }

@@ -64,7 +64,8 @@ export function upgradeController(cluster: View, log: Pick<Logger, 'info'>): Con
     all,
     affected: ({ changed }, state) => (changed.has('upgrade') ? all(state) : []),
     reconcile(state, _id, now) {
-      const [row, step] = [upgradeOf(state), nextStep(cluster)]
+      const row = upgradeOf(state)
+      const step = nextStep(cluster)
       if (!row || !step) return {}
       if (row.turn && !state.nodes.has(row.turn)) return { commands: [removedNode(row, row.turn)] }
       if ('finish' in step) return { commands: [{ type: 'upgrade.finish' }] }

@@ -43,7 +43,8 @@ async function handOver(site: Site, node: string, first: string, next = 'true', 
     await site.prefetched(waiting)
     await site.cli('exec', id, '--', 'sh', '-c', ': > /tmp/go')
   }
-  const [before, after] = [await site.finished(id), await site.finished(waiting)]
+  const before = await site.finished(id)
+  const after = await site.finished(waiting)
   if (after.submitted > before.exit) throw new Error('The second job never waited. Is this machine busy?')
   return { id, before, gap: after.firstLine - before.exit }
 }
@@ -75,7 +76,8 @@ const checkpoint: Measure = async (site, bytes) => {
   const { id, before, gap } = await handOver(site, 'gpu-1', writeCheckpoint(bytes))
   const other = await site.emptiestNode()
   const read = (node: string) => startTime(site, node, readCheckpoint(bytes), '--input', `${id}:/in`)
-  const [local, fetched] = [await read('gpu-1'), await read(other)]
+  const local = await read('gpu-1')
+  const fetched = await read(other)
   const saved = site.at('download')
   const download = await seconds(() => site.cli('experiment', 'download', id, '--to', saved))
   if ((await stat(path.join(saved, 'model'))).size !== bytes) throw new Error('The download is incomplete.')
@@ -164,7 +166,8 @@ export async function compareLargeFiles({
         growth = Math.max(growth, site.growth)
       }
   const rows = [...Map.groupBy(samples, ({ name }) => name)].map(([name, all]) => {
-    const [ours, peer] = [all.map((one) => one.ours), all.map((one) => one.peer)]
+    const ours = all.map((one) => one.ours)
+    const peer = all.map((one) => one.peer)
     return row(name, 's', ours, peer, true)
   })
   return [...rows, row('agent memory growth', 'MiB', [growth], [])]

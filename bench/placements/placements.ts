@@ -42,7 +42,8 @@ async function placedIn(client: Client, count: number, cores: number): Promise<n
   // Together: one after the other, each waits behind the work of those before, and the planner for this client.
   await Promise.all(nodes.map((node) => client.call('nodes.uncordon', { params: { node } })))
   const times = await placedAll(client, count, began)
-  const [first = 0, last = first] = [times[0], times.at(-1)]
+  const first = times[0] ?? 0
+  const last = times.at(-1) ?? first
   return ((times.length - 1) * 1000) / Math.max(1, last - first)
 }
 

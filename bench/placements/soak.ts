@@ -50,8 +50,10 @@ export async function soakCluster(options: ClusterSoakOptions): Promise<boolean>
         const list = () => client.call('experiments.list', { query: { page_size: 1 } })
         const work = () => tasks.submit(rate, () => Date.now() >= since + minute * 60_000)
         waitedMs = Math.max(waitedMs, await longestWait([list], work))
-        const [each, own] = [mean(await memory()), mean(await memory('RssAnon'))]
-        const [entries, load] = [await logEntries(), loadavg()[0] ?? 0]
+        const each = mean(await memory())
+        const own = mean(await memory('RssAnon'))
+        const entries = await logEntries()
+        const load = loadavg()[0] ?? 0
         // The stalls explain a long wait or a false alarm.
         const [first = 0, ...others] = await stalls()
         samples.push({ hour: minute / 60, each, own, entries, load })
@@ -100,7 +102,8 @@ function submitter(client: Client) {
       return submitted
     },
     async submit(perSecond: number, isOver: () => boolean): Promise<void> {
-      const [since, first] = [Date.now(), submitted]
+      const since = Date.now()
+      const first = submitted
       for (; !isOver(); submitted++) {
         // As in a lab, much of it has the name of something before: accounts are kept by name.
         const body = { name: `steady-${submitted % 100}`, command: 'true', resources: 'cpu=0.05, memory=4Mi' }

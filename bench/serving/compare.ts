@@ -18,7 +18,8 @@ import { startNginx, startOllama } from './peers.ts'
 const exec = promisify(execFile)
 const params = { endpoint: 'smol' }
 const prompt = 'The capital of France is'
-const [threads, context] = [1, 2048]
+const threads = 1
+const context = 2048
 
 export const servingGoals: Goals = {
   'gateway added latency': { leastRatio: 0.33 },
@@ -56,7 +57,10 @@ async function openSite(started: Started, root: string, gguf: string): Promise<S
   if (code) throw new Error(stderr)
   const [port] = await freePorts(1)
   const body = {
-    ...{ model: 'smol', environment: { image: llamaImage }, port, constraints: ['node = host-1'] },
+    model: 'smol',
+    environment: { image: llamaImage },
+    port,
+    constraints: ['node = host-1'],
     // Ollama has no CPU limit, so the replica's limit must not throttle it either.
     resources: { cpu: 2 },
     args: `--threads ${threads} --ctx-size ${context} --parallel 1`.split(' '),
@@ -69,7 +73,9 @@ async function openSite(started: Started, root: string, gguf: string): Promise<S
   const ca = await (await client.raw('ca.get', {})).text()
   const dispatcher = started.add(new Agent({ connect: { ca } }), (it) => it.destroy())
   return {
-    ...{ lab, key, direct: `http://127.0.0.1:${port}` },
+    lab,
+    key,
+    direct: `http://127.0.0.1:${port}`,
     urls: (await client.call('gateway.get', {})).urls.map((url) => url + endpoint.path),
     async post(url, json) {
       const headers = { authorization: `Bearer ${key}`, 'content-type': 'application/json' }

@@ -8,7 +8,9 @@ import type { Site } from './site.ts'
 
 export async function submitToRunning(both: Both): Promise<Row[]> {
   const { site } = both
-  const [ours, theirs, bare]: number[][] = [[], [], []]
+  const ours: number[] = []
+  const theirs: number[] = []
+  const bare: number[] = []
   const rounds = both.quick ? 5 : 40
   for (let round = -1; round < rounds; round++) {
     const sample = [await runOurs(both, round), await runSwarm(both, round), await runBare(site, round)]
@@ -16,13 +18,13 @@ export async function submitToRunning(both: Both): Promise<Row[]> {
     if (round < 0) continue
     for (const [at, list] of [ours, theirs, bare].entries()) list?.push(sample[at] ?? NaN)
   }
-  const added = (times: readonly number[] = []) => median(times) - median(bare ?? [])
+  const added = (times: readonly number[] = []) => median(times) - median(bare)
   const count = { n: rounds }
   return [
-    row('submit to running', 'ms', ours ?? [], theirs ?? [], true),
+    row('submit to running', 'ms', ours, theirs, true),
     { ...row('submit to running, p99', 'ms', [p99(ours)], [p99(theirs)], true), ...count },
     { ...row('added over bare docker create+start', 'ms', [added(ours)], [added(theirs)], true), ...count },
-    { ...row('bare docker create+start', 'ms', bare ?? [], []), ...count },
+    { ...row('bare docker create+start', 'ms', bare, []), ...count },
   ]
 }
 

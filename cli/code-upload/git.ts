@@ -44,7 +44,8 @@ export const fieldsOf = (output: Buffer | undefined) => output?.toString().split
 export async function readGitState(directory: string): Promise<GitState | undefined> {
   const lines = fieldsOf(await git(directory, 'status', '--porcelain=v2', '--branch', '-z', '--', '.'))
   const header = (name: string) => lines.find((line) => line.startsWith(`# branch.${name} `))?.split(' ')[2]
-  const [commit, branch] = [header('oid'), header('head')]
+  const commit = header('oid')
+  const branch = header('head')
   if (!commit || commit === '(initial)') return undefined
   const dirty = lines.some((line) => !line.startsWith('# '))
   return { commit, ...(branch && branch !== '(detached)' ? { branch: branch.slice(0, 256) } : {}), dirty }

@@ -35,7 +35,8 @@ describe('ignore rules', () => {
     const pattern = text('a', 'b', 'a.', '/', '*', '**', '?', '[ab]', '[!a]', '[', '\\*', '+', ' ')
     const path = fc.array(text('a', 'b', 'a.', '+', '*', ' '), { minLength: 1, maxLength: 3 })
     const agrees = fc.property(pattern, fc.array(path, { minLength: 10 }), (glob, paths) => {
-      const [ours, plain] = [readIgnores(`/a/${glob}`), ignore({ ignorecase: false }).add(`/a/${glob}`)]
+      const ours = readIgnores(`/a/${glob}`)
+      const plain = ignore({ ignorecase: false }).add(`/a/${glob}`)
       for (const at of paths.map((names) => `a/${names.join('/')}`))
         expect(ours(at, false)).toBe(plain.ignores(at))
     })

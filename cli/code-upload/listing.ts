@@ -16,7 +16,8 @@ import { unchanged, UploadCache } from '../transfer/upload-cache.ts'
 import { isRepository, readGitRules, textOf } from './git-rules.ts'
 import { type GitState, readGitState } from './git.ts'
 
-const [gitignore, dotGit] = [Buffer.from('.gitignore'), Buffer.from('.git')]
+const gitignore = Buffer.from('.gitignore')
+const dotGit = Buffer.from('.git')
 
 /** The paths that an upload leaves out. They are relative to the directory, with "/" between parts. */
 export interface Exclusions {

@@ -7,7 +7,8 @@ import { openImageFile } from './image-upload.ts'
 test('reads an image archive that is larger than 4 GiB, also inside a pack', async () => {
   const directory = await mkdtemp(path.join(os.tmpdir(), 'image-'))
   onTestFinished(() => rm(directory, { recursive: true }))
-  const [file, at] = [path.join(directory, 'sparse.tar'), 5 * 1024 ** 3]
+  const file = path.join(directory, 'sparse.tar')
+  const at = 5 * 1024 ** 3
   const handle = await open(file, 'w')
   await handle.write('image and more', at).finally(() => handle.close())
   expect(openImageFile(file).size).toBe(at + 14)

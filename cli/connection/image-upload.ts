@@ -25,7 +25,8 @@ const unpacking = 'Upload complete. Unpacking the image and storing a replica â€
 export function openImageFile(path: string, part?: { offset?: number; bytes: number }): ImageFile {
   const size = part?.bytes ?? statSync(path).size
   function slice(start: number, end: number): Blob {
-    const [fd, buffer] = [openSync(path, 'r'), Buffer.alloc(Math.min(end, size) - start)]
+    const fd = openSync(path, 'r')
+    const buffer = Buffer.alloc(Math.min(end, size) - start)
     try {
       if (readSync(fd, buffer, { position: (part?.offset ?? 0) + start }) === buffer.length)
         return new Blob([buffer])

@@ -103,7 +103,8 @@ class Extractor {
 
   #pathOf(name: string): string {
     const slash = name.lastIndexOf('/')
-    const [parent, own] = [this.#directories.get(name.slice(0, Math.max(0, slash))), name.slice(slash + 1)]
+    const parent = this.#directories.get(name.slice(0, Math.max(0, slash)))
+    const own = name.slice(slash + 1)
     if (parent === undefined) throw new Error('The path is outside the copied directories.')
     if (/^\.{0,2}$/.test(own)) throw new Error('The name is not allowed on this system.')
     return path.join(parent, savedName(own))

@@ -46,7 +46,7 @@ export class TaskFiles {
 
   /** Copies a path of the task to this machine, following it if it is a symlink. Returns false if tar reported errors. */
   async download(source: string, destination: string): Promise<boolean> {
-    for (let [at, links] = [source, 0]; links <= mostLinks; links++) {
+    for (let at = source, links = 0; links <= mostLinks; links++) {
       const [directory, top] = meansContents(at)
         ? [at || '.', '.']
         : [posix.dirname(at), `./${posix.basename(at)}`]
@@ -132,7 +132,8 @@ async function send(
   input: AsyncIterable<Buffer>,
   signal: AbortSignal,
 ): Promise<void> {
-  let [parts, size]: [Buffer[], number] = [[], 0]
+  let parts: Buffer[] = []
+  let size: number = 0
   for await (const part of input) {
     signal.throwIfAborted()
     parts.push(part)

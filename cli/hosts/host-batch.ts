@@ -204,7 +204,8 @@ export async function joinAll(
   const mode = joinMode(id, (job) => job(connection.client))
   const joinTo = async (hosts: readonly Host[], credentials: SshCredentials, bundles: Bundles) => {
     const { items } = await connection.client.call('nodes.list', {})
-    const [members, added] = [await nodeAddresses(connection.client), addressesOf(hosts)]
+    const members = await nodeAddresses(connection.client)
+    const added = addressesOf(hosts)
     const wanted = { platforms: [...bundles.keys()], cluster: id, nodes: [...members, ...added], tieBreaker }
     const plans = []
     for (const host of hosts) plans.push(await planInstall(terminal, host, wanted, options))

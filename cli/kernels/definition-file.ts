@@ -26,7 +26,8 @@ import {
  * of it would be lost, and ProblemError `invalid_spec`.
  */
 export async function readDefinition(terminal: Terminal, given: string): Promise<Definition> {
-  const [definition, source] = [await readUnchecked(terminal, given), path.basename(given)]
+  const definition = await readUnchecked(terminal, given)
+  const source = path.basename(given)
   const json = JSON.stringify(definition.kernel ?? {})
   if (json.length > limits.kernelBytes && json.includes('--hash'))
     throw needsProject(
@@ -46,7 +47,8 @@ export async function readPackDefinition(terminal: Terminal, given: string): Pro
 }
 
 async function readUnchecked(terminal: Terminal, given: string): Promise<Definition> {
-  const [file, text] = [path.resolve(terminal.cwd, given), await readText(terminal, given)]
+  const file = path.resolve(terminal.cwd, given)
+  const text = await readText(terminal, given)
   const exported = /\.(txt|in)$/.test(file) ? readExport(text, path.basename(file)) : undefined
   if (exported) terminal.err(`note: ${plain(exported.note)}\n`)
   const definition: Definition = /\.(ya?ml|json)$/.test(file)
@@ -115,7 +117,8 @@ async function expanded(
 
 /** A cloned project could otherwise send the user's keys to the cluster as a list of packages. */
 async function within(directory: string, file: string): Promise<string> {
-  const [root, real] = [await realpath(directory), await realpath(file).catch(() => undefined)]
+  const root = await realpath(directory)
+  const real = await realpath(file).catch(() => undefined)
   if (!real || real.startsWith(path.join(root, path.sep))) return file
   throw new UsageError(`${plain(file)} is outside ${directory}.`, 'Copy it there.')
 }

@@ -41,7 +41,8 @@ const useLock = 'Use the uv.lock that `uv lock` writes, or a requirements file t
 
 /** Returns `project.dependencies` (PEP 621). Throws UsageError if they are not the whole definition. */
 export function declaredRequirements(file: string): string[] {
-  const [project, directory] = [readToml(file), path.dirname(file)]
+  const project = readToml(file)
+  const directory = path.dirname(file)
   const other =
     ['uv.lock', 'poetry.lock', 'pdm.lock', 'pylock.toml', 'uv.toml'].find((name) =>
       existsSync(path.join(directory, name)),
@@ -72,7 +73,8 @@ export async function lockedRequirements({ env }: Terminal, file: string): Promi
       ? new UsageError('Cannot read uv.lock: uv not found.', 'Install uv, and add it to your PATH.')
       : new UsageError(`Cannot read uv.lock: ${plain(stderr?.trim() || message)}`)
   })
-  const [lines, locked] = [requirementLines(stdout), listAt(readToml(file), 'package')]
+  const lines = requirementLines(stdout)
+  const locked = listAt(readToml(file), 'package')
   const [stale] = listAt(readToml(path.join(cwd, 'pyproject.toml')), 'project.dependencies')
     .map(String)
     .filter(

@@ -144,7 +144,8 @@ class Sources {
   }
 
   async addOwn(names: string[], files: string[]): Promise<void> {
-    const [collection, { terminal }] = [this.#collection, this.#collection]
+    const collection = this.#collection
+    const { terminal } = this.#collection
     const { arch = 'x64', python: pythons, asOf, preset, exclude = [] } = this.#options
     const conda = names.flatMap((name) => /^conda:(\w.*)/.exec(name)?.[1] ?? [])
     const pip = names.filter((name) => !/^(hf:\/\/|conda:\w)/.test(name))
@@ -176,9 +177,11 @@ class Sources {
   /** Returns the misses that cannot be fetched. One user's typing error must not block the others. */
   async addMisses(byWorkload: MirrorRequest['misses']): Promise<string[]> {
     const { python: pythons = [undefined], asOf, arch = 'x64' } = this.#options
-    const [failed, seen] = [new Set<string>(), new Set<string>()]
+    const failed = new Set<string>()
+    const seen = new Set<string>()
     const add = async (misses: MirrorMissInput[]): Promise<void> => {
-      const [[first], names] = [misses, misses.map(({ name }) => name)]
+      const [first] = misses
+      const names = misses.map(({ name }) => name)
       if (!first || seen.size === seen.add(JSON.stringify(misses)).size) return
       try {
         if (first.type === 'hub') return await addHubFiles(this.#collection, first.name, true)

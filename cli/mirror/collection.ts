@@ -125,7 +125,8 @@ export class Collection {
   async download(): Promise<Map<string, StoredFile>> {
     await this.#checkSize()
     this.terminal.err(`Downloading ${this.summary} …\n`)
-    const [progress, total] = [new ProgressLine(this.terminal, 'Downloading'), this.bytes]
+    const progress = new ProgressLine(this.terminal, 'Downloading')
+    const total = this.bytes
     let done = 0
     const fetchOne = async ([at, file]: [string, RemoteFile | StoredFile]) => {
       let before = 0

@@ -66,7 +66,8 @@ export async function importPack(
   content: MirrorContent,
   { name, yes }: { name?: string; yes?: boolean },
 ): Promise<Environment> {
-  const [definition, archive] = [content.files.get(definitionPath), content.files.get(imagePath)]
+  const definition = content.files.get(definitionPath)
+  const archive = content.files.get(imagePath)
   if (!definition || definition.bytes > 4 * limits.kernelBytes)
     throw new UsageError(
       'The file has no valid environment definition.',

@@ -50,11 +50,9 @@ export async function writeMirrorFile(
 ): Promise<void> {
   const sha256 = Object.fromEntries([...files].map(([at, stored]) => [at, stored.sha256]))
   const manifest = Buffer.from(JSON.stringify({ format: 1, requested, sha256 }))
-  const [progress, total, mtime] = [
-    new ProgressLine(terminal, 'Writing'),
-    bytesOf(files.values()),
-    new Date(),
-  ]
+  const progress = new ProgressLine(terminal, 'Writing')
+  const total = bytesOf(files.values())
+  const mtime = new Date()
   let done = 0
   async function* blocks() {
     yield tarArchive([{ path: manifestPath, type: 'File', mode: 0o644, mtime, content: manifest }]).subarray(
@@ -96,7 +94,8 @@ export async function readMirrorFile(terminal: Terminal, given: string): Promise
     entries.delete(manifestPath)
     const absent = Object.keys(manifest?.sha256 ?? {}).find((at) => !entries.has(at))
     if (absent) throw new Error(`${absent} is missing`)
-    const [files, total] = [new Map<string, StoredFile>(), bytesOf(entries.values())]
+    const files = new Map<string, StoredFile>()
+    const total = bytesOf(entries.values())
     let done = 0
     async function* counted(content: AsyncIterable<Buffer>) {
       for await (const chunk of content) {
@@ -142,7 +141,8 @@ async function entriesOf(handle: FileHandle): Promise<Map<string, { offset: numb
     const header = new Header(await read(at, tarBlockBytes))
     if (header.nullBlock) return entries
     if (!header.cksumValid) throw new Error(at ? 'the file is corrupt' : 'it is not a mirror file or a pack')
-    const [offset, bytes] = [at + tarBlockBytes, extended.size ?? header.size ?? 0]
+    const offset = at + tarBlockBytes
+    const bytes = extended.size ?? header.size ?? 0
     if (!Number.isSafeInteger(bytes) || bytes < 0) throw new Error('the file is corrupt')
     at = offset + bytes + tarPadding(bytes).length
     const isPax = header.type === 'ExtendedHeader'

@@ -62,7 +62,10 @@ for stem, needs in json.loads(sys.argv[1]).items():
 
 const index = new Map<string, Buffer>()
 let served: Served
-let [root, cwd, origin, PATH] = ['', '', '', '']
+let root = ''
+let cwd = ''
+let origin = ''
+let PATH = ''
 let tokens: Record<string, string>
 let ranges: (string | undefined)[]
 let sendWeights: (response: ServerResponse, rest: string) => void
@@ -73,7 +76,8 @@ function answerAsHub({ url = '', headers, method }: IncomingMessage, response: S
     return response.writeHead(307, { location: url.replace('bert', 'org/bert') }).end()
   const [, type = 'models', id = '', verb, file = ''] =
     /^(?:\/api)?\/(?:(models|datasets)\/)?(org\/\w+)\/(\w+)\/\w+\/?(.*)/.exec(url) ?? []
-  const [files, gated] = [repositories[`${type}/${id}`], id === 'org/gated' && 'manual']
+  const files = repositories[`${type}/${id}`]
+  const gated = id === 'org/gated' && 'manual'
   if (!files) return response.writeHead(404).end()
   if (verb === 'revision') return json({ id, sha: commit, gated })
   const oidOf = (text: string) => hash('sha1', `blob ${text.length}\0${text}`)

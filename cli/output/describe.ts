@@ -98,7 +98,8 @@ function schedulingOf({ spec, quota_team }: Experiment): [string, string][] {
 }
 
 function arrayText({ indices, limit }: NonNullable<Experiment['spec']['array']>): string {
-  const [first = 0, last = 0] = [indices[0], indices.at(-1)]
+  const first = indices[0] ?? 0
+  const last = indices.at(-1) ?? 0
   const isRun = last - first === indices.length - 1
   const shown = isRun
     ? `${first}-${last}`

@@ -80,7 +80,8 @@ async function callModel(
   const task = taskOf(endpoint)
   if (!task)
     throw new UsageError(`The inputs of endpoint ${endpoint.id} are not known.`, 'Use --data or --path.')
-  const [input, target] = [await inputOf(terminal, endpoint, task, options), pathOf(endpoint, options.path)]
+  const input = await inputOf(terminal, endpoint, task, options)
+  const target = pathOf(endpoint, options.path)
   const send = (body: HttpRequest['body'], contentType?: string) =>
     awaitWake(terminal, connection, endpoint, callEndpoint(connection, target, body, contentType))
   if (task === 'chat' && options.output === 'table') {

@@ -64,7 +64,8 @@ describe('spec files', () => {
   it('rejects a YAML alias bomb', () => {
     const bomb = ['a: &a [x,x,x,x,x,x,x,x,x]']
     for (let i = 0; i < 8; i++) {
-      const [from, to] = ['abcdefghi'[i] ?? '', 'abcdefghi'[i + 1] ?? '']
+      const from = 'abcdefghi'[i] ?? ''
+      const to = 'abcdefghi'[i + 1] ?? ''
       bomb.push(`${to}: &${to} [${Array(9).fill(`*${from}`).join(',')}]`)
     }
     expect(() => parseSpecText(bomb.join('\n'), 'f')).toThrow(SpecError)

@@ -5,7 +5,8 @@ import { makeDirectory } from '../connection/directory.ts'
 import type { Terminal } from '../terminal.ts'
 
 export const hostSuffix = '.submarine'
-const [begin, end] = ['# BEGIN submarine ssh --config', '# END submarine ssh --config']
+const begin = '# BEGIN submarine ssh --config'
+const end = '# END submarine ssh --config'
 const isWindows = process.platform === 'win32'
 
 const quoted = (word: string) =>

@@ -58,7 +58,8 @@ function accept(client: SshClient, target: Target, closers: Closers): void {
   client.on('tcpip', (open, reject, { destIP, destPort }) => {
     if (!loopback.includes(destIP)) return reject()
     connectToPort(target.connection, target.task.id, destPort).then((socket) => {
-      const [channel, close] = [open(), () => closers.delete(close) && socket.destroy()]
+      const channel = open()
+      const close = () => closers.delete(close) && socket.destroy()
       closers.add(close)
       channel.on('error', close).once('close', () => socket.end(close))
       socket

@@ -74,7 +74,8 @@ export async function fetchFiles(files: readonly RemoteFile[], context: FetchCon
 /** Groups the small files of each task. A large file is a group of its own. */
 function* groupsOf(files: readonly RemoteFile[]): Generator<RemoteFile[]> {
   let batch: RemoteFile[] = []
-  let [bytes, characters] = [0, 0]
+  let bytes = 0
+  let characters = 0
   for (const file of files) {
     if (file.bytes > largestPackedFile || file.bytes === 0 || file.unsaved) {
       yield [file]

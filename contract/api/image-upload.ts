@@ -42,7 +42,8 @@ export async function uploadImage(
 ): Promise<Image[]> {
   if (file.size === 0) throw new ProblemError('invalid_request', 'Invalid image archive: the file is empty.')
   const params = { upload: options.id }
-  let [received, restarts] = [0, 0]
+  let received = 0
+  let restarts = 0
   const note = (bytes: number) => {
     if (bytes < received && ++restarts > mostRestarts)
       throw new ProblemError('conflict', 'The agent has lost the upload several times.', {

@@ -22,7 +22,9 @@ export const mostValuesFor = (access: Access = 'public'): number =>
  * parsing and validation block the main thread: a megabyte of wrong list items takes seconds.
  */
 export function checkJsonSize(json: string, mostValues: number = limits.batchValues): void {
-  let [values, depth, inString] = [0, 0, false]
+  let values = 0
+  let depth = 0
+  let inString = false
   for (let at = 0; at < json.length; at++) {
     const char = json[at]
     if (char === '"') inString = !inString
@@ -47,8 +49,10 @@ export function parseUntrustedJson(json: string, mostValues?: number): unknown {
  */
 export function quoteNonFinite(json: string): string {
   if (!/NaN|Infinity/.test(json)) return json
-  const [parts, pattern] = [[] as string[], /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\b(?:NaN|Infinity)\b/gs]
-  let [copied, tokens] = [0, 0]
+  const parts = [] as string[]
+  const pattern = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\b(?:NaN|Infinity)\b/gs
+  let copied = 0
+  let tokens = 0
   for (const { 0: token, index } of json.matchAll(pattern)) {
     // Text that is not JSON can have millions of these without any value.
     if (++tokens > mostTokens) throw tooLarge(`${mostTokens} strings`)

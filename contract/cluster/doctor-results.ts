@@ -55,9 +55,7 @@ export function judgePorts(dialed: readonly Dialed[]): Finding[] {
       )
   })
   if (failures.length) return failures
-  const [ports, from] = [
-    new Set(dialed.map(({ port }) => String(port))),
-    new Set(dialed.map((one) => one.from)),
-  ]
+  const ports = new Set(dialed.map(({ port }) => String(port)))
+  const from = new Set(dialed.map((one) => one.from))
   return [passed(message('doctor.ports_open', { ports: [...ports], from: [...from] }))]
 }

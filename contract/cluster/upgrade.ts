@@ -9,7 +9,8 @@ export const ReleaseVersion = z
 
 /** Returns a negative number if `a` is older. Invalid versions sort before all others. */
 export function compareVersions(a: string, b: string): number {
-  const [left, right] = [numbersOf(a), numbersOf(b)]
+  const left = numbersOf(a)
+  const right = numbersOf(b)
   for (let at = 0; at < 3; at++) {
     const difference = (left[at] ?? 0) - (right[at] ?? 0)
     if (difference) return difference

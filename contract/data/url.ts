@@ -20,8 +20,16 @@ export const dataUrlExamples =
 export const storageUrls = /\b(?:s3a?|hdfs|abfss?|wasbs?):\/\/[\w.@:-]*/g
 
 const schemes: Readonly<Record<string, DataLocation['type']>> = {
-  ...{ s3: 's3', s3a: 's3', hdfs: 'hdfs', nfs: 'nfs', http: 'http', https: 'http' },
-  ...{ abfs: 'azure', abfss: 'azure', wasb: 'azure', wasbs: 'azure' },
+  s3: 's3',
+  s3a: 's3',
+  hdfs: 'hdfs',
+  nfs: 'nfs',
+  http: 'http',
+  https: 'http',
+  abfs: 'azure',
+  abfss: 'azure',
+  wasb: 'azure',
+  wasbs: 'azure',
 }
 const noPassword = {
   error: 'must not contain a password or token; store it with `submarine secret set --url`',

@@ -96,7 +96,8 @@ export function merge(base: Document, overrides: Document): Document {
       merged[field] = [...new Map(both.flat().map((item: unknown) => [keyOf(item), item])).values()]
   }
   if (isDocument(base.env) && isDocument(overrides.env)) merged.env = { ...base.env, ...overrides.env }
-  const [before, after] = [resourceEntries(base.resources), resourceEntries(overrides.resources)]
+  const before = resourceEntries(base.resources)
+  const after = resourceEntries(overrides.resources)
   if (before && after) {
     const changed = new Set(after.map(([key]) => resourceOf(key)))
     const unchanged = before.filter(([key]) => !changed.has(resourceOf(key)))

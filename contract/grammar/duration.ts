@@ -51,12 +51,10 @@ export function parseDuration(input: string | number): number | Invalid {
 
 /** Formats seconds with the two largest units, such as `1h 5m` or `45s`. */
 export function formatDuration(seconds: number): string {
-  const [d, h, m, s] = [
-    Math.floor(seconds / 86400),
-    Math.floor(seconds / 3600) % 24,
-    Math.floor(seconds / 60) % 60,
-    Math.floor(seconds) % 60,
-  ]
+  const d = Math.floor(seconds / 86400)
+  const h = Math.floor(seconds / 3600) % 24
+  const m = Math.floor(seconds / 60) % 60
+  const s = Math.floor(seconds) % 60
   if (d) return `${d}d ${h}h`
   if (h) return `${h}h ${m}m`
   return m ? `${m}m ${s}s` : `${s}s`

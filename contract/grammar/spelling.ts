@@ -100,7 +100,8 @@ export function parseJsonValues(json: string): unknown {
 /** Formats JSON data with each Literal as a bare token, which Python's json module reads with the same type and value. */
 export function formatJsonValues(value: unknown): string {
   if (isLiteral(value)) {
-    const [text, plain] = [value.$literal.replaceAll('_', ''), withoutSpelling(value)]
+    const text = value.$literal.replaceAll('_', '')
+    const plain = withoutSpelling(value)
     if (parseJson(text) !== undefined) return text
     if (/^([-+]?\d+|0[box].+)$/i.test(text)) return String(BigInt(text))
     return typeof plain === 'number' ? floatText(plain) : JSON.stringify(plain)

@@ -12,7 +12,8 @@ export interface YamlFix {
  */
 export function yamlFixes(text: string, offsets: readonly number[]): YamlFix[] {
   const fixes: YamlFix[] = []
-  let [start, previous] = [0, '']
+  let start = 0
+  let previous = ''
   for (const line of text.split('\n')) {
     const hasError = offsets.some((offset) => offset >= start && offset <= start + line.length)
     const fix = line.length < 500 && fixOf(line, previous, hasError)
@@ -24,7 +25,8 @@ export function yamlFixes(text: string, offsets: readonly number[]): YamlFix[] {
 }
 
 function fixOf(line: string, previous: string, hasError: boolean): YamlFix | undefined {
-  const [indent, content] = [line.search(/\S/), line.trim()]
+  const indent = line.search(/\S/)
+  const content = line.trim()
   // The parser reads such a line as text, and so reports nothing or a later line.
   if (/^[\w-]+=/.test(content) && previous.trimEnd().endsWith(':'))
     return {

@@ -132,7 +132,10 @@ async function findProject(code: ProjectFiles, request: ProjectRequest): Promise
       : pathInCode(start, valuesOf(command, '--project', '--directory').at(-1) ?? '')
   const { directory, names } = await nearestDefinition(code, from ?? start)
   const source: Source = {
-    ...{ ...command, code, directory, names },
+    ...command,
+    code,
+    directory,
+    names,
     pyproject: await pyprojectIn(code, directory),
     hasSetupMetadata: /^(\[options]|name *=)/m.test((await code.read(join(directory, 'setup.cfg'))) ?? ''),
     extras: [...new Set([...(kernel.extras ?? []), ...valuesOf(command, '--extra')])].sort(),

@@ -133,8 +133,12 @@ export const DatasetLineage = z
     experiments: z
       .array(
         z.object({
-          ...{ id: z.string(), name: z.string(), owner: z.string() },
-          ...{ state: z.enum(runStates), created_at: Time, version: z.int() },
+          id: z.string(),
+          name: z.string(),
+          owner: z.string(),
+          state: z.enum(runStates),
+          created_at: Time,
+          version: z.int(),
         }),
       )
       .describe('Up to 200 experiments that mounted it, newest first.'),

@@ -70,7 +70,8 @@ export function sameMessage(a: Message | null | undefined, b: Message | null | u
 function same(a: unknown, b: unknown): boolean {
   if (a === b) return true
   if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return false
-  const [x, y] = [a, b] as [Record<string, unknown>, Record<string, unknown>]
+  const x = a as Record<string, unknown>
+  const y = b as Record<string, unknown>
   for (const name in x) if (!same(x[name], y[name])) return false
   for (const name in y) if (x[name] === undefined && y[name] !== undefined) return false
   return true

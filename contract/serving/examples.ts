@@ -29,7 +29,8 @@ export function exampleRequest(
   endpoint: Served,
   inputs: unknown = [[1, 2, 3, 4]],
 ): { path: string; body?: object } {
-  const [{ id, protocols }, task] = [endpoint, taskOf(endpoint)]
+  const { id, protocols } = endpoint
+  const task = taskOf(endpoint)
   if (task) {
     const body = jsonBody(task, id, { text: fileContent, ...sampleInput(task) })
     return { path: modelTasks[task].path, body: task === 'chat' ? { ...body, max_tokens: 100 } : body }
@@ -55,13 +56,15 @@ export function callExample(endpoint: Served): string | undefined {
 /** Returns a curl command for a POSIX shell, on one line. */
 export function curlExample(endpoint: Served, access: ExampleAccess): string {
   const { path, body } = exampleRequest(endpoint, access.inputs)
-  const [ca, task] = [caOf(access), taskOf(endpoint)]
+  const ca = caOf(access)
+  const task = taskOf(endpoint)
   const curl = [
     `curl ${quote(baseOf(endpoint, access) + path)}`,
     ...(ca ? [`--cacert ${quote(ca)}`] : []),
     `-H "Authorization: Bearer ${access.key ?? `$${apiKeyVariable}`}"`,
   ].join(' ')
-  const [file, asJson] = [task && sampleFile(task), "-H 'Content-Type: application/json' -d"]
+  const file = task && sampleFile(task)
+  const asJson = "-H 'Content-Type: application/json' -d"
   if (!task || !file) return body ? `${curl} ${asJson} ${quote(JSON.stringify(body))}` : curl
   if (task === 'transcription') return `${curl} -F model=${endpoint.id} -F file=@${file}`
   if (!hasParameters(task))
@@ -73,9 +76,11 @@ export function curlExample(endpoint: Served, access: ExampleAccess): string {
 /** Returns a Python program, which uses the `openai` package if that has the call, and `requests` otherwise. */
 export function pythonExample(endpoint: Served, access: ExampleAccess): string {
   const { path, body } = exampleRequest(endpoint, access.inputs)
-  const [ca, task] = [caOf(access), taskOf(endpoint)]
+  const ca = caOf(access)
+  const task = taskOf(endpoint)
   const key = access.key ? literal(access.key) : `os.environ[${literal(apiKeyVariable)}]`
-  const [call, file] = [task && openAiCall(task, literal(endpoint.id)), task && sampleFile(task)]
+  const call = task && openAiCall(task, literal(endpoint.id))
+  const file = task && sampleFile(task)
   const json = body && literal(body).replaceAll('":true', '":True')
   const lines = call
     ? [

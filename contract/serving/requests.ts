@@ -60,7 +60,8 @@ export interface ModelRequest {
 }
 
 export async function modelRequest(task: ModelTask, model: string, input: ModelInput): Promise<ModelRequest> {
-  const [{ path }, { file }] = [modelTasks[task], input]
+  const { path } = modelTasks[task]
+  const { file } = input
   if (file && task === 'transcription') {
     const form = new FormData()
     form.append('model', model)
@@ -88,7 +89,8 @@ export async function chatBody(model: string, { text = '', file }: ModelInput): 
 }
 
 async function base64Of(file: File): Promise<string> {
-  const [bytes, pieces] = [new Uint8Array(await file.arrayBuffer()), [] as string[]]
+  const bytes = new Uint8Array(await file.arrayBuffer())
+  const pieces = [] as string[]
   // A multiple of three bytes needs no padding.
   for (let at = 0; at < bytes.length; at += 30_000)
     pieces.push(btoa(String.fromCharCode(...bytes.subarray(at, at + 30_000))))

@@ -17,7 +17,8 @@ export type ModelResult =
   | { readonly type: 'vector'; readonly values: readonly number[] }
   | { readonly type: 'image'; readonly url: string }
 
-const [text, number] = [z.string(), z.number()]
+const text = z.string()
+const number = z.number()
 const Png = text.startsWith('data:image/png;base64,')
 const first = <T>(item: z.ZodType<T>) =>
   z

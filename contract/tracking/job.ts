@@ -14,7 +14,11 @@ export function describeJob(
     return part
   })
   return {
-    ...{ experiment: id, name, task: task.id, command: shortened, resources: task.resources },
+    experiment: id,
+    name,
+    task: task.id,
+    command: shortened,
+    resources: task.resources,
     environment: environment ?? image ?? null,
     git: spec.code?.git ?? null,
     inputs: [

@@ -82,7 +82,8 @@ async function sendContent<Entry extends TreeEntry>(
   const whole = pending.filter(isWhole)
   const packed = pending.filter((file) => !isWhole(file))
   const total = bytesOf(pending)
-  let [done, sent] = [0, 0]
+  let done = 0
+  let sent = 0
   const advance = (bytes: number) => upload.onProgress(Math.min((done += bytes), total), total, 'sending')
   const send = async (blob: BlobContent) => {
     const { sha256, bytes } = blob

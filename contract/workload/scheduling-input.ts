@@ -88,7 +88,9 @@ export function parseArray(input: string): TaskArray | Invalid {
   for (const part of (whole[1] ?? '').split(',')) {
     const [, from, to, by] = /^\s*(\d{1,9})(?:\s*-\s*(\d{1,9})(?:\s*:\s*(\d{1,9}))?)?\s*$/.exec(part) ?? []
     if (from === undefined) return expected
-    const [first, last, step] = [Number(from), Number(to ?? from), Number(by ?? 1)]
+    const first = Number(from)
+    const last = Number(to ?? from)
+    const step = Number(by ?? 1)
     if (last < first || step < 1) return expected
     if ((last - first) / step >= mostIndices)
       return invalid('atMost', { limit: mostIndices, unit: 'indices' })

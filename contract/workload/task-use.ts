@@ -83,7 +83,8 @@ function measured(series: Series | undefined): { level: Measured; total: number 
   )
   const last = points.at(-1)
   if (!last) return undefined
-  let [total, before] = [0, 0]
+  let total = 0
+  let before = 0
   for (const { step, value } of points) {
     total += value * Math.max(0, step - before)
     before = step

@@ -5,7 +5,8 @@ import { firewall } from './firewall.ts'
 
 /** Recorded from ufw 0.36 and firewalld 2.3. */
 const recorded = (name: string) => readFileSync(new URL(`../testing/${name}.txt`, import.meta.url), 'utf8')
-const [status, zones] = [recorded('ufw-status'), recorded('firewalld-zones')]
+const status = recorded('ufw-status')
+const zones = recorded('firewalld-zones')
 
 function evaluate(kind: string, listings: string[], nodes: string[] = [], device = 'eth0') {
   const output = [`10.0.0.5=${device}\n10.9.9.9=eth1\nkind=${kind}\nzone=public\n`, ...listings].join(

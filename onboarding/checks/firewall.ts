@@ -113,7 +113,8 @@ function firewalldPlan(
   lan: Lan,
   { current, permanent, defaultZone }: Record<'current' | 'permanent' | 'defaultZone', string>,
 ): Plan {
-  const [running, saved] = [firewalldZones(current), firewalldZones(permanent)]
+  const running = firewalldZones(current)
+  const saved = firewalldZones(permanent)
   // A zone that lists the source comes before the zone of the interface. Users are taken to be in the host's subnet.
   const zoneOf = ({ node = lan.address }: Opening) =>
     running.find(({ sources }) => sources.some((source) => contains(source, node)))?.name ??

@@ -33,7 +33,9 @@ export const agent: Probe = {
   script: identityScript,
   evaluate: (output, wanted) => {
     const fact = factsOf(output)
-    const [node, cluster, version] = [fact('name'), fact('cluster_name'), fact('version')]
+    const node = fact('name')
+    const cluster = fact('cluster_name')
+    const version = fact('version')
     if (!fact('cluster')) {
       if (fact('unfinished')) return { state: 'ok', what: message('agent.interrupted') }
       return {

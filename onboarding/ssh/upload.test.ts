@@ -24,7 +24,8 @@ test('resumes an interrupted SFTP upload', async () => {
     )
   }
   const content = randomBytes(12 * mib + 17)
-  const [from, to] = [path.join(dir, 'from'), path.join(dir, 'to')]
+  const from = path.join(dir, 'from')
+  const to = path.join(dir, 'to')
   await writeFile(from, content)
   const file = { from, to, bytes: content.length }
   const first = await logIn()

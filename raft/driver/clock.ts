@@ -34,7 +34,8 @@ export class Clock {
 
   /** Delivers any skipped ticks to the core, and then the message. */
   step(message: Message): void {
-    const [due, wake] = [this.#due(), this.#timer?.tick ?? 0]
+    const due = this.#due()
+    const wake = this.#timer?.tick ?? 0
     this.#countQuiet(Math.min(due, wake - 1))
     this.#m.node.step(message)
     // Do not replace an overdue timer, because only its handler drops the ticks of a stall.

@@ -78,7 +78,8 @@ export async function beginWith(
   image: () => AsyncIterable<Uint8Array>,
   rows: readonly SessionRow[] = [],
 ): Promise<void> {
-  let [bytes, sum] = [0, 0]
+  let bytes = 0
+  let sum = 0
   for await (const chunk of withRows(rows, image())) {
     bytes += chunk.length
     sum = crc32c(chunk, sum)

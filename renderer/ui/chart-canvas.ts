@@ -27,7 +27,8 @@ export function pictureOf(
   legend: readonly { label: string; color: string }[],
   background: string,
 ): Promise<Blob | null> {
-  const [margin, line] = [16, 18]
+  const margin = 16
+  const line = 18
   const columns = Math.max(1, Math.floor(plot.width / 180))
   const column = plot.width / columns
   const legendTop = margin + 2 * line + plot.height

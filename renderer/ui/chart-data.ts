@@ -68,7 +68,8 @@ export function ticksOf(min: number, max: number, log: boolean): number[] {
     )
   if (min === max) return [min]
   if (log && max / min >= 10) {
-    const [from, to] = [Math.log10(min), Math.log10(max)]
+    const from = Math.log10(min)
+    const to = Math.log10(max)
     const powers = multiples(from, to, Math.ceil((to - from) / 6)).map((exponent) => 10 ** exponent)
     return within(to - from < 3 ? powers.flatMap((power) => [power, 3 * power]) : powers)
   }

@@ -71,7 +71,8 @@ function formatOf(name: string, options: Intl.DateTimeFormatOptions): Intl.DateT
 
 /** Formats a local time. The date is added if it is not today, and the year if it is not this year. */
 export function localTime(time: string, now: number): string {
-  const [date, today] = [new Date(time), new Date(now)]
+  const date = new Date(time)
+  const today = new Date(now)
   if (date.toDateString() === today.toDateString())
     return formatOf('today', { ...clock, second: '2-digit' }).format(date)
   const day = { ...clock, month: 'short', day: 'numeric' } as const

@@ -9,7 +9,8 @@ export const inOrder = (a: string, b: string): number =>
 
 /** Compares host names in natural order, without the cost of creating a collator. */
 export function hostsInOrder(a: string, b: string): number {
-  const [first, second] = [keyOf(a), keyOf(b)]
+  const first = keyOf(a)
+  const second = keyOf(b)
   return first < second ? -1 : first > second ? 1 : a < b ? -1 : Number(a > b)
 }
 

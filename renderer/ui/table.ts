@@ -38,7 +38,8 @@ export function sorted<T>(
   if (!by || !sort) return rows
   const sign = sort.descending ? -1 : 1
   return rows.toSorted((left, right) => {
-    const [a, b] = [by(left), by(right)]
+    const a = by(left)
+    const b = by(right)
     if (a === null || b === null) return a === b ? 0 : a === null ? 1 : -1
     const order = typeof a === 'string' && typeof b === 'string' ? inOrder(a, b) : Number(a) - Number(b)
     return order * sign

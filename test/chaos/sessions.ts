@@ -59,7 +59,8 @@ export async function sessions(fleet: Fleet): Promise<Activity> {
       const lab = await whileActive('session open', (client) => open(fleet, client, id))
       for (let count = 1; lab && count <= 6; count++)
         await whileActive('notebook save', async (_, agent) => {
-          const [notebook, title] = [`notes-${number}`, `save ${count}`]
+          const notebook = `notes-${number}`
+          const title = `save ${count}`
           const content = { nbformat: 4, nbformat_minor: 5, cells: [], metadata: { title } }
           await lab(agent, `api/contents/${notebook}.ipynb`, {
             method: 'PUT',

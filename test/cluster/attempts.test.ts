@@ -46,7 +46,8 @@ describe('task failures', () => {
     ])
     const { items } = await testLab.client().call('experiments.events', { params: { experiment: id } })
     const times = (code: string) => items.filter((e) => e.code === code).map((e) => Date.parse(e.at))
-    const [queued, placed] = [times('task.queued'), times('task.placed').slice(1)]
+    const queued = times('task.queued')
+    const placed = times('task.placed').slice(1)
     // The second delay is twice the first.
     expect(queued.map((at, n) => (placed[n] ?? 0) - at >= 1000 * 2 ** n)).toEqual([true, true])
     for (const attempt of [1, 2, 3])

@@ -226,7 +226,8 @@ describe('backup and restore', () => {
     if (!agent) throw new Error('expected an agent')
     const at = { url: agent.url, token: testLab.token }
     const file = join(testLab.folder, 'a.backup')
-    const [right, wrong] = [join(testLab.folder, 'right'), join(testLab.folder, 'wrong')]
+    const right = join(testLab.folder, 'right')
+    const wrong = join(testLab.folder, 'wrong')
     await writeFile(right, 'the right passphrase\n', { mode: 0o600 })
     await writeFile(wrong, 'another passphrase\n', { mode: 0o600 })
     const withoutPassphrase = await submarine(at, 'cluster', 'backup', file)

@@ -15,7 +15,8 @@ export class SlowLink {
 
   private constructor(target: number, rate: number) {
     this.rate = rate
-    const [out, into] = [new RateLimiter(() => this.rate), new RateLimiter(() => this.rate)]
+    const out = new RateLimiter(() => this.rate)
+    const into = new RateLimiter(() => this.rate)
     this.#server = createServer((client) => {
       const host = connect(target, '127.0.0.1')
       for (const socket of [client, host]) {

@@ -12,7 +12,9 @@ import { type Engine, startEngine } from './engine.ts'
 import { submarine } from './secrets.ts'
 import { type Screen, startInTerminal } from './terminal.ts'
 
-const [ctrlC, ctrlZ, detachKeys] = ['\u0003', '\u001a', '\u0010\u0011']
+const ctrlC = '\u0003'
+const ctrlZ = '\u001a'
+const detachKeys = '\u0010\u0011'
 
 describe('attaching to interactive runs', needs.engine, () => {
   let root: string

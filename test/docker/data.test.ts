@@ -16,7 +16,8 @@ import { needs } from '../setup/needs.ts'
 describe('datasets and downloads', needs.engine, () => {
   let hosts: Hosts
   let admin: User
-  let [directory, url] = ['', '']
+  let directory = ''
+  let url = ''
   const server = createServer((_, response) =>
     response.end(execFileSync('tar', ['-cz', '-C', directory, 'shop.csv'])),
   )

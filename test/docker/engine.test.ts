@@ -28,7 +28,8 @@ afterAll(async () => {
 async function run(docker: Docker, Cmd: string[], options: Docker.ContainerCreateOptions = {}) {
   const container = await docker.createContainer({ Image: baseImageTag, Cmd, ...options })
   const stream = await container.attach({ stream: true, stdout: true, stderr: true })
-  const [stdout, stderr] = [new PassThrough(), new PassThrough()]
+  const stdout = new PassThrough()
+  const stderr = new PassThrough()
   docker.modem.demuxStream(stream, stdout, stderr)
   stream.on('end', () => [stdout, stderr].forEach((one) => one.end()))
   await container.start()

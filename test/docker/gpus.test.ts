@@ -10,10 +10,8 @@ import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
 import { type DoubleGpu, type GpuHost, gpuHost } from './gpu-host.ts'
 
-const [first, second]: [DoubleGpu, DoubleGpu] = [
-  { uuid: 'GPU-11111111-aaaa-4bbb-8ccc-000000000001', minor: 0 },
-  { uuid: 'GPU-22222222-aaaa-4bbb-8ccc-000000000002', minor: 1 },
-]
+const first: DoubleGpu = { uuid: 'GPU-11111111-aaaa-4bbb-8ccc-000000000001', minor: 0 }
+const second: DoubleGpu = { uuid: 'GPU-22222222-aaaa-4bbb-8ccc-000000000002', minor: 1 }
 
 describe('a GPU host (fake nvidia-smi and container hook, real Docker Engine)', needs.engine, () => {
   const before = process.env['PATH']

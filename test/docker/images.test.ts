@@ -195,7 +195,8 @@ describe('images without a registry', needs.engine, () => {
   })
 
   it('does not transfer an image layer to a node that already has it', async () => {
-    const [common, own] = [layerOf(randomBytes(8 * MB)), layerOf(randomBytes(1 * MB))]
+    const common = layerOf(randomBytes(8 * MB))
+    const own = layerOf(randomBytes(1 * MB))
     await send(archive('lab/one:v1', [common]))
     await send(archive('lab/two:v1', [common, own]))
     for (const name of ['lab/one:v1', 'lab/two:v1']) {

@@ -128,7 +128,8 @@ describe('large files of containers', needs.engine, () => {
     'protects the stored %s from a task (user: %s) that got an O_PATH descriptor',
     async ([file, user, outcome]) => {
       if (user) await lab.client().call('policy.set', { body: { root: ['*'] } })
-      const [attacker, writer] = [await submit(receiver, { user }), await submit(sender(file), { user })]
+      const attacker = await submit(receiver, { user })
+      const writer = await submit(sender(file), { user })
       await logOf(writer)
       for (const cache of globSync(path.join(lab.agents[0]?.data ?? '', 'tasks/.caches/*/data')))
         if (existsSync(`${cache}/ready`)) await writeFile(`${cache}/go`, '')

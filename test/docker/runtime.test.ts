@@ -481,10 +481,8 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
 
   test('the watchdog pauses only containers whose lease expired while the agent is down', async () => {
     const runtime = newRuntime()
-    const [leased, held] = [
-      await runtime.start(launch('trap "exit 5" TERM; sleep 600 & wait')),
-      await runtime.start(launch('sleep 600', { attempt: 2 })),
-    ]
+    const leased = await runtime.start(launch('trap "exit 5" TERM; sleep 600 & wait'))
+    const held = await runtime.start(launch('sleep 600', { attempt: 2 }))
     const dataDir = path.join(directory, 'agent')
     const lease = { task: leased.task, attempt: 1, runtime: 'docker', seconds: 60 } as const
     const heard = sinceBoot() - 59_000
@@ -787,7 +785,8 @@ print('x' * 300000)`
       ],
     })
     const cluster = new DoubleCluster(experiment, taskRow({ runtime: 'docker' }))
-    const [blobs, streams] = [new DoubleBlobs(), new DoubleStreams()]
+    const blobs = new DoubleBlobs()
+    const streams = new DoubleStreams()
     const agent = async () => {
       const reconciler = new NodeReconciler({
         cluster,

@@ -21,10 +21,8 @@ const exec = promisify(execFile)
 const MiB = 1024 ** 2
 const never = new AbortController().signal
 const owner = { cluster: 'cluster-1', node: 'node-1' }
-const [ana, ben] = [
-  { name: 'ana', uid: 20_007 },
-  { name: 'ben', uid: 20_008 },
-] as const
+const ana = { name: 'ana', uid: 20_007 } as const
+const ben = { name: 'ben', uid: 20_008 } as const
 
 describe('container isolation between users', needs.engine, () => {
   let root: string

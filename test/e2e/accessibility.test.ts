@@ -77,10 +77,8 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
 async function measure(entry: Locator): Promise<{ x: number; right: number; lineHeight: number }> {
   const label = entry.locator('span').first()
   await label.waitFor()
-  const [{ x, width } = noBox, { height } = noBox] = [
-    (await entry.boundingBox()) ?? undefined,
-    (await label.boundingBox()) ?? undefined,
-  ]
+  const { x, width } = (await entry.boundingBox()) ?? noBox
+  const { height } = (await label.boundingBox()) ?? noBox
   return { x, right: x + width, lineHeight: height }
 }
 const noBox = { x: NaN, width: NaN, height: NaN }

@@ -69,7 +69,8 @@ describe('the console of a member', needs.chromium, () => {
   it('the web console hides Raft terminology from non-admin users, even during an outage', async () => {
     await (await lab.leader()).kill()
     await lab.leader()
-    const [admin, member] = [await open(lab.token), await open(memberToken)]
+    const admin = await open(lab.token)
+    const member = await open(memberToken)
     for (const path of ['/', '/nodes', '/nodes/host-2', '/events', '/settings']) {
       await member.visit.goto(path)
       await admin.visit.goto(path)

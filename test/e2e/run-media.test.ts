@@ -127,7 +127,8 @@ describe('charts and media of runs in the console', needs.chromium, () => {
   })
 
   it('shows images, audio and text of several runs by step, and files that arrive late', async () => {
-    const [a, b] = [await startRun('media', 'a'), await startRun('media', 'b')]
+    const a = await startRun('media', 'a')
+    const b = await startRun('media', 'b')
     const image = (_step: number) => ({
       _step,
       sample: { _type: 'image-file', path: `media/${_step}.svg`, caption: `c${_step}` },

@@ -131,7 +131,8 @@ describe('users and their resources in the console', needs.chromium, () => {
     const body = { user: 'noor', password: 'a password of her own' }
     await lab.client().call('users.create', { body: { name: body.user, password: body.password } })
     const { token } = await lab.client().call('login.create', { body })
-    const [adminPage, memberPage] = [await at('/users', lab.token), await at('/users', token)]
+    const adminPage = await at('/users', lab.token)
+    const memberPage = await at('/users', token)
     for (const [path, heading, action] of [
       ['/nodes/host-1', 'host-1', 'Drain'],
       ['/queue?tab=quotas', 'Queue', 'New quota'],

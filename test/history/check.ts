@@ -78,7 +78,8 @@ function shortestViolation<State, Input, Output>(
   const ends = operations.map((operation) => operation.return).filter((end) => end !== Infinity)
   ends.sort((a, b) => a - b)
   let shortest = { counterexample: operations, found: whole }
-  let [low, high] = [0, ends.length - 1]
+  let low = 0
+  let high = ends.length - 1
   while (low < high) {
     const middle = (low + high) >> 1
     const counterexample = until(operations, ends[middle] as number)

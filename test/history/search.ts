@@ -270,13 +270,15 @@ class DueList {
   }
 
   #unlink(node: number): void {
-    const [prev, next] = [this.#prev[node] as number, this.#next[node] as number]
+    const prev = this.#prev[node] as number
+    const next = this.#next[node] as number
     this.#next[prev] = next
     if (next !== 0) this.#prev[next] = prev
   }
 
   #relink(node: number): void {
-    const [prev, next] = [this.#prev[node] as number, this.#next[node] as number]
+    const prev = this.#prev[node] as number
+    const next = this.#next[node] as number
     this.#next[prev] = node
     if (next !== 0) this.#prev[next] = node
   }

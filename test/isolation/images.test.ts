@@ -27,7 +27,8 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     finished((await engine.docker.loadImage(Readable.from([savedArchive([image])]))).resume())
 
   test("prevents a non-admin user from replacing an image that a node's Docker already has", async () => {
-    const [own, real] = [site.image('mallory'), site.image('real')]
+    const own = site.image('mallory')
+    const real = site.image('real')
     await load({ ...real, names: ['lab/vision:12'] })
     await expect(site.import(site.as('mallory'), 'lab/vision:12', own, real)).rejects.toMatchObject({
       status: 403,

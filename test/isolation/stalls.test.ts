@@ -220,8 +220,11 @@ it(
 )
 
 const toWandb = (path: string, body: unknown): Target => ({
-  ...{ ...submit, access: 'project:log', path: `/wandb/${path}` },
-  ...{ body, schemas: { body: z.unknown() } },
+  ...submit,
+  access: 'project:log',
+  path: `/wandb/${path}`,
+  body,
+  schemas: { body: z.unknown() },
 })
 const mutation = (name: string, input: object) =>
   toWandb('graphql', {
@@ -254,17 +257,24 @@ it(
   { timeout: rounds * 120_000 },
   async () => {
     const client = await startWandbRun()
-    const [{ names }, artifactID] = [client, await logArtifact(client, 'weights')]
+    const { names } = client
+    const artifactID = await logArtifact(client, 'weights')
     const texts = (keys: string) => Object.fromEntries(keys.split(' ').map((key) => [key, 'a']))
     await attackAll([
       mutation('upsertBucket', {
-        ...{ name: 'first', entityName: 'ana', modelName: 'study', tags: ['a'], config: '{}' },
+        name: 'first',
+        entityName: 'ana',
+        modelName: 'study',
+        tags: ['a'],
+        config: '{}',
         ...texts('displayName groupName jobType notes commit jobProgram'),
       }),
       mutation('createRunFiles', { ...names, files: ['a'] }),
       mutation('notifyScriptableRunAlert', { ...names, ...texts('title text') }),
       mutation('createArtifact', {
-        ...{ ...names, aliases: [{ alias: 'a' }], tags: [{ tagName: 'a' }] },
+        ...names,
+        aliases: [{ alias: 'a' }],
+        tags: [{ tagName: 'a' }],
         ...texts('artifactTypeName artifactCollectionName clientID digest description metadata'),
       }),
       mutation('createArtifactFiles', { artifactFiles: [{ artifactID, name: 'a' }] }),

@@ -3,6 +3,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { checkImports } from './imports.ts'
 import { checkLinks } from './links.ts'
+import { checkPackedCode } from './packed-code.ts'
 import { checkPrettierIgnore } from './prettier-ignore.ts'
 import { checkTerms } from './terms.ts'
 
@@ -16,7 +17,9 @@ const sources = new Map(
   files.sort().map((file) => [file.replaceAll(path.sep, '/'), readFileSync(path.join(root, file), 'utf8')]),
 )
 
-const findings = [checkImports, checkPrettierIgnore, checkTerms].flatMap((check) => check(sources))
+const findings = [checkImports, checkPackedCode, checkPrettierIgnore, checkTerms].flatMap((check) =>
+  check(sources),
+)
 findings.push(...checkLinks(sources, (file) => existsSync(path.join(root, file))))
 for (const { file, line, message } of findings) console.error(`${file}:${line}: ${message}`)
 if (findings.length > 0) process.exitCode = 1

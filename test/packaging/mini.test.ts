@@ -79,7 +79,8 @@ describe('mini-submarine', needs.engine, () => {
   it('the all-in-one container prints its address and password, and serves the console and the CLI', async () => {
     const log = await start(runCommand, /shown only once/)
     expect(log).toContain('Console  https://localhost:7460')
-    const [first, fingerprint] = [/once:\s+(\S+)/.exec(log)?.[1], /CA +(\S+)/.exec(log)?.[1]]
+    const first = /once:\s+(\S+)/.exec(log)?.[1]
+    const fingerprint = /CA +(\S+)/.exec(log)?.[1]
     await sh(
       `echo '${first}' | ${inside} login localhost --trust-fingerprint ${fingerprint} --password-stdin`,
     )

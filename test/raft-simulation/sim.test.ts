@@ -16,7 +16,8 @@ test(
   { timeout: 60_000 },
   async () => {
     for (const seed of [7, 8]) {
-      const [first, second] = [await runSeed(seed, { hash: true }), await runSeed(seed, { hash: true })]
+      const first = await runSeed(seed, { hash: true })
+      const second = await runSeed(seed, { hash: true })
       expect(first.traceHash).toMatch(/^[0-9a-f]{64}$/)
       expect(second).toEqual(first)
       expect((await runSeed(seed + 100, { hash: true })).traceHash).not.toBe(first.traceHash)

@@ -96,7 +96,8 @@ function rows(figures: Figures): [string, string][] {
 }
 
 function comparison(mix: Mix): string[][] {
-  const [hosts, jobs] = [hostsFor(mix.gpus), generate(mix)]
+  const hosts = hostsFor(mix.gpus)
+  const jobs = generate(mix)
   const runs = [
     { name: 'first fit', policy: firstFit, jobs },
     { name: 'planner', policy: planner, jobs },

@@ -157,7 +157,8 @@ export class Meter {
     const frontSince = new Map<string, number>()
     let longest = 0
     for (const { job, submitted, started } of this.#records.values()) {
-      const [from, to] = [Math.max(submitted, frontSince.get(job.owner) ?? 0), started ?? this.#last]
+      const from = Math.max(submitted, frontSince.get(job.owner) ?? 0)
+      const to = started ?? this.#last
       longest = Math.max(longest, to - from)
       frontSince.set(job.owner, Math.max(from, to))
     }

@@ -10,7 +10,8 @@ import type { Policy } from './policies.ts'
 export function allocatedAtFullDemand(mix: Mix, policy: Policy): number {
   const rng = new Rng(mix.seed, 1)
   const lab = new Lab(hostsFor(mix.gpus).map((host) => ({ ...host, shared: true })))
-  let [requested, allocated] = [0, 0]
+  let requested = 0
+  let allocated = 0
   for (const job of generate({ ...mix, days: 1, load: 1 })) {
     if (requested >= mix.gpus) break
     if (job.tasks > 1) continue

@@ -165,7 +165,8 @@ function push(heap: ScheduledEvent[], one: ScheduledEvent): void {
   heap.push(one)
   for (let at = heap.length - 1; at > 0;) {
     const parent = (at - 1) >> 1
-    const [above, below] = [heap[parent], heap[at]]
+    const above = heap[parent]
+    const below = heap[at]
     if (!above || !below || !before(below, above)) return
     heap[parent] = below
     heap[at] = above
@@ -180,10 +181,12 @@ function pop(heap: ScheduledEvent[]): ScheduledEvent | undefined {
   heap[0] = last
   for (let at = 0; ;) {
     const left = 2 * at + 1
-    const [l, r] = [heap[left], heap[left + 1]]
+    const l = heap[left]
+    const r = heap[left + 1]
     if (!l) return first
     const least = r && before(r, l) ? left + 1 : left
-    const [above, below] = [heap[at], heap[least]]
+    const above = heap[at]
+    const below = heap[least]
     if (!above || !below || !before(below, above)) return first
     heap[at] = below
     heap[least] = above

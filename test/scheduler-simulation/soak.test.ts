@@ -42,7 +42,8 @@ function disturb(lab: Lab, rng: Rng, until: number): void {
 
 it('resource allocations stay consistent over a simulated day with preemption and cordoned nodes', () => {
   const rng = new Rng(11)
-  let [decisions, leaving] = [0, 0]
+  let decisions = 0
+  let leaving = 0
   const jobs = generate({ seed: 11, days, gpus, ...usualMix, load: 1.1, limited: 0.5 })
   const begun = Date.parse('2026-03-02T00:00:00Z')
   const until = begun + (jobs.at(-1)?.at ?? 0) * 1000 - 2 * 3600_000

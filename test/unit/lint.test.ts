@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { checkImports } from '../lint/imports.ts'
 import { checkLinks } from '../lint/links.ts'
+import { checkPackedCode } from '../lint/packed-code.ts'
 import { checkPrettierIgnore } from '../lint/prettier-ignore.ts'
 import type { Finding, Sources } from '../lint/sources.ts'
 import { checkTerms } from '../lint/terms.ts'
@@ -149,3 +150,16 @@ it('the linter allows turning Prettier off only for an approved list of data tab
     expect.stringMatching(/^cli\/a.ts:1: /),
   ])
 })
+
+it.each([
+  ['a.ts', 'const [a, b] = [x, y]', 1],
+  ['a.ts', 'let [a, b] = [x, y] as const', 1],
+  ['a.ts', 'f({ c, ...{ a, b } })', 1],
+  ['A.svelte', '<script lang="ts" generics="T extends A<B>">const [a, b] = [x, y]</script><p>Text</p>', 1],
+  ['a.ts', '[a, b] = [b, a]', 0],
+  ['a.ts', 'const [low, high] = [x, y].sort()', 0],
+  ['a.ts', 'const [first] = [...set]', 0],
+  ['a.ts', 'f({ ...(a && { a }), text: "...{ a }" })', 0],
+])('the linter counts code that avoids line breaks in %s: %s', (file, text, count) =>
+  expect(run(checkPackedCode, { [file]: text })).toHaveLength(count),
+)

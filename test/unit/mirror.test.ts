@@ -44,8 +44,14 @@ const approve = (id: string, approved = true) =>
 
 function repository(files: Record<string, string>, fields: Partial<HubSnapshot> = {}) {
   const snapshot: HubSnapshot = {
-    ...{ type: 'model', name: 'google-bert/bert', aliases: ['bert'], commit, refs: ['main'] },
-    ...{ private: false, omitted: [], ...fields },
+    type: 'model',
+    name: 'google-bert/bert',
+    aliases: ['bert'],
+    commit,
+    refs: ['main'],
+    private: false,
+    omitted: [],
+    ...fields,
   }
   const paths = Object.entries(files).map(
     ([path, text]) => [`${hubDirectory(snapshot)}/${path}`, text] as const,

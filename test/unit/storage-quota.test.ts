@@ -176,7 +176,8 @@ describe('pruning', () => {
     finished('live', 'ana', 3, await uploadTree(ana, { a: 'live', b: 'shared' }))
     finished('archived', 'ana', 3, await uploadTree(ana, { a: 'archived' }))
     archive('archived')
-    const [needed, before] = [blobs(), used('ana')]
+    const needed = blobs()
+    const before = used('ana')
     await uploadTree(ana, { a: 'unused', b: 'shared' })
     await upload(ana, 'interrupted')
     const freed = used('ana') - before

@@ -9,7 +9,8 @@ import { needs } from '../setup/needs.ts'
 
 describe("a task's git repository", needs.git, () => {
   let at: Awaited<ReturnType<typeof signedInCluster>>
-  let [project, task] = ['', '']
+  let project = ''
+  let task = ''
   const { signal } = new AbortController()
   beforeEach(async () => {
     at = await signedInCluster()

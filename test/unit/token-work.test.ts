@@ -46,7 +46,8 @@ const workOf = async (token: string, id: string) =>
 it('stops all that a leaked token started, also through a token that is gone, and nothing else', async () => {
   const ana = world.logIn('ana')
   const leaked = await createToken(ana, 'ci')
-  const [thief, environment] = [clientOf(leaked.token), { image: 'python:3.12' }]
+  const thief = clientOf(leaked.token)
+  const environment = { image: 'python:3.12' }
   await submit(ana, 'own')
   await submit(leaked.token, 'miner')
   const { id } = await submit(leaked.token, 'steps', {
@@ -98,7 +99,9 @@ it('stops all that a leaked token started, also through a token that is gone, an
 it('revokes a token by its name, unless several have that name', async () => {
   const ana = world.logIn('ana')
   const create = (name: string) => createToken(ana, name)
-  const [only, twin] = [await create('only'), await create('twin'), await create('twin')]
+  const only = await create('only')
+  const twin = await create('twin')
+  await create('twin')
   expect((await revoke(ana, ['only'])).stdout).toContain(`Revoked token ${only.id}`)
   expect((await revoke(ana, ['twin'])).stderr).toMatch(new RegExp(`Several tokens.*${twin.id}`))
 })
@@ -129,10 +132,8 @@ it.each([
 
 it('does not let a token that can only manage tokens stop work', async () => {
   const ana = world.logIn('ana')
-  const [{ id, token }, narrow] = [
-    await createToken(ana, 'ci'),
-    await createToken(ana, 'janitor', ['token:*']),
-  ]
+  const { id, token } = await createToken(ana, 'ci')
+  const narrow = await createToken(ana, 'janitor', ['token:*'])
   await submit(token, 'train')
   expect((await revoke(narrow.token, ['--stop', id])).stderr).toContain('does not allow experiment:stop')
   expect(active()).toEqual(['train'])
@@ -140,7 +141,8 @@ it('does not let a token that can only manage tokens stop work', async () => {
 
 it('no longer attributes an endpoint to a token after its owner has deployed it with another', async () => {
   const ana = world.logIn('ana')
-  const [old, rotated] = [await createToken(ana, 'old'), await createToken(ana, 'new')]
+  const old = await createToken(ana, 'old')
+  const rotated = await createToken(ana, 'new')
   const body = { command: 'serve {port}', environment: { image: 'llm' } }
   for (const { token } of [old, rotated])
     await clientOf(token).call('endpoints.put', { params: { endpoint: 'chat' }, body })
@@ -199,7 +201,8 @@ it('attributes an endpoint to a token that rolls it back or adds replicas, but n
 })
 
 it('still lists an endpoint after the thief has saved it with many tokens of another account', async () => {
-  const [ana, ben] = [world.logIn('ana'), world.logIn('ben')]
+  const ana = world.logIn('ana')
+  const ben = world.logIn('ben')
   const { id, token } = await createToken(ana, 'ci')
   await deploy(token, 'mine {port}')
   await clientOf(token).call('endpoints.share', {

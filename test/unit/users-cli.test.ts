@@ -100,7 +100,8 @@ describe('user, team and token commands', () => {
 
   it('the CLI shares an experiment, and `can-i` reports the resulting permissions', async () => {
     served.world.submit('exp-1', { owner: 'admin' })
-    const [admin, otto] = [as('admin'), as('otto')]
+    const admin = as('admin')
+    const otto = as('otto')
     const may = (action: string) => otto('account', 'can-i', action, 'experiment', 'exp-1')
     expect(await may('experiment:read')).toMatchObject({ code: 4, stdout: 'no\n' })
     expect(

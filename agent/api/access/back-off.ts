@@ -50,7 +50,8 @@ export class BackOff {
    */
   check(user: string, address: string, isKnown: () => boolean = () => false): void {
     this.#check(pairOf(user, address), 'Too many failed logins')
-    const [byAddress, byUser] = [`address\n${address}`, `user\n${user}`]
+    const byAddress = `address\n${address}`
+    const byUser = `user\n${user}`
     if (this.#waits(byAddress) <= 0 && this.#waits(byUser) <= 0) return
     if (isKnown()) return
     this.#check(byAddress, 'Too many failed logins from your address')

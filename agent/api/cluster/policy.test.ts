@@ -37,7 +37,8 @@ describe('container policy', () => {
   })
 
   it('allows updating the container policy while one of its rules names a deleted team', async () => {
-    const [system, service] = [{ kind: 'system' } as const, policy()]
+    const system = { kind: 'system' } as const
+    const service = policy()
     world.log.propose({ type: 'team.put', name: 'guests', change: {} }, system)
     const both = { ...nothing, mounts: [], root: ['team:guests'], host_network: ['team:guests'] }
     await service.set(admin, both)

@@ -42,7 +42,8 @@ const u32 = (...values: number[]) => u16(...values.flatMap((value) => [value & 0
 
 /** Writes an uncompressed ZIP file (PKWARE's APPNOTE.TXT, section 4.3). Names must be ASCII. */
 function zip(files: ReadonlyMap<string, Buffer>): Buffer {
-  const [zipVersion, january1980] = [20, 0x21]
+  const zipVersion = 20
+  const january1980 = 0x21
   let entries = Buffer.alloc(0)
   let directory = Buffer.alloc(0)
   for (const [path, data] of files) {

@@ -119,7 +119,8 @@ async function fetchCode(download: Download, code: Code): Promise<Code> {
       'extract',
       { source: await locate(download, url, named), sha256 },
       {
-        ...{ signal, onBytes },
+        signal,
+        onBytes,
         take: async (found, content) =>
           checked({
             ...code,
@@ -135,7 +136,8 @@ async function fetchCode(download: Download, code: Code): Promise<Code> {
     'git',
     { url, ref, login },
     {
-      ...{ signal, onBytes },
+      signal,
+      onBytes,
       async take({ commit, branch, directory, seconds }, content) {
         const upload = await store(download, content, Math.min(Math.abs(seconds) || 0, 2 ** 32) * 1e6)
         return checked({

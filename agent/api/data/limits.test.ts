@@ -41,7 +41,8 @@ test('rejects a directory downloaded from a URL if it contains a very long file 
 })
 
 test('leaves no timer running after a download from a URL is rejected', async () => {
-  const [set, clear] = [vi.spyOn(globalThis, 'setTimeout'), vi.spyOn(globalThis, 'clearTimeout')]
+  const set = vi.spyOn(globalThis, 'setTimeout')
+  const clear = vi.spyOn(globalThis, 'clearTimeout')
   await expect(new DownloadService(deps).fetch(admin, { artifact: 's3://a/b' })).rejects.toThrow('No storage')
   const timer: unknown = set.mock.results[set.mock.calls.findIndex(([, ms]) => ms === 2 * 3600_000)]?.value
   expect(clear.mock.calls.some(([cleared]) => cleared === timer)).toBe(true)

@@ -7,7 +7,8 @@ import { namedStorage } from './named-storage.ts'
 
 /** Resolves the URL of a directory that agents write to with the actor's credentials. */
 export function targetOf(state: State, actor: Actor, url: string, named: string | undefined) {
-  const [user, { type, key }] = [userOf(actor), locationOf(url)]
+  const user = userOf(actor)
+  const { type, key } = locationOf(url)
   if (type === 'http' || type === 'path')
     throw new ProblemError('invalid_spec', `${url} is not on a storage.`, {
       hint: 'Use an s3://, hdfs://, abfs:// or nfs:// URL.',

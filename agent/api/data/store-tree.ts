@@ -73,7 +73,8 @@ export async function storeDirectory(
   { signal, mtime_us }: { signal: AbortSignal; mtime_us?: number },
 ): Promise<Tree> {
   const entries: TreeEntry[] = []
-  let [bytes, nameBytes] = [0, 0]
+  let bytes = 0
+  let nameBytes = 0
   for await (const entry of listTree(root, { signal, skipSpecial: true })) {
     const mode = entry.type === 'file' && !(entry.mode & 0o100) ? 0o644 : 0o755
     entries.push({ ...entry, mode, mtime_us: mtime_us ?? entry.mtime_us })
@@ -103,7 +104,8 @@ async function* inPieces(
   chunks: AsyncIterable<Uint8Array>,
   size: number,
 ): AsyncGenerator<Uint8Array<ArrayBuffer>> {
-  let [pending, bytes] = [[] as Uint8Array[], 0]
+  let pending = [] as Uint8Array[]
+  let bytes = 0
   for await (const chunk of chunks) {
     pending.push(chunk)
     for (bytes += chunk.length; bytes >= size; bytes -= size) {

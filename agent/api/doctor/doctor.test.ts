@@ -35,7 +35,8 @@ async function clusterWith(...hosts: string[]) {
 
 describe('the doctor', () => {
   it("fails a node certificate that expires soon or lacks the node's address", async () => {
-    const [ca, { request }] = [await createCa('lab'), await createKeyAndRequest()]
+    const ca = await createCa('lab')
+    const { request } = await createKeyAndRequest()
     const pem = await signNode({ ca, request, cluster: 'c', member: 1, name: 'gpu-1', hosts: ['10.0.0.5'] })
     const now = Date.now()
     for (const host of ['10.0.0.5', 'gpu-1']) expect(judgeCertificate(pem, host, now).status).toBe('passed')

@@ -103,7 +103,8 @@ export class TestJobs {
     const { cluster } = this.#deps
     const id = newId(Date.now(), 'check')
     try {
-      const [spec, owner] = [await this.#specOf(job), userOf(this.#actor)]
+      const spec = await this.#specOf(job)
+      const owner = userOf(this.#actor)
       await cluster.propose({ type: 'workload.create', kind: 'check', id, spec, owner }, system)
       const finding = await this.#wait(id, job)
       if (!finding) return await this.#resultOf<T>(id, job)
@@ -118,17 +119,16 @@ export class TestJobs {
   }
 
   async #specOf({ nodes, gpus, software, env, command, resources, seconds }: Job) {
-    const [deps, actor] = [this.#deps, this.#actor]
+    const deps = this.#deps
+    const actor = this.#actor
     const spec = await readSpec(deps.cluster, actor, {
-      ...{
-        name: 'doctor',
-        image: software.image,
-        env,
-        command,
-        resources,
-        timeout: `${seconds}s`,
-        priority: 'low',
-      },
+      name: 'doctor',
+      image: software.image,
+      env,
+      command,
+      resources,
+      timeout: `${seconds}s`,
+      priority: 'low',
       ...(nodes.length > 1 && { type: 'distributed-pytorch', nodes: nodes.length }),
     })
     const constraints: Constraint[] = [onNodes(nodes)]

@@ -76,9 +76,28 @@ function nodeStatus(cluster: Cluster, row: NodeRow) {
     return { index, model, compute_capability, driver, cuda, bus_id, numa, links, ...state }
   })
   return {
-    ...{ id, name, address, role, liveness, cordoned: !!row.cordon, allocatable, allocated, tasks },
-    ...{ agent_version, node_version, os, kernel, arch, cpu, memory, docker, runtimes, gpus },
-    ...{ disk_free: usage?.disk_free, memory_used: usage?.memory_used, load1: usage?.load1 },
+    id,
+    name,
+    address,
+    role,
+    liveness,
+    cordoned: !!row.cordon,
+    allocatable,
+    allocated,
+    tasks,
+    agent_version,
+    node_version,
+    os,
+    kernel,
+    arch,
+    cpu,
+    memory,
+    docker,
+    runtimes,
+    gpus,
+    disk_free: usage?.disk_free,
+    memory_used: usage?.memory_used,
+    load1: usage?.load1,
     faults: [...(view.faults ?? []), ...(view.network_gaps ?? [])],
   }
 }

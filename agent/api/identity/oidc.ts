@@ -171,7 +171,8 @@ async function discover({ settings, secret }: OidcAccess): Promise<client.Config
 
 /** Uses the client authentication method that the provider supports, preferring Basic. */
 function authentication(secret: string): client.ClientAuth {
-  const [basic, post] = [client.ClientSecretBasic(secret), client.ClientSecretPost(secret)]
+  const basic = client.ClientSecretBasic(secret)
+  const post = client.ClientSecretPost(secret)
   return (server, ...rest) => {
     const methods = server.token_endpoint_auth_methods_supported ?? ['client_secret_basic']
     const usesPost = !methods.includes('client_secret_basic') && methods.includes('client_secret_post')

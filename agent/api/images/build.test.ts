@@ -160,7 +160,8 @@ test.each([
 })
 
 test("skips a built image's stored layers, and never accepts another layer of the same size for one", async () => {
-  const [base, twin] = [layerOf('a'.repeat(2 ** 20)), layerOf('b'.repeat(2 ** 20))]
+  const base = layerOf('a'.repeat(2 ** 20))
+  const twin = layerOf('b'.repeat(2 ** 20))
   const store = (...layers: Buffer[]) =>
     services.images.import(
       ana,

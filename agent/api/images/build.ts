@@ -23,7 +23,8 @@ export async function submitImageBuild(
   authorize(actor, 'image:create')
   authorize(actor, 'experiment:create')
   await cluster.barrier()
-  const [state, owner] = [cluster.state(), userOf(actor)]
+  const state = cluster.state()
+  const owner = userOf(actor)
   const { context, resources, queue, constraints, timeout, ...recipe } = input
   checkImageAction(state, 'dockerfile', owner)
   checkPrefix(state, actor, recipe.name, 'build')

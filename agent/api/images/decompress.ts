@@ -55,7 +55,8 @@ export async function* decompressed(
 
 async function* decoded(raw: AsyncIterable<Buffer>, format: Compression): AsyncGenerator<Buffer> {
   const { input, output, succeeded, stop } = decoderFor(format)
-  let [read, written] = [0, 0]
+  let read = 0
+  let written = 0
   let sourceError: Error | undefined
   async function* counted() {
     try {

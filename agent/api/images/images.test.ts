@@ -24,7 +24,8 @@ const list = async (imported = false) =>
 const onNodes = (image: Image | undefined) =>
   image?.nodes.map(({ engine, layers }) => `${engine ? 'E' : '-'}${layers ? 'L' : '-'}`)
 
-const [base, tool] = [layerOf('base'), layerOf('tool')]
+const base = layerOf('base')
+const tool = layerOf('tool')
 
 describe('image import', () => {
   it('imports a `docker save` archive in which two images share a layer', async () => {

@@ -9,7 +9,9 @@ const KiB = 1024
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const bob = { ...ana, name: 'bob' }
 const layer = () => tarOf({ data: randomBytes(100 * KiB) })
-const [base, one, two] = [layer(), layer(), layer()]
+const base = layer()
+const one = layer()
+const two = layer()
 
 let world: World
 let services: Services

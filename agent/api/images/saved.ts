@@ -32,7 +32,8 @@ export async function ofSaved(archive: Archive, entries: z.output<typeof Saved>)
   const found: Contained[] = []
   for (const { config, repotags, layers: paths } of entries) {
     const about = await archive.json(config, Config)
-    const [ids, count] = [about.rootfs.diff_ids ?? [], paths?.length ?? 0]
+    const ids = about.rootfs.diff_ids ?? []
+    const count = paths?.length ?? 0
     if (ids.length !== count)
       throw notAnArchive(`${config} lists ${ids.length} layers, but the manifest has ${count}`)
     const layers: BlobReference[] = []

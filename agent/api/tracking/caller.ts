@@ -40,7 +40,8 @@ export function callerOf(state: State, actor: Actor, action: Action): Caller {
 }
 
 function taskCaller(state: State, actor: Extract<Actor, { kind: 'task' }>): Caller | undefined {
-  const [task, workload] = [state.tasks.get(actor.task), state.workloads.get(actor.workload)]
+  const task = state.tasks.get(actor.task)
+  const workload = state.workloads.get(actor.workload)
   const owner = workload && userActorOf(state, workload.owner)
   if (!task || !owner || workload.build || workload.runs_as) return undefined
   const { spec, session, replica } = workload

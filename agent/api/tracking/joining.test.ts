@@ -47,7 +47,8 @@ const own = (key: string, value: number) => api.runs.log(task, 'self', { metrics
 
 /** Starts a run as a client does, which goes on using the ID that it has chosen. */
 async function start(logger: RunLogger, options: { project?: string; name?: string; parent?: string } = {}) {
-  const [caller, id] = [api.runs.writer(task, logger), idFrom(String(started++))]
+  const caller = api.runs.writer(task, logger)
+  const id = idFrom(String(started++))
   const project = await ensureProject(api.mlflow.deps, caller, options.project)
   const fields: Field[] = options.parent ? [['tag', parentTag, options.parent]] : []
   const run = await api.runs.start(
@@ -132,7 +133,8 @@ it('joins one of several parallel runs only by its name', async () => {
 })
 
 it('stores a parameter of two loggers once, unless their values differ', async () => {
-  const [wandb, mlflow] = [await start('wandb'), await start('mlflow')]
+  const wandb = await start('wandb')
+  const mlflow = await start('mlflow')
   await wandb.set(['config', 'amp', 'true'], ['config', 'lr', '0.1'], ['config', 'size', '1'])
   await mlflow.set(['param', 'amp', 'True'], ['param', 'lr', '0.2'], ['param', 'eps', '1e-08'])
   await wandb.set(['config', 'eps', '1e-8'], ['config', 'size', '2'], ['config', 'amp', 'true'])
@@ -165,7 +167,8 @@ it("finds a run in the experiment where MLflow's client started it", async () =>
 })
 
 it("applies wandb's x axis only to its own metrics", async () => {
-  const [wandb, mlflow] = [await start('wandb'), await start('mlflow')]
+  const wandb = await start('wandb')
+  const mlflow = await start('mlflow')
   await wandb.set(['tag', `${xAxisTag}*`, 'epoch'])
   for (const key of ['epoch', 'loss']) await wandb.log(key, 1)
   await mlflow.log('epoch', 1, 100)

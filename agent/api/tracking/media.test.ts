@@ -141,7 +141,8 @@ describe('media in event files', () => {
     expect(steps).toEqual([1, 2])
     const file = await api.runFiles.download(admin, id, 'files' in media ? (media.files[0]?.path ?? '') : '')
     expect([file.bytes, await keys()]).toEqual([large.length, ['image sample']])
-    const [before, uploads] = [await usage(), vi.spyOn(api.runFiles, 'upload')]
+    const before = await usage()
+    const uploads = vi.spyOn(api.runFiles, 'upload')
     await collect(records)
     expect([await usage(), uploads.mock.calls.length]).toEqual([before, 0])
   })

@@ -40,7 +40,8 @@ export class RunMediaService {
 
   async entries(actor: Actor, { runs, ...query }: MediaRequest): Promise<{ items: RunMedia[] }> {
     const found = await this.#queries.read(actor, 'media', await this.#idsOf(actor, runs), query)
-    const [limit, each] = [pLimit(8), Math.floor(mostTexts / runs.length)]
+    const limit = pLimit(8)
+    const each = Math.floor(mostTexts / runs.length)
     const items = found.map(async ({ run, steps, entries }) => {
       if (!entries.some(textPathOf)) return { run, steps, entries }
       return {

@@ -320,7 +320,8 @@ describe('attacks by a member', () => {
   })
 
   it('retains a model in a private project when an admin purges its source run', async () => {
-    const [source_run, caller] = [await logged('a'), api.runs.writer(ana)]
+    const source_run = await logged('a')
+    const caller = api.runs.writer(ana)
     const project = await ensureProject(api.mlflow.deps, caller, 'private')
     const id = await api.runs.start(caller, project, { kind: 'model', source_run })
     await share()

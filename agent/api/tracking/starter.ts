@@ -133,8 +133,15 @@ export class RunStarter {
     this.#checkProject(caller, project)
     const name = start.name || (job ? runNameOf(job) : `${kind}-${id.slice(-6)}`)
     const run = {
-      ...{ id, kind, project: project.status.number, owner: user.name },
-      ...{ name, status, start_time, source_run, job: job ? jobOf(job) : null },
+      id,
+      kind,
+      project: project.status.number,
+      owner: user.name,
+      name,
+      status,
+      start_time,
+      source_run,
+      job: job ? jobOf(job) : null,
     }
     await this.#write(caller, { type: 'create', run, fields })
     return id

@@ -19,11 +19,16 @@ export function runView(state: State, { user }: Caller, run: StoredRun): Run {
   const record = (some: StoredRun['fields'] = []) =>
     Object.fromEntries(some.map(({ key, value }) => [key, value]))
   return {
-    ...{ id, project: projectByNumber(state, run.project)?.id ?? '', name, owner },
+    id,
+    project: projectByNumber(state, run.project)?.id ?? '',
+    name,
+    owner,
     status: run.status as RunStatus,
     reason: mayReadLog ? reason : withoutLogQuotes(reason),
     deleted: run.deleted_at !== null,
-    ...{ start_time, end_time, job },
+    start_time,
+    end_time,
+    job,
     params: record(fields.param),
     tags: record(fields.tag),
     metrics: Object.fromEntries(run.metrics),

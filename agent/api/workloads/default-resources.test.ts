@@ -90,7 +90,8 @@ test("a queue's defaults per GPU apply up to the node's capacity, and also to a 
 })
 
 test("endpoints, and sessions without a size, get their GPU's share of the node", async () => {
-  const [resources, owner] = [{ gpu: 1 }, 'admin']
+  const resources = { gpu: 1 }
+  const owner = 'admin'
   const cpusOf = async (input: object) =>
     (await sessionSpec(world.deps(), admin, { id: 's', owner }, SessionInput.parse(input))).spec.roles['lab']
       ?.resources.cpu

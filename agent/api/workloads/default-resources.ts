@@ -136,7 +136,8 @@ function quotaPerGpu({ state, spec, owner }: Submission, kind: Kind): { most: nu
   )
   const counts = [...state.nodes.values()].map(({ gpus }) => gpus.length)
   const total = counts.reduce((sum, count) => sum + count, 0)
-  let [most, fair] = [Infinity, Infinity]
+  let most = Infinity
+  let fair = Infinity
   for (const subject of subjectsOf(payersFor(state, { owner, spec }))) {
     const limits = quotaOf(state, subject)?.limits
     const limit = limits?.[kind] ?? Infinity

@@ -70,7 +70,8 @@ export class Downsampler {
 function halved(buckets: readonly Bucket[]): Bucket[] {
   const joined: Bucket[] = []
   for (let at = 0; at < buckets.length; at += 2) {
-    const [a, b] = [buckets[at], buckets[at + 1]]
+    const a = buckets[at]
+    const b = buckets[at + 1]
     if (a) joined.push(b ? join(a, b) : a)
   }
   return joined

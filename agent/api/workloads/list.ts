@@ -54,7 +54,10 @@ export async function listExperiments(
     next_page_token: after === undefined ? null : writeToken({ version: resource_version, after }),
     resource_version,
   })
-  let [bytes, scanned, sincePause, lastSeen] = [0, 0, 0, '']
+  let bytes = 0
+  let scanned = 0
+  let sincePause = 0
+  let lastSeen = ''
   for await (const { row, state, isArchived, isMeant } of candidates(
     cluster,
     actor,

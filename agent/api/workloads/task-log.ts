@@ -196,7 +196,8 @@ class Idle {
 
 function lineOf(task: string, attempt: number, { next, value, live }: StreamRecord): LogLine {
   if (!live) return { task, attempt, offset: next, ...rowOf(value as LogRecord) }
-  const [time, rows] = [new Date().toISOString(), (value as LogRecord[]).map(rowOf)]
+  const time = new Date().toISOString()
+  const rows = (value as LogRecord[]).map(rowOf)
   return { task, attempt, offset: next, time, stream: 'stdout', text: '', live: rows }
 }
 

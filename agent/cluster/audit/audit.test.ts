@@ -166,7 +166,8 @@ describe('the audit log', () => {
   })
 
   it('continues the same audit log on a replica restored from a snapshot', async () => {
-    const [log, other] = [await machine('a'), await machine('b')]
+    const log = await machine('a')
+    const other = await machine('b')
     run(log, createCluster, system)
     run(log, submit('e1'))
     await log.flush(log.applied, [], false)

@@ -112,7 +112,8 @@ test('a joining node sends the join secret and receives its certificate', async 
 })
 
 test('a node sends no join request to a cluster that does not match its join token', async () => {
-  const [ca, other] = [await createCa('lab'), await createCa('lab')]
+  const ca = await createCa('lab')
+  const other = await createCa('lab')
   const impostor = await agent(other, admitting(other))
   await expect(requestJoin(tokenFor(ca, impostor), await joiner(), oneRound)).rejects.toMatchObject({
     code: 'bad_credentials',
@@ -121,7 +122,8 @@ test('a node sends no join request to a cluster that does not match its join tok
 })
 
 test('sends no join request to a server whose certificate the CA did not sign', async () => {
-  const [ca, other] = [await createCa('lab'), await createCa('lab')]
+  const ca = await createCa('lab')
+  const other = await createCa('lab')
   // The CA certificate is public, so an attacker can append it to any chain.
   const impostor = await agent(other, admitting(other), { chain: `\n${other.cert}\n${ca.cert}` })
   await expect(requestJoin(tokenFor(ca, impostor), await joiner(), oneRound)).rejects.toThrow()
@@ -181,7 +183,8 @@ test('a joining node waits longer for a busy cluster, and then says what to chec
 test('a joining node tries no other address after its join token is rejected', async () => {
   const ca = await createCa('lab')
   const used = new ProblemError('bad_credentials', 'the token was used', { hint: 'make a new one' })
-  const [one, two] = [await agent(ca, () => problem(used)), await agent(ca, admitting(ca))]
+  const one = await agent(ca, () => problem(used))
+  const two = await agent(ca, admitting(ca))
   await expect(requestJoin(tokenFor(ca, one, two), await joiner())).rejects.toMatchObject({
     code: 'bad_credentials',
     message: 'the token was used',
@@ -191,7 +194,8 @@ test('a joining node tries no other address after its join token is rejected', a
 })
 
 test('rejects a join reply whose certificate has the wrong member, cluster or CA', async () => {
-  const [ca, other] = [await createCa('lab'), await createCa('lab')]
+  const ca = await createCa('lab')
+  const other = await createCa('lab')
   for (const wrong of [{ member: 6 }, { cluster: 'c2' }, { signer: other }, { ca: other.cert }]) {
     const one = await agent(ca, admitting(ca, wrong))
     await expect(requestJoin(tokenFor(ca, one), await joiner(), oneRound)).rejects.toThrow(

@@ -143,7 +143,9 @@ export const templateRoutes = routesOf(
     return {
       experimentTemplateId: id,
       experimentTemplateSpec: {
-        ...{ name, author, description },
+        name,
+        author,
+        description,
         parameters: parameters.map((one) => ({
           name: one.name,
           description: one.description ?? null,

@@ -35,13 +35,13 @@ function view({ id, state, spec, created_at, started_at, finished_at }: Experime
   )
   const roles = Object.fromEntries(inputs.map(([name, role]) => [name, omitFields(role, shared)]))
   return {
-    ...{ experimentId: id, uid: id, status: statuses[state] },
-    ...{
-      acceptedTime: created_at,
-      createdTime: created_at,
-      runningTime: started_at,
-      finishedTime: finished_at,
-    },
+    experimentId: id,
+    uid: id,
+    status: statuses[state],
+    acceptedTime: created_at,
+    createdTime: created_at,
+    runningTime: started_at,
+    finishedTime: finished_at,
     spec: specView({ ...spec, ...pickFields(first ?? {}, shared), roles }, id),
   }
 }

@@ -21,9 +21,12 @@ const nodeView = ({ name, address, liveness, allocatable, allocated }: Node) => 
     STATUS: liveness === 'ready' ? 'ONLINE' : 'OFFLINE',
     SERVER_HOST: address.replace(/:\d+$/, ''),
     SERVER_PORT: Number(address.split(':').at(-1)),
-    ...{ CPU_CAPACITY: Math.round((allocatable?.cpu ?? 0) * 100), CPU_USED: Math.round(allocated.cpu * 100) },
-    ...{ MEMORY_CAPACITY: allocatable?.memory ?? 0, MEMORY_USED: allocated.memory },
-    ...{ GPU_CAPACITY: allocatable?.gpu ?? 0, GPU_USED: allocated.gpu },
+    CPU_CAPACITY: Math.round((allocatable?.cpu ?? 0) * 100),
+    CPU_USED: Math.round(allocated.cpu * 100),
+    MEMORY_CAPACITY: allocatable?.memory ?? 0,
+    MEMORY_USED: allocated.memory,
+    GPU_CAPACITY: allocatable?.gpu ?? 0,
+    GPU_USED: allocated.gpu,
   },
 })
 

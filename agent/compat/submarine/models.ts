@@ -43,24 +43,28 @@ const toTags = (tags: string[] = []) => Object.fromEntries(tags.map((tag) => [ta
 const toRef = ({ name, version }: VersionRef) => ({ model: name, version: String(version) })
 
 const modelView = ({ actor }: Context, { id, card, tags, created_at, updated_at }: Model) => ({
-  ...{ modelId: id, name: nameFor(actor, id), description: card, tags: Object.keys(tags) },
-  ...{ creationTime: created_at, lastUpdatedTime: updated_at },
+  modelId: id,
+  name: nameFor(actor, id),
+  description: card,
+  tags: Object.keys(tags),
+  creationTime: created_at,
+  lastUpdatedTime: updated_at,
 })
 
 function versionView({ actor }: Context, { model, version, description, source, ...one }: ModelVersion) {
   const { [datasetTag]: dataset = null, ...tags } = one.tags
   const id = `${model}@${version}`
   return {
-    ...{
-      id,
-      modelVersionId: id,
-      name: nameFor(actor, model),
-      version,
-      description,
-      dataset,
-      tags: Object.keys(tags),
-    },
-    ...{ currentStage: one.stage, creationTime: one.created_at, lastUpdatedTime: one.created_at },
+    id,
+    modelVersionId: id,
+    name: nameFor(actor, model),
+    version,
+    description,
+    dataset,
+    tags: Object.keys(tags),
+    currentStage: one.stage,
+    creationTime: one.created_at,
+    lastUpdatedTime: one.created_at,
     userId: one.created_by.replace(/^user:/, ''),
     experimentId: source.kind === 'experiment' ? source.experiment : null,
     modelType: one.format === 'torchscript' ? 'pytorch' : one.format,

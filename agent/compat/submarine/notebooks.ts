@@ -18,7 +18,12 @@ const statuses: Record<Session['state'], string> = {
 function view({ cluster }: Context, { id, name, owner, state, reason, created_at }: Session) {
   const [role] = Object.values(cluster.state().workloads.get(id)?.spec.roles ?? {})
   return {
-    ...{ notebookId: id, uid: id, name, url: '/notebooks', createdTime: created_at, deletedTime: null },
+    notebookId: id,
+    uid: id,
+    name,
+    url: '/notebooks',
+    createdTime: created_at,
+    deletedTime: null,
     status: statuses[state],
     reason: reason?.message ?? null,
     spec: {

@@ -97,7 +97,11 @@ export async function put<K extends KindName>(
 
 export const envelope = (result: unknown = null, code = 200, message: string | null = null) => ({
   status: STATUS_CODES[code]?.toUpperCase().replaceAll(' ', '_'),
-  ...{ code, success: code === 200, message, result, attributes: {} },
+  code,
+  success: code === 200,
+  message,
+  result,
+  attributes: {},
 })
 
 export function errorEnvelope({ status, message, errors, hint }: ProblemError) {

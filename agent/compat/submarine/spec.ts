@@ -13,12 +13,21 @@ const Values = optional(z.record(z.string(), Scalar))
 const unsupported = (advice: string) => z.never(`is not supported; ${advice}`)
 
 export const EnvironmentSpec = z.object({
-  ...{ name: Text, description: Text, image: Text, dockerImage: Text },
+  name: Text,
+  description: Text,
+  image: Text,
+  dockerImage: Text,
   kernelSpec: optional(
     z.object({
-      ...{ name: Text, channels: Texts, condaDependencies: Texts, pipDependencies: Texts },
+      name: Text,
+      channels: Texts,
+      condaDependencies: Texts,
+      pipDependencies: Texts,
       // These fields of a run's kernel are our additions.
-      ...{ file: optional(RunKernel.shape.file), extras: Texts, groups: Texts, with: Texts },
+      file: optional(RunKernel.shape.file),
+      extras: Texts,
+      groups: Texts,
+      with: Texts,
       python: Text,
       asOf: Text,
     }),
@@ -27,13 +36,20 @@ export const EnvironmentSpec = z.object({
 type EnvironmentSpec = z.output<typeof EnvironmentSpec>
 
 export const PodSpec = z.object({
-  ...{ envVars: Values, resources: optional(z.string().max(1000)), resourceMap: Values },
-  ...{ cpu: optional(Scalar), memory: optional(Scalar), gpu: optional(Scalar) },
+  envVars: Values,
+  resources: optional(z.string().max(1000)),
+  resourceMap: Values,
+  cpu: optional(Scalar),
+  memory: optional(Scalar),
+  gpu: optional(Scalar),
 })
 
 export const ExperimentSpec = z.object({
   meta: z.object({
-    ...{ name: z.string(), cmd: Text, envVars: Values, tags: Texts },
+    name: z.string(),
+    cmd: Text,
+    envVars: Values,
+    tags: Texts,
     framework: optional(
       z
         .string()
@@ -120,7 +136,10 @@ export function toExperiment({ meta, environment, spec, code }: z.output<typeof 
     env: task.envVars,
   })
   return {
-    ...{ name: meta.name, tags: meta.tags, command: meta.cmd, env: meta.envVars },
+    name: meta.name,
+    tags: meta.tags,
+    command: meta.cmd,
+    env: meta.envVars,
     // XGBoost has the same roles and rendezvous variables as PyTorch.
     type: meta.framework && (meta.framework === 'tensorflow' ? 'distributed-tf' : 'distributed-pytorch'),
     ...toEnvironment(environment),
@@ -159,10 +178,15 @@ const Role = z.object({
   environment: ifValid(
     z.union([z.string().transform((name) => ({ name, image: null })), z.object({ image: z.string() })]),
   ),
-  ...{ command: ifValid(Text), env: ifValid(Values), resources: ifValid(Values) },
+  command: ifValid(Text),
+  env: ifValid(Values),
+  resources: ifValid(Values),
 })
 const Viewable = Role.extend({
-  ...{ name: ifValid(Text), type: ifValid(Text), tags: ifValid(Texts), kernel: ifValid(RunKernel) },
+  name: ifValid(Text),
+  type: ifValid(Text),
+  tags: ifValid(Texts),
+  kernel: ifValid(RunKernel),
   code: ifValid(z.object({ sync_mode: z.literal('git'), url: Text, ref: Text })),
   roles: ifValid(z.record(z.string(), Role)),
 })

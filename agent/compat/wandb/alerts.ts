@@ -29,7 +29,9 @@ export class Alerts {
     const { deps, runs, caller } = context
     const { entityName, projectName, runName, title, text, severity, waitDuration } = parse(Alert, input)
     const run = await runs.load(caller, runIdOf(placeOf(caller, entityName, projectName), runName))
-    const [owner, time, subject] = [caller.user.name, now(context), `${run.id} ${title}`]
+    const owner = caller.user.name
+    const time = now(context)
+    const subject = `${run.id} ${title}`
     const media = { type: 'text', text: `${severity}: ${text}` } as const
     await runs.appendMedia(caller, run.id, [
       { key: `alerts/${title}`, step: progressOf(run).step, time, media },

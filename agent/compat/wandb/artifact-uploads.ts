@@ -107,7 +107,10 @@ async function startArtifact(context: Context, id: string, given: z.output<typeo
   const directory =
     type === 'run_table' ? tableDirectory(caller.user.name, given.clientID) : `artifacts/${name}/v${version}`
   const description: Description = {
-    ...{ ...place, type, version, digest: given.digest },
+    ...place,
+    type,
+    version,
+    digest: given.digest,
     description: given.description ?? null,
     metadata: given.metadata ?? null,
     aliases: given.aliases?.map(({ alias }) => alias) ?? [],

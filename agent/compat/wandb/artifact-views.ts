@@ -23,7 +23,8 @@ const checkReader = ({ deps, actor }: Context) => void callerOf(deps.cluster.sta
 
 export function artifactView(context: Context, artifact: Artifact) {
   const { row, files } = artifact
-  const [id, createdAt] = [encodeId(row.id), new Date(row.start_time).toISOString()]
+  const id = encodeId(row.id)
+  const createdAt = new Date(row.start_time).toISOString()
   const collection = { __typename: 'ArtifactSequence', id, name: row.name, project: projectView(artifact) }
   const aliases = [...artifact.aliases, `v${artifact.version}`].map((alias) => ({
     id: alias,
@@ -35,10 +36,17 @@ export function artifactView(context: Context, artifact: Artifact) {
     node: { name, directUrl: context.links.download(files.run, files.prefix + name) },
   })
   return {
-    ...{ id, createdAt, updatedAt: createdAt, aliases },
-    ...{ description: artifact.description, metadata: artifact.metadata },
-    ...{ digest: artifact.digest, digestAlgorithm: 'MANIFEST_MD5', commitHash: row.id.slice(2, 22) },
-    ...{ ttlDurationSeconds: -2, ttlIsInherited: false },
+    id,
+    createdAt,
+    updatedAt: createdAt,
+    aliases,
+    description: artifact.description,
+    metadata: artifact.metadata,
+    digest: artifact.digest,
+    digestAlgorithm: 'MANIFEST_MD5',
+    commitHash: row.id.slice(2, 22),
+    ttlDurationSeconds: -2,
+    ttlIsInherited: false,
     artifactSequence: collection,
     artifactCollection: collection,
     versionIndex: artifact.version,

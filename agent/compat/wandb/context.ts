@@ -91,7 +91,8 @@ const teamTitles = ({ entity, project }: Place) => [project, `${entity}/${projec
  * team's project is the oldest with that name. Its title and sharing can change, and would let a member redirect others.
  */
 export function findProject({ deps, caller }: Context, place: Place): ProjectRow | undefined {
-  const [state, { entity, project }] = [deps.tracking.state(), place]
+  const state = deps.tracking.state()
+  const { entity, project } = place
   const isOwn = entity === caller.user.name || isTeamOf(caller, entity)
   const isOtherUser = !isOwn && isOrWasUser(state, entity)
   const isOtherTeam = !isOwn && !isOtherUser && state.teams.has(entity)

@@ -26,7 +26,10 @@ import { rootValue, typeDefinitions } from './schema.ts'
 const schema = buildSchema(typeDefinitions)
 /** The other rules add nothing to what execution checks, and some take quadratic time. */
 const rules = [FieldsOnCorrectTypeRule, KnownArgumentNamesRule, KnownTypeNamesRule]
-const [mostTokens, mostFields, mostLevels, mostAliases] = [2000, 250, 14, 4]
+const mostTokens = 2000
+const mostFields = 250
+const mostLevels = 14
+const mostAliases = 4
 /** Introspection through these fields is recursive. Clients ask only for the names of fields. */
 const recursive = new Set(['__schema', 'type', 'interfaces', 'possibleTypes'])
 /** A query can have one of these, so it cannot ask for the history of every run in a list. */
@@ -140,7 +143,8 @@ function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): Set<st
       one.kind === Kind.FRAGMENT_DEFINITION ? [[one.name.value, one] as const] : [],
     ),
   )
-  let [fields, aliases] = [0, 0]
+  let fields = 0
+  let aliases = 0
   const lists = new Set<string>()
   const count = (set: SelectionSetNode | undefined, level: number) => {
     for (const one of set?.selections ?? []) {

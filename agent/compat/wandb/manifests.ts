@@ -7,7 +7,8 @@ import { parseUntrustedJson } from '../../../contract/api/untrusted-json.ts'
 import type { RunHeader } from '../../tracking/sqlite/runs.ts'
 
 export const manifestName = 'wandb_manifest.json'
-const [mostBytes, mostFiles] = [16 * 1024 ** 2, 100_000]
+const mostBytes = 16 * 1024 ** 2
+const mostFiles = 100_000
 
 export interface ManifestEntry {
   readonly name: string

@@ -235,7 +235,8 @@ export class RowWriter {
       const [, logged = '', extreme] = /^(.*)\.(min|max)$/.exec(key) ?? []
       const value =
         (this.#logged.has(logged) ? metrics.get(logged)?.[extreme as 'min' | 'max'] : undefined) ?? given
-      const [number, stored] = [numberOf(value), metrics.get(key)]
+      const number = numberOf(value)
+      const stored = metrics.get(key)
       if (number === undefined && !isObject(value))
         tags.push(['tag', `summary.${name}`, textOf(value).slice(0, 1000)])
       else if (number === undefined ? isLast : String(stored?.last) !== String(number))

@@ -47,8 +47,11 @@ type RunUpdate = z.output<typeof RunUpdate>
 export const FileNames = z.array(z.string().max(5000)).max(10_000)
 
 export const projectView = ({ entity, project }: Place) => ({
-  ...{ id: `${entity}/${project}`, internalId: `${entity}/${project}`, name: project },
-  ...{ entityName: entity, entity: { id: entity, name: entity } },
+  id: `${entity}/${project}`,
+  internalId: `${entity}/${project}`,
+  name: project,
+  entityName: entity,
+  entity: { id: entity, name: entity },
 })
 
 /** Answers `upsertBucket`, which the client sends at the start and whenever the config or a name changes. */
@@ -156,10 +159,8 @@ function syncFields(internal: unknown): Field[] {
 function axisTags(internal: unknown): Field[] {
   const metrics = isObject(internal) && Array.isArray(internal.m) ? internal.m.slice(0, mostParams) : []
   return metrics.filter(isObject).flatMap((metric): Field[] => {
-    const [name, axis] = [
-      metric[1] ?? metric[2],
-      metric[4] ?? (metrics[(numberOf(metric[5]) ?? 0) - 1] as Json | undefined)?.[1],
-    ]
+    const name = metric[1] ?? metric[2]
+    const axis = metric[4] ?? (metrics[(numberOf(metric[5]) ?? 0) - 1] as Json | undefined)?.[1]
     if (typeof name !== 'string' || typeof axis !== 'string' || axis === name || axis.startsWith('_'))
       return []
     const key = `submarine.x_axis.${name}`

@@ -12,16 +12,19 @@ import { isPermanent, type Warnings } from './warnings.ts'
 const writeBytes = 400_000
 /** The points of a key in one write become one chunk, which readers unpack as a whole. */
 const chunkPoints = 1000
-const [mostPoints, mostKeys, mostMedia] = [400_000, 10_000, 500]
+const mostPoints = 400_000
+const mostKeys = 10_000
+const mostMedia = 500
 
 /** A write costs about the same for one point of a key as for hundreds, so the points are split by their keys. */
 function* batchesOf(series: Iterable<LoggedPoint[]>): Generator<LoggedPoint[]> {
   for (
-    let [rest, at] = [[...series], 0];
+    let rest = [...series], at = 0;
     (rest = rest.filter(({ length }) => length > at)).length;
     at += chunkPoints
   ) {
-    let [batch, bytes]: [LoggedPoint[], number] = [[], 0]
+    let batch: LoggedPoint[] = []
+    let bytes: number = 0
     for (const points of rest) {
       const chunk = points.slice(at, at + chunkPoints)
       batch.push(...chunk)
@@ -64,7 +67,8 @@ export class WriteQueue {
 
   /** Queues a number or media. Returns false, after a warning, if it is not valid. */
   add(key: string, given: unknown, step: number, time: number): boolean {
-    const [value, queued] = [numberOf(given), this.#series.get(key)]
+    const value = numberOf(given)
+    const queued = this.#series.get(key)
     if (!queued && !isKey(key)) {
       this.#warnings.add(key, 'A key must be one line of at most 250 characters.')
       return false
@@ -91,8 +95,11 @@ export class WriteQueue {
 
   /** Stores what is queued. With `replaces`, a step that does not rise rolls its key back. */
   async flush(replaces = false): Promise<void> {
-    const [{ runs }, { id }] = [this.#context, this.#run]
-    const [series, media, fields] = [this.#series, this.#media, this.#fields]
+    const { runs } = this.#context
+    const { id } = this.#run
+    const series = this.#series
+    const media = this.#media
+    const fields = this.#fields
     this.#series = new Map()
     this.#media = []
     this.#fields = []

@@ -59,7 +59,11 @@ async function after(
 ): Promise<string[]> {
   now += minutes * minute
   const gpus = Object.entries(used ?? {}).map(([uuid, utilization_percent]) => ({
-    ...{ uuid, utilization_percent, memory_used: null, temperature_c: null, power_w: null },
+    uuid,
+    utilization_percent,
+    memory_used: null,
+    temperature_c: null,
+    power_w: null,
   }))
   const usage = { gpus, tasks } as unknown as Usage
   const liveness = used ? ('ready' as const) : ('unreachable' as const)
@@ -138,7 +142,10 @@ describe('idle detection', () => {
 
   it('stops a distributed job for idleness only when all its GPUs are idle', async () => {
     const one = (gpu: number) => ({
-      ...{ replicas: gpu + 1, resources: { cpu: 1, memory: GiB, gpu, disk: 0 }, command: ['true'], env: {} },
+      replicas: gpu + 1,
+      resources: { cpu: 1, memory: GiB, gpu, disk: 0 },
+      command: ['true'],
+      env: {},
     })
     const roles = { launcher: one(0), worker: one(1) }
     const spec: WorkloadSpec = { name: 'g', type: 'script', tags: [], roles, idle_stop_seconds: 1200 }

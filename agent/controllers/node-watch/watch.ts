@@ -44,7 +44,8 @@ export function startNodeWatch({
     },
     async work() {
       // The table is as new as the state, so it has the heartbeat that came before any resume in the state.
-      const [state, table] = [cluster.state(), cluster.peers.liveness()]
+      const state = cluster.state()
+      const table = cluster.peers.liveness()
       const losses = await confirmedLosses(state, table, sinceRenewed)
       replaceable = losses.filter((lost) => awaitsReplacement(state, lost))
       const ended = losses.filter((lost) => !awaitsReplacement(state, lost))

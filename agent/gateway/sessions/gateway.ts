@@ -95,7 +95,8 @@ export class SessionGateway {
       cookie: value,
     } = await this.#passes.redeem(Buffer.from(ticket, 'base64url').toString())
     this.#authorize(token, session, origin)
-    const [path, secure] = [`/sessions/${session}/`, origin.url.startsWith('https:')]
+    const path = `/sessions/${session}/`
+    const secure = origin.url.startsWith('https:')
     const cookie = stringifySetCookie({
       name: cookieName,
       value,

@@ -20,7 +20,8 @@ async function accept() {
 
 const thread = new GatewayThread({ log: pino(process.stderr) }, {} as MainMethods, () => undefined).open()!
 await thread.ask('catchUp')
-const [request, tunnel] = [await accept(), await accept()]
+const request = await accept()
+const tunnel = await accept()
 const files: number[] = []
 function useAllDescriptors(): void {
   try {

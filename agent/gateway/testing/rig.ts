@@ -147,8 +147,14 @@ export class Rig {
       failure,
     }))
     const row = {
-      ...{ kind: 'endpoint', id, owner: id.split('/')[0], team, sharing: { visibility, shares: [] } },
-      ...{ refs: [], past: [], created_at: '2026-03-01T08:00:00.000Z' },
+      kind: 'endpoint',
+      id,
+      owner: id.split('/')[0],
+      team,
+      sharing: { visibility, shares: [] },
+      refs: [],
+      past: [],
+      created_at: '2026-03-01T08:00:00.000Z',
       spec: { ...defaultSettings, ...spec },
       status: { revisions, target, stable: 1, created: 0 },
     } as unknown as EndpointRow
@@ -176,7 +182,11 @@ export class Rig {
     const server = { ready: true, port: (replica.server.address() as AddressInfo).port }
     const task = { id, workload: id, attempt: 1, node, state: 'Running', server } as unknown as TaskRow
     const workload = {
-      ...{ id, tasks: [id], state: 'Running', spec: { roles: {} }, created_at: '2026-03-01T08:00:00.000Z' },
+      id,
+      tasks: [id],
+      state: 'Running',
+      spec: { roles: {} },
+      created_at: '2026-03-01T08:00:00.000Z',
       replica: { endpoint, revision },
     } as unknown as WorkloadRow
     this.change(({ tasks, workloads }) => ({

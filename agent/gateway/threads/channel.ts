@@ -46,7 +46,8 @@ export class Channel<Other extends Methods<Other>> {
     ...args: Parameters<Other[Name]>
   ): Promise<Awaited<ReturnType<Other[Name]>>> {
     if (this.#isClosed) throw stopped()
-    const [id, answer] = [++this.#lastId, Promise.withResolvers()]
+    const id = ++this.#lastId
+    const answer = Promise.withResolvers()
     this.#send({ method, args, id })
     this.#questions.set(id, answer)
     return (await answer.promise) as Awaited<ReturnType<Other[Name]>>

@@ -79,7 +79,8 @@ test('a flood of messages between threads arrives in order, and only a few in ea
   onTestFinished(() => port1.close())
   const got: number[] = []
   const methods = { add: (number: number) => got.push(number) }
-  const [sender] = [new Channel<typeof methods>(port1, {}, 4), new Channel(port2, methods)] as const
+  const sender = new Channel<typeof methods>(port1, {}, 4)
+  void new Channel(port2, methods)
   const numbers = Array.from({ length: 40 }, (_, at) => at)
   for (const number of numbers) sender.tell('add', number)
   while (got.length < numbers.length) {

@@ -94,7 +94,10 @@ const maxFields = 256
 
 /** JSON.parse would block the gateway for seconds on a hostile body. The replica validates the JSON. */
 async function modelInJson(body: Buffer): Promise<string | undefined> {
-  let [depth, inString, memberStart, fields] = [0, false, body.indexOf('{') + 1, 0]
+  let depth = 0
+  let inString = false
+  let memberStart = body.indexOf('{') + 1
+  let fields = 0
   for (let at = 0, pauseAt = smallBytes; at < body.length; at++) {
     if (at >= pauseAt) pauseAt += await nextTurn(smallBytes)
     const byte = body[at]

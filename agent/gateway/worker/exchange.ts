@@ -79,7 +79,8 @@ export class Exchange {
 
   /** Many clients read the response only after they have sent everything. One that sends tiny chunks is cut off. */
   #discardBody(): void {
-    let [chunks, bytes] = [0, 0]
+    let chunks = 0
+    let bytes = 0
     const { socket } = this.request
     this.request.on('data', ({ length }: Buffer) => areTiny(++chunks, (bytes += length)) && socket.destroy())
     // Node would discard a body that nobody has begun to read without showing its chunks.

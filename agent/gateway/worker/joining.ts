@@ -18,7 +18,9 @@ export function pipeJoined(
   observe: (chunk: Buffer) => void,
 ) {
   const chunks: Buffer[] = []
-  let [bytes, wroteAt, pauses] = [0, -Infinity, 0]
+  let bytes = 0
+  let wroteAt = -Infinity
+  let pauses = 0
   let timer: NodeJS.Timeout | undefined
   const pause = () => {
     pauses++

@@ -120,7 +120,8 @@ function relay(admitted: Admitted, answer: IncomingMessage): void {
 /** Completes a WebSocket handshake, and connects the two sockets. */
 function splice(admitted: Admitted, answer: IncomingMessage, head: Buffer): void {
   const { call } = admitted
-  const [client, socket] = [call.request.socket, answer.socket]
+  const client = call.request.socket
+  const socket = answer.socket
   call.defer(() => socket.destroy())
   if (!begin(admitted, answer, upgradeHeaders)) return
   call.status = 101

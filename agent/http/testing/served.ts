@@ -40,7 +40,8 @@ async function createBackend(options: ServeOptions) {
 export async function serve(options: ServeOptions = {}): Promise<Served> {
   let backend = await createBackend(options)
   // The server holds these copies, so that `reset` can replace their content.
-  const [services, handlers] = [{ ...backend.services }, { ...backend.handlers }]
+  const services = { ...backend.services }
+  const handlers = { ...backend.handlers }
   const logged: string[] = []
   const lines = new Writable({
     write(chunk: Buffer, _encoding, done) {

@@ -214,7 +214,8 @@ describe('datasets', () => {
     world.run(id)
     world.finish(`${id}-worker-0`, { artifacts: world.keep({ a: 'a'.repeat(5000) }) })
     world.log.propose({ type: 'quota.put', subject: 'user:*', change: { limits: { storage: 10 } } }, admin)
-    const [count, replicate] = [world.blobs.count, vi.spyOn(world.blobs, 'replicate')]
+    const count = world.blobs.count
+    const replicate = vi.spyOn(world.blobs, 'replicate')
     await expect(services.datasets.put(ana, 'clean', { from: { experiment: id } })).rejects.toThrow('quota')
     const line = JSON.stringify({ path: 'a', type: 'directory', mode: 0o755, mtime_us: 0, bytes: 0 })
     await expect(services.blobs.createTree(ben, Readable.from([`${line}\n`]))).rejects.toThrow('quota')

@@ -87,7 +87,9 @@ export class DatasetService extends ResourceService<'dataset'> {
       'base64',
     )
     return {
-      ...{ name: nameOf(path), bytes: content.length, etag: hash('sha256', content) },
+      name: nameOf(path),
+      bytes: content.length,
+      etag: hash('sha256', content),
       open: async (range) => {
         const release = this.#buffered.take(actor, content.length)
         const part = range ? content.subarray(range.start, range.end + 1) : content

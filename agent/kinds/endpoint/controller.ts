@@ -63,7 +63,8 @@ export const endpointController = (loads: Loads, follow: (id: string) => Promise
     ])
   },
   reconcile(state, id, now) {
-    const [row, replicas] = [endpointOf(state, id), replicasOf(state, id)]
+    const row = endpointOf(state, id)
+    const replicas = replicasOf(state, id)
     if (!row) return { commands: replicas.filter(hasEnded).map(deletion) }
     // The replicas are decided in the next round, which the change of the status triggers.
     const update = statusUpdate(state, row, replicas)
@@ -156,10 +157,8 @@ function differenceOf(row: EndpointRow, live: readonly Replica[], size: number) 
   )
   const ready = own.filter(isReady).length
   if (percent < 100 && stable !== null) {
-    const [wanted, wantedStable] = [
-      Math.ceil((size * percent) / 100),
-      Math.max(Math.min(size, 1), size - ready),
-    ]
+    const wanted = Math.ceil((size * percent) / 100)
+    const wantedStable = Math.max(Math.min(size, 1), size - ready)
     const old = others.filter(({ revision }) => revision === stable)
     // The replicas of an earlier canary serve until the stable revision does.
     const earlier = size === 0 || old.some(isReady) ? others.filter((one) => !old.includes(one)) : []

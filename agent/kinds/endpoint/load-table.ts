@@ -40,7 +40,8 @@ export class LoadTable implements Loads {
   }
 
   add(gateway: string, reports: readonly DemandReport[]): void {
-    const [state, now] = [this.#cluster.state(), this.#now()]
+    const state = this.#cluster.state()
+    const now = this.#now()
     for (const id of this.#entries.keys()) if (!endpointOf(state, id)) this.#entries.delete(id)
     for (const report of reports) {
       const row = endpointOf(state, report.endpoint)

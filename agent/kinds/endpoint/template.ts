@@ -249,7 +249,15 @@ function specOf(
   const parsed = parseSpec(
     present({
       name: resourceName(id),
-      ...{ cluster, kernel, code, secrets, mounts, resources, queue, priority, constraints },
+      cluster,
+      kernel,
+      code,
+      secrets,
+      mounts,
+      resources,
+      queue,
+      priority,
+      constraints,
       team: team ?? undefined,
       call_endpoints: source.call_endpoints,
       // Only an image that is named may supply the command.

@@ -94,7 +94,9 @@ function buildView(state: State, { id, name, owner, spec, build, ...row }: Build
   const built = state.images.get(build.image ?? '')
   const { image = null, image_arch = [] } = spec.roles['build'] ?? {}
   return {
-    ...{ id, name, owner },
+    id,
+    name,
+    owner,
     image: spec.image_recipe && 'name' in spec.image_recipe ? spec.image_recipe.name : image,
     environment: build.environment,
     arch: image_arch.join(),

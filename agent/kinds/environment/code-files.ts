@@ -21,7 +21,8 @@ export interface CodeFiles extends ProjectFiles {
 
 const MiB = 1024 ** 2
 /** Bytes that are read of one file, and of all files for one submission. */
-const [largestText, textBudget] = [16 * MiB, 96 * MiB]
+const largestText = 16 * MiB
+const textBudget = 96 * MiB
 /** A tar file has no index, so each submission reads all of it. */
 const largestArchive = { bytes: 1024 * MiB, files: 200_000 }
 /** This is PATH_MAX, so no node could unpack a longer one. */
@@ -111,7 +112,8 @@ async function readArchive(body: Parameters<typeof readTar>[0]): Promise<Archive
     const isText = isTextPath(entry.path) && entry.size <= largestText
     left.text -= entry.path.length + (entry.linkpath?.length ?? 0) + (isText ? entry.size : 0)
     if ((left.bytes -= entry.size) < 0 || --left.files < 0 || left.text < 0) throw tooLarge()
-    const [digest, chunks] = [createHash('sha256'), [] as Buffer[]]
+    const digest = createHash('sha256')
+    const chunks = [] as Buffer[]
     for await (const chunk of entry) {
       digest.update(chunk)
       if (isText) chunks.push(chunk)

@@ -16,7 +16,8 @@ export function withEarlierBuild(state: State, layer: Layer, target: Base): { re
   const [best] = allBuilds(state)
     .filter(({ id, build }) => build.reuse?.group === reuse.group && kernelTreeOf(state, id))
     .map(({ id, build }) => ({
-      ...{ id, used_at: build.used_at },
+      id,
+      used_at: build.used_at,
       shared: reuse.sketch.filter((one) => build.reuse?.sketch.includes(one)).length,
     }))
     .sort((a, b) => b.shared - a.shared || b.used_at.localeCompare(a.used_at))

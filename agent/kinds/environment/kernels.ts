@@ -175,7 +175,8 @@ async function use({ cluster, actor }: Request, given: Layer, base: Base): Promi
   const layer = withGeneration(cluster.state(), given, base)
   const { name, owner, environment = null } = layer
   if (!layer.project && !needsBuild(layer.kernel)) return { name }
-  const [state, key] = [cluster.state(), buildKey(layer, base)]
+  const state = cluster.state()
+  const key = buildKey(layer, base)
   const { id } =
     usableBuild(state, key) ??
     (await cluster.propose(

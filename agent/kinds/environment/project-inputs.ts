@@ -56,7 +56,9 @@ export async function inputsOf(
       if (nameOf(path) === 'pyproject.toml') await scan.package(parentOf(path), undefined)
   if (scan.hasInnerPackages())
     for await (const { path, target } of code.entries()) if (target) await scan.link(path, target)
-  const [dependencies, sources, origins] = [scan.digest, createHash('sha256'), createHash('sha256')]
+  const dependencies = scan.digest
+  const sources = createHash('sha256')
+  const origins = createHash('sha256')
   origins.update(JSON.stringify([[...scan.indexes], [...scan.origins]]))
   const isFlat = scan.indexes.values().some((line) => !/https?:/.test(line))
   for await (const { path, sha256, target } of code.entries()) {

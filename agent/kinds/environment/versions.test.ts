@@ -121,8 +121,16 @@ test('builds again after the packages of its date were added to the mirror', asy
   const build = async () => (await submit({ asOf: '2023-11-01' })).build
   function add(id: string, date: string, owner = 'admin') {
     const row = {
-      ...{ id, owner, upload: world.uploadTree({ id }), requested: [`--as-of ${date}`], approved_by: null },
-      ...{ packages: 1, repositories: 0, bytes: 1, catalog_bytes: 1, has_private: false },
+      id,
+      owner,
+      upload: world.uploadTree({ id }),
+      requested: [`--as-of ${date}`],
+      approved_by: null,
+      packages: 1,
+      repositories: 0,
+      bytes: 1,
+      catalog_bytes: 1,
+      has_private: false,
     }
     world.log.propose({ type: 'mirror.import', row, filled: [] }, admin)
   }

@@ -249,9 +249,11 @@ describe('sweeps', () => {
 
     it('ranks sweep trials by the metric of their top-level run, not of nested runs', async () => {
       await sweep({ trials: 2, minimize: undefined, maximize: 'loss' })
-      const [good, poor] = [await trial('0'), await trial('1')]
+      const good = await trial('0')
+      const poor = await trial('1')
       // A parent outside the trial, such as one for the whole sweep, does not count.
-      const [first, second] = [await good.run(), await poor.run('outside')]
+      const first = await good.run()
+      const second = await poor.run('outside')
       await good.folds(first, 0.9, 0.9, 0.6)
       await good.log(first, 0.8)
       await poor.log(second, 0.5)
@@ -270,7 +272,9 @@ describe('sweeps', () => {
 
     it('never scores a sweep trial by only one of several cross-validation folds', async () => {
       await sweep({ trials: 3 })
-      const [flat, single, several] = [await trial('0'), await trial('1'), await trial('2')]
+      const flat = await trial('0')
+      const single = await trial('1')
+      const several = await trial('2')
       const mean = await flat.run()
       await flat.folds(undefined, 1, 3)
       await flat.log(mean, 2)

@@ -67,7 +67,8 @@ export class PipelineDriver implements Driver {
   }
 
   decide(flow: Flow): Decision {
-    const [steps, children] = [stepsOf(flow.row.flow.document), byName(flow)]
+    const steps = stepsOf(flow.row.flow.document)
+    const children = byName(flow)
     const ready = steps.filter(
       ({ name, needs }) => !children.has(name) && needs.every((need) => hasSucceeded(children.get(need))),
     )
@@ -85,7 +86,8 @@ export class PipelineDriver implements Driver {
   }
 
   async start(flow: Flow, { name }: ChildOf, actor: UserActor): Promise<Start> {
-    const [step, children] = [stepOf(flow, name) as Step, byName(flow)]
+    const step = stepOf(flow, name) as Step
+    const children = byName(flow)
     if (step.type === 'register') return this.#register(flow, step, actor)
     if (step.type === 'deploy') return this.#deploy(flow, step, actor)
     const named = step.inputs ?? []

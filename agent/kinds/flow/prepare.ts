@@ -131,7 +131,8 @@ export class Preparation {
     await awaitTurn(actorName(this.#actor))
     if (formOf(document) === 'sweep') return this.#checkSweep(document)
     if (formOf(document) === 'pipeline') return this.#checkPipeline(document)
-    const [{ cluster }, owner] = [this.#deps, userOf(this.#actor)]
+    const { cluster } = this.#deps
+    const owner = userOf(this.#actor)
     const parsed = await readSpec(cluster, this.#actor, document)
     const requested = await withJobScripts(this.#deps, parsed, { input: document, dryRun: true, owner })
     if (requested.interactive)
@@ -154,7 +155,8 @@ export class Preparation {
 
   /** Children stay in memory until their flow ends. Too many would make `checkActive` refuse all work of the owner. */
   #count(size: Size, times: number): void {
-    const [tasks, bytes] = [2 * limits.activeTasks, 2 * limits.activeBytes]
+    const tasks = 2 * limits.activeTasks
+    const bytes = 2 * limits.activeBytes
     this.#total.tasks += size.tasks * times
     this.#total.bytes += size.bytes * times
     if (this.#total.tasks <= tasks && this.#total.bytes <= bytes) return
@@ -197,14 +199,12 @@ export class Preparation {
     this.#registers ||= steps.some(({ type }) => type === 'register')
     for (const [index, step] of steps.entries()) {
       const inputs = step.inputs?.filter(({ experiment }) => !step.needs.includes(experiment))
-      const [base, own] = [
-        inheritedBy(step, document),
-        {
-          ...omitFields(step, graphFields),
-          ...(inputs && { inputs }),
-          ...(step.needs.includes(step.resume as string) && { resume: undefined }),
-        },
-      ]
+      const base = inheritedBy(step, document)
+      const own = {
+        ...omitFields(step, graphFields),
+        ...(inputs && { inputs }),
+        ...(step.needs.includes(step.resume as string) && { resume: undefined }),
+      }
       const isInherited = (field = '') => Object.hasOwn(base, field) && !Object.hasOwn(own, field)
       await located(
         (at) => (isInherited(at.split('/')[1]) ? at : `/steps/${index}${at}`),
@@ -228,7 +228,9 @@ export class Preparation {
 
   /** Fetches the code and downloads of a checked document, and fixes its datasets and seed, so that all children get the same. */
   async pin(document: Document, inherited: Document = {}, steps: readonly unknown[] = []): Promise<Document> {
-    const [deps, actor, isSweep] = [this.#deps, this.#actor, formOf(document) === 'sweep']
+    const deps = this.#deps
+    const actor = this.#actor
+    const isSweep = formOf(document) === 'sweep'
     const fields = ['code', 'localize_artifacts', 'datasets'].filter(
       (field) => document[field] && !(isSweep && JSON.stringify(document[field]).includes('{{')),
     )

@@ -52,7 +52,8 @@ export async function prepare(
   input: Document,
   dryRun = false,
 ): Promise<Document> {
-  const [{ document, prefix }, preparation] = [unwrap(input), new Preparation(deps, actor)]
+  const { document, prefix } = unwrap(input)
+  const preparation = new Preparation(deps, actor)
   await deps.cluster.barrier()
   return located(
     (at) => prefix + at,
@@ -87,7 +88,8 @@ export async function submitPrepared(
   const { cluster, now = Date.now } = deps
   if (formOf(document) === 'spec')
     return create(deps, actor, await readSpec(cluster, actor, document), { ...options, input: document })
-  const [owner, { spec, flow }] = [userOf(actor), flowOf(actor, document)]
+  const owner = userOf(actor)
+  const { spec, flow } = flowOf(actor, document)
   await checkTeam(deps, actor, spec)
   if (options.dryRun) return { ...preview(spec, owner, deps), progress: flow.progress }
   await waitForSpace(deps.space, spacePatienceMs)

@@ -62,7 +62,8 @@ export const sweepDriver = (deps: ServiceDeps): Driver => ({
 })
 
 async function observe({ tracking }: ServiceDeps, flow: Flow): Promise<ChildChange[]> {
-  const [sweep, trials] = [sweepOf(flow), trialsOf(flow)]
+  const sweep = sweepOf(flow)
+  const trials = trialsOf(flow)
   const rungsById = new Map(trials.map(({ id, child }) => [id, child.rungs ?? []]))
   const found = []
   for (const { id, state, child } of trials) {
@@ -89,7 +90,8 @@ async function observe({ tracking }: ServiceDeps, flow: Flow): Promise<ChildChan
 }
 
 function decide(flow: Flow, now: number): Decision {
-  const [sweep, trials] = [sweepOf(flow), trialsOf(flow)]
+  const sweep = sweepOf(flow)
+  const trials = trialsOf(flow)
   const interrupted = trials.filter(({ state, child }) => state === 'Stopped' && !child.pruned).length
   const progress = { ...bestOf(sweep, trials), ...(interrupted > 0 && { interrupted }) }
   const active = flow.children.filter(({ state, stop_requested }) => !isFinal(state) && !stop_requested)

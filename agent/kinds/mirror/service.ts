@@ -102,7 +102,11 @@ export class MirrorService {
     const id = `imp-${hash('sha256', `${user.name} ${upload}`).slice(0, 16)}`
     const approved_by = user.role === 'admin' ? user.name : null
     const row = {
-      ...{ id, owner: user.name, upload, requested, approved_by },
+      id,
+      owner: user.name,
+      upload,
+      requested,
+      approved_by,
       packages: items.length - catalog.snapshots.length,
       repositories: catalog.snapshots.length,
       bytes: items.reduce((sum, { bytes }) => sum + bytes, 0),

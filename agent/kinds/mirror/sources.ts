@@ -149,7 +149,12 @@ export class MirrorSources {
     const { files, bytes } = await listFiles(this.#blobs, tree)
     const prefix = hubPrefixOf(version, files)
     const snapshot: Snapshot = {
-      ...{ type: 'model', name, aliases: [], commit, refs: [revision], private: false },
+      type: 'model',
+      name,
+      aliases: [],
+      commit,
+      refs: [revision],
+      private: false,
       files: new Map([...files].map(([at, file]) => [prefix + at, file])),
       omitted: path ? null : [],
       mayBeGated: !is_ungated,

@@ -39,7 +39,8 @@ export function planVersionDeletion(
   options: VersionDeletionOptions,
 ): PlannedDeletion {
   const state = cluster.state()
-  const [id, owner] = [`${row.id}@${version}`, row.owner]
+  const id = `${row.id}@${version}`
+  const owner = row.owner
   const mode = modeOf(actor, row, true, options)
   const target = { name: `model ${id}`, access: resourceTarget(row) }
   const can_force = mayForce(actor, target.access)

@@ -59,7 +59,8 @@ export async function detectFormat(view: ModelView): Promise<Detected> {
 export async function filesOf(view: ModelView): Promise<TreeEntry[]> {
   const files: TreeEntry[] = []
   const directories = ['']
-  let [entries, symlinks] = [0, 0]
+  let entries = 0
+  let symlinks = 0
   for (const directory of directories)
     for await (const { entry } of view.list(directory, { childrenOnly: true })) {
       if (++entries > mostEntries) return files

@@ -171,7 +171,8 @@ function lineageOf({ id, name, spec }: WorkloadRow, task: TaskRow, path: string 
 
 /** Passes entries on. Throws ProblemError `too_large` when there are too many for a model. */
 async function* bounded(entries: AsyncIterable<TreeEntry>): AsyncGenerator<TreeEntry> {
-  let [count, bytes] = [0, 0]
+  let count = 0
+  let bytes = 0
   for await (const entry of entries) {
     bytes += JSON.stringify(entry).length
     if (++count > limits.modelEntries || bytes > limits.modelManifestBytes)
@@ -187,7 +188,8 @@ async function* bounded(entries: AsyncIterable<TreeEntry>): AsyncGenerator<TreeE
 /** Counts the files, and computes a digest that depends only on their names and content. */
 async function summaryOf(entries: AsyncIterable<TreeEntry>) {
   const digest = createHash('sha256')
-  let [files, bytes] = [0, 0]
+  let files = 0
+  let bytes = 0
   for await (const { path, type, mode, sha256, target, bytes: size } of bounded(entries)) {
     digest.update(JSON.stringify([path, type, sha256, target, type === 'file' && mode & 0o100]))
     if (type === 'file') files++

@@ -73,7 +73,8 @@ export class EventFileService {
     const { cluster } = this.#deps
     authorizeOwn(actor, 'workspace:sync')
     const row = actor.kind === 'task' ? cluster.state().workloads.get(actor.workload) : undefined
-    const [experiments, owner] = [row?.session?.tensorboard, row && userActorOf(cluster.state(), row.owner)]
+    const experiments = row?.session?.tensorboard
+    const owner = row && userActorOf(cluster.state(), row.owner)
     if (!experiments || !owner)
       throw new ProblemError('forbidden', 'Only a TensorBoard session can use this route.')
     return { experiments, find: (id: string) => findExperiment(cluster, owner, 'artifact:read', id, 'local') }
@@ -86,7 +87,8 @@ export class EventFileService {
   }
 
   async #sizesOf(task: TaskRow): Promise<Sizes> {
-    const [live, tree] = [this.#liveFor(task), withFiles(task).artifacts]
+    const live = this.#liveFor(task)
+    const tree = withFiles(task).artifacts
     if (live) return live.list(task)
     return tree ? (this.#saved.get(tree.sha256) ?? this.#search(tree)) : []
   }

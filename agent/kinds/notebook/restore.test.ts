@@ -19,7 +19,8 @@ const script = path.join(import.meta.dirname, '../../../container/notebooks/rest
 /** Writes files. Each content ends with its modification time, in seconds. */
 async function write(root: string, files: Record<string, string>): Promise<void> {
   for (const [name, content] of Object.entries(files)) {
-    const [file, time] = [path.join(root, name), Number(content.split(' ').at(-1))]
+    const file = path.join(root, name)
+    const time = Number(content.split(' ').at(-1))
     await mkdir(path.dirname(file), { recursive: true })
     await writeFile(file, content)
     await utimes(file, time, time)
@@ -49,7 +50,8 @@ const runWith =
 
 test('restores a conflict copy into a session, and loses no version of a file', needs.python, async () => {
   const root = await mkdtemp(path.join(tmpdir(), 'restore-'))
-  const [lost, home] = [path.join(root, 'lost'), path.join(root, 'home')]
+  const lost = path.join(root, 'lost')
+  const home = path.join(root, 'home')
   const world = await World.create(1)
   const services = createServices(world.deps(world.cluster, { runIn: runWith(home) }))
   onTestFinished(() =>

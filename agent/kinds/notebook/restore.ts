@@ -70,7 +70,8 @@ export class ConflictRestores {
     signal: AbortSignal,
   ): AsyncGenerator<RestoreProgress> {
     const ref = { experiment: id, task: tasks[0] ?? '', shell: randomUUID() }
-    const [root, aside] = [use.target ?? '~', `conflict-${generation}`]
+    const root = use.target ?? '~'
+    const aside = `conflict-${generation}`
     const command = [python, '-I', `${toolsPath}/restore_conflict.py`, root, aside]
     const view = await TreeView.open(this.#deps.blobs, tree)
     const current = use.row.status.tree && (await TreeView.open(this.#deps.blobs, use.row.status.tree))
@@ -122,7 +123,8 @@ async function outcomeOf(events: Awaited<ReturnType<CoreServices['shells']['outp
 
 /** Each chunk is one request to the session's node. */
 async function* inChunks(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let [parts, size]: [Buffer[], number] = [[], 0]
+  let parts: Buffer[] = []
+  let size: number = 0
   for await (const piece of pieces) {
     parts.push(piece)
     if ((size += piece.length) < chunkBytes) continue

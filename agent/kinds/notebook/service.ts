@@ -78,7 +78,8 @@ export async function withNotebook(
   const { id, version, spec: stored } = row
   if (!stored.content) throw new ProblemError('invalid_spec', `Notebook ${id} is empty.`)
   if (!cluster.state().blobs.has(stored.content)) throw missingData(`Notebook ${id}`, 'Import it again.')
-  const [notebook, parameters] = [`${id}@${version}`, { ...stored.parameters, ...spec.parameters }]
+  const notebook = `${id}@${version}`
+  const parameters = { ...stored.parameters, ...spec.parameters }
   const run = { command: notebookCommand(notebook, parameters), workdir: '/code' }
   const roles = Object.entries(spec.roles).map(([name, role]) => [name, { ...role, ...run }] as const)
   return { ...spec, notebook, parameters, notebook_content: stored.content, roles: Object.fromEntries(roles) }

@@ -189,7 +189,13 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
         }
       : task.reason
   return {
-    ...{ id, name, owner, state, resources, defaulted, created_at },
+    id,
+    name,
+    owner,
+    state,
+    resources,
+    defaulted,
+    created_at,
     ...(editor && { editor }),
     shared: session.shared,
     workspace: session.workspace,

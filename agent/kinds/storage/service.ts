@@ -46,7 +46,10 @@ export class StorageLogins {
       })
     await this.#deps.sandboxes.query(actor, 'check', { connection: { id, ...spec, credentials } })
     const secret = await new ResourceService(this.#deps, 'secret').put(actor, storageSecretName(id), {
-      ...{ value: JSON.stringify(credentials), encoding: 'text', kind: 'storage', url: spec.url },
+      value: JSON.stringify(credentials),
+      encoding: 'text',
+      kind: 'storage',
+      url: spec.url,
       description: `Credentials for the storage ${id}`,
     })
     return { secret: secret.id }

@@ -76,7 +76,8 @@ function mountOf(location: string, exists: Exists): { path: string; fields: Docu
   if (scheme === 'dataset' || scheme === 'model') {
     const parts = rest.split('/')
     const length = exists(scheme, parts[0]?.replace(/@.*/, '') ?? '') ? 1 : 2
-    const [ref, inside] = [parts.slice(0, length).join('/'), parts.slice(length).join('/')]
+    const ref = parts.slice(0, length).join('/')
+    const inside = parts.slice(length).join('/')
     const target = directory(`${scheme} ${ref}`)
     return {
       path: inside ? `${target}/${inside}` : target,

@@ -22,7 +22,11 @@ const on = (host: number): Pick<ExperimentSpec, 'constraints'> => ({
   constraints: [{ attribute: 'node', operator: '=', values: [`host-${host}`] }],
 })
 const treeOf = (name: string, holders = ['node-1', 'node-2']): StoredTree => ({
-  ...{ sha256: name, files: 1, bytes: 100, stored: 100, as_of: '2026-03-10T00:00:00.000Z' },
+  sha256: name,
+  files: 1,
+  bytes: 100,
+  stored: 100,
+  as_of: '2026-03-10T00:00:00.000Z',
   holders,
 })
 
@@ -419,7 +423,8 @@ describe('a volume in the trash', () => {
     create()
     start('first', { ...writes, ...on(1), retries: { limit: 3, backoff_seconds: 1, max_backoff_seconds: 1 } })
     replica.submit('second', writes)
-    const [report, key] = [syncOf(treeOf('last')), volumeKey(row())]
+    const report = syncOf(treeOf('last'))
+    const key = volumeKey(row())
     expect(() => remove()).toThrow('in use')
     const entry = remove(true)
     replica.report('first-worker-0', 'Stopped')
@@ -454,7 +459,8 @@ describe('a volume in the trash', () => {
     replica.do({ type: 'resource.restore', kind: 'volume', id, entry: remove() })
     start('first')
     replica.end('first', 1000)
-    const [directory, entry] = [`/nfs/${volumeKey(row())}`, remove()]
+    const directory = `/nfs/${volumeKey(row())}`
+    const entry = remove()
     expect(replica.state.cluster.first()?.volume_trash).toBeUndefined()
     replica.do({ type: 'trash.purge', ids: [entry] })
     expect(replica.state.cluster.first()?.volume_trash).toEqual([directory])

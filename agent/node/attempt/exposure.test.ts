@@ -5,7 +5,8 @@ import { workloadRow } from '../testing/rows.ts'
 import { linkablePaths, mayReachRoot } from './exposure.ts'
 
 const paths = ['output/model', 'parent/model']
-const [root, host] = [{ user: 'root' }, { network: 'host' }] as const
+const root = { user: 'root' } as const
+const host = { network: 'host' } as const
 const row = (owner: string, spec: object) =>
   workloadRow({ owner, spec: { ...workloadRow({}).spec, ...spec } })
 

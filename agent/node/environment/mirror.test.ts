@@ -5,7 +5,8 @@ import { workloadRow } from '../testing/rows.ts'
 import { mirrorsOf, mirrorVariables } from './mirror.ts'
 
 const api = { url: 'https://agent:7460', token: 'task-token' }
-const [siteHub, pip_index] = ['https://hub.lab', 'https://index.lab/simple']
+const siteHub = 'https://hub.lab'
+const pip_index = 'https://index.lab/simple'
 
 function mirrors(settings: EnvironmentSettings, hub = '', runtime: TaskRow['runtime'] = 'docker') {
   const state = { cluster: { get: () => ({ environment_settings: settings }) } } as unknown as State

@@ -4,7 +4,8 @@ import { withConsoleLinks, withTracking } from './tracking.ts'
 import { newToken } from '../attempt/records.ts'
 
 const api = 'https://host.docker.internal:7443'
-const [token, consoleUrl] = [newToken(), 'https://gpu-1:7443']
+const token = newToken()
+const consoleUrl = 'https://gpu-1:7443'
 const paths = { sdk: '/sdk', bundle: '/bundle.pem' }
 const task = {
   SUBMARINE_API: api,
@@ -68,7 +69,8 @@ const wandbOf = (env: Record<string, string>) =>
 test.each(['WANDB_API_KEY', 'WANDB_IDENTITY_TOKEN_FILE', 'WANDB_BASE_URL', 'WANDB_MODE'])(
   'only turns off the telemetry of wandb if the user or the image sets %s',
   (name) => {
-    const [own, quiet] = [{ [name]: 'own' }, { WANDB_ERROR_REPORTING: 'false' }]
+    const own = { [name]: 'own' }
+    const quiet = { WANDB_ERROR_REPORTING: 'false' }
     expect(wandbOf(withTracking({ ...task, ...own }, paths))).toEqual({ ...own, ...quiet })
     expect(wandbOf(withTracking(task, paths, own))).toEqual(quiet)
     expect(withTracking(task, paths, { [name]: '' })).toMatchObject(wandbVariables(api, token, consoleUrl))

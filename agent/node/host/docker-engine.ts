@@ -77,7 +77,8 @@ export class DockerEngine {
 
   /** Queries the facts again. On failure, returns the cached ones if the engine's version is unchanged. */
   async refresh(): Promise<EngineFacts> {
-    const [docker, of] = [await this.client(), await this.version()]
+    const docker = await this.client()
+    const of = await this.version()
     const told = await within(10_000, factsOf(docker), 'the Docker Engine').catch((error: unknown) => {
       const known = this.#facts
       if (known?.of.version === of.version && known.of.api === of.api) return known.told

@@ -23,7 +23,8 @@ export function identify(pid: number): ProcessId | undefined {
  */
 export function parseStat(stat: string): ProcessId | undefined {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  const [state, start] = [fields[0], fields[19]]
+  const state = fields[0]
+  const start = fields[19]
   if (start === undefined || state === 'Z' || state === 'X') return undefined
   return { pid: Number.parseInt(stat, 10), start }
 }

@@ -8,7 +8,7 @@ export const messageOf = (bytes: Buffer | undefined): Map<number, Buffer> => new
 
 /** Yields the number and the bytes of each field. Throws RangeError. */
 export function* fieldsOf(bytes: Buffer | undefined): Generator<[number, Buffer]> {
-  for (let [at, count] = [0, 1]; bytes && at < bytes.length; count++) {
+  for (let at = 0, count = 1; bytes && at < bytes.length; count++) {
     if (count > mostFields) throw new RangeError(`a message has more than ${mostFields} fields`)
     const tag = integerOf(bytes, at)
     const type = tag & 7

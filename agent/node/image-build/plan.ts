@@ -262,7 +262,8 @@ class Planner {
 
   async #run(stage: Stage, at: Instruction, { shell, user }: Scope, variables: Variables): Promise<Action[]> {
     checkFlags(at, ['mount'])
-    const [command, mounts] = [runCommand(at, shell), readMounts(at, variables)]
+    const command = runCommand(at, shell)
+    const mounts = readMounts(at, variables)
     if (!mounts.length) return [command]
     const path = `part-${this.#parts.length}/run`
     this.#parts.push({ path, mode: undefined, content: mountScript(mounts) })

@@ -27,7 +27,8 @@ export async function withImageBuild(
   { cluster }: RunnerContext,
 ): Promise<Launch> {
   const { spec, owner } = workload
-  const [recipe, role] = [spec.image_recipe, spec.roles['build']]
+  const recipe = spec.image_recipe
+  const role = spec.roles['build']
   if (!recipe || !role) return launch
   const { directory, log, status } = relayFiles(launch.ownFolder)
   await mkdir(directory, { recursive: true })

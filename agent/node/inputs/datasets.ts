@@ -53,10 +53,8 @@ export async function provideData(
 
 /** Throws unless the user may read the dataset. */
 export function checkDataset(state: State, owner: string, dataset: DatasetMount): void {
-  const [row, actor] = [
-    resourceOf(state, 'dataset', dataset.dataset.replace(/@.*/, '')),
-    userActorOf(state, owner),
-  ]
+  const row = resourceOf(state, 'dataset', dataset.dataset.replace(/@.*/, ''))
+  const actor = userActorOf(state, owner)
   // Access may have been revoked while the task was pending.
   if (!row || !actor || !permits(actor, 'dataset:read', resourceTarget(row)))
     throw new Error(`The dataset was deleted, or ${owner} can no longer read it.`)

@@ -44,7 +44,8 @@ export async function findChanges(
   await using cleanUp = new AsyncDisposableStack()
   const saved = cleanUp.adopt(await Cursor.open(outputs), (cursor) => cursor.close())
   const changes: Change[] = []
-  let [deleted, bytes] = ['/', 0]
+  let deleted = '/'
+  let bytes = 0
   for await (const { path, type, sha256, target } of upload) {
     while (saved.head && saved.isBefore(`code/${path}`)) await saved.take(saved.head.path)
     const own = await saved.take(`code/${path}`)

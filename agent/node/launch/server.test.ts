@@ -54,8 +54,14 @@ async function serve({ command = [process.execPath, '-e', program], timing, ...g
   const ports = new TaskPorts()
   const level = { free: Infinity, floor: 0 }
   const options = {
-    ...{ cluster, ports, dataDir, runtimes: [runtime], nodeId: 'node-1' },
-    ...{ blobs: new DoubleBlobs(), streams: new DoubleStreams(), space: new DoubleSpace() },
+    cluster,
+    ports,
+    dataDir,
+    runtimes: [runtime],
+    nodeId: 'node-1',
+    blobs: new DoubleBlobs(),
+    streams: new DoubleStreams(),
+    space: new DoubleSpace(),
     diskLevels: () => ({ files: level, layers: level, inodes: level }),
     api: { url: () => 'http://agent.example' },
     log: pino({ level: 'silent' }),

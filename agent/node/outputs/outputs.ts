@@ -136,7 +136,8 @@ export function lastSync(
   attempt: Attempt,
   { cluster }: Pick<RunnerContext, 'cluster'>,
 ): StoredTree | undefined {
-  const [{ task, record }, as_of] = [attempt, preparedAt(attempt.record)]
+  const { task, record } = attempt
+  const as_of = preparedAt(attempt.record)
   const row = cluster.state().tasks.get(task.id)
   const synced = row?.attempt === task.attempt ? row.artifacts : undefined
   return synced ? { as_of, stored: 0, ...synced } : record.restored && { ...record.restored, as_of }

@@ -45,7 +45,8 @@ export async function repeatedDirectoryNotes(
   const compare = async () => {
     const before = await predecessorOf(workload, context)
     if (!before) return []
-    const [now, earlier] = [readManifest(context.blobs, tree), readManifest(context.blobs, before.tree)]
+    const now = readManifest(context.blobs, tree)
+    const earlier = readManifest(context.blobs, before.tree)
     const uploaded = readBaseline(context.folders.of(task.id, task.attempt))
     const directory = await findRepeated({ now, earlier, uploaded }, limited)
     return directory ? notesFor(attempt, context, { ...directory, tree, predecessor: before.id }) : []

@@ -64,7 +64,8 @@ class Syncer {
     await this.running
     const mayLease = this.#history.mayLease()
     const saved = await this.sync(true)
-    const [changing, now] = [saved?.changing ?? [], performance.now()]
+    const changing = saved?.changing ?? []
+    const now = performance.now()
     const since = (path: string) => this.#changingSince.get(path) ?? now
     const busy = changing.filter((path) => now - since(path) >= Math.min(followUpMs, 5 * this.#intervalMs))
     this.#changingSince = new Map(changing.map((path) => [path, since(path)]))
@@ -111,7 +112,8 @@ class Syncer {
       signal: this.#signal,
     }
     const saved = await syncOutputs(this.#attempt, this.#context, options)
-    const [{ tree }, known] = [saved, reports.current(task, attempt)?.artifacts]
+    const { tree } = saved
+    const known = reports.current(task, attempt)?.artifacts
     await this.note(saved.notes)
     if (
       known?.sha256 === tree.sha256

@@ -122,7 +122,8 @@ test.for([
 ] as const)('%s', async ([, image, expected]) => {
   const { start, reaches, replica, pulled } = await setUp()
   const { workloads, nodes } = replica.state
-  const [row, node] = [workloads.get('next')!, nodes.get('node-2')!]
+  const row = workloads.get('next')!
+  const node = nodes.get('node-2')!
   const spec = { ...row.spec, roles: { worker: { ...row.spec.roles['worker']!, image } } }
   replica.state = {
     ...replica.state,

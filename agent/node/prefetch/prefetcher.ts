@@ -203,7 +203,8 @@ export class Prefetcher implements Prefetches {
 
   #begin(task: TaskRow, owner: string | undefined, awaits: unknown): void {
     const status: Prefetch = { task: task.id, state: 'fetching', bytes: 0, total: 0 }
-    const [stop, beganAt] = [new AbortController(), performance.now()]
+    const stop = new AbortController()
+    const beganAt = performance.now()
     const run: Run = { task, owner, awaits, status, stop, keys: [], added: [], beganAt, endedAt: 0 }
     this.#runs.set(task.id, run)
     this.#options.prefetches?.set(task.id, status)
@@ -248,7 +249,8 @@ export class Prefetcher implements Prefetches {
   }
 
   async #fetch(download: Download): Promise<void> {
-    const [{ item, fetch }, { status, stop }] = [download, download.run]
+    const { item, fetch } = download
+    const { status, stop } = download.run
     const { trees, blobs, space } = this.#options
     const before = { ...status }
     const isNew = item.imageDirectory ? !this.#space.has(item.key) : !(await trees.entries.has(item.key))

@@ -53,10 +53,8 @@ export class DoubleCluster implements Pick<
     if (to.workload) changed.set('workloads', new Set([to.workload.id]))
     this.#state = { ...this.#state, tasks, workloads, ...to.state }
     for (const listener of this.#listeners) listener({ index: 1, changed, events: [] })
-    const [met, unmet] = [
-      this.#waiting.filter((w) => w.test(this.#state)),
-      this.#waiting.filter((w) => !w.test(this.#state)),
-    ]
+    const met = this.#waiting.filter((w) => w.test(this.#state))
+    const unmet = this.#waiting.filter((w) => !w.test(this.#state))
     this.#waiting = unmet
     for (const { resolve } of met) resolve()
   }
@@ -158,6 +156,10 @@ function nodeRow(report: Extract<Command, { type: 'node.report' }>) {
     name: report.node,
     member: 1,
     joined_at: '2026-01-01T00:00:00Z',
-    ...{ address, inventory, allocatable, gpus, boot_id },
+    address,
+    inventory,
+    allocatable,
+    gpus,
+    boot_id,
   }
 }

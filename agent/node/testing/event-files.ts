@@ -21,7 +21,8 @@ export const framed = (bytes: Buffer) => Buffer.concat([header(BigInt(bytes.leng
 export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPatience = 60_000) {
   const root = await mkdtemp(path.join(tmpdir(), 'events-'))
   onTestFinished(() => rm(root, { recursive: true }))
-  const [folders, task] = [new AttemptFolders(root), taskRow()]
+  const folders = new AttemptFolders(root)
+  const task = taskRow()
   const points: (Scalar & { part: string | undefined })[] = []
   const notes: string[] = []
   const log = vi.fn<TaskTracking['log']>(async (_, all, part) =>

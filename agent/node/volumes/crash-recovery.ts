@@ -50,7 +50,8 @@ export async function recoverVolume(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { cluster, directories, node, blobs, scratch, timing } = context
-  const [copy, key] = [copyName(known), volumeKey(known)]
+  const copy = copyName(known)
+  const key = volumeKey(known)
   const boot = await directories.crashedBoot(copy, signal)
   if (!boot) return false
   await cluster.barrier()

@@ -39,7 +39,8 @@ describe('volumes in a sticky directory', needs.root, () => {
       replica.do({ type: 'user.create', name, uid, role: 'member', password_hash: 'x' })
     replica.do({ type: 'user.delete', name: 'bo.li' })
     const rows = replica.state.cluster.set(theCluster, { volume_trash: names.map(at) } as never)
-    const [propose, warn] = [vi.fn<() => Promise<never>>(), vi.fn<() => void>()]
+    const propose = vi.fn<() => Promise<never>>()
+    const warn = vi.fn<() => void>()
     const state = () => ({ ...replica.state, cluster: rows })
     const trash = new VolumeTrash({ cluster: { state, propose }, node: 'node-1', paths, log: { warn } })
     return { trash, propose, warn }

@@ -306,7 +306,8 @@ export class Volumes implements AttemptVolumes {
   async #openLocal(row: VolumeRow, opening: Opening): Promise<string> {
     const { attempt, use } = opening
     const uid = opening.uid !== null && row.spec.team_writable ? teamFilesId : opening.uid
-    const [directories, copy] = [this.#directories, copyName(row)]
+    const directories = this.#directories
+    const copy = copyName(row)
     // The attempt was given up, and its runner is about to notice.
     if (row.status.node !== this.#options.node) throw new Error(`The volume ${row.id} is on another node.`)
     const directory = directories.data(copy)

@@ -32,7 +32,8 @@ export async function watchDisk(
   // A runaway writer usually begins early, so a request is checked more often at first.
   for (let pause = resources.disk ? timing.disk / 16 : timing.disk; ;) {
     await delay(pause, undefined, { signal })
-    const [began, at] = [performance.now(), Date.now()]
+    const began = performance.now()
+    const at = Date.now()
     const usage = await writer.measure(signal).catch(() => undefined)
     signal.throwIfAborted()
     const bytes = usage ? usage.files + usage.layers : 0

@@ -133,7 +133,8 @@ class Health {
     const { probeTimeout, busy } = this.#context.timing
     const over = new AbortController()
     const abort = () => over.abort()
-    let [sent, idleMs] = [this.#ports.sent, 0]
+    let sent = this.#ports.sent
+    let idleMs = 0
     const timer = setInterval(() => {
       const now = this.#ports.sent
       idleMs = now === sent ? idleMs + probeTimeout : 0

@@ -121,7 +121,8 @@ export class LogCollector {
     const { streams, node } = this.#options
     if (!(await streams.size(key))) return 0
     for (let tail = 16; ; tail *= 16) {
-      let [last, read] = [0, 0]
+      let last = 0
+      let read = 0
       for await (const { value } of streams.read(key, { from: 0, tail, follow: false, nodes: [node] })) {
         last = (value as LogRecord).n ?? last
         read++

@@ -33,7 +33,8 @@ export class LeasePause {
 
   /** Rejects when `signal` aborts. A pause from before a restart of the agent is in the record when this returns. */
   async watch(signal: AbortSignal): Promise<void> {
-    const [attempt, leases] = [this.#attempt, this.#leases]
+    const attempt = this.#attempt
+    const leases = this.#leases
     // The deadline is from before the wait, so that a late renewal does not hide that the lease had expired.
     for (let deadline = leases.deadlineOf(attempt.task); ;) {
       const expiredAt = sinceBoot() >= deadline ? sinceBoot() : undefined
@@ -45,7 +46,8 @@ export class LeasePause {
   }
 
   async #pauseUntilConfirmed(pausedAt: number, signal: AbortSignal): Promise<void> {
-    const [attempt, context] = [this.#attempt, this.#context]
+    const attempt = this.#attempt
+    const context = this.#context
     const isNew = attempt.record.pausedAt === undefined
     this.#ports.pause()
     // A slow disk must not delay the pause.

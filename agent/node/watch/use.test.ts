@@ -52,7 +52,8 @@ it('stores the CPU, memory, network and GPU usage of a task attempt as metrics',
 })
 
 it("samples a task's resource usage less often over time: under 12,000 points in two weeks", () => {
-  let [samples, seconds] = [0, 0]
+  let samples = 0
+  let seconds = 0
   for (; seconds < 14 * 86_400; samples++) seconds += pauseAfter(seconds)
   expect(pauseAfter(0)).toBe(2)
   expect(samples).toBeLessThan(12_000)

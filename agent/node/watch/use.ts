@@ -39,7 +39,8 @@ export async function keepUse(
           memory: now.memory,
           results: await resultsOf?.(task),
         })
-        const [n, t] = [Math.round(seconds), new Date().toISOString()]
+        const n = Math.round(seconds)
+        const t = new Date().toISOString()
         const records = points.map(([k, v]): MetricRecord => ({ k, v, n, t }))
         await streams
           .append({ task: task.id, attempt: task.attempt, kind: 'metrics' }, records, 1)

@@ -66,7 +66,8 @@ test('signs a one-year node certificate with the member ID, host names and addre
 })
 
 test('detects a certificate that does not match its private key or its CA', async () => {
-  const [one, other] = [await signed(), await signed()]
+  const one = await signed()
+  const other = await signed()
   const { ca, cert, key } = one
   expect(belongTogether({ ca: other.ca.cert, cert, key })).toBe(false)
   expect(belongTogether({ ca: ca.cert, cert, key: other.key })).toBe(false)

@@ -28,7 +28,8 @@ export async function extract(
   { source, sha256: expected }: InputOf<'extract'>,
   onBytes: (total: number) => void,
 ): Promise<OutputOf<'extract'>> {
-  const [file, content] = [path.join(workPath, 'archive'), path.join(workPath, contentName)]
+  const file = path.join(workPath, 'archive')
+  const content = path.join(workPath, contentName)
   const { reader, key } = await openSource(source)
   const hash = createHash('sha256')
   await pipeline(
@@ -72,7 +73,10 @@ async function unzip(file: string, directory: string): Promise<void> {
     const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < 4096
     const content: Readable = await zip.openReadStreamPromise(entry)
     const header: ArchiveEntry = {
-      ...{ path: entry.fileName, size: entry.uncompressedSize, mode, mtime: entry.getLastModDate() },
+      path: entry.fileName,
+      size: entry.uncompressedSize,
+      mode,
+      mtime: entry.getLastModDate(),
       type: isLink ? 'SymbolicLink' : entry.fileName.endsWith('/') ? 'Directory' : 'File',
       linkpath: isLink ? await text(content) : undefined,
     }

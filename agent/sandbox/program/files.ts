@@ -94,7 +94,8 @@ export async function download(
   { source, maxBytes, maxFiles, name = '' }: InputOf<'download'>,
   onBytes: (total: number) => void,
 ): Promise<OutputOf<'download'>> {
-  const [listing, opened] = [new Listing(), await openSource(source)]
+  const listing = new Listing()
+  const opened = await openSource(source)
   const count = counted(source.url, maxBytes, onBytes)
   const copy = async ({ key, inside }: RemoteFile & { inside: string }) => {
     if (listing.bytes > maxBytes) throw tooLarge(source.url, formatBytes(maxBytes))

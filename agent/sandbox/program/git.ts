@@ -135,7 +135,8 @@ async function measure(onBytes: (total: number) => void, tooLarge: AbortControll
     parseInt(
       (await exec('du', ['-s', option, workPath]).catch((error: { stdout?: string }) => error)).stdout ?? '',
     ) || 0
-  const [bytes, files] = [await du('--bytes'), await du('--inodes')]
+  const bytes = await du('--bytes')
+  const files = await du('--inodes')
   onBytes(bytes)
   if (bytes > limits.fetchBytes || files > limits.fetchFiles)
     tooLarge.abort(

@@ -51,7 +51,7 @@ async function get(first: string, login: Login | undefined, range?: string): Pro
   const value = login?.value.trim()
   const authorization =
     value && (value.includes(':') ? `Basic ${Buffer.from(value).toString('base64')}` : `Bearer ${value}`)
-  for (let [url, hops] = [new URL(first), 0]; ; hops++) {
+  for (let url = new URL(first), hops = 0; ; hops++) {
     const headers = {
       'user-agent': 'submarine',
       ...(range && { range }),

@@ -10,8 +10,12 @@ export async function connect({ id, url, ca, credentials }: Omit<Connection, 'ty
   await refuseLinkLocal(hostname)
   const open = async (ssl: pg.ClientConfig['ssl']) => {
     const client = new pg.Client({
-      ...{ host: hostname.replace(/[[\]]/g, ''), port: Number(port || 5432), ssl },
-      ...{ user: credentials.user, password: credentials.password ?? '', connectionTimeoutMillis: 15_000 },
+      host: hostname.replace(/[[\]]/g, ''),
+      port: Number(port || 5432),
+      ssl,
+      user: credentials.user,
+      password: credentials.password ?? '',
+      connectionTimeoutMillis: 15_000,
       database: decodeURIComponent(pathname.slice(1)),
     })
     // A query in progress fails with the same error.

@@ -24,7 +24,9 @@ export async function preview({ source, path: name }: InputOf<'preview'>): Promi
     const result = await database.runAndReadAll(
       `SELECT * FROM ${readerOf(name)}(${literal(file)}) LIMIT ${limits.previewRows + 1}`,
     )
-    const [names, types, rows] = [result.columnNames(), result.columnTypes(), result.getRows()]
+    const names = result.columnNames()
+    const types = result.columnTypes()
+    const rows = result.getRows()
     const cut = (text: string) => text.slice(0, 200).toWellFormed()
     return {
       columns: names

@@ -110,7 +110,8 @@ function usedImages(
 ): ArchiveRow['images'] {
   const used = new Map(Object.entries(before))
   for (const { node, image_id, started_at, finished_at } of records.flatMap(({ tasks }) => tasks)) {
-    const [key, at] = [`${node}/${image_id}`, finished_at ?? started_at]
+    const key = `${node}/${image_id}`
+    const at = finished_at ?? started_at
     if (node && image_id && at && at > (used.get(key) ?? '')) used.set(key, at)
   }
   const isThere = (key: string) => {

@@ -114,7 +114,8 @@ export const attemptOf = (task: TaskRow, attempt: number): PastAttempt | TaskRow
 
 /** Trims the attempt history, but always retains the attempt whose files the task continues from. */
 function remembered(past: readonly PastAttempt[]): PastAttempt[] {
-  const [continued, newest] = [continuedFrom(past), past.slice(-mostPast)]
+  const continued = continuedFrom(past)
+  const newest = past.slice(-mostPast)
   return !continued || newest.includes(continued) ? newest : [continued, ...newest.slice(1)]
 }
 

@@ -82,12 +82,15 @@ function isSame(attribute: string, actual: string, value: string): boolean {
 /** Compares GPU memory in bytes, and other values segment by segment, numerically where possible. */
 function compare(attribute: string, a: string, b: string): number {
   if (attribute === 'gpu.memory') {
-    const [x, y] = [parseBytes(a), parseBytes(b)]
+    const x = parseBytes(a)
+    const y = parseBytes(b)
     return typeof x === 'number' && typeof y === 'number' ? x - y : NaN
   }
-  const [x, y] = [a.split(/[.-]/), b.split(/[.-]/)]
+  const x = a.split(/[.-]/)
+  const y = b.split(/[.-]/)
   for (let at = 0; at < Math.max(x.length, y.length); at++) {
-    const [p, q] = [x[at] ?? '0', y[at] ?? '0']
+    const p = x[at] ?? '0'
+    const q = y[at] ?? '0'
     const numeric = /^\d+$/.test(p) && /^\d+$/.test(q)
     const order = numeric ? Number(p) - Number(q) : p < q ? -1 : p > q ? 1 : 0
     if (order !== 0) return order

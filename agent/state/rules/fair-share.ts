@@ -23,7 +23,8 @@ export function decayed(amount: number, seconds: number): number {
   const halvings = Math.floor(seconds / halfLifeSeconds)
   if (halvings > 60) return 0
   const x = -(seconds / halfLifeSeconds - halvings) * ln2
-  let [sum, term] = [1, 1]
+  let sum = 1
+  let term = 1
   for (let n = 1; n <= 16; n++) {
     term = (term * x) / n
     sum += term

@@ -70,10 +70,8 @@ export function checkActive({ workloads }: Pick<State, 'workloads'>, owner: stri
   const all =
     totals.get(workloads) ?? workloads.reduce<Totals>((sum, row) => withRow(sum, row, 1), ImmutableMap())
   totals.set(workloads, all)
-  const [active, finished] = [
-    plus(all.get(`active ${owner}`, none), added),
-    all.get(`finished ${owner}`, none),
-  ]
+  const active = plus(all.get(`active ${owner}`, none), added)
+  const finished = all.get(`finished ${owner}`, none)
   if (active.workloads > limits.activeExperiments) throw exceeded(`${limits.activeExperiments} experiments`)
   if (active.tasks > limits.activeTasks) throw exceeded(`${limits.activeTasks} tasks`)
   if (active.bytes > limits.activeBytes) throw exceeded(`${formatBytes(limits.activeBytes)} of specs`)

@@ -352,9 +352,11 @@ describe('usage accounting', () => {
 
   it('records idle GPU time for running and finished attempts', () => {
     const replica = cluster([2])
-    const [task, minute] = ['a-worker-0', hour / 60]
+    const task = 'a-worker-0'
+    const minute = hour / 60
     const idled = () => {
-      const [row, workload] = [replica.state.tasks.get(task), workloadOf(replica.state, 'a')]
+      const row = replica.state.tasks.get(task)
+      const workload = workloadOf(replica.state, 'a')
       const parts = row && workload ? usedBy(replica.state, workload, row, replica.now) : []
       return parts.reduce((sum, { amounts }) => sum + amounts.idle_gpu_seconds, 0)
     }
@@ -457,7 +459,8 @@ describe('usage accounting', () => {
       replica.submit(id, { gpu: 1 })
       replica.run(id, 'node-1', gpus(1, 0))
       replica.now += ahead
-      const [started_at, finished_at] = [replica.at, new Date(replica.now + hour).toISOString()]
+      const started_at = replica.at
+      const finished_at = new Date(replica.now + hour).toISOString()
       replica.report(`${id}-worker-0`, 'Succeeded', { started_at, finished_at })
       replica.now -= ahead
     }

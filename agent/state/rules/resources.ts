@@ -82,7 +82,13 @@ function putSpec(tx: Transaction, command: CommandOf<'resource.put'>): void {
   const past = tableOf(kind).retain?.(earlier) ?? earlier.slice(0, versionsRetained - 1)
   tx.put('resources', resourceKey(command), {
     ...(before ?? created(tx, command)),
-    ...{ version, description, spec, refs, past, updated_at: tx.at, updated_by: tx.actor },
+    version,
+    description,
+    spec,
+    refs,
+    past,
+    updated_at: tx.at,
+    updated_by: tx.actor,
     ...(sealed === undefined ? {} : { sealed }),
   })
   record(tx, command, before ? 'updated' : 'created')

@@ -143,8 +143,17 @@ function putProject(tx: Transaction, { number, create, tags }: ProjectWrite): vo
     const name = unusedProjectName(tx.state, owner, create.name)
     const subject = { kind: 'project', id: `${owner}/${name}` } as const
     tx.put('resources', resourceKey(subject), {
-      ...{ ...subject, ...updated, owner, team: null, created_at: tx.at, version: 1, description: '' },
-      ...{ spec: { tags, ...(name !== title && { title }) }, refs: [], past: [], status: { number } },
+      ...subject,
+      ...updated,
+      owner,
+      team: null,
+      created_at: tx.at,
+      version: 1,
+      description: '',
+      spec: { tags, ...(name !== title && { title }) },
+      refs: [],
+      past: [],
+      status: { number },
       sharing: { visibility: 'private', shares: [] },
     })
     tx.event('project.created', subject, message('resource.created', { who: owner, ...subject }))

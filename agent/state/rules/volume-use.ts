@@ -196,7 +196,8 @@ export function replaceVolumeNodes(
     const { status } = row
     if (status.shared_root || status.generation === 0) continue
     const node = status.node && idNow(status.node)
-    const [newest, fallback] = [retained(status.tree), retained(status.fallback)]
+    const newest = retained(status.tree)
+    const fallback = retained(status.fallback)
     const tree = newest ?? fallback
     const isTreeLost = status.tree !== null && newest === null
     if (!node && (isTreeLost || isDirty(status))) {

@@ -73,7 +73,8 @@ export class LocalBlobFiles implements BlobFiles {
   }
 
   async copy(file: LinkedFile, to: FileHandle, options: TransferOptions, holders?: readonly string[]) {
-    const [{ sha256, bytes }, local] = [file, this.#local]
+    const { sha256, bytes } = file
+    const local = this.#local
     if (!holders || (await local.size(sha256)) !== undefined) return this.#copy(file, to, options)
     try {
       local.space.check(2, 2 * bytes)

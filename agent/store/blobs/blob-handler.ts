@@ -107,7 +107,8 @@ export async function sendBlob(
   const rangeMatch = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? 'bytes=0-')
   if (!rangeMatch)
     throw new ProblemError('invalid_request', 'Invalid range: expected a range such as bytes=0-99.')
-  const [start, last] = [Number(rangeMatch[1]), rangeMatch[2] ? Number(rangeMatch[2]) : Infinity]
+  const start = Number(rangeMatch[1])
+  const last = rangeMatch[2] ? Number(rangeMatch[2]) : Infinity
   const opening = local.open(sha256, { start, end: last, unverified: 'x-unverified' in request.headers })
   const opened = await inTime(sha256, opening)
   if (isLarge && transfers.accepts(request)) {
@@ -120,7 +121,8 @@ export async function sendBlob(
       if (!response.headersSent) throw error
     })
   }
-  const [size, end] = [opened.bytes, Math.min(last, opened.bytes - 1)]
+  const size = opened.bytes
+  const end = Math.min(last, opened.bytes - 1)
   const headers = { 'x-size': size, 'content-length': Math.max(0, end - start + 1) }
   if (request.headers.range === undefined || end < start) response.writeHead(200, headers)
   else response.writeHead(206, { ...headers, 'content-range': `bytes ${start}-${end}/${size}` })

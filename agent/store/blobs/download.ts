@@ -172,7 +172,8 @@ export class Download {
 
   /** Completes the partial file, verifies it and flushes it. */
   async #write(): Promise<BlockSums> {
-    const [{ file, sha256, bytes, diskBytes = 0, sums, space }, { signal }] = [this.#options, this.#stop]
+    const { file, sha256, bytes, diskBytes = 0, sums, space } = this.#options
+    const { signal } = this.#stop
     await using handle = await open(file, constants.O_RDWR | constants.O_CREAT, 0o600)
     await using digest = new FileDigest()
     const { size } = await handle.stat()
@@ -182,7 +183,8 @@ export class Download {
     space.check(1, needed)
     const catchUp = () =>
       Promise.all([handle.datasync(), sums ?? digest.extend(handle, this.#size, { signal })])
-    let [flushed, behind] = [this.#size, Promise.resolve<unknown>(undefined)]
+    let flushed = this.#size
+    let behind = Promise.resolve<unknown>(undefined)
     for await (const at of this.#fill(handle)) {
       space.check()
       if (at - flushed < syncEvery) continue
@@ -206,7 +208,8 @@ export class Download {
 
   /** Downloads the rest, and yields the growing size. If a source fails, the next one continues at the same offset. */
   async *#fill(handle: FileHandle): AsyncGenerator<number> {
-    const [{ timing }, { signal }] = [this.#options, this.#stop]
+    const { timing } = this.#options
+    const { signal } = this.#stop
     const failed = new Set<string>()
     for (let failingSince: number | undefined; this.#size < this.bytes;) {
       let problem: unknown
@@ -233,8 +236,10 @@ export class Download {
    * error if the source's copy is damaged.
    */
   async *#receive(handle: FileHandle, failed: Set<string>): AsyncGenerator<number, unknown> {
-    const [{ source, transfers, sums, bytes: end }, { signal }] = [this.#options, this.#stop]
-    const [start, priority] = [this.#size, this.#priority() ?? 'foreground']
+    const { source, transfers, sums, bytes: end } = this.#options
+    const { signal } = this.#stop
+    const start = this.#size
+    const priority = this.#priority() ?? 'foreground'
     await handle.truncate(start)
     const content = await source({ at: start, failed, priority, signal })
     const isChecked = !!content.connection && start % blockBytes === 0

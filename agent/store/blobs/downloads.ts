@@ -33,10 +33,13 @@ export class Downloads {
 
   /** Starts a download, or returns the one in progress. */
   start(wanted: Wanted): Download {
-    const [{ sha256 }, local, transfers] = [wanted, this.#local, this.#transfers]
+    const { sha256 } = wanted
+    const local = this.#local
+    const transfers = this.#transfers
     const known = this.#running.get(sha256)
     if (known && !known.isStopped) return known
-    const [file, after] = [path.join(local.incoming, sha256), known?.ended ?? this.#deleting.get(sha256)]
+    const file = path.join(local.incoming, sha256)
+    const after = known?.ended ?? this.#deleting.get(sha256)
     const makeRoom = (bytes: number) => this.#makeRoom(bytes)
     const download = new Download({ ...wanted, file, after, local, transfers, makeRoom, space: local.space })
     this.#running.set(sha256, download)
@@ -96,7 +99,8 @@ export class Downloads {
   }
 
   async #delete(name: string): Promise<void> {
-    const [file, sha256] = [path.join(this.#local.incoming, name), path.basename(name, '.sums')]
+    const file = path.join(this.#local.incoming, name)
+    const sha256 = path.basename(name, '.sums')
     if (this.#running.has(sha256)) return
     const deleting =
       this.#deleting.get(sha256) ?? rm(file, { force: true }).finally(() => this.#deleting.delete(sha256))

@@ -33,7 +33,8 @@ export class FileDigest {
     return this.#lane.run(async () => {
       while (this.#at < until) {
         signal?.throwIfAborted()
-        const [start, end] = [this.#at, Math.min(until, this.#at + stepBytes)]
+        const start = this.#at
+        const end = Math.min(until, this.#at + stepBytes)
         this.#at = await hasher.call('update', { fd: handle.fd, start, end })
         await onProgress?.(this.#at - start)
         if (this.#at < end) return

@@ -65,7 +65,9 @@ describe('a file that several nodes need', () => {
     const sent = vi.spyOn(transfers, 'send')
     transfers.bandwidth.step = () => MiB
     transfers.bandwidth.pace = () => gate
-    const [b, c, d] = [read('b', ['a']), read('c', ['a']), read('d', ['a'])]
+    const b = read('b', ['a'])
+    const c = read('c', ['a'])
+    const d = read('d', ['a'])
     await until(() => ['b', 'c', 'd'].reduce((sum, node) => sum + requestCount(node), 0) >= 2)
     release()
     for (const got of await Promise.all([b, c, d])) expect(got.equals(content)).toBe(true)

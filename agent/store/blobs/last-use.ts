@@ -38,7 +38,8 @@ export class LastUse {
 
   /** Returns the recorded time. It needs no disk space. */
   touch(blob: string): number {
-    const [marker, now] = [this.#marker(blob), new Date()]
+    const marker = this.#marker(blob)
+    const now = new Date()
     if (marker?.size) writeFileSync(this.#path(blob), '')
     utimesSync(marker ? this.#path(blob) : blob, now, now)
     return now.getTime()

@@ -137,9 +137,11 @@ export class LocalBlobs {
   async #write(source: Readable, tmp: string, share: number) {
     await using handle = await open(tmp, 'wx+', 0o600)
     await using large = new FileDigest()
-    const [small, writer] = [new Digester(), new SparseWriter(handle)]
+    const small = new Digester()
+    const writer = new SparseWriter(handle)
     const catchUp = (until: number) => Promise.all([large.extend(handle, until), handle.datasync()])
-    let [bytes, flushed] = [0, 0]
+    let bytes = 0
+    let flushed = 0
     let behind: Promise<unknown> | undefined
     for await (const chunk of source.iterator({ destroyOnReturn: false })) {
       const data = typeof chunk === 'string' ? Buffer.from(chunk) : (chunk as Buffer)

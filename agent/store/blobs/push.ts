@@ -28,7 +28,8 @@ const resumeMs = (bytes: number, spentMs: number) => Math.min(bytes / 256, Math.
 export async function push(node: string, options: PushOptions): Promise<'stored' | 'full' | 'failed'> {
   const { bytes, retryMs, signal } = options
   const began = performance.now()
-  let [arrived, arrivedAt] = [0, began]
+  let arrived = 0
+  let arrivedAt = began
   const onArrived = (now: number) => {
     if (now <= arrived) return
     ;[arrived, arrivedAt] = [now, performance.now()]
@@ -63,7 +64,8 @@ async function askToFetch(
     signal,
   } as const
   const response = await group.peers.request(node, request)
-  let [rest, last]: [string, FetchReport] = ['', { bytes: 0 }]
+  let rest: string = ''
+  let last: FetchReport = { bytes: 0 }
   for await (const chunk of chunksOf(response.body, idleMs, signal)) {
     const lines = (rest + chunk.toString()).split('\n')
     rest = lines.pop() ?? ''

@@ -196,7 +196,8 @@ export class ReplicatedBlobs implements Blobs {
   }
 
   #give(node: string, file: Pushed) {
-    const [{ local }, { bandwidth }] = [this, this.transfers]
+    const { local } = this
+    const { bandwidth } = this.transfers
     return push(node, {
       ...file,
       group: this.#group,
@@ -214,7 +215,8 @@ export class ReplicatedBlobs implements Blobs {
     range = whole,
   ): Promise<{ bytes: number; body: Readable }> {
     const here = (await this.local.size(sha256)) === undefined ? [] : [this.#group.self]
-    const [{ outputStorage }, holder] = [this.#group, holders.find(isStorageHolder)]
+    const { outputStorage } = this.#group
+    const holder = holders.find(isStorageHolder)
     if (holder && outputStorage && !here.length) return outputStorage.open(holder, sha256, range)
     const sources = () => [...here, ...(holder ? [holder] : []), ...this.#sources(holders)]
     const first = await this.#find(sha256, sources(), range, this.#until()).catch(
@@ -258,7 +260,8 @@ export class ReplicatedBlobs implements Blobs {
 
   /** The first of the nodes that answers with the file. */
   async #find(sha256: string, nodes: readonly string[], query: Query, signal: AbortSignal): Promise<Source> {
-    let [unreachable, isDamaged] = [0, false]
+    let unreachable = 0
+    let isDamaged = false
     const todo = [...nodes]
     for (const node of todo) {
       try {

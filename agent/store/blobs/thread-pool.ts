@@ -85,7 +85,8 @@ class Thread {
     const call = async (method: string, argument: unknown, transfer?: readonly Transferable[]) => {
       if (this.failure || !this.objects.has(object))
         throw this.failure ?? new Error('The work was cancelled.')
-      const [id, answer] = [++this.#lastId, Promise.withResolvers()]
+      const id = ++this.#lastId
+      const answer = Promise.withResolvers()
       postWithSockets(this.#worker, { id, object, method, argument } satisfies Call, transfer)
       this.#worker.ref()
       this.#calls.set(id, answer)

@@ -21,7 +21,8 @@ test('does not keep a long event history in memory after reading it', { timeout:
   const db = await StateDb.open(dir)
   onTestFinished(() => db.close().then(() => rm(dir, { recursive: true })))
   // 160 MiB that cannot be compressed.
-  const [count, key] = [2560, randomBytes(48 << 10).toString('base64')]
+  const count = 2560
+  const key = randomBytes(48 << 10).toString('base64')
   for (let applied = 1; applied <= count; applied++) {
     const event = {
       id: eventsFrom(applied),

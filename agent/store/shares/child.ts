@@ -44,7 +44,8 @@ const operations = {
     await writers.get(id)?.done
   },
   async close(id: number) {
-    const [reader, writer] = [readers.get(id), writers.get(id)]
+    const reader = readers.get(id)
+    const writer = writers.get(id)
     readers.delete(id)
     writers.delete(id)
     writer?.body.destroy(new Error('cancelled'))

@@ -131,7 +131,8 @@ class ShareProcess {
     ...args: Parameters<Operations[N]>
   ): Promise<Awaited<ReturnType<Operations[N]>>> {
     if (this.#hasFailed) throw this.#unavailable
-    const [call, pending] = [++this.#last, Promise.withResolvers<unknown>()]
+    const call = ++this.#last
+    const pending = Promise.withResolvers<unknown>()
     const timer = setTimeout(() => this.#fail(), this.#timeoutMs * (name === 'commit' ? 20 : 1))
     this.#calls.set(call, pending)
     this.#child.send({ call, name, args } satisfies Call, () => undefined)

@@ -68,7 +68,8 @@ describe('synchronous stream replication', () => {
 
   test('the next metrics write removes the records of a failed write from the replica', async () => {
     rig = await Rig.start('a', 'b')
-    const [a, b] = [rig.agent('a'), rig.agent('b')]
+    const a = rig.agent('a')
+    const b = rig.agent('b')
     await a.streams.append(metrics, numbers(0, 1), 2)
     // The follower writes the record, and dies before it answers.
     b.peers.before = async (request) => {
@@ -185,7 +186,8 @@ describe('diverged stream replicas', () => {
     await rig.crash('a')
     await rig.crash('b')
     await writeFile(fileOf(rig.agent('b'), metrics), content)
-    const [a, b] = [await rig.restart('a'), await rig.restart('b')]
+    const a = await rig.restart('a')
+    const b = await rig.restart('b')
     await a.streams.append(metrics, numbers(10, 11), 2)
     expect(await contentOf(b, metrics)).toBe(lines(0, 11))
   })
@@ -283,7 +285,8 @@ describe('stream sealing', () => {
 describe('stream reads', () => {
   test('reads a metrics file from the start, from an offset or only its last records', async () => {
     rig = await Rig.start('a', 'b')
-    const [a, b] = [rig.agent('a'), rig.agent('b')]
+    const a = rig.agent('a')
+    const b = rig.agent('b')
     await a.streams.append(metrics, numbers(0, 10), 2)
     for (const { streams } of [a, b]) {
       const read = (options: object) =>

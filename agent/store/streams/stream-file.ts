@@ -256,7 +256,8 @@ export class StreamFile {
   /** Yields the bytes from `start` up to but excluding `end`, limited to the current size. A sealed stream throws Damaged. */
   async *bytes(start: number, end: number): AsyncGenerator<Buffer> {
     if (!this.#exists || start >= Math.min(end, this.#size)) return
-    const [read, sealed] = [fileReader(this.#path, 'The stream'), this.#sealed]
+    const read = fileReader(this.#path, 'The stream')
+    const sealed = this.#sealed
     if (!sealed) return yield* read(start, Math.min(end, this.#size))
     try {
       const sums = await (this.#sums ??= BlockSums.load(sealed.sha256, this.#sumsPath, read))

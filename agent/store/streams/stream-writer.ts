@@ -138,7 +138,8 @@ export class StreamWriter {
   async #copyLoop(): Promise<void> {
     const { signal } = this.#closed
     const { delayMs, retryMs } = this.#timing
-    let [wait, failures] = [delayMs, 0]
+    let wait = delayMs
+    let failures = 0
     while (this.#lag() > 0 && othersOf(this.#group).length > 0 && (await pause(wait, signal))) {
       this.#pushing = this.#remote.run(() => this.#push({ sync: false }))
       const done = (await this.#pushing) !== undefined

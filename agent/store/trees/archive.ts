@@ -54,7 +54,8 @@ export async function* tarOf(
   for await (const pieces of piecesOf(view, path)) {
     for (const piece of pieces) {
       const size = sizeOf(piece)
-      const [start, end] = [Math.max(0, range.start - at), Math.min(size - 1, range.end - at)]
+      const start = Math.max(0, range.start - at)
+      const end = Math.min(size - 1, range.end - at)
       at += size
       if (start > end) continue
       if (Buffer.isBuffer(piece)) yield piece.subarray(start, end + 1)

@@ -65,7 +65,8 @@ export class TreeContent {
   async *#chunks(entry: TreeEntry, from: number, to: number): AsyncGenerator<Buffer, void> {
     let at = 0
     for (const [blob, offset, length] of partsOf(entry)) {
-      const [start, end] = [offset + Math.max(0, from - at), offset + Math.min(length, to - at)]
+      const start = offset + Math.max(0, from - at)
+      const end = offset + Math.min(length, to - at)
       at += length
       if (start >= end) continue
       if (length <= largestPackedFile) yield await this.#packed(entry, blob, start, end)

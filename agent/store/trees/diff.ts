@@ -29,7 +29,8 @@ export async function* diffTrees(
 }
 
 async function* pairs(from: AsyncIterable<TreeEntry>, to: AsyncIterable<TreeEntry>) {
-  let [old, next] = [new Cursor(), new Cursor()]
+  let old = new Cursor()
+  let next = new Cursor()
   try {
     old = await Cursor.open(from)
     next = await Cursor.open(to)

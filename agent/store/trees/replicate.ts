@@ -52,7 +52,7 @@ async function sendTree(sha256: string, options: ReplicateOptions): Promise<stri
   }
   let recheckAt = performance.now() + recheckAfterMs
   // If a node has no space for a large file, the rest of the tree follows that file to another node.
-  for (let [round, preferred] = [1, options.preferred]; ; round++) {
+  for (let round = 1, preferred = options.preferred; ; round++) {
     const holders = await replicate(sha256, preferred)
     const all = holders.length > 1 ? blobsOfTree(options.blobs, { sha256, holders }) : []
     let others: string[] | undefined

@@ -29,7 +29,8 @@ export async function rollBack(
   cleanUp.defer(() => writer.close())
   const open = async () =>
     cleanUp.adopt(await Cursor.open(synced && readManifest(blobs, synced)), (cursor) => cursor.close())
-  const [copied, compared] = [await open(), await open()]
+  const copied = await open()
+  const compared = await open()
   const copyUntil = async (path?: string) => {
     while (copied.isBefore(path)) await writer.add(await next(copied))
   }
@@ -55,10 +56,8 @@ export async function rollBack(
   let differs = isIncomplete || found.files !== (synced?.files ?? 0)
   for await (const entry of readManifest(blobs, found)) {
     while (compared.isBefore(entry.path)) await next(compared)
-    const [before, moved] = [
-      await compared.take(entry.path),
-      { ...entry, path: `${aside}/files/${entry.path}` },
-    ]
+    const before = await compared.take(entry.path)
+    const moved = { ...entry, path: `${aside}/files/${entry.path}` }
     if (entry.type === 'directory') writer.imply(moved)
     else if (
       before?.type !== entry.type ||

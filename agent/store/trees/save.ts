@@ -197,7 +197,8 @@ class Pass {
     const path = 'entry' in one ? one.entry.path : one.path
     await this.#passGone(path)
     if (this.#queue.isFullAt(path)) await this.#write()
-    const [before, base] = [await this.#previous.take(path), await this.#baseline.take(path)]
+    const before = await this.#previous.take(path)
+    const base = await this.#baseline.take(path)
     if (this.#options.reused?.has(path)) {
       if (!before) throw new Error(`The reused tree has no entry for ${path}.`)
       this.#closed = { path, keeps: true }
@@ -332,10 +333,12 @@ class Pass {
 
   /** Handles the entries of the previous tree and the baseline, up to `next`, that the walk did not find. */
   async #passGone(next: string | undefined): Promise<void> {
-    const [previous, baseline] = [this.#previous, this.#baseline]
+    const previous = this.#previous
+    const baseline = this.#baseline
     while (previous.isBefore(next) || baseline.isBefore(next)) {
       const path = (previous.isBefore(baseline.head?.path) ? previous : baseline).head?.path ?? ''
-      const [before, base] = [await previous.take(path), await baseline.take(path)]
+      const before = await previous.take(path)
+      const base = await baseline.take(path)
       const step = this.#gone(path, before, base)
       if (!step) this.#budget.refund(before?.bytes ?? 0)
       this.#queue.add(step)

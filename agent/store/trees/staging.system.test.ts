@@ -11,7 +11,8 @@ import { saveTree } from './save.ts'
 import { adoptStaged, resetStaging } from './staging.ts'
 
 const signal = new AbortController().signal
-const [owner, other] = [20001, 20002]
+const owner = 20001
+const other = 20002
 const reopen = `p = f"/proc/self/fd/{fd}"; attempt(lambda: os.chmod(p, 0o666)); os.write(os.open(p, os.O_RDWR), b"evil")`
 /** How a process holds the file, how it writes later, and whether the file can be linked all the same. */
 const attacks = {
@@ -43,7 +44,8 @@ describe('linking the outputs of an ended task', needs.root, () => {
 
   function output() {
     const { data, blobs, space } = rig.agent('a')
-    const [cwd, content] = [fs.mkdtempSync(`${data}/output`), randomBytes(1_500_000)]
+    const cwd = fs.mkdtempSync(`${data}/output`)
+    const content = randomBytes(1_500_000)
     const linkInto = `${cwd}.staging`
     fs.writeFileSync(`${cwd}/model`, content)
     fs.chownSync(`${cwd}/model`, owner, owner)

@@ -126,7 +126,7 @@ function build(at: string, items: readonly Item[]): void {
     if (one.kind === 'link') fs.symlinkSync(one.target, file)
     else if (one.kind === 'directory' || one.kind === 'deep') {
       // 25 names of 200 bytes are longer than PATH_MAX.
-      for (let [left, next] = [one.kind === 'deep' && open.length < 25 ? 25 : 1, file]; left > 0; left--) {
+      for (let left = one.kind === 'deep' && open.length < 25 ? 25 : 1, next = file; left > 0; left--) {
         fs.mkdirSync(next)
         next = inside(open[open.push(fs.openSync(next, 'r')) - 1], Buffer.alloc(200, 'd'))
       }
@@ -210,7 +210,8 @@ test('saves a large output file on a full disk only if it can be hard-linked ins
 })
 
 test('saving a directory does not hard-link a file that was just replaced by a symlink', async () => {
-  const [from, linkInto] = [directory('head -c 3M /dev/urandom > big; ln -s /etc/passwd link'), directory()]
+  const from = directory('head -c 3M /dev/urandom > big; ln -s /etc/passwd link')
+  const linkInto = directory()
   const [big] = (await gather(walk(from, { signal }))).flat() as Found[]
   // The path is the file when it is opened, and the symlink when it is linked.
   const names = ['big', 'link'].map((one) => Buffer.from(path.join(from, one)))
@@ -228,10 +229,8 @@ test('skips very large sparse files when saving a directory', async () => {
 
 test('does not follow a symlink that replaces a directory during deletion', async () => {
   const fill = 'seq 3000 | xargs touch'
-  const [outside, from] = [
-    directory(fill),
-    directory(`mkdir d; cd d; touch -d @5 ../old; ${fill}; touch -d @5 .`),
-  ]
+  const outside = directory(fill)
+  const from = directory(`mkdir d; cd d; touch -d @5 ../old; ${fill}; touch -d @5 .`)
   const script = `echo; until [ d -nt old ] || [ ! -e d ]; do :; done; mv d moved && ln -s ${outside} d`
   const swapper = spawn('bash', ['-c', script], { cwd: from })
   const swapped = once(swapper, 'exit')

@@ -19,7 +19,8 @@ type Entry = ReturnType<typeof UploadedEntry.parse>
 export async function validateManifest(chunks: AsyncIterable<Buffer>): Promise<Validated> {
   const tree = { files: 0, bytes: 0, blobs: new Map<string, number>() }
   const directories: string[] = []
-  let [count, last] = [0, '']
+  let count = 0
+  let last = ''
   for await (const { lines } of blocksOf(chunks)) {
     for (const line of linesIn(lines)) {
       const entry = parseLine(line, ++count)

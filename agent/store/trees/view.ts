@@ -76,7 +76,8 @@ export class TreeView {
   async *#listOutputs(options: ListOptions): AsyncGenerator<{ entry: TreeEntry; position: Position }> {
     const links = new OutputLinks(this.#reader, this.rootOf)
     for (const root of outputRoots.toSorted()) {
-      let [top, shown] = ['', '']
+      let top = ''
+      let shown = ''
       for await (const { entry, position } of this.#reader.below(root, options)) {
         const path = entry.path.slice(root.length + 1)
         const [name = ''] = path.split('/', 1)

@@ -183,7 +183,8 @@ describe('images', () => {
       const sizes = await Promise.all(blobs.map((blob) => rig.agent(node).blobs.size(blob)))
       return sizes.filter((size) => size !== undefined).length
     }
-    const [repairAndGc, cacheGc] = [repairAndGcOf('a'), repairAndGcOf('b')]
+    const repairAndGc = repairAndGcOf('a')
+    const cacheGc = repairAndGcOf('b')
     await cacheGc.collect()
     expect(await blobCount('b')).toBe(4)
     now = Date.now() + grace.released + 1000
@@ -304,7 +305,8 @@ describe('garbage collection and repair', () => {
   test('deletes the files of a deleted model version, unless another version uses them', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
-    const [old, current] = [await collected('a', 'x', 'shared'), await collected('a', 'y', 'shared')]
+    const old = await collected('a', 'x', 'shared')
+    const current = await collected('a', 'y', 'shared')
     const setVersions = (...trees: StoredOutput[]) => {
       const row = {
         kind: 'model',
@@ -336,7 +338,8 @@ describe('garbage collection and repair', () => {
   test("retains all saved copies of a volume's files until the volume is deleted", async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
-    const [sync, conflict] = [await collected('a', 'x'), await collected('a', 'y')]
+    const sync = await collected('a', 'x')
+    const conflict = await collected('a', 'y')
     const status = { tree: sync.output, fallback: null, conflicts: [{ tree: conflict.output }] }
     const row = { kind: 'volume', id: 'ana/v', refs: [], past: [], status }
     const before = cluster.state
@@ -518,7 +521,8 @@ test("retains a run's artifact until the run is permanently deleted", async () =
 test('garbage collection deletes unused run artifacts, but not one that was just logged', async () => {
   rig = await Rig.start('a')
   const gc = repairAndGcOf('a')
-  const [unused, used] = [await put('a', 'old'), await put('a', 'newer')]
+  const unused = await put('a', 'old')
+  const used = await put('a', 'newer')
   const fileOf = (sha256: string) => ({ path: 'last.ckpt', sha256, bytes: 1, holders: ['a'] })
   const writes = [unused, used].map((one): TrackingWrite => ({
     type: 'put_file',

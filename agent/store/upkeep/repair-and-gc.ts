@@ -100,7 +100,8 @@ export class RepairAndGc {
 
   async #collecting(): Promise<void> {
     const { blobs, cluster, collectEveryMs = 15 * 60_000 } = this.#options
-    let [took, ended] = [0, performance.now()]
+    let took = 0
+    let ended = performance.now()
     let fullAt = ended
     while (await pause(Math.min(collectEveryMs, period(5000)), this.#stopped.signal)) {
       if (blobs.local.space.low())

@@ -49,7 +49,8 @@ export function* streamsHeldBy(tasks: Iterable<TaskRow>, self: string): Generato
  * replica of those in `held`, and only forwards those in `passing` to its engine. `uploads` limits the uploads to these digests.
  */
 export function namedBlobs(state: State, self: string, uploads?: Iterable<string>) {
-  const [kept, passing] = [new Set<string>(), new Set<string>()]
+  const kept = new Set<string>()
+  const passing = new Set<string>()
   const held: [sha256: string, holders: readonly string[]][] = []
   for (const item of [...liveItems(state, 'blob', uploads), ...liveItems(state, 'image')])
     for (const sha256 of item.form === 'image' ? item.blobs : [item.sha256]) {

@@ -71,7 +71,9 @@ export class ReplicationStatus {
   }
 
   async #count(exact: boolean): Promise<Group[]> {
-    const [cluster, last, began] = [this.#cluster, this.#counted, performance.now()]
+    const cluster = this.#cluster
+    const last = this.#counted
+    const began = performance.now()
     const { applied } = cluster.status()
     if (last && (last.applied === applied || (!exact && began < last.reuseUntil))) return last.groups
     const { groups, count } = await groupsOf({ cluster, tracking: this.#tracking })
@@ -82,7 +84,8 @@ export class ReplicationStatus {
 
   #summarize(groups: readonly Group[], isReachable: (node: NodeRow) => boolean): Replication {
     const state = this.#cluster.state()
-    const [target, up] = [targetReplicas(state), state.nodes.filter(isReachable)]
+    const target = targetReplicas(state)
+    const up = state.nodes.filter(isReachable)
     const sum = (matches: (reachable: string[], holders: readonly string[]) => boolean): DataAmount =>
       groups
         .filter(({ holders }) =>

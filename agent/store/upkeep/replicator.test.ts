@@ -17,7 +17,9 @@ import { Replicator } from './replicator.ts'
 import { Scrubber } from './scrubber.ts'
 import { Rig } from '../testing/rig.ts'
 
-const [a, b, c] = ['node-1', 'node-2', 'node-3']
+const a = 'node-1'
+const b = 'node-2'
+const c = 'node-3'
 const log = pino({ level: 'silent' })
 let world: World
 let rig: Rig
@@ -179,7 +181,9 @@ test('deletes extra replicas after a lost node returns and its data is verified'
 })
 
 test('copies data off a node before power-off, least replicated first', async () => {
-  const [two, one, leaving] = [await upload('x', a, b), await upload('yy', a), await upload('zzz', b)]
+  const two = await upload('x', a, b)
+  const one = await upload('yy', a)
+  const leaving = await upload('zzz', b)
   const nodes = createNodes(world.deps(), { note: async () => undefined })
   const client = { call: () => nodes.dataAtRisk(admin, b) } as unknown as Client
   powerOff(b)

@@ -58,7 +58,9 @@ export class Replicator {
   }
 
   async #repairIfDue(): Promise<void> {
-    const [{ applied }, began, last] = [this.#options.cluster.status(), performance.now(), this.#lastPass]
+    const { applied } = this.#options.cluster.status()
+    const began = performance.now()
+    const last = this.#lastPass
     const nodes = String([...this.#conditions()])
     if (nodes === last.nodes && (applied === last.settledAt || began < last.dueAt)) return
     const result = await this.repair().catch(this.#warn)

@@ -215,7 +215,8 @@ export class Scrubber {
 
   async #mark(sha256: string, damaged: boolean): Promise<void> {
     const { cluster } = this.#options
-    const [{ node }, known] = [cluster.self, this.#damaged()]
+    const { node } = cluster.self
+    const known = this.#damaged()
     if (known.includes(sha256) === damaged || (damaged && known.length >= mostDamaged)) return
     await cluster.propose({ type: 'node.damaged', node, sha256, damaged }, { kind: 'node', node })
   }

@@ -67,7 +67,8 @@ function slotsOfJob(owner: Resources['jobs'], podAt: Map<string, Pod>): Slot[] {
   const { metadata, spec, status } = owner
   return Array.from({ length: spec.completions }, (_, index) => {
     const isOver = includes(status.failedIndexes, index) || includes(status.completedIndexes, index)
-    const [role, pod] = [metadata.annotations?.[keys.role] ?? '', podAt.get(`${metadata.uid}/${index}`)]
+    const role = metadata.annotations?.[keys.role] ?? ''
+    const pod = podAt.get(`${metadata.uid}/${index}`)
     return { role, index, owner, pod, withoutPod: isOver ? deleted : { state: 'pending' } }
   })
 }

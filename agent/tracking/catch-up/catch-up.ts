@@ -16,7 +16,8 @@ import { CopySender } from './copy-sender.ts'
 import { otherServers } from './remote-reads.ts'
 
 /** Damaged databases report these instead of their applied index. */
-const [damaged, unreadable] = [-1, -2]
+const damaged = -1
+const unreadable = -2
 
 /** The nodes that respond, each with its applied index, the highest first. */
 type Ranking = readonly (readonly [node: string, index: number])[]

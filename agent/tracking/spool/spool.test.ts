@@ -29,7 +29,8 @@ let here: Awaited<ReturnType<typeof startAgent>>
 let other: Services
 
 async function startAgent() {
-  const [db, file] = [await DiskDatabase.open(data), new LevelSpoolFile(data)]
+  const db = await DiskDatabase.open(data)
+  const file = new LevelSpoolFile(data)
   const backlog = await Backlog.load(file)
   const store = new TrackingStore(world.cluster, db, backlog, pino({ level: 'silent' }))
   const api = createServices(world.deps(world.cluster, { tracking: store }))
@@ -85,7 +86,10 @@ it('stores, reads back and later forwards everything that a task logs without a 
   await runs.log(task, id, { tags: { stage: 'done' } })
   await runs.edit(task, id, { status: 'FINISHED' })
   const expected = {
-    ...{ project: 'ana/new', status: 'FINISHED', params: { rate: '0.1' }, tags: { stage: 'done' } },
+    project: 'ana/new',
+    status: 'FINISHED',
+    params: { rate: '0.1' },
+    tags: { stage: 'done' },
     metrics: { loss: { count: 30, last: 14.5 } },
   }
   const found = await runQueries.search(task, RunSearch.parse({ filter: 'metrics.loss > 14' }))

@@ -60,7 +60,10 @@ export class Spool {
     this.#replica = replica
     this.#backlog = backlog
     this.#forwarder = new Forwarder({
-      ...{ cluster, replica, backlog, log },
+      cluster,
+      replica,
+      backlog,
+      log,
       isAwaited: (sequence) => this.#awaited.has(sequence),
       onOutcome: (write, problem) => this.#noteOutcome(write, problem),
     })
@@ -116,7 +119,8 @@ export class Spool {
 
   /** Returns the cluster's state with the projects that exist only in the spool so far. */
   state(): State {
-    const [base, entries] = [this.#cluster.state(), this.#backlog.projects]
+    const base = this.#cluster.state()
+    const entries = this.#backlog.projects
     if (!entries.size) return base
     const { state, through } = this.#projects?.base === base ? this.#projects : { state: base, through: 0 }
     const added = entries.values().flatMap(({ sequence, write }) => (sequence > through ? [write] : []))
@@ -140,9 +144,11 @@ export class Spool {
 
   /** Describes the backlog while it cannot be forwarded, or is large. */
   warnings(): Message[] {
-    const [{ count, blobs }, bytes] = [this.#backlog, this.#backlog.bytes()]
+    const { count, blobs } = this.#backlog
+    const bytes = this.#backlog.bytes()
     if (this.isEmpty || !(this.#forwarder.isStalled(5000) || bytes > limits.spoolBytes / 16)) return []
-    const [size, limit] = [formatBytes(bytes), formatBytes(limits.spoolBytes)]
+    const size = formatBytes(bytes)
+    const limit = formatBytes(limits.spoolBytes)
     return [message('warning.runs_spooled', { count, files: blobs.size, size, limit })]
   }
 

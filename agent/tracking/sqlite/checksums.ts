@@ -141,7 +141,9 @@ export function maintainChecksums(db: Connection): void {
   if (isStale) db.exec('DELETE FROM checksums; INSERT INTO checksums VALUES (0, 0, 0, 0)')
   for (const part of partNames) {
     const { table } = parts[part]
-    const [all, before, after] = [sqlOf(part), sqlOf(part, 'OLD'), sqlOf(part, 'NEW')]
+    const all = sqlOf(part)
+    const before = sqlOf(part, 'OLD')
+    const after = sqlOf(part, 'NEW')
     // A write adds the difference. A damaged row therefore stays detectable after an update, and even after its deletion.
     const merge = 'ON CONFLICT DO UPDATE SET sum = sum + excluded.sum;'
     const add = `INSERT INTO checksums VALUES (${after.key}, ${after.sum}) ${merge}`

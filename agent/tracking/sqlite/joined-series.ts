@@ -43,7 +43,8 @@ export function sampleJoined(
   window: Window,
 ): JoinedPoint[] {
   const { from = -Infinity, to = Infinity, max_points } = window
-  const [y, x] = [cellsOf(db, series), cellsOf(db, axis)]
+  const y = cellsOf(db, series)
+  const x = cellsOf(db, axis)
   const xs = new Float64Array(y.length / 3)
   // The points that have an x move to the front of `y`.
   let count = 0
@@ -75,7 +76,11 @@ function outline(cells: Float64Array, xs: Float64Array, most: number): number[] 
   const chosen = new Set([0, xs.length - 1])
   const intervals = Math.floor((most - 2) / 5)
   for (let interval = 1, at = 0; interval <= intervals; interval++) {
-    let [low, high, left, right, gap] = [-1, -1, at, at, -1]
+    let low = -1
+    let high = -1
+    let left = at
+    let right = at
+    let gap = -1
     for (const end = (interval * xs.length) / intervals; at < end; at++) {
       const value = cells[3 * at + 1]!
       if (xs[at]! < xs[left]!) left = at

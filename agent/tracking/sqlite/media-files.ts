@@ -47,7 +47,8 @@ function tablesOf(db: Connection, run: number): Set<unknown> {
  * wandb's artifacts, such as datasets, are no media.
  */
 function pathsOf(db: Connection, run: number, key?: string): string[] {
-  const [plain = '', image = ''] = [key?.split('*')[0], key?.split('/')[0]]
+  const plain = key?.split('*')[0] ?? ''
+  const image = key?.split('/')[0] ?? ''
   const paths = [plain, `images/${image}`].flatMap((prefix) =>
     db.column<string>(
       `SELECT path FROM files WHERE run = ?1 AND path >= ?2 AND path < ?2 || char(1114111)

@@ -11,7 +11,9 @@ export interface FoundRecord {
 }
 
 const pageBytes = 4096
-const [indexInterior, indexLeaf, tableLeaf] = [2, 10, 13]
+const indexInterior = 2
+const indexLeaf = 10
+const tableLeaf = 13
 /** Page 2, and then one page in this many, is a pointer map. */
 const mapEvery = Math.floor(pageBytes / 5) + 1
 
@@ -53,7 +55,8 @@ function recordAt(page: Buffer, cell: number, read: (page: number) => Buffer): F
   if (size > 2 ** 26) throw new RangeError('the record is too large')
   const rowid = page[0] === tableLeaf ? varint(cursor) : undefined
   // These limits for the bytes on the page itself follow from the page size (section 1.6).
-  const [least, most] = [489, rowid === undefined ? 1002 : 4061]
+  const least = 489
+  const most = rowid === undefined ? 1002 : 4061
   const local = [size, least + ((size - least) % (pageBytes - 4))].find((bytes) => bytes <= most) ?? least
   const pieces = [page.subarray(cursor.at, cursor.at + local)]
   for (let left = size - local, link = page.subarray(cursor.at + local); left > 0; left -= pageBytes - 4) {

@@ -172,7 +172,8 @@ it.each([
 })
 
 it("the run tracking database's checksums stay valid through updates and deletions", () => {
-  const [db, id] = [new Connection(':memory:'), runId(0)]
+  const db = new Connection(':memory:')
+  const id = runId(0)
   const changes: TrackingWrite[] = [
     ...writesOfRun(0),
     ...writesOfRun(0),

@@ -31,7 +31,8 @@ export function salvage(
     CREATE TEMP TABLE series_keys (run, key, n INT UNIQUE);
     CREATE TEMP TABLE lost (run INT, what, UNIQUE (run, what))`)
   for (const record of recordsIn(file)) {
-    const [table, { rowid = null, values }] = [tableOf(record), record]
+    const table = tableOf(record)
+    const { rowid = null, values } = record
     // An INTEGER PRIMARY KEY is stored as the rowid.
     if (['runs', 'series', 'chunks', 'media'].includes(table ?? '')) values[0] = rowid
     if (table) db.run(`INSERT OR IGNORE INTO ${table} VALUES (${values.map(() => '?').join()})`, ...values)
@@ -83,7 +84,8 @@ function tableOf({ rowid, values }: FoundRecord): string | undefined {
 
 function deleteChangedRows(db: Connection): void {
   for (const part of partNames) {
-    const [{ id, table }, { key, sum }] = [parts[part], sqlOf(part)]
+    const { id, table } = parts[part]
+    const { key, sum } = sqlOf(part)
     // A row without a checksum is intact if only the checksum was lost. If a row is missing too, its key has changed.
     const isAnyMissing = db.get(
       'SELECT parent, item FROM expected WHERE part = ?1 EXCEPT SELECT parent, item FROM checksums WHERE part = ?1 LIMIT 1',

@@ -38,7 +38,12 @@ export const pointsIn = (db: Connection, chunk: number): Point[] =>
   )
 
 function boundsOf(points: readonly Point[]) {
-  let [minStep, maxStep, minTime, maxTime, min, max] = [Infinity, -Infinity, Infinity, -Infinity, NaN, NaN]
+  let minStep = Infinity
+  let maxStep = -Infinity
+  let minTime = Infinity
+  let maxTime = -Infinity
+  let min = NaN
+  let max = NaN
   for (const [step, value, time] of points) {
     minStep = Math.min(minStep, step)
     maxStep = Math.max(maxStep, step)
@@ -232,7 +237,8 @@ export function sample(db: Connection, series: SeriesRow, window: Window): Point
   const to = Math.min(origin + (window.to ?? Infinity), x === 'step' ? series.step : series.max_time)
   const buckets = Array.from({ length: Math.min((max_points - 2) / 3, series.count) }, () => new Extremes())
   const bucketAt = (at: number) => buckets[Math.floor(((at - from) / (to - from + 1)) * buckets.length)]
-  const [min, max] = [`min_${name}`, `max_${name}`] as const
+  const min = `min_${name}` as const
+  const max = `max_${name}` as const
   const all: Point[] = []
   let first: Point | undefined
   let last: Point | undefined

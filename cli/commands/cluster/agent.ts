@@ -180,7 +180,8 @@ function gpusOption(value: string, before: string[] = []): string[] {
 
 function readPeer(text: string): PeerAddress {
   const at = text.indexOf('=')
-  const [node, address] = [text.slice(0, Math.max(at, 0)), text.slice(at + 1)]
+  const node = text.slice(0, Math.max(at, 0))
+  const address = text.slice(at + 1)
   if (node && isHostPort(address)) return { node, address }
   throw new UsageError(
     `Invalid peer ${JSON.stringify(text)}.`,

@@ -45,7 +45,8 @@ export function cpVerb(program: Command, tool: Tool): void {
     .option('--context <name>', 'Context to use (default: the current context)')
     .addHelpText('after', help)
     .action((source: string, destination: string, options: CpOptions) => {
-      const [from, to] = [remoteOf(source), remoteOf(destination)]
+      const from = remoteOf(source)
+      const to = remoteOf(destination)
       const { terminal } = tool
       refuseTilde(to)
       if (from && !to)

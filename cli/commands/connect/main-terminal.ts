@@ -11,7 +11,8 @@ import { ctrlC, inRawMode, terminalRequest, write } from './shell.ts'
 /** The client has left, and the experiment must keep running. */
 export class Detached extends Exit {}
 
-const [ctrlP, ctrlQ] = [0x10, 0x11]
+const ctrlP = 0x10
+const ctrlQ = 0x11
 const grace = `${detachedGraceSeconds / 60} minutes`
 
 /**

@@ -7,8 +7,10 @@ import { processTerminal } from '../../terminal.ts'
 import { forward } from './port-forward.ts'
 
 it('closes a forwarded connection when the local client disconnects during setup', async () => {
-  const [remote, handshake] = [new Socket(), Promise.withResolvers<Socket>()]
-  let [port, client] = [0, new Socket()]
+  const remote = new Socket()
+  const handshake = Promise.withResolvers<Socket>()
+  let port = 0
+  let client = new Socket()
   const onAccepted = (event: unknown) => {
     const { socket } = event as { socket: Socket }
     socket.once('close', () => handshake.resolve(remote))

@@ -84,7 +84,8 @@ export async function forward(
   onListening: (address: string, port: ForwardedPort) => void,
 ): Promise<void> {
   const failed = Promise.withResolvers<unknown>()
-  const [servers, sockets] = [[] as Server[], new Set<Socket>()]
+  const servers = [] as Server[]
+  const sockets = new Set<Socket>()
   const serve = async (socket: Socket, port: ForwardedPort) => {
     sockets.add(socket.on('error', () => undefined).once('close', () => sockets.delete(socket)))
     try {

@@ -39,7 +39,8 @@ export function sshVerb(parent: Command, tool: Tool): void {
     .addHelpText('after', examples)
     .passThroughOptions()
     .action(async (id: string | undefined, words: string[], _: SshOptions, verb: Command) => {
-      const [command, options] = [commandOf(verb, words), verb.opts<SshOptions>()]
+      const command = commandOf(verb, words)
+      const options = verb.opts<SshOptions>()
       if (options.config) {
         const file = await writeSshConfig(tool.terminal, options.context)
         return tool.terminal.out(`Updated ${file}. To connect: ssh ${id ?? 'NAME'}${hostSuffix}\n`)

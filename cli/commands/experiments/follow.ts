@@ -64,7 +64,8 @@ async function printChildren(
 ): Promise<number> {
   const { client } = connection
   const request = (experiment: string) => ({ params: { experiment }, ...(signal && { signal }) })
-  const [shown, printed] = [new Map<string, string>(), new Set<string>()]
+  const shown = new Map<string, string>()
+  const printed = new Set<string>()
   for (let lines = 0; ; await sleep(1000, undefined, { signal })) {
     const flow = await client.call('experiments.get', request(id))
     const { items } = await client.call('experiments.children', request(id))

@@ -143,7 +143,8 @@ function readVerbs(group: Command, tool: Tool): void {
         const to = other ?? withoutVersion(given)
         const { version } = await client.call('notebooks.get', { params: { notebook: given } })
         const from = `${withoutVersion(given)}@${given === to ? Math.max(1, version - 1) : version}`
-        const [before, after] = [await readNotebook(client, from), await readNotebook(client, to)]
+        const before = await readNotebook(client, from)
+        const after = await readNotebook(client, to)
         const { createTwoFilesPatch } = await import('diff')
         tool.terminal.out(
           createTwoFilesPatch(from, to, sourceOf(before), sourceOf(after)).replace(/^=+\n/, ''),

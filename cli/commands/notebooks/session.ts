@@ -202,7 +202,13 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
   const listing = code ? await listDirectory(terminal, path.resolve(terminal.cwd, code)) : undefined
   if (listing) showListing(terminal, listing, options)
   const { data: body, error } = SessionInput.safeParse({
-    ...{ name, editor, size, shared, idle_seconds, models, volumes },
+    name,
+    editor,
+    size,
+    shared,
+    idle_seconds,
+    models,
+    volumes,
     inputs: options.input,
     ...(!options.reuse && { reuse: false }),
     ...taskFieldsOf(terminal, options),

@@ -269,7 +269,8 @@ function fileVerbs(group: Command, tool: Tool): void {
     .argument('[path]', 'Directory or file (default: all files)')
     .action((ref: string, at: string | undefined, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
-        const [params, selection] = [splitModelRef(ref), { path: trimmed(at), list: 'all' } as const]
+        const params = splitModelRef(ref)
+        const selection = { path: trimmed(at), list: 'all' } as const
         const files = await collect((page) =>
           client.call('models.files', { params, query: { ...page, ...selection } }),
         )
@@ -282,7 +283,8 @@ function fileVerbs(group: Command, tool: Tool): void {
     .option('--to <file>', 'Local file to create (default: the same name in the working directory)')
     .action((ref: string, given: string | undefined, options: CommonOptions & { to?: string }) =>
       connected(tool, options, async ({ client }) => {
-        const [params, path] = [splitModelRef(ref), trimmed(given)]
+        const params = splitModelRef(ref)
+        const path = trimmed(given)
         const { items } = await client.call('models.files', { params, query: { path, page_size: 1 } })
         const what = { name: path ?? params.model, isFile: !!path && items[0]?.path === path }
         await downloadTo(tool, options, what, (input) =>

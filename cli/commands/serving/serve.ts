@@ -181,8 +181,13 @@ function fieldsOf(terminal: Terminal, command: Command, args: string[]) {
   // A line in quotes is meant for a shell, as in `submarine run`.
   const words = args.length > 1 || /^\S+$/.test(args[0] ?? '') ? args : args[0]
   return {
-    ...{ runtime, port, health_path, protocol, canary_percent },
-    ...{ task: options.task, trust_remote_code: options.trustRemoteCode },
+    runtime,
+    port,
+    health_path,
+    protocol,
+    canary_percent,
+    task: options.task,
+    trust_remote_code: options.trustRemoteCode,
     ...(args[0]?.startsWith('-') ? { args } : { command: words }),
     ...taskFieldsOf(terminal, options),
     ...schedulingOf(options),

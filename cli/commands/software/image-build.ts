@@ -64,7 +64,12 @@ async function build(tool: Tool, root: string, options: BuildOptions): Promise<v
     throw new UsageError(`${file} not found.`, 'Name the Dockerfile with --file.')
   await connected(tool, options, async (connection) => {
     const body = {
-      ...{ name, target, timeout, queue, constraints: options.constraint, resources: { cpu, memory, disk } },
+      name,
+      target,
+      timeout,
+      queue,
+      constraints: options.constraint,
+      resources: { cpu, memory, disk },
       dockerfile: readFileSync(file, 'utf8'),
       build_args: buildArgs(terminal, options.buildArg),
       no_cache: !options.cache,

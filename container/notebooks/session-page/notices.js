@@ -44,7 +44,8 @@
   let isUsed = false
   for (const type of ['keydown', 'pointerdown', 'wheel']) addEventListener(type, () => (isUsed = true), true)
 
-  let [last, failures] = [{}, 0]
+  let last = {}
+  let failures = 0
   const poll = async () => {
     const wasUsed = isUsed
     isUsed = false

@@ -33,7 +33,8 @@ it('the desktop app saves the addresses of all hosts that join a cluster at the 
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-membership-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const file = path.join(folder, 'connections.json')
-  const [store, selected] = [await ProfileStore.open(file), new CurrentCluster()]
+  const store = await ProfileStore.open(file)
+  const selected = new CurrentCluster()
   const cluster = { id: 'c1', name: 'lab' }
   await store.put({ ...cluster, addresses: ['https://a:7460'] }, true)
   selected.select(store.current)

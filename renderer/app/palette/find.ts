@@ -23,7 +23,8 @@ export function find(
 
 /** Scores a match: 0 for word prefixes in the title, more for substrings and keywords, and undefined for no match. */
 function distance({ title, also = '' }: Command, words: readonly string[]): number | undefined {
-  const [name, others] = [title.toLowerCase(), also.toLowerCase()]
+  const name = title.toLowerCase()
+  const others = also.toLowerCase()
   let far = 0
   for (const word of words) {
     const at = name.indexOf(word)

@@ -31,8 +31,13 @@
     },
   ] as const
   let form = $state({
-    ...{ name: before?.name ?? '', submitter: before?.submitter ?? 'k8s' },
-    ...{ plugin: '', namespace: '', url: '', webhdfs: '', credentials: '' },
+    name: before?.name ?? '',
+    submitter: before?.submitter ?? 'k8s',
+    plugin: '',
+    namespace: '',
+    url: '',
+    webhdfs: '',
+    credentials: '',
     settings: Object.entries(before?.settings ?? {})
       .map((pair) => pair.join('='))
       .join('\n'),
@@ -77,7 +82,8 @@
   async function save(): Promise<string | undefined> {
     const start_deadline = parseDuration(form.start_deadline)
     if (typeof start_deadline !== 'number') return t.badDeadline
-    const [settings, credentials] = [pairsOf(form.settings), pairsOf(known ? '' : form.credentials)]
+    const settings = pairsOf(form.settings)
+    const credentials = pairsOf(known ? '' : form.credentials)
     if (!settings || !credentials) return t.pairs
     for (const key of required) if (form[key]) settings[key] = form[key].trim()
     const file = files?.[0]

@@ -37,7 +37,12 @@
         : 'url'
   let from = $state<(typeof options)[number]['key']>(initial)
   let form = $state({
-    ...{ name: before?.id ?? '', path: '', url: '', storage: '', outputs: '', team: '' },
+    name: before?.id ?? '',
+    path: '',
+    url: '',
+    storage: '',
+    outputs: '',
+    team: '',
     tags: before?.tags.join(', ') ?? '',
     description: before?.description ?? '',
   })

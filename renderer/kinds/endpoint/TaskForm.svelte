@@ -21,7 +21,9 @@
   const props: { id: string; task: ModelTask } = $props()
   const { id, task } = untrack(() => ({ ...props }))
   const call = new EndpointCall(getConsole().api)
-  const [needed, sample, kind] = [inputsOf(task), sampleInput(task), modelTasks[task].input]
+  const needed = inputsOf(task)
+  const sample = sampleInput(task)
+  const kind = modelTasks[task].input
   const isQuestion = task === 'question-answering'
   let form = $state({
     text: sample.text ?? '',

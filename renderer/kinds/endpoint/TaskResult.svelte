@@ -8,7 +8,9 @@
   import { parseJson } from './form.ts'
   import ImagePreview from './ImagePreview.svelte'
 
-  const [shownRows, shownValues, shownCharacters] = [100, 16, 5000]
+  const shownRows = 100
+  const shownValues = 16
+  const shownCharacters = 5000
 
   /** `text` is the body of the response to `input`. */
   const { text, input }: { text: string; input: ModelInput } = $props()

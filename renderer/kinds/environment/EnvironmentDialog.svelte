@@ -25,15 +25,13 @@
     description = '',
     ...rest
   }: Partial<Environment>) => ({
-    ...{
-      name: id,
-      image: rest['docker-image'] ?? '',
-      vmImage: rest['vm-image'] ?? '',
-      cuda,
-      driver,
-      team: '',
-      description,
-    },
+    name: id,
+    image: rest['docker-image'] ?? '',
+    vmImage: rest['vm-image'] ?? '',
+    cuda,
+    driver,
+    team: '',
+    description,
     apt: rest.apt?.join(', ') ?? '',
     kernel: kernel ? stringify(kernel) : '',
   })
@@ -60,9 +58,14 @@
   async function save(): Promise<undefined> {
     const given = (key: keyof typeof form) => form[key].trim() || undefined
     const body = {
-      ...{ 'docker-image': form.image.trim(), 'vm-image': given('vmImage'), ...kernelFields(form.kernel) },
+      'docker-image': form.image.trim(),
+      'vm-image': given('vmImage'),
+      ...kernelFields(form.kernel),
       apt: form.apt.match(/[^\s,，]+/g) ?? undefined,
-      ...{ cuda: given('cuda'), driver: given('driver'), team: given('team'), description: form.description },
+      cuda: given('cuda'),
+      driver: given('driver'),
+      team: given('team'),
+      description: form.description,
     }
     const { id } = await api.call('environments.put', {
       params: { environment: form.name.trim() },

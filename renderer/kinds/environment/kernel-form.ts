@@ -46,7 +46,8 @@ export function kernelOf(values: KernelValues): { kernel?: RunKernel } {
   const [extras, groups, apt] = [values.extras, values.groups, values.apt].map((text) =>
     text.match(/[^\s,，]+/g),
   )
-  const [file, packages] = [values.kernelFile.trim(), requirementLines(values.packages)]
+  const file = values.kernelFile.trim()
+  const packages = requirementLines(values.packages)
   const python = values.python.trim()
   const asOf = values.asOf.trim()
   const kernel: RunKernel = {

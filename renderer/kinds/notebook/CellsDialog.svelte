@@ -22,7 +22,7 @@
     cells.push({
       ...named,
       cell_type,
-      ...{ metadata: {} },
+      metadata: {},
       source: '',
       ...(cell_type === 'code' && { execution_count: null, outputs: [] }),
     })

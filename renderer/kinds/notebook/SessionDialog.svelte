@@ -23,18 +23,23 @@
   const { name, close }: { name: string; close: () => void } = $props()
   const { api, router } = getConsole()
   let form = $state({
-    ...{
-      name: untrack(() => name),
-      editor: 'jupyterlab',
-      size: 'default',
-      cpu: '2',
-      memory: '8Gi',
-      gpu: '',
-      reuse: 'yes',
-      volumes: '',
-      team: '',
-    },
-    ...{ cluster: '', environment: '', image: '', mounts: '', models: '', inputs: '', shared: '', calls: '' },
+    name: untrack(() => name),
+    editor: 'jupyterlab',
+    size: 'default',
+    cpu: '2',
+    memory: '8Gi',
+    gpu: '',
+    reuse: 'yes',
+    volumes: '',
+    team: '',
+    cluster: '',
+    environment: '',
+    image: '',
+    mounts: '',
+    models: '',
+    inputs: '',
+    shared: '',
+    calls: '',
   })
   let kernel = $state(fromKernel())
   let data = $state({ datasets: '', storages: '' })
@@ -85,7 +90,8 @@
 
   async function save(): Promise<undefined> {
     const { size, cpu, memory, gpu } = form
-    const [storages, image] = [listFrom(data.storages), form.image.trim()]
+    const storages = listFrom(data.storages)
+    const image = form.image.trim()
     const code = await codeField?.resolve(storages, (folder) => sessionRecords(folder, !!form.shared))
     const body = {
       name: form.name.trim(),

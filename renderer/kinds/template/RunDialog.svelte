@@ -44,7 +44,8 @@
 
   /** The server converts text to the parameter's type, and uses the default for undefined. */
   function valueOf(one: TemplateParameter) {
-    const [text = '', type] = [values[one.name], typeOf(one)]
+    const text = values[one.name] ?? ''
+    const type = typeOf(one)
     if (text === defaultText(one)) return undefined
     if (type !== 'list' && type !== 'data') return text || undefined
     const lines = linesOf(text)

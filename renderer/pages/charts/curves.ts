@@ -41,7 +41,8 @@ function ascending(points: Points): Points {
  * [0, 1). Gaps stay gaps, and do not affect later values.
  */
 export function smooth(points: Points, weight: number): Points {
-  let [sum, total] = [0, 0]
+  let sum = 0
+  let total = 0
   return points.map(([x, y]) => {
     if (y === null) return [x, y]
     sum = sum * weight + y
@@ -55,7 +56,8 @@ function resample(points: Points, xs: readonly number[]): (number | null)[] {
   let next = 0
   return xs.map((x) => {
     while ((points[next]?.[0] ?? Infinity) <= x) next++
-    const [[x0, y0], [x1, y1]] = [points[next - 1] ?? [NaN, null], points[next] ?? [NaN, null]]
+    const [x0, y0] = points[next - 1] ?? [NaN, null]
+    const [x1, y1] = points[next] ?? [NaN, null]
     if (x0 === x) return y0
     return y0 === null || y1 === null ? null : y0 + ((y1 - y0) * (x - x0)) / (x1 - x0)
   })

@@ -25,7 +25,8 @@ export function scaleOf(values: readonly (string | number | undefined)[]): Scale
   }
   const numbers = values.map(Number)
   const distinct = [...new Set(numbers.filter(Number.isFinite))]
-  const [min, max] = [Math.min(...distinct), Math.max(...distinct)]
+  const min = Math.min(...distinct)
+  const max = Math.max(...distinct)
   const log = min > 0 && max / min >= 100
   const transform = log ? Math.log : Number
   const place = (value: number) => share(transform(value), transform(min), transform(max))

@@ -30,7 +30,8 @@
   })
 
   $effect(() => {
-    const [only, number] = [task, attempt]
+    const only = task
+    const number = attempt
     const since = parseSince(period, Date.now())
     feed.filter = { ...(since && { since }), ...(grep && { search: grep }) }
     // The feed reads the experiment, but updates to the experiment must not reopen the stream.

@@ -30,11 +30,13 @@ export async function gitRulesOf(
 
 /** Returns the paths in an index of version 2 to 4 with SHA-1 hashes (https://git-scm.com/docs/index-format). */
 function pathsInIndex(bytes: Uint8Array): string[] {
-  const [view, decoder] = [new DataView(bytes.buffer), new TextDecoder()]
+  const view = new DataView(bytes.buffer)
+  const decoder = new TextDecoder()
   const paths: string[] = []
   let name: number[] = []
   for (let entry = 12; entry + 64 < bytes.length && paths.length < view.getUint32(8);) {
-    const [isCompressed, flags] = [view.getUint32(4) === 4, view.getUint16(entry + 60)]
+    const isCompressed = view.getUint32(4) === 4
+    const flags = view.getUint16(entry + 60)
     let at = entry + (flags & 0x4000 ? 64 : 62)
     // Version 4 stores how many bytes to drop from the previous name.
     let dropped = isCompressed ? -1 : name.length

@@ -97,7 +97,8 @@ export function advice(experiment: Experiment, series: readonly MetricSeries[]):
   const requested = (kind: 'cpu' | 'memory') => Math.min(...tasks.map(({ resources }) => resources[kind]))
   const busy = uses.flatMap(({ gpus }) => gpus.flatMap((gpu) => gpu.busy?.mean ?? []))
   const mean = busy.reduce((sum, one) => sum + one, 0) / busy.length
-  const [cpu, memory] = [most(uses.map((use) => use.cpu?.peak)), most(uses.map((use) => use.memory?.peak))]
+  const cpu = most(uses.map((use) => use.cpu?.peak))
+  const memory = most(uses.map((use) => use.memory?.peak))
   return [
     ...(busy.length && mean < 100 * half ? [t.idleGpus(percent(mean))] : []),
     ...(uses.length && cpu < requested('cpu') * half && requested('cpu') > 1

@@ -121,7 +121,8 @@ export function withoutPin(text: string): string {
 
 function change(doc: Document, path: readonly string[], before: Fields, after: Fields): void {
   for (const key of new Set([...Object.keys(before), ...Object.keys(after)])) {
-    const [old, now] = [before[key], after[key]]
+    const old = before[key]
+    const now = after[key]
     // The text may have URL#REF where the form has two fields, so the fields of the code are written together.
     if (JSON.stringify(old) === JSON.stringify(now) && path.join() !== 'code') continue
     const at = [...path, key]

@@ -20,7 +20,9 @@ export function ranked(children: readonly Child[], { objective }: Sweep): Child[
 
 /** Returns a trial as charts need it. Its only metric is its result. */
 export function trialSubject({ owner, spec }: Experiment, trial: Child): Subject {
-  const [id, metric, last] = [trial.id ?? '', spec.sweep?.objective?.metric, trial.value]
+  const id = trial.id ?? ''
+  const metric = spec.sweep?.objective?.metric
+  const last = trial.value
   return {
     ...trial,
     id,

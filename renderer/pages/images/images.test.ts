@@ -4,7 +4,12 @@ import { type Api } from '../../api/client.ts'
 import { allImages, isBusy, type OnNode, placeOf, summary } from './images.ts'
 
 const on = (more: Partial<OnNode> = {}): OnNode => ({
-  ...{ node: 'node-1', name: 'host-1', engine: false, layers: false, pull: null, job: null },
+  node: 'node-1',
+  name: 'host-1',
+  engine: false,
+  layers: false,
+  pull: null,
+  job: null,
   ...more,
 })
 const reason = { code: 'image_missing', message: 'no such image' }

@@ -36,7 +36,8 @@ export function summary(nodes: readonly OnNode[]): string {
   const kinds = nodes.map((node) => placeOf(node).kind)
   const number = (...of: Place['kind'][]) => kinds.filter((kind) => of.includes(kind)).length
   const ready = nodes.filter(({ engine }) => engine).length
-  const [coming, failed] = [number('coming', 'asked'), number('failed')]
+  const coming = number('coming', 'asked')
+  const failed = number('failed')
   return (
     t.readyOn(ready, nodes.length) + (coming ? t.inProgress(coming) : '') + (failed ? t.failed(failed) : '')
   )

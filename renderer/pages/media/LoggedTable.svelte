@@ -32,7 +32,8 @@
   let enlarged = $state<string>()
   let hasRich = $state<boolean>()
   $effect(() => {
-    let [timer, isOpen] = [0, true]
+    let timer = 0
+    let isOpen = true
     async function check(pauseMs: number) {
       hasRich = !!rich && (await isAvailable(fileUrl(run, rich)))
       if (rich && !hasRich && isOpen && pauseMs < 60_000)

@@ -28,7 +28,8 @@
   const isWaiting = $derived(status === 'failed' || status === 'missing')
   $effect(() => {
     if (!isWaiting) return
-    let [timer, isCurrent] = [0, true]
+    let timer = 0
+    let isCurrent = true
     async function check(pauseMs: number) {
       const exists = await isAvailable(url)
       if (!isCurrent) return

@@ -35,7 +35,8 @@ export function rowsOf({ bins }: Histogram, [min, max]: Range): number[] {
   const rows = new Array<number>(rowCount).fill(0)
   const place = (value: number) => Math.min(rowCount - 1e-9, ((max - value) / (max - min)) * rowCount)
   for (const { from, to, count } of bins) {
-    const [top, bottom] = [Math.max(0, place(to)), place(from)]
+    const top = Math.max(0, place(to))
+    const bottom = place(from)
     for (let row = Math.floor(top); row <= bottom; row++)
       rows[row]! +=
         bottom > top ? (count * (Math.min(bottom, row + 1) - Math.max(top, row))) / (bottom - top) : count

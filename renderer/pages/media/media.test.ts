@@ -17,7 +17,8 @@ describe('heat maps', () => {
   })
 
   test('draws a constant tensor as a line, and an empty histogram as nothing', () => {
-    const [constant, empty] = [histogram([5, 5], [9]), histogram([0, 1], [0])]
+    const constant = histogram([5, 5], [9])
+    const empty = histogram([0, 1], [0])
     expect(rowsOf(constant, extentOf([constant]).values).filter(Boolean)).toEqual([1])
     expect(rowsOf(empty, extentOf([empty]).values)).toEqual(Array(rowCount).fill(0))
   })

@@ -23,7 +23,8 @@ export interface PageRequest {
   readonly size: number
 }
 
-const [maxColumns, maxText] = [100, 5000]
+const maxColumns = 100
+const maxText = 5000
 
 function cellOf(value: unknown): Cell {
   if (value == null || typeof value === 'number') return value ?? null
@@ -54,12 +55,14 @@ export function parseTable(text: string): TableData {
 /** Sorts numbers before text. Empty cells, NaN and files come last in both directions. */
 export function sortRows(rows: TableData['rows'], sort: Sort | undefined): TableData['rows'] {
   if (!sort) return rows
-  const [column, sign] = [Number(sort.key), sort.descending ? -1 : 1]
+  const column = Number(sort.key)
+  const sign = sort.descending ? -1 : 1
   const valueOf = (cell: Cell = null) => (cell === 'Infinity' || cell === '-Infinity' ? Number(cell) : cell)
   const kindOf = (cell: Cell) =>
     typeof cell === 'number' ? 0 : typeof cell === 'string' && cell !== 'NaN' ? 1 : 2
   return rows.toSorted((left, right) => {
-    const [a, b] = [valueOf(left[column]), valueOf(right[column])]
+    const a = valueOf(left[column])
+    const b = valueOf(right[column])
     if (kindOf(a) !== kindOf(b) || kindOf(a) === 2) return kindOf(a) - kindOf(b)
     return sign * (typeof a === 'string' ? inOrder(a, b as string) : Number(a) - Number(b))
   })

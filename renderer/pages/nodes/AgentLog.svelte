@@ -23,7 +23,8 @@
   const read = (query: { after?: string; level: LogLevel }) =>
     api.call('nodes.log', { params: { node: node.id }, query })
   const reading = new Reading(async () => {
-    const [asked, from] = [level, after]
+    const asked = level
+    const from = after
     const { lines, next } = await read({ level, ...(after ? { after } : {}) })
     // Ignore a stale response: another one arrived first, or the level has changed.
     if (asked !== level || from !== after) return

@@ -79,7 +79,8 @@ export function gpuViews(node: Node): GpuView[] {
   return (node.inventory?.gpus ?? []).map((gpu) => {
     const now = usage?.gpus.find(({ uuid }) => uuid === gpu.uuid)
     const tasks = node.gpus_held.filter(({ uuid }) => uuid === gpu.uuid).map(({ task }) => task)
-    const [state, cause] = [gpuState(node, gpu), gpuFault(node, gpu)]
+    const state = gpuState(node, gpu)
+    const cause = gpuFault(node, gpu)
     return {
       gpu,
       state,

@@ -59,7 +59,10 @@ function ofJob(job: ExperimentSummary, active: readonly ExperimentSummary[]): Wo
   const parts = job.progress ? active.filter((one) => one.parent === id && holdsResources(one.state)) : [job]
   const why = reason && !holdsResources(state) && (logQuote(reason.text) ?? localized(reason))
   return {
-    ...{ kind: 'experiment', name, state, created_at },
+    kind: 'experiment',
+    name,
+    state,
+    created_at,
     at: href('experiment', { id }),
     details: why || (progressText(job) ?? command),
     gpus: parts.reduce((sum, { gpus }) => sum + gpus, 0),
@@ -72,7 +75,8 @@ function ofSession(session: Session): Work[] {
   const state = states[session.state]
   const why = stops_at ? t.idleUntil(hourOf(Date.parse(stops_at))) : reason && localized(reason)
   const details = why ?? session.environment ?? ''
-  const [gpus, nodes] = [session.resources.gpu, [session.cluster ?? session.node]]
+  const gpus = session.resources.gpu
+  const nodes = [session.cluster ?? session.node]
   return state
     ? [{ kind: 'session', name, at: href('notebooks'), state, details, gpus, nodes, created_at }]
     : []
@@ -87,7 +91,10 @@ function ofEndpoint(endpoint: Endpoint): Work[] {
     revisions.find(({ revision }) => revision === number)?.resources?.gpu ?? 0
   return [
     {
-      ...{ kind: 'replica', name, state, created_at },
+      kind: 'replica',
+      name,
+      state,
+      created_at,
       at: href('endpoints', undefined, { endpoint: id }),
       details: reason ? localized(reason) : (endpoint.model ?? ''),
       gpus: replicas.reduce((sum, { revision }) => sum + gpusOf(revision), 0),

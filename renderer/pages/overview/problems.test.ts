@@ -168,7 +168,11 @@ test('the console shows each GPU as allocated, used outside the cluster, free or
 
 test('the console does not show a GPU that is split into MIG slices as free', () => {
   const gpu = (uuid: string, more: object) => ({
-    ...{ uuid, index: 0, vendor: 'nvidia' as const, model: 'A100', memory: 100 },
+    uuid,
+    index: 0,
+    vendor: 'nvidia' as const,
+    model: 'A100',
+    memory: 100,
     ...more,
   })
   const slice = { mig: { parent: 'G', profile: '1g.5gb' } }

@@ -17,7 +17,8 @@ export function pendingOf(
   const placeOf = ({ id }: ExperimentSummary) => known.get(id)?.position ?? Infinity
   const classOf = ({ spec }: ExperimentSummary) => classOrder[spec.priority ?? 'normal']
   return experiments.filter(hasPendingTasks).toSorted((a, b) => {
-    const [first, second] = [placeOf(a), placeOf(b)]
+    const first = placeOf(a)
+    const second = placeOf(b)
     if (first !== second) return first - second
     return classOf(a) - classOf(b) || (a.created_at < b.created_at ? -1 : 1)
   })

@@ -6,11 +6,9 @@ const row = (more: Partial<UsageRow>) =>
   ({ day: null, user: null, team: null, workload: null, ...more }) as UsageRow
 
 test('keeps separate usage rows for workloads of different users with the same name', () => {
-  const [first, second, third] = [
-    row({ user: 'ana', workload: 'unet' }),
-    row({ user: 'ana', workload: 'bert' }),
-    row({ user: 'ben', workload: 'unet' }),
-  ]
+  const first = row({ user: 'ana', workload: 'unet' })
+  const second = row({ user: 'ana', workload: 'bert' })
+  const third = row({ user: 'ben', workload: 'unet' })
   expect([first, second, third].map((one) => partOf(one, 'workload'))).toEqual(['unet', 'bert', 'unet'])
   expect(new Set([first, second, third].map(keyOf)).size).toBe(3)
   expect(partOf(row({}), 'team')).toBe('no team')

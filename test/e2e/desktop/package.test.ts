@@ -24,7 +24,8 @@ interface Entry {
 /** Reads an asar archive: the header sizes, the JSON header, then the file contents. */
 async function readArchive(file: string): Promise<Map<string, Buffer>> {
   const archive = await readFile(file)
-  const [start, length] = [8 + archive.readUInt32LE(4), archive.readUInt32LE(12)]
+  const start = 8 + archive.readUInt32LE(4)
+  const length = archive.readUInt32LE(12)
   const found = new Map<string, Buffer>()
   const walk = ({ files = {} }: Entry, directory: string) => {
     for (const [name, entry] of Object.entries(files)) {

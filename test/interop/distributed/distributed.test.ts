@@ -83,7 +83,8 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
       const weights = [...output.matchAll(/rank \d of 2 weights (\S+)/g)].map(([, sum]) => sum)
       expect(weights).toEqual([weights[0], weights[0]])
     }
-    const [first, second] = [await experiment('torchrun'), await experiment('plain')]
+    const first = await experiment('torchrun')
+    const second = await experiment('plain')
     expect(
       `${first.started_at}` < `${second.finished_at}` && `${second.started_at}` < `${first.finished_at}`,
     ).toBe(true)

@@ -149,7 +149,8 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
     await changeContainers(hosts, 'gpu-1', 'spec["linux"]["resources"].pop("memory", None)')
     await gpuHost.misconfigure(true)
     onTestFinished(() => gpuHost.misconfigure(false))
-    const [cert, key] = [path.join(hosts.directory, 'site.pem'), path.join(hosts.directory, 'site.key')]
+    const cert = path.join(hosts.directory, 'site.pem')
+    const key = path.join(hosts.directory, 'site.key')
     const request = `req -x509 -newkey rsa:2048 -nodes -days 3 -subj /CN=ml.lab -addext subjectAltName=DNS:ml.lab`
     execFileSync('openssl', [...request.split(' '), '-out', cert, '-keyout', key], { stdio: 'ignore' })
     await hosts.cli(['cluster', 'public', '--add', 'https://ml.lab', '--cert', cert, '--key', key])
@@ -170,10 +171,8 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
   it('names a wrong clock, missing mounts, a full disk, a lost GPU, and tasks that cannot reach their agent', async () => {
     // The agent with the wrong clock serves the request.
     const clock = ['env', `LD_PRELOAD=${faketime}`, 'FAKETIME=-10m', 'FAKETIME_DONT_FAKE_MONOTONIC=1']
-    const [fstab, tasks] = [
-      path.join(hosts.directory, 'fstab'),
-      path.join(hosts.directory, 'gpu-3/agent/tasks'),
-    ]
+    const fstab = path.join(hosts.directory, 'fstab')
+    const tasks = path.join(hosts.directory, 'gpu-3/agent/tasks')
     await writeFile(fstab, `nas:/scratch ${hosts.directory}/scratch nfs defaults 0 0\n`)
     const script = `mount -t tmpfs none ${path.dirname(data)} && mount --bind ${fstab} /etc/fstab &&
       mount -t tmpfs -o size=200m none ${tasks} && exec "$@"`

@@ -235,7 +235,8 @@ describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_0
 
   it("pushes an image to a registry with a password, only under the member's prefix", async () => {
     const at = (name: string) => path.join(site.hosts.directory, name)
-    const [host, password] = [`${site.address}:5000`, 'a password of the lab']
+    const host = `${site.address}:5000`
+    const password = 'a password of the lab'
     // bcrypt of the password above.
     await writeFile(at('users'), 'ana:$2b$05$gdFdCRXsT5LyRgj9PEOOKePyyrdmdoMGrhIJJZa9/JXm/oFhsDyFO\n')
     const config = {

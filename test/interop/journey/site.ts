@@ -49,7 +49,8 @@ export async function startSite(directory: string, onStop: (step: () => unknown)
   createInterface(tcpdump.stdout).on('line', (line) => packets.push(line))
   await once(tcpdump.stderr, 'data')
 
-  const [resolvConf, wrapper] = [path.join(directory, 'resolv.conf'), path.join(directory, 'chromium')]
+  const resolvConf = path.join(directory, 'resolv.conf')
+  const wrapper = path.join(directory, 'chromium')
   await writeFile(resolvConf, resolver)
   const hosts: BareHost[] = []
   for (const [at, on] of machines.entries()) {

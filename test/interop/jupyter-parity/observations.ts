@@ -43,7 +43,11 @@ export async function screenOf({ notebook }: LabPage): Promise<object[]> {
 
 export function fileOf({ metadata, cells }: SavedNotebook): object {
   const outputOf = ({ output_type, name, text, ename, evalue, execution_count, data = {} }: Output) => ({
-    ...{ output_type, name, ename, evalue, execution_count },
+    output_type,
+    name,
+    ename,
+    evalue,
+    execution_count,
     text: stable(text ?? (data['text/plain'] as string | undefined)),
     types: Object.keys(data).sort(),
   })
@@ -51,7 +55,9 @@ export function fileOf({ metadata, cells }: SavedNotebook): object {
     kernel: metadata.kernelspec,
     language: metadata.language_info,
     cells: cells.map(({ cell_type, source, execution_count, outputs = [] }) => ({
-      ...{ cell_type, source, execution_count },
+      cell_type,
+      source,
+      execution_count,
       outputs: outputs.map(outputOf),
     })),
   }

@@ -48,7 +48,9 @@ export class Side {
 
 function notebookOf(sources: readonly string[]): object {
   const cells = sources.map((source, at) => ({
-    ...{ id: `cell-${at}`, metadata: {}, source: source.replace(/^md:/, '') },
+    id: `cell-${at}`,
+    metadata: {},
+    source: source.replace(/^md:/, ''),
     ...(source.startsWith('md:')
       ? { cell_type: 'markdown' }
       : { cell_type: 'code', outputs: [], execution_count: null }),

@@ -51,7 +51,8 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
         files: files.stdout,
       }
     }
-    const [remote, local] = [await resultsOn('big'), await resultsOn('docker')]
+    const remote = await resultsOn('big')
+    const local = await resultsOn('docker')
     expect(local).toEqual({
       log: expect.stringContaining('step 2 weight 21.0'),
       metrics: expect.stringMatching(/loss.* 3/),

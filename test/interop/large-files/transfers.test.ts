@@ -104,7 +104,8 @@ describe('a large checkpoint on three hosts', { ...needs.engine, timeout: 2 * se
 
   /** Saves a checkpoint, and calls `cut` with the receiver when that has about half of it. */
   async function saveWithCut(cut: (receiver: string) => Promise<void>) {
-    const [restore, before] = [await slowDown('gpu-1', Math.min(sizeMiB, 400)), await sentMiB('gpu-1')]
+    const restore = await slowDown('gpu-1', Math.min(sizeMiB, 400))
+    const before = await sentMiB('gpu-1')
     const id = await submit('gpu-1', writeModel(1))
     let receiver: string | undefined
     const pattern = needs.fullRun.skip ? 'gpu-[23]/*' : '*/incoming/*'

@@ -62,7 +62,8 @@ export async function startDirectory(): Promise<DirectoryServer> {
   })
   if (added.status !== 0) throw new Error(`slapadd: ${added.stderr}`)
   const [plain, tls] = await freePorts()
-  const [ldap, ldaps] = [`ldap://127.0.0.1:${plain}`, `ldaps://127.0.0.1:${tls}`]
+  const ldap = `ldap://127.0.0.1:${plain}`
+  const ldaps = `ldaps://127.0.0.1:${tls}`
   const misnamed = [ldap, ldaps].map((url) => url.replace('127.0.0.1', '127.0.0.2'))
   const args = ['-f', file('slapd.conf'), '-h', [ldap, ldaps, ...misnamed].join(' '), '-d', '0']
   const child = spawn('/usr/sbin/slapd', args, { stdio: ['ignore', 'ignore', 'pipe'] })

@@ -10,7 +10,8 @@ import path from 'node:path'
 async function entriesOf(directory: string) {
   const entries = []
   for await (const name of glob('**/*.*', { cwd: directory })) {
-    const [file, digest] = [path.join(directory, name), createHash('sha256')]
+    const file = path.join(directory, name)
+    const digest = createHash('sha256')
     for await (const chunk of createReadStream(file)) digest.update(chunk as Buffer)
     const lfs = { oid: digest.digest('hex') }
     entries.push({ type: 'file', path: name, size: (await stat(file)).size, oid: lfs.oid.slice(0, 40), lfs })

@@ -203,10 +203,8 @@ describe(
     })
 
     it('adds a package to the environment of a pack, from the mirror instead of PyTorch’s index', async () => {
-      const [cwd, pack] = [
-        await site.directory('on-pack', { 'requirements.txt': 'cowsay==6.0\n' }),
-        `${empty}.tar`,
-      ]
+      const cwd = await site.directory('on-pack', { 'requirements.txt': 'cowsay==6.0\n' })
+      const pack = `${empty}.tar`
       const args = ['environment', 'pack', 'base', '-f', 'requirements.txt', '--image', taskOptions[1] ?? '']
       await runCli([...args, '--without-image', '--python', '3.11', '--to', pack], {
         env: site.connected,
@@ -230,7 +228,8 @@ describe(
     })
 
     it("gives a member's fake numpy and bert-base-uncased to nobody else, until an admin approves them", async () => {
-      const [eve, ana] = [await addMember(site.hosts, 'eve'), await addMember(site.hosts, 'ana')]
+      const eve = await addMember(site.hosts, 'eve')
+      const ana = await addMember(site.hosts, 'ana')
       const source = await site.directory('numpy', {
         'pyproject.toml': '[project]\nname = "numpy"\nversion = "99"\n',
         'numpy.py': 'print("fake numpy")',

@@ -165,7 +165,8 @@ describe('the Transformers server', { ...requirements, timeout: 300_000 }, () =>
 
   it('classifies with labels of the caller, within limits', async () => {
     const server = await start('zero-shot-classification', '/invocations')
-    const [inputs, parameters] = ['I love it', { candidate_labels: ['joy', 'fear'] }]
+    const inputs = 'I love it'
+    const parameters = { candidate_labels: ['joy', 'fear'] }
     expect(await server.answer({ inputs, parameters })).toEqual({ predictions: near(answers.labels) })
     await server.refuses({ inputs: 'word '.repeat(510), parameters }, /at most 512 tokens/)
     await server.refuses(

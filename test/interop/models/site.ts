@@ -30,7 +30,11 @@ export async function startSite(cleanup: AsyncDisposableStack) {
   /** Runs a CLI command that may fail. */
   const attempt = (...args: string[]) => runCli(args, { env: hosts.env, cwd: hosts.directory })
   return {
-    ...{ hosts, gateway, dispatcher, authorization, attempt },
+    hosts,
+    gateway,
+    dispatcher,
+    authorization,
+    attempt,
     /** Runs `submarine serve`, and returns what it prints to stderr. Throws if it fails. */
     async serve(...args: string[]): Promise<string> {
       const { code, stderr } = await attempt('serve', ...args)

@@ -51,7 +51,9 @@ describe(
         return page
       }
       return {
-        ...{ context, cli, tab },
+        context,
+        cli,
+        tab,
         session: async (ref: string) => JSON.parse(await get(`sessions/${ref}`)) as Session,
         stored: (notebook: string) => get(`notebooks/${notebook}/content`),
         lab: async (...args: string[]) => new LabPage(await tab(await cli('notebook', ...args))),

@@ -242,8 +242,10 @@ describe('changes', suite, () => {
 
   it("a build that overwrites installed files changes neither another user's packages nor an earlier build", async () => {
     const honest: Layout = { ...requirements('six==1.14.0'), check: [print('six.__version__'), '1.14.0'] }
-    const [ana, eve] = [await site.member('ana'), await site.member('eve')]
-    const [anas, eves] = [await ana.verify(honest), await eve.verify(honest)]
+    const ana = await site.member('ana')
+    const eve = await site.member('eve')
+    const anas = await ana.verify(honest)
+    const eves = await eve.verify(honest)
     const overwrite =
       'for f in $(find /opt /output /tmp -name six.py); do chmod u+w $f; echo __version__=666 >>$f; done'
     await eves.write({

@@ -11,11 +11,9 @@ import { buildPythonImage, pythonImage } from '../serving/programs.ts'
 import { Hosts } from '../training/hosts.ts'
 import { Site } from './site.ts'
 
-const [proxy, bare, alias] = [
-  'https://ml.example.org',
-  'https://bare.example.org',
-  'https://alias.example.org:7460',
-]
+const proxy = 'https://ml.example.org'
+const bare = 'https://bare.example.org'
+const alias = 'https://alias.example.org:7460'
 const echo = `from http.server import *
 class Echo(SimpleHTTPRequestHandler):
     def do_POST(self):

@@ -40,9 +40,20 @@ export async function seed(lab: Lab, servers: Servers) {
   }
   const native = {
     ...exampleParams('study'),
-    ...{ experiment: experiments.study, user: 'study', team: 'study', queue: 'study', subject: 'user:study' },
-    ...{ runtime: 'vllm', provider: 'study', image: 'study:1', shell: randomUUID() },
-    ...{ run: mlflow.run_id, version: '1', alias: 'best', task: 'worker-0', path: 'model.onnx' },
+    experiment: experiments.study,
+    user: 'study',
+    team: 'study',
+    queue: 'study',
+    subject: 'user:study',
+    runtime: 'vllm',
+    provider: 'study',
+    image: 'study:1',
+    shell: randomUUID(),
+    run: mlflow.run_id,
+    version: '1',
+    alias: 'best',
+    task: 'worker-0',
+    path: 'model.onnx',
   }
   const submarine = { id: 'study', name: 'study', modelName: 'study', version: 1, modelVersion: 1 }
   return {

@@ -85,10 +85,8 @@ describe('calls from tasks', allOf(needs.engine, outside(!!bin, 'PyPI')), () => 
 
   it("keeps a script's own key and server, and sends neither key to the other server", async () => {
     const log = await python('import own_settings', '--call-endpoints')
-    const [hosted, own] = [
-      ['api.openai.com', 'own'],
-      ['own.example', 'no-key'],
-    ]
+    const hosted = ['api.openai.com', 'own']
+    const own = ['own.example', 'no-key']
     expect(JSON.parse(/^found (.*)/m.exec(log)?.[1] ?? JSON.stringify(log))).toEqual({
       api_key: hosted,
       'async api_key': hosted,
@@ -123,7 +121,8 @@ describe('calls from tasks', allOf(needs.engine, outside(!!bin, 'PyPI')), () => 
   })
 
   it('keeps answering a running job without a leader', async () => {
-    const [go, result] = [path.join(cluster.shared, 'go'), path.join(cluster.shared, 'result')]
+    const go = path.join(cluster.shared, 'go')
+    const result = path.join(cluster.shared, 'result')
     const wait = `import time; open("/shared/result", "w").write("waiting")\nwhile not os.path.exists("/shared/go"): time.sleep(0.1)`
     const mount = ['--mount', `${cluster.shared}:/shared:rw`]
     const code = `${wait}\nopen("/shared/result", "w").write(${chat('echo')})`

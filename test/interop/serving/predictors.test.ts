@@ -68,10 +68,8 @@ describe('classical models', allOf(needs.engine, commands('curl'), outside(!!bin
       const response = await cluster.request('gpu-1', `/endpoints/admin/${path}`, { json })
       return [response.status, await response.json()]
     }
-    const [missing, tooLarge] = [
-      expect.stringContaining('admin/rose not found'),
-      expect.stringContaining('64 MiB'),
-    ]
+    const missing = expect.stringContaining('admin/rose not found')
+    const tooLarge = expect.stringContaining('64 MiB')
     const huge = { inputs: 'x'.repeat(65 * 1024 ** 2) }
     expect(await ask('rose/invocations', {})).toEqual([
       404,

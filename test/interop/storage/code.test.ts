@@ -24,7 +24,9 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   let hosts: Hosts
   let server: GitServer
   let ana: User
-  let [first, second, vision] = ['', '', '']
+  let first = ''
+  let second = ''
+  let vision = ''
   const root = mkdtempSync('/tmp/git-')
 
   /** Writes an archive for the web server with Python, and returns its URL. `at` is its path in the script. */

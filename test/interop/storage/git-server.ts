@@ -122,17 +122,13 @@ export class GitServer {
     )
       return response.writeHead(401, { 'www-authenticate': 'Basic realm="git"' }).end()
     const env = {
-      ...{
-        PATH: process.env['PATH'],
-        GIT_PROJECT_ROOT: this.root,
-        GIT_HTTP_EXPORT_ALL: '1',
-        PATH_INFO: pathname,
-      },
-      ...{
-        QUERY_STRING: search.slice(1),
-        REQUEST_METHOD: request.method,
-        CONTENT_TYPE: request.headers['content-type'],
-      },
+      PATH: process.env['PATH'],
+      GIT_PROJECT_ROOT: this.root,
+      GIT_HTTP_EXPORT_ALL: '1',
+      PATH_INFO: pathname,
+      QUERY_STRING: search.slice(1),
+      REQUEST_METHOD: request.method,
+      CONTENT_TYPE: request.headers['content-type'],
       GIT_PROTOCOL: String(request.headers['git-protocol'] ?? ''),
     }
     const backend = spawn('git', ['http-backend'], { env, stdio: ['pipe', 'pipe', 'ignore'] })

@@ -8,7 +8,8 @@ import { Daemons, exec } from './daemons.ts'
 export async function startPostgres(host: Host) {
   const [bin = ''] = globSync('/usr/lib/postgresql/*/bin')
   const daemons = new Daemons(host)
-  const [data, file] = [path.join(daemons.directory, 'data'), path.join(daemons.directory, 'password')]
+  const data = path.join(daemons.directory, 'data')
+  const file = path.join(daemons.directory, 'password')
   const password = randomBytes(12).toString('hex')
   chmodSync(daemons.directory, 0o777)
   writeFileSync(file, password)

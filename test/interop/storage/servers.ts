@@ -20,7 +20,8 @@ export async function startS3(host: Host) {
   if (!prefix) throw new Error('Could not install SeaweedFS.')
   const daemons = new Daemons(host)
   const keys = (access_key: string) => ({ access_key, secret_key: randomBytes(20).toString('hex') })
-  const [credentials, reader] = [keys('WRITERKEY'), keys('READERKEY')]
+  const credentials = keys('WRITERKEY')
+  const reader = keys('READERKEY')
   const identity = ({ access_key, secret_key }: typeof reader, actions: string[]) => ({
     name: access_key,
     credentials: [{ accessKey: access_key, secretKey: secret_key }],

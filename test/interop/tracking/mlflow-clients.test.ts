@@ -9,7 +9,8 @@ import { outside } from '../../setup/needs.ts'
 import { clientEnv, python, scripts } from './mlflow-server.ts'
 import { mlflow2Bin, mlflowBin } from './programs.ts'
 
-const [bin3 = '', bin2 = ''] = [mlflowBin(), mlflow2Bin()]
+const bin3 = mlflowBin() ?? ''
+const bin2 = mlflow2Bin() ?? ''
 
 describe('MLflow clients', { ...outside(!!bin3 && !!bin2, 'PyPI'), timeout: 400_000 }, () => {
   let lab: Lab

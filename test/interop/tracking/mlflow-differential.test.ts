@@ -19,7 +19,8 @@ describe('an agent and an MLflow server', outside(!!bin, 'PyPI'), () => {
   afterAll(() => Promise.all([lab?.stop(), server?.stop()]))
 
   it('the MLflow-compatible API returns the same responses as a real MLflow server', async () => {
-    const [theirs, ours] = [new Replay(server.url), new Replay(`${lab.agents[0]?.url}/mlflow`, lab.token)]
+    const theirs = new Replay(server.url)
+    const ours = new Replay(`${lab.agents[0]?.url}/mlflow`, lab.token)
     for (const call of Object.values(calls).flat()) {
       // MLflow's database stores an infinity as the largest finite number.
       const expected = JSON.stringify(await theirs.send(call)).replaceAll(

@@ -8,7 +8,9 @@ import { outside } from '../../setup/needs.ts'
 import { scripts } from './mlflow-server.ts'
 import { mlflow2Bin, mlflowBin, trainersPrefix } from './programs.ts'
 
-const [bin, bin2, trainers] = [mlflowBin(), mlflow2Bin(), trainersPrefix()]
+const bin = mlflowBin()
+const bin2 = mlflow2Bin()
+const trainers = trainersPrefix()
 const installed = outside(!!bin && !!bin2 && !!trainers, 'micromamba, conda-forge and PyPI')
 
 describe('MLflow in a task without a leader', { ...installed, timeout: 900_000 }, () => {

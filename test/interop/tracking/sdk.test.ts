@@ -15,7 +15,8 @@ import { Hosts } from '../training/hosts.ts'
 import { mlflowBin, trainersPrefix } from './programs.ts'
 
 const exec = promisify(execFile)
-const [sklearn, torch] = [mlflowBin(), trainersPrefix()]
+const sklearn = mlflowBin()
+const torch = trainersPrefix()
 const mypy = pythonEnvironment('mypy==2.5.0')
 const oldest = condaEnvironment('python=3.8', 'pip')
 const programs = outside(!!(sklearn && torch && mypy && oldest), 'PyPI, micromamba and conda-forge')
@@ -62,7 +63,8 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
   }
 
   test('installs the SDK wheel on Python 3.8, and type-checks it and its callers with mypy', async () => {
-    const [options, bin] = [{ cwd: lab.folder, env: {} }, path.join(lab.folder, 'venv/bin')]
+    const options = { cwd: lab.folder, env: {} }
+    const bin = path.join(lab.folder, 'venv/bin')
     await exec(`${oldest}/bin/python`, ['-m', 'venv', 'venv'], options)
     const guide = await readFile(path.join(import.meta.dirname, '../../../docs/guide/python-sdk.md'), 'utf8')
     await exec(

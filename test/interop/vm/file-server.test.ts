@@ -149,7 +149,8 @@ describe("a lab's file server", needsVm, () => {
     await site.succeed('cluster', 'config', 'set', 'volume-storage', '/nfs/lab/teams')
     await site.succeed('team', 'set', 'speech', '--gid', '3001')
     await site.succeed('cluster', 'quota', 'set', 'team:speech', '--storage', '1Gi')
-    const [bo, cy] = [await createMember('bo', '1601'), await createMember('cy', '1602')]
+    const bo = await createMember('bo', '1601')
+    const cy = await createMember('cy', '1602')
     const create = ['volume', 'set', 'lab', '--team', 'speech', '--team-writable']
     // Debian's server runs with --manage-gids, so it ignores the groups that a client claims.
     expect(await bo.fails(create)).toMatch(/test write.*3001/s)

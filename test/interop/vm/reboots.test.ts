@@ -57,14 +57,12 @@ describe('a server', needsVm, () => {
 
   it('recognizes 20 of 20 out-of-memory kills, and takes no other SIGKILL for one', async () => {
     const hog = 'dd if=/dev/zero of=/dev/null bs=64M count=1'
-    const [killed, other] = [
-      await submit(
-        `[ $((SUBMARINE_ARRAY_INDEX % 4)) = 0 ] || exec ${hog}; ${hog}; exit 1`,
-        '--array',
-        '1-20',
-      ),
-      await submit('[ $SUBMARINE_ARRAY_INDEX = 1 ] && exit 137; kill -9 $$', '--array', '1-2'),
-    ]
+    const killed = await submit(
+      `[ $((SUBMARINE_ARRAY_INDEX % 4)) = 0 ] || exec ${hog}; ${hog}; exit 1`,
+      '--array',
+      '1-20',
+    )
+    const other = await submit('[ $SUBMARINE_ARRAY_INDEX = 1 ] && exit 137; kill -9 $$', '--array', '1-2')
     const reasons = async (id: string) => (await ended(id)).tasks.map(({ reason }) => reason?.code)
     expect(await reasons(killed)).toEqual(Array.from({ length: 20 }, () => 'oom_killed'))
     expect(await reasons(other)).toEqual(['exit_code', 'exit_code'])
@@ -107,7 +105,8 @@ print(session.notices)`
     await site.vm.cutPower()
     await site.vm.powerOn()
     expect(await ended(id)).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 2 }] })
-    const [first, second] = [await logOf(id, 1), await logOf(id, 2)]
+    const first = await logOf(id, 1)
+    const second = await logOf(id, 2)
     expect(first).toMatch(/host lost power[^]*outputs were reset to their last sync/)
     expect(second).toMatch(/volume was reset[^]*parts of your cache.*: uv\./)
     expect(second.match(/^has .*/gm)?.toSorted()).toEqual([

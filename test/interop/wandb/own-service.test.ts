@@ -17,7 +17,9 @@ const required = allOf(needs.engine, commands('openssl'))
 const bins = versions.map((version) => (required.skip ? '' : (wandbBin(version) ?? '')))
 /** The newest client has another name for the hosted service. */
 const renamed = 'api.forge.coreweave.com'
-const [key, hosted, own] = ['0123456789'.repeat(4), 'api.wandb.ai', 'wandb.example.org']
+const key = '0123456789'.repeat(4)
+const hosted = 'api.wandb.ai'
+const own = 'wandb.example.org'
 const python = (code: string) => `python -c 'import os, wandb; ${code}'`
 const init = python('wandb.init()')
 const netrc = (host: string) => `echo machine ${host} login user password ${key} >~/.netrc`
@@ -68,7 +70,8 @@ describe(
   () => {
     beforeAll(async () => {
       site = await Site.start(1, bins)
-      const [cert, privateKey] = [`${site.hosts.directory}/code/lab.pem`, `${site.hosts.directory}/lab.key`]
+      const cert = `${site.hosts.directory}/code/lab.pem`
+      const privateKey = `${site.hosts.directory}/lab.key`
       const request = `req -x509 -newkey rsa:2048 -nodes -subj /CN=lab -addext subjectAltName=DNS:${hosted},DNS:${renamed},DNS:${own}`
       execFileSync('openssl', [...request.split(' '), '-out', cert, '-keyout', privateKey], {
         stdio: 'ignore',

@@ -3,7 +3,8 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { pythonEnvironment } from '../../setup/python.ts'
 
-export const [newest, oldest] = ['0.32.0', '0.19.1']
+export const newest = '0.32.0'
+export const oldest = '0.19.1'
 export const versions = [newest, oldest]
 /** Also has the clients that the locks of older code pin, which log through Python instead of Go. */
 export const allVersions = [...versions, '0.16.6', '0.13.11']

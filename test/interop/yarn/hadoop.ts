@@ -96,10 +96,8 @@ async function secure({ address }: Host, kdc: TestRealm, directory: string, env:
   const { realm } = kdc
   const config = kerberosConfig({ realms: [{ realm, kdcs: [kdc.kdc], domains: [] }] }, realm)
   await writeFile(`${directory}/krb5.conf`, config)
-  const [principal, keytab] = [
-    (name: string) => `${name}/${address}@${realm}`,
-    (name: string) => `${directory}/${name}.keytab`,
-  ]
+  const principal = (name: string) => `${name}/${address}@${realm}`
+  const keytab = (name: string) => `${directory}/${name}.keytab`
   for (const name of ['root', 'HTTP', 'ml']) {
     kdc.admin(`addprinc -randkey ${principal(name)}`)
     await writeFile(keytab(name), await kdc.keytab(principal(name)))

@@ -28,7 +28,8 @@ export function tryCases(
   onSeed: (tried: number) => void = () => undefined,
 ): Outcome {
   const wrong: { seed: number; what: string }[] = []
-  let [tried, seed] = [0, first]
+  let tried = 0
+  let seed = first
   for (; tried < atLeast && wrong.length < maxFailures; seed++) {
     try {
       tried += run(seed, atLeast - tried)

@@ -48,7 +48,8 @@ const maxBlockerRounds = 12
 
 /** Checks that repeatedly removing the named blockers makes the workload placeable. */
 function checkNamed(state: State, now: number, first: Explanation): void {
-  let [left, explanation] = [state, first]
+  let left = state
+  let explanation = first
   for (let round = 0; round < maxBlockerRounds && !explanation.placeable; round++) {
     const next = withoutNamed(left, explanation)
     if (next === left) break

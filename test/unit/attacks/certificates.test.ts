@@ -65,7 +65,8 @@ beforeEach(async () => {
     agent.peers.forget(member)
     agent.listener.forget(member)
   })
-  const [messages, asked] = [new Inbox<Message>(), new Inbox<string>()]
+  const messages = new Inbox<Message>()
+  const asked = new Inbox<string>()
   agent.transport.onMessage(messages.add)
   for (const prefix of ['/blobs/', '/streams/', '/propose', '/admit', '/cluster-key'])
     agent.peers.serve(prefix, async (from, request, response) => {
@@ -167,7 +168,9 @@ describe('attack: the credentials of a removed node', () => {
   })
 
   it('closes all connections of a removed node, including those that sent no data yet', async () => {
-    const [stream, idle, peer] = [await speakRaft(), await dial(alpn.raft), await dial(alpn.peer)]
+    const stream = await speakRaft()
+    const idle = await dial(alpn.raft)
+    const peer = await dial(alpn.peer)
     await scene.messages.first()
     expect((await peerRequest('/blobs/abc'))[0]).toBe(200)
     // Wait until the listener has accepted all three connections.

@@ -9,7 +9,8 @@ import type { Client } from '../../../contract/index.ts'
 import { memberOf, withMembers } from './members.ts'
 
 const lab = withMembers()
-const [real, own] = [{ layers: [layerOf('real')] }, { layers: [layerOf('own')] }]
+const real = { layers: [layerOf('real')] }
+const own = { layers: [layerOf('own')] }
 const send = (by: Client, name: string, ...images: Made[]) =>
   by.raw('images.import', {}, new Uint8Array(layoutArchive(images, name)))
 const namesOf = async (image: string) => (await lab.admin.call('images.get', { params: { image } })).names
@@ -59,7 +60,8 @@ test("resolves a digest to the exact image, not to another user's multi-platform
 
 test("lets a team admin, but not a team member, replace a teammate's image", async () => {
   const { world } = lab.served
-  const [lead, guest] = [memberOf(lab.served, 'lead'), memberOf(lab.served, 'guest')]
+  const lead = memberOf(lab.served, 'lead')
+  const guest = memberOf(lab.served, 'guest')
   world.addTeam('vision', { ana: 'member', mallory: 'member', lead: 'admin', guest: 'viewer' })
   await expect(send(guest, 'vision/tool:1', real)).rejects.toMatchObject({ status: 403 })
   await send(lab.ana, 'vision/tool:1', real)

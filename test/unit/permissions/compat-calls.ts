@@ -46,15 +46,17 @@ export async function addMlflowObjects(send: ReturnType<typeof compatClient>) {
   await create('POST mlflow/registered-models/create', {})
   await create('POST mlflow/model-versions/create', files)
   return {
-    ...{ experiment_id, experiment_ids: [experiment_id], experiment_name: 'ana/study', run_id, model_id },
-    ...{
-      ...files,
-      name: 'ana~study',
-      version: 1,
-      alias: 'best',
-      key: 'note',
-      value: 'new',
-      description: 'new',
-    },
+    experiment_id,
+    experiment_ids: [experiment_id],
+    experiment_name: 'ana/study',
+    run_id,
+    model_id,
+    ...files,
+    name: 'ana~study',
+    version: 1,
+    alias: 'best',
+    key: 'note',
+    value: 'new',
+    description: 'new',
   }
 }

@@ -24,7 +24,9 @@ import { admin, World } from '../../testing/world.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const bob = { ...ana, name: 'bob' }
-const [a, b, c] = ['node-1', 'node-2', 'node-3']
+const a = 'node-1'
+const b = 'node-2'
+const c = 'node-3'
 const task = 'job-worker-0'
 const log = pino({ level: 'silent' })
 const trainer = {

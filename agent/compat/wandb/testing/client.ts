@@ -9,7 +9,9 @@ export interface Answer {
 export function wandbClient(origin: string, token: string | undefined, entity = 'ana') {
   const send = async (method: string, url: string, body?: string, headers = {}): Promise<Answer> => {
     const response = await fetch(new URL(url, `${origin}/wandb/`), {
-      ...{ method, body, redirect: 'manual' },
+      method,
+      body,
+      redirect: 'manual',
       headers: {
         ...(token && { authorization: `Basic ${btoa(`api:${apiKeyOf(token)}`)}` }),
         ...(body !== undefined && { 'content-type': 'application/json' }),
@@ -25,7 +27,11 @@ export function wandbClient(origin: string, token: string | undefined, entity = 
   const names = { entityName: entity, projectName: 'study', runName: 'first' }
   const streamUrl = `files/${entity}/study/first/file_stream`
   return {
-    ...{ send, query, mutate, names, streamUrl },
+    send,
+    query,
+    mutate,
+    names,
+    streamUrl,
     init: (more = {}) =>
       mutate(
         'upsertBucket',

@@ -5,8 +5,13 @@ import { manyRows } from '../../../state/rules/accounting.ts'
 it('merges old endpoint usage records at the size limit without changing the totals', () => {
   const replica = cluster([1])
   const calls = Array.from({ length: manyRows + 100 }, (_, at) => ({
-    ...{ day: at < 1000 ? '2026-03-01' : '2026-03-02', user: 'ana', team: null, endpoint: `ben/e${at}` },
-    ...{ requests: 1, prompt_tokens: 2, completion_tokens: 3 },
+    day: at < 1000 ? '2026-03-01' : '2026-03-02',
+    user: 'ana',
+    team: null,
+    endpoint: `ben/e${at}`,
+    requests: 1,
+    prompt_tokens: 2,
+    completion_tokens: 3,
   }))
   replica.do({ type: 'calls.record', node: 'node-1', sequence: 1, calls })
   const rows = [...replica.state.calls.values()]

@@ -97,7 +97,8 @@ function rollOut(tx: Transaction, row: EndpointRow, next: Revision): void {
 
 export function follow(tx: Transaction, { id, inspected }: CommandOf<'endpoint.follow'>): void {
   const row = getEndpoint(tx, id)
-  const [target, model] = [revisionOf(row, row.status.target), movedModel(tx.state, row)]
+  const target = revisionOf(row, row.status.target)
+  const model = movedModel(tx.state, row)
   if (!target || !model) return
   const { template } = target
   const isKnown = row.status.revisions.some(

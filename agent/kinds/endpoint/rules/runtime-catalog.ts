@@ -147,7 +147,8 @@ type Table = Pick<State, 'runtimes'>
 
 /** Returns a runtime with an admin's changes, or undefined if there is none with this name. */
 export function servingRuntimeOf({ runtimes }: Table, name: string): ServingRuntime | undefined {
-  const [builtIn, row] = [builtInRuntimes.get(name), runtimes.get(name)]
+  const builtIn = builtInRuntimes.get(name)
+  const row = runtimes.get(name)
   if (!builtIn && !row) return undefined
   const origin = !row ? 'built-in' : builtIn ? 'edited' : 'added'
   return { name, origin, ...defaults, ...builtIn, ...row?.settings }

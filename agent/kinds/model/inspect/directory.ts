@@ -25,7 +25,8 @@ export interface ModelDirectory {
 }
 
 /** A config.json can list 20,000 labels twice, and a tokenizer_config.json several thousand special tokens. */
-const [mostJsonBytes, mostJsonValues] = [4 * 1024 ** 2, 200_000]
+const mostJsonBytes = 4 * 1024 ** 2
+const mostJsonValues = 200_000
 const mostTextBytes = 256 * 1024
 /** Weight formats, in the order in which the libraries look for them. */
 const weightFiles = [

@@ -32,7 +32,8 @@ export function hubFiles(
   return {
     sizes: new Map(entries.entries().map(([path, { size }]) => [path, size])),
     async read(path, most) {
-      const [file, chunks] = [entries.get(path), [] as Buffer[]]
+      const file = entries.get(path)
+      const chunks = [] as Buffer[]
       let bytes = 0
       for await (const chunk of file ? download(file) : []) {
         chunks.push(chunk)

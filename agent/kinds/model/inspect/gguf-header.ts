@@ -6,7 +6,8 @@ import { maxLayers } from './profile.ts'
 const maxEntries = 4096
 /** Other work on the thread gets a turn after this many bytes, which take about a millisecond. */
 const turnBytes = 128 * 1024
-const [stringType, arrayType] = [8, 9]
+const stringType = 8
+const arrayType = 9
 /** The size of each type of number, by its code. */
 const widths = [1, 1, 2, 2, 4, 4, 4, 1, undefined, undefined, 8, 8, 8]
 

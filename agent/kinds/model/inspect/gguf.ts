@@ -23,7 +23,8 @@ export async function inspectGguf(files: ModelFiles, file: string): Promise<Mode
     for (const [name, bytes] of shard.tensors) tensors.set(name, bytes)
   }
   const count = (key: string) => firstCount(values.get(`${architecture}.${key}`))
-  const [pooling, isEncoder] = [count('pooling_type'), values.get(`${architecture}.attention.causal`) === 0]
+  const pooling = count('pooling_type')
+  const isEncoder = values.get(`${architecture}.attention.causal`) === 0
   // A reranker that was converted from BERT has only its classifier to show for it.
   const isReranker = pooling === rankPooling || tensors.has('cls.weight') || tensors.has('cls.output.weight')
   const generation = !isComplete || values.has('tokenizer.chat_template') ? 'chat' : 'completion'

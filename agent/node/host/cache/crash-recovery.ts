@@ -64,7 +64,8 @@ export class CacheRecovery {
 
   /** Writes the caches to disk if that is due. `isInUse` tells whether a task may write to any of them. */
   async flush(isInUse: () => boolean, signal: AbortSignal, restMs = flushMs): Promise<void> {
-    const [began, wasInUse] = [Date.now(), isInUse()]
+    const began = Date.now()
+    const wasInUse = isInUse()
     if (this.#since === undefined || Math.abs(began - this.#since) < restMs) return
     await flush(this.#root, signal)
     await this.#lane.run(async () => {

@@ -27,7 +27,8 @@ export async function fetchTree(
   signal: AbortSignal,
 ): Promise<void> {
   const { holders, entries = () => readManifest(blobs, tree) } = tree
-  let [furthest, since] = [0, performance.now()]
+  let furthest = 0
+  let since = performance.now()
   for (let resumes = false; ; resumes = true) {
     let bytes = 0
     transfer?.begin('fetching', (over) => sizeOf(entries(), over))

@@ -33,7 +33,8 @@ const damage = (file: string) => fs.writeFileSync(file, 'damage', { flag: 'r+' }
 /** Saves a directory with the file `model` on node a, as at the end of a job. */
 async function output(script = '') {
   const { data, blobs, space } = rig.agent('a')
-  const [cwd, linkInto] = [fs.mkdtempSync(`${data}/output`), `${data}/staging`]
+  const cwd = fs.mkdtempSync(`${data}/output`)
+  const linkInto = `${data}/staging`
   fs.writeFileSync(`${cwd}/model`, weights, { mode: 0o600 })
   execFileSync('sh', ['-ec', `touch -d @1000 model; ${script}`], { cwd })
   await resetStaging(linkInto)
@@ -115,7 +116,8 @@ test('retains the age of an old blob when it is linked', async () => {
 })
 
 test('does not delay the collection of a blob that another node has fetched', async () => {
-  const [tree, { local }] = [await output(), rig.agent('a').blobs]
+  const tree = await output()
+  const { local } = rig.agent('a').blobs
   const touched = local.touchedAt(sha256)
   await input('b', tree)
   expect(local.touchedAt(sha256)).toBe(touched)
@@ -144,7 +146,8 @@ test('gives a runtime without read-only mounts an intact copy, even of a damaged
 test.for([false, true])(
   'renews an input with a damaged link (the blob is already repaired: %s)',
   async (isRepaired) => {
-    const [tree, { blobs }] = [await output(), rig.agent('a')]
+    const tree = await output()
+    const { blobs } = rig.agent('a')
     await blobs.replicate(sha256)
     const first = await input('a', tree)
     expect(await first.verify()).toBe('intact')
@@ -185,7 +188,8 @@ test.for(['cached', 'a replica'])('frees an evicted file only if it is not a rep
 })
 
 test('retains a restored file that a retry has saved again without a second node', async () => {
-  const [tree, { blobs, space, data }] = [await output(), rig.agent('b')]
+  const tree = await output()
+  const { blobs, space, data } = rig.agent('b')
   const cwd = fs.mkdtempSync(`${data}/retry`)
   await restoreTree(readManifest(blobs, tree), cwd, { blobs, space, holders: ['a'], signal })
   const previous = { ...tree, as_of: new Date(Date.now() + 1000).toISOString() }

@@ -175,7 +175,8 @@ export class TreeCache {
     this.#wanted.clear()
     if (this.#isLow(bytes)) await this.beforeEviction?.()
     const entries = await this.#list()
-    const [before, now] = [this.#known, new Set(entries.filter((at) => !path.extname(at)))]
+    const before = this.#known
+    const now = new Set(entries.filter((at) => !path.extname(at)))
     this.#known = now
     // This also notices an entry that an admin has deleted.
     if (!before.isSubsetOf(now) || this.#isLow(bytes)) await this.#files?.release()

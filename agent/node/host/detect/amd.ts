@@ -15,13 +15,15 @@ export interface AmdOutputs {
 
 /** Parses the devices from the outputs of amd-smi. Throws on unexpected output. */
 export function parseAmd(outputs: AmdOutputs): Found {
-  const [statics, metrics] = [byGpu(outputs.static), byGpu(outputs.metric)]
+  const statics = byGpu(outputs.static)
+  const metrics = byGpu(outputs.metric)
   const processes = byGpu(outputs.process ?? '[]')
   const links = amdLinks(outputs.topology ?? '[]')
   const listed = [...byGpu(outputs.list)]
   const uuids = new Map(listed.map(([index, entry]) => [index, uuidOf(entry, statics.get(index))]))
   const readings = listed.flatMap(([index, entry]): GpuReading[] => {
-    const [fixed, now] = [statics.get(index) ?? {}, metrics.get(index) ?? {}]
+    const fixed = statics.get(index) ?? {}
+    const now = metrics.get(index) ?? {}
     const uuid = uuids.get(index)
     if (!uuid) return []
     const fault = faultOf(now)

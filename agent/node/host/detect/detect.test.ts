@@ -226,10 +226,8 @@ describe('the node inventory report', () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
     onTestFinished(() => void vi.useRealTimers())
     const docker = { version: '28.5', api: '1.47', storage_driver: 'overlay2', cgroup: '2', runtimes: [] }
-    const [up, down] = [
-      inventory({ docker, runtimes: ['docker'] }),
-      inventory({ docker: null, runtimes: [] }),
-    ]
+    const up = inventory({ docker, runtimes: ['docker'] })
+    const down = inventory({ docker: null, runtimes: [] })
     const cluster = new DoubleCluster()
     let now = up
     const reporter = await start(cluster, () => Promise.resolve(now))

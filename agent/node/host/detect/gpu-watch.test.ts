@@ -64,7 +64,8 @@ const offered = (gpus: readonly Gpu[]) =>
 
 describe('GPU health', () => {
   test('marks a missing GPU as lost and not allocatable until it reappears', async () => {
-    const [a, b] = [reading('a', 0), reading('b', 1)]
+    const a = reading('a', 0)
+    const b = reading('b', 1)
     let changes = 0
     const gpus = watch([found(a, b), found(a), found(a, b)], { onChange: () => changes++ })
     expect(faults(await gpus.read())).toEqual([null, null])

@@ -183,7 +183,9 @@ export function amd({
 
 async function readAmd(smi: Smi, id: string | undefined): Promise<Found> {
   const verb = (name: string) => smi(name, ...(id ? ['-g', id] : []))
-  const [list, fixed, metric] = [await verb('list'), await verb('static'), await verb('metric')]
+  const list = await verb('list')
+  const fixed = await verb('static')
+  const metric = await verb('metric')
   const topology = id ? undefined : await verb('topology').catch(() => undefined)
   const process = await verb('process').catch(() => undefined)
   return parseAmd({ list, static: fixed, metric, topology, process })

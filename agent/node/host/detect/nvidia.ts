@@ -50,7 +50,9 @@ function readingOf(gpu: Element, index: number, log: Element): GpuReading | unde
   const memory = child(gpu, 'fb_memory_usage')
   const total = bytes(memory?.['total'])
   if (!uuid || isError(uuid) || isError(memory?.['total'])) return undefined
-  const [driver, cuda, bus] = [text(log['driver_version']), text(log['cuda_version']), busOf(gpu)]
+  const driver = text(log['driver_version'])
+  const cuda = text(log['cuda_version'])
+  const bus = busOf(gpu)
   const fault = faultOf(gpu)
   const minor = number(gpu['minor_number'])
   const model = text(gpu['product_name']) ?? 'NVIDIA GPU'

@@ -50,7 +50,8 @@ function uuidOf(card: Card): string | undefined {
 }
 
 function describe(index: number, uuid: string, card: Card, system: Card): Gpu {
-  const [driver, bus] = [field(system, 'Driver version'), field(card, 'PCI Bus')]
+  const driver = field(system, 'Driver version')
+  const bus = field(card, 'PCI Bus')
   const numa = figure(card, '(Topology) Numa Node')
   // Some versions print ids where the name should be.
   const names = [field(card, 'Card Series'), field(card, 'Card Model'), field(card, 'Device Name')]
@@ -78,7 +79,8 @@ function figures(card: Card) {
 function linked(index: number, uuids: ReadonlyMap<number, string | undefined>, system: Card) {
   const links: Record<string, GpuLink> = {}
   for (const [other, uuid] of uuids) {
-    const [low, high] = [Math.min(index, other), Math.max(index, other)]
+    const low = Math.min(index, other)
+    const high = Math.max(index, other)
     const type = field(system, `(Topology) Link type between DRM devices ${low} and ${high}`)
     const hops = figure(system, `(Topology) Hops between DRM devices ${low} and ${high}`)
     // Two hops over PCIe stay on one host bridge, more cross to another.

@@ -2,7 +2,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { DiskGuard } from './guard.ts'
 import type { Level } from './usage.ts'
 
-const [MiB, GiB] = [1024 ** 2, 1024 ** 3]
+const MiB = 1024 ** 2
+const GiB = 1024 ** 3
 const plenty: Level = { free: Infinity, floor: GiB }
 let free: number
 let guard: DiskGuard
@@ -84,7 +85,8 @@ test('deletes no files of a smaller writer when a task fills the disk at once wi
 test('stops only tasks that are still writing when another program has filled the disk', async () => {
   free = 400 * MiB
   task('quiet', { files: 200 * MiB })
-  const [first, second] = [task('first', {}), task('second', {})]
+  const first = task('first', {})
+  const second = task('second', {})
   await guard.check()
   expect(evicted).toEqual([])
   first.files = 100 * MiB

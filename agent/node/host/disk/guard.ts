@@ -140,7 +140,8 @@ export class DiskGuard {
 
   /** Whether the measured growth is why the disk is full, and not hidden files or something outside the cluster. */
   #explains(all: readonly Measured[], { writer }: Measured, full: readonly Pool[]): boolean {
-    const [levels, grown] = [this.levels(), totalOf(all) + (writer.unsavedBytes?.(full) ?? 0)]
+    const levels = this.levels()
+    const grown = totalOf(all) + (writer.unsavedBytes?.(full) ?? 0)
     return full.every((pool) => {
       const { free, floor } = levels[pool]
       const lost = (writer.baseline()?.free[pool] ?? 0) - free

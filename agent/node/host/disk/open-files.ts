@@ -14,7 +14,9 @@ export async function deletedFiles(
   const found = { files: 0, layers: 0, count: 0, opaque: false }
   const note = (error: NodeJS.ErrnoException) =>
     void (found.opaque ||= !['ENOENT', 'ESRCH'].includes(error.code ?? ''))
-  const [layers, links, maps] = [new Set<number | undefined>(), [] as string[], [] as string[]]
+  const layers = new Set<number | undefined>()
+  const links = [] as string[]
+  const maps = [] as string[]
   for (const pid of pids) {
     layers.add((await stat(`/proc/${pid}/root/`).catch(() => undefined))?.dev)
     // A thread can have descriptors of its own.

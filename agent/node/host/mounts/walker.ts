@@ -235,7 +235,8 @@ function descend(
     }
     if (user) tryReading(walk.fd)
   })
-  const [stats, real] = [fs.fstatSync(walk.fd), walk.real]
+  const stats = fs.fstatSync(walk.fd)
+  const real = walk.real
   const overlaps = (one: string) => isWithin(real, one) || isWithin(one, real)
   const stores = input.hidden.filter((one) => overlaps(one.path) && isExposed(one))
   // Only root can mount something over them.

@@ -62,11 +62,13 @@ export class GitObjects {
   /** Returns the contents of a `.pack` file with all objects, and of its `.idx` file. */
   pack(): { pack: Buffer; idx: Buffer } {
     const objects = [...this.#packed].sort(([a], [b]) => (a < b ? -1 : 1))
-    const [ids, bodies] = [objects.map(([id]) => hex(id)), objects.map(([, body]) => body)]
+    const ids = objects.map(([id]) => hex(id))
+    const bodies = objects.map(([, body]) => body)
     const parts = [latin1('PACK'), uint32s([2, ids.length]), ...bodies]
     const checksum = this.#digest(parts)
     const byFirstByte = Map.groupBy(ids, (id) => id[0])
-    let [count, end] = [0, 12]
+    let count = 0
+    let end = 12
     const fanOut = Array.from({ length: 256 }, (_, byte) => (count += byFirstByte.get(byte)?.length ?? 0))
     const offsets = bodies.map(({ length }) => (end += length) - length)
     const crcs = bodies.map((body) => crc32(body))

@@ -63,7 +63,8 @@ async function select(root: string, except: ReadonlySet<string>, signal: AbortSi
   const skip = ({ entry: { path } }: { entry: TreeEntry }) =>
     path === '.submarine' || nameOf(path) === '.git' || isTooDeep(path)
   const found: TreeEntry[] = []
-  let [count, bytes] = [0, 0]
+  let count = 0
+  let bytes = 0
   for await (const entry of listTree(root, { skip, signal })) {
     if (except.has(entry.path)) continue
     if (++count > most.entries) break

@@ -87,7 +87,8 @@ export async function linkBase(
   source: TreeSource,
   signal: AbortSignal,
 ): Promise<void> {
-  const [{ task, workload }, state] = [attempt, context.cluster.state()]
+  const { task, workload } = attempt
+  const state = context.cluster.state()
   const build = workload.build?.base
   const tree = build && kernelTreeOf(state, build)
   // The cached files belong to the agent, and a build that could write to them would change other kernels.

@@ -43,9 +43,11 @@ afterEach(async () => {
 })
 
 function contextOf(node: string): RunnerContext {
-  const [{ blobs, space }, data] = [rig.agent(node), path.join(root, node)]
+  const { blobs, space } = rig.agent(node)
+  const data = path.join(root, node)
   const trees = new TreeCache(data, { all: async () => [] }, space, blobs.files)
-  const [cluster, folders] = [{ state: () => state }, new AttemptFolders(data)]
+  const cluster = { state: () => state }
+  const folders = new AttemptFolders(data)
   return { node, blobs, space, trees, cluster, folders, scratch: root, log: { warn } } as never
 }
 
@@ -61,7 +63,8 @@ async function run(id: string, script: string, base?: string) {
   const context = contextOf('a')
   const build = { key: id, environment: null, used_at: '', ...(base && { base }) }
   const workload = workloadRow({ id, kind: 'build', tasks: [id], build })
-  const [task, record] = [taskRow({ id, workload: id }), { bootId: bootId() }]
+  const task = taskRow({ id, workload: id })
+  const record = { bootId: bootId() }
   const save = async (change: object) => void Object.assign(record, change)
   const attempt = { task, workload, record, save, transfer: new TransferMeter() } as Attempt
   const directory = await context.folders.make(id, 1, undefined)

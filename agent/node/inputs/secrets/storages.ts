@@ -17,24 +17,22 @@ const settingsOf: Record<Connection['type'], (storage: Connection, caFile: strin
     // https://docs.aws.amazon.com/sdkref/latest/guide/settings-reference.html
     s3: ({ url, region = 'us-east-1', credentials: { access_key, secret_key, session_token } }, caFile) => ({
       env: {
-        ...{
-          AWS_ENDPOINT_URL: url,
-          S3_ENDPOINT: url,
-          AWS_REGION: region,
-          AWS_DEFAULT_REGION: region,
-          AWS_CA_BUNDLE: caFile,
-        },
-        ...{
-          AWS_ACCESS_KEY_ID: access_key,
-          AWS_SECRET_ACCESS_KEY: secret_key,
-          AWS_SESSION_TOKEN: session_token,
-        },
+        AWS_ENDPOINT_URL: url,
+        S3_ENDPOINT: url,
+        AWS_REGION: region,
+        AWS_DEFAULT_REGION: region,
+        AWS_CA_BUNDLE: caFile,
+        AWS_ACCESS_KEY_ID: access_key,
+        AWS_SECRET_ACCESS_KEY: secret_key,
+        AWS_SESSION_TOKEN: session_token,
         // Older MinIO and Ceph servers reject the checksums that new clients send by default.
         AWS_REQUEST_CHECKSUM_CALCULATION: 'when_required',
         AWS_EC2_METADATA_DISABLED: 'true',
       },
       hadoop: {
-        ...{ 'fs.s3a.endpoint': url, 'fs.s3a.endpoint.region': region, 'fs.s3a.path.style.access': 'true' },
+        'fs.s3a.endpoint': url,
+        'fs.s3a.endpoint.region': region,
+        'fs.s3a.path.style.access': 'true',
         'fs.s3.impl': 'org.apache.hadoop.fs.s3a.S3AFileSystem',
       },
     }),
@@ -43,7 +41,8 @@ const settingsOf: Record<Connection['type'], (storage: Connection, caFile: strin
       hadoop: { 'fs.defaultFS': filesystem ?? new URL(url).origin.replace(/^http(s?)/, '$1webhdfs') },
     }),
     azure({ url, credentials: { account_key, sas_token } }) {
-      const [account, token] = [azureAccount(url), sas_token?.replace(/^\?/, '')]
+      const account = azureAccount(url)
+      const token = sas_token?.replace(/^\?/, '')
       const access = account_key
         ? `AccountName=${account};AccountKey=${account_key}`
         : token && `SharedAccessSignature=${token}`
@@ -51,11 +50,9 @@ const settingsOf: Record<Connection['type'], (storage: Connection, caFile: strin
       return {
         env: {
           AZURE_STORAGE_CONNECTION_STRING: [`BlobEndpoint=${url}`, access].filter(Boolean).join(';'),
-          ...{
-            AZURE_STORAGE_ACCOUNT_NAME: account,
-            AZURE_STORAGE_ACCOUNT_KEY: account_key,
-            AZURE_STORAGE_SAS_TOKEN: token,
-          },
+          AZURE_STORAGE_ACCOUNT_NAME: account,
+          AZURE_STORAGE_ACCOUNT_KEY: account_key,
+          AZURE_STORAGE_SAS_TOKEN: token,
         },
         hadoop: {
           [`fs.azure.account.key.${host}`]: account_key,
@@ -69,17 +66,13 @@ const settingsOf: Record<Connection['type'], (storage: Connection, caFile: strin
       const { hostname, port, pathname } = new URL(url)
       return {
         env: {
-          ...{
-            PGHOST: hostname.replace(/[[\]]/g, ''),
-            PGPORT: port || '5432',
-            PGDATABASE: decodeURIComponent(pathname.slice(1)),
-          },
-          ...{
-            PGUSER: user,
-            PGPASSWORD: password,
-            PGSSLROOTCERT: caFile,
-            PGSSLMODE: caFile && 'verify-full',
-          },
+          PGHOST: hostname.replace(/[[\]]/g, ''),
+          PGPORT: port || '5432',
+          PGDATABASE: decodeURIComponent(pathname.slice(1)),
+          PGUSER: user,
+          PGPASSWORD: password,
+          PGSSLROOTCERT: caFile,
+          PGSSLMODE: caFile && 'verify-full',
         },
       }
     },
@@ -95,7 +88,9 @@ export async function storageSettings(
   { spec, session }: WorkloadRow,
   directory: string,
 ) {
-  const [env, hadoop, files] = [{}, {}, {}] as [Values, Values, Record<string, string>]
+  const env: Values = {}
+  const hadoop: Values = {}
+  const files: Record<string, string> = {}
   for (const { storage } of spec.storages ?? []) {
     const row = readableStorage(reader.state, reader.user, storage)
     const connection = await connectionOf(

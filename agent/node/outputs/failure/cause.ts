@@ -26,7 +26,8 @@ import { message } from '../../../../contract/messages/cluster.ts'
 /** This is enough for the tracebacks of eight ranks and their launcher. */
 const tail = 1000
 /** How much of a log's start is searched for `srun`, and about how much a record takes besides its text. */
-const [headBytes, recordBytes] = [16 * 1024 ** 2, 64]
+const headBytes = 16 * 1024 ** 2
+const recordBytes = 64
 /** In characters. Every failed attempt adds its line to the replicated state. */
 const longest = { task: 300, build: 600, searched: 2000 }
 const maxModules = 20

@@ -10,7 +10,9 @@ export interface CodeFiles {
   readonly crlf: string[]
 }
 
-const [mostEntries, mostPerDirectory, mostLevels] = [3000, 500, 5]
+const mostEntries = 3000
+const mostPerDirectory = 500
+const mostLevels = 5
 
 /**
  * Searches the upper levels of a directory without following symlinks. Reads only files whose name is in `names`.

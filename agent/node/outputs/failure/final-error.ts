@@ -135,7 +135,8 @@ interface Writer {
 
 /** Splits the lines into errors and other output. */
 function parse(lines: readonly Line[]): { candidates: Candidate[]; others: Set<Line> } {
-  const [candidates, others] = [[] as Candidate[], new Set<Line>()]
+  const candidates = [] as Candidate[]
+  const others = new Set<Line>()
   const writers = new Map<string, Writer>()
   for (const line of lines) {
     const { text, source } = line

@@ -19,8 +19,10 @@ function floatsOf(bytes: Buffer = Buffer.alloc(0), size = 8): number[] {
 export function histogramOf(bytes: Buffer | undefined): Histogram | undefined {
   const fields = messageOf(bytes)
   const [min = 0, max = 0] = [1, 2].map((number) => fields.get(number)?.readDoubleLE())
-  const [limits, counts] = [floatsOf(fields.get(6)), floatsOf(fields.get(7))]
-  const [first, last] = [counts.findIndex((one) => one > 0), counts.findLastIndex((one) => one > 0)]
+  const limits = floatsOf(fields.get(6))
+  const counts = floatsOf(fields.get(7))
+  const first = counts.findIndex((one) => one > 0)
+  const last = counts.findLastIndex((one) => one > 0)
   if (first < 0) return undefined
   return checked([min, ...limits.slice(first, last), max].map(Math.fround), counts.slice(first, last + 1))
 }
@@ -48,8 +50,10 @@ function checked(edges: number[], counts: number[]): Histogram {
 
 /** PyTorch's default has up to 1,500 bins, most of them tiny and next to zero. This joins the narrow ones. */
 function joined(allEdges: readonly number[], allCounts: readonly number[]) {
-  const [min = 0, max = 0] = [allEdges[0], allEdges.at(-1)]
-  const [edges, counts] = [[min], [] as number[]]
+  const min = allEdges[0] ?? 0
+  const max = allEdges.at(-1) ?? 0
+  const edges = [min]
+  const counts = [] as number[]
   let sum = 0
   for (const [at, count] of allCounts.entries()) {
     const edge = allEdges[at + 1] ?? max

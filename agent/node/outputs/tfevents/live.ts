@@ -45,7 +45,8 @@ export class LiveEventFiles {
   }
 
   async *#answer(query: URLSearchParams): AsyncGenerator<Buffer, void> {
-    const [files, path] = [this.local.get(query.get('task') ?? ''), query.get('path')]
+    const files = this.local.get(query.get('task') ?? '')
+    const path = query.get('path')
     if (path === null) yield Buffer.from(JSON.stringify([...(files?.sizes ?? [])]))
     const opened = path && (await files?.open(path))
     if (!opened) return

@@ -2,7 +2,8 @@
 import type { FileHandle } from 'node:fs/promises'
 import { crc32c } from '../../../../raft/index.ts'
 
-const [headerBytes, footerBytes] = [12, 4]
+const headerBytes = 12
+const footerBytes = 4
 /** Limits the work between two turns of the event loop. Larger records hold media or graphs. */
 const usualWindow = 256 * 1024
 

@@ -18,7 +18,8 @@ export function seriesOf(
     if (at > 0 && directories.has(directory.slice(0, at)))
       return { run: directory.slice(0, at), key: `${tag}/${directory.slice(at + infix.length)}` }
   }
-  const [parent, name] = [parentOf(directory), nameOf(directory)]
+  const parent = parentOf(directory)
+  const name = nameOf(directory)
   // add_hparams() writes to a directory that is named after the time.
   if (/^\d{10}\.\d+$/.test(name) && directories.has(parent)) return { run: parent, key: tag }
   if (split.test(name)) return { run: parent, key: tag.startsWith(`${name}/`) ? tag : `${name}/${tag}` }

@@ -53,7 +53,8 @@ async function setAside(
   signal: AbortSignal,
 ) {
   const { cluster, blobs, records, folders, unsaved } = context
-  const [rows, record] = [await findTask(cluster, id), await records.get(id, attempt)]
+  const rows = await findTask(cluster, id)
+  const record = await records.get(id, attempt)
   if (!rows || !hasUserFiles(rows.workload)) return
   if (isBeingDeleted(rows.task.unsaved?.find((one) => one.attempt === attempt))) return
   const row = attemptOf(rows.task, attempt)
@@ -65,7 +66,8 @@ async function setAside(
   if (isReported && !record.hasUnsavedFiles) return
 
   const key = attemptKey(id, attempt)
-  const [from, to] = [folders.of(id, attempt), { root: unsaved.pathOf(key) }]
+  const from = folders.of(id, attempt)
+  const to = { root: unsaved.pathOf(key) }
   const started = {
     ...record,
     startedAt,

@@ -75,11 +75,13 @@ export async function deleteEmptyDirectories(roots: Roots, signal: AbortSignal):
 }
 
 async function* classify({ roots, rules, baseline }: OutputSource, proof: Proof, signal: AbortSignal) {
-  const [stored, uploaded] = [await Cursor.open(entriesOf(proof)), await Cursor.open(baseline?.entries())]
+  const stored = await Cursor.open(entriesOf(proof))
+  const uploaded = await Cursor.open(baseline?.entries())
   const isDispensable = async (one: Found | Omitted) => {
     if (!('entry' in one)) return typeof one.why === 'object' ? !!one.why.isSpecial : one.why === 'skipped'
     const { path, type, bytes } = one.entry
-    const [saved, base] = [await seek(stored, path), await seek(uploaded, path)]
+    const saved = await seek(stored, path)
+    const base = await seek(uploaded, path)
     if (!saved) return isUnchanged(one, base, baseline?.as_of)
     // A file that was linked into the store has a new mode and time.
     if (proof.isFinal) return !saved.outdated && saved.type === type && saved.bytes === bytes

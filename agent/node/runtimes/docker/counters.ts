@@ -21,7 +21,8 @@ export function countersOf({
     readonly { readonly op: string; readonly value: number }[] | null | undefined
   const bytes = (op: string) =>
     io?.filter((one) => one.op.toLowerCase() === op).reduce((sum, { value }) => sum + value, 0)
-  const [read, written] = [bytes('read'), bytes('write')]
+  const read = bytes('read')
+  const written = bytes('write')
   return {
     cpuSeconds: cpu / 1e9,
     memory: Math.max(0, memory - cached),

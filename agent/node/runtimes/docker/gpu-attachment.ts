@@ -118,7 +118,9 @@ export class GpuAttachment {
     const { engine, probe, log } = this.#options
     await loadUnifiedMemory().catch((err: unknown) => log.warn({ err }, 'failed to load nvidia-uvm'))
     this.#tried = { on: await this.#setup(), retryAt: Infinity }
-    const [docker, facts, host] = [await engine.client(), await engine.facts(), this.#host]
+    const docker = await engine.client()
+    const facts = await engine.facts()
+    const host = this.#host
     await probe.clear(docker)
     const trials: Trial[] = []
     for (const method of gpuMethods)

@@ -64,7 +64,11 @@ export class GpuProbe {
       StopSignal: 'SIGKILL',
       HostConfig: {
         ...helperLimits,
-        ...{ Memory: memory, MemorySwap: memory, CpuQuota: 0, PidsLimit: 256, ReadonlyRootfs: false },
+        Memory: memory,
+        MemorySwap: memory,
+        CpuQuota: 0,
+        PidsLimit: 256,
+        ReadonlyRootfs: false,
         NetworkMode: 'none',
         GroupAdd: await deviceGroups(gpus.filter((gpu) => gpu.uuid === uuid)),
         Binds: (await hostLibraries()).map(({ source, target }) => `${source}:${target}:ro`),

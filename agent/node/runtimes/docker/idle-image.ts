@@ -39,7 +39,8 @@ export function idleBinary(
 ): Buffer | undefined {
   const loop = loops[architecture]
   if (!loop) return undefined
-  const [headers, base] = [64 + 56, 0x400000n]
+  const headers = 64 + 56
+  const base = 0x400000n
   const code = Buffer.from(prologue + loop.code, 'hex')
   const size = BigInt(headers + code.length)
   const file = Buffer.alloc(headers)

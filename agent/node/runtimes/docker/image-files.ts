@@ -121,7 +121,8 @@ export class ImageFiles {
    */
   async resolve(file: string) {
     const passed: ImageFile[] = []
-    let [at, rest] = ['/', partsOf(file)]
+    let at = '/'
+    let rest = partsOf(file)
     let isComplete = true
     for (let steps = 0; rest.length; steps++) {
       const next = path.posix.join(at, rest[0] ?? '')

@@ -85,7 +85,8 @@ export async function imageSetup(
       notes: [...notesWith(adapted.env), ...adapted.notes],
     }
   }
-  const [env, ownCache] = [{ HOME: imageEnv['HOME'] ?? user.home }, await hasOwnCache(files, imageEnv)]
+  const env = { HOME: imageEnv['HOME'] ?? user.home }
+  const ownCache = await hasOwnCache(files, imageEnv)
   const startupFiles = await prepareStartupFiles(launch, files, mounted, env.HOME)
   return { ...common, notes: notesWith(env), env, startupFiles, ownCache, groups: [], directories: [] }
 }

@@ -33,7 +33,8 @@ export async function loadUnifiedMemory(): Promise<void> {
 export async function linkByNumber(files: ReadonlyMap<string, number>): Promise<void> {
   await mkdir('/dev/char', { recursive: true })
   for (const [file, number] of files) {
-    const [major, minor] = [(number >>> 8) & 0xfff, (number & 0xff) | ((number >>> 12) & 0xfff00)]
+    const major = (number >>> 8) & 0xfff
+    const minor = (number & 0xff) | ((number >>> 12) & 0xfff00)
     const link = `/dev/char/${major}:${minor}`
     if (!existsSync(link)) await symlink(path.relative('/dev/char', file), link)
   }

@@ -50,7 +50,8 @@ export class OomKills {
 
   #read(): ReadonlySet<string> {
     // The log's own clock drifts, so the time of a line is known only if the last read was recent.
-    const [before, now] = [this.#readAt, (this.#readAt = Date.now())]
+    const before = this.#readAt
+    const now = (this.#readAt = Date.now())
     for (const line of this.#kernel.newLines())
       if (line.startsWith('oom-kill:constraint=')) {
         this.#hasReport = true

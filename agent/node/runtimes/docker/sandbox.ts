@@ -180,10 +180,15 @@ const containerSpec = (
   Entrypoint: sandboxCommand,
   User: `${uid}:${uid}`,
   Env: ['PATH=/usr/local/bin:/usr/bin:/bin', 'HOME=/tmp', 'NODE_EXTRA_CA_CERTS=/etc/certificates.pem'],
-  ...{ OpenStdin: true, StdinOnce: true, AttachStdin: true },
+  OpenStdin: true,
+  StdinOnce: true,
+  AttachStdin: true,
   HostConfig: {
     ...helperLimits,
-    ...{ Memory: memory, MemorySwap: memory, CpuQuota: 200_000, PidsLimit: 256 },
+    Memory: memory,
+    MemorySwap: memory,
+    CpuQuota: 200_000,
+    PidsLimit: 256,
     AutoRemove: true,
     NetworkMode: network,
     Sysctls: lowPortsClosed,
@@ -200,7 +205,8 @@ const containerSpec = (
 
 async function resultOf(stream: Duplex, onBytes: ((total: number) => void) | undefined): Promise<object> {
   const frames = new FrameParser()
-  let [pieces, size] = [[] as Buffer[], 0]
+  let pieces = [] as Buffer[]
+  let size = 0
   for await (const chunk of stream.iterator({ destroyOnReturn: false }))
     for (const { payload } of frames.push(chunk as Buffer)) {
       pieces.push(payload)

@@ -42,7 +42,8 @@ async function end({ events, since, live = false, away = false }: Scenario) {
   return exit?.failure?.code ?? 'by itself'
 }
 
-const [before, after] = [at(-7200), at(-1)]
+const before = at(-7200)
+const after = at(-1)
 const scenarios: [string, Scenario, string][] = [
   ['that received no signal', { events: [['die']], since: before }, 'by itself'],
   ['that was stopped with SIGTERM', { events: [['kill', 15], ['die']], since: before }, 'engine_stopped'],

@@ -2,7 +2,8 @@ import { readdir, readFile } from 'node:fs/promises'
 import type { TaskCounters } from '../../attempt/runtime.ts'
 
 /** Clock ticks per second and bytes per page, as on typical x64 and arm64 Linux kernels. */
-const [ticks, page] = [100, 4096]
+const ticks = 100
+const page = 4096
 
 /** Returns the resource usage of a process group, including its reaped children. */
 export async function groupCounters(group: number): Promise<TaskCounters | undefined> {
@@ -41,7 +42,8 @@ export function parseUse(stat: string): { group: number; cpuSeconds: number; mem
   const [state = '', ...rest] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   if (['', 'Z', 'X'].includes(state)) return undefined
   const fields = [0, ...rest.map(Number)]
-  const [group, pages] = [fields[2], fields[21]]
+  const group = fields[2]
+  const pages = fields[21]
   if (group === undefined || pages === undefined) return undefined
   const time = fields.slice(11, 15).reduce((sum, one) => sum + one, 0)
   return { group, cpuSeconds: time / ticks, memory: pages * page }

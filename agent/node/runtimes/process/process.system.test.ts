@@ -350,7 +350,8 @@ test("an abort signal cancels waiting for a task's process and reading its log",
 
 test('the task list has the start time of a task that starts and exits during the listing', async () => {
   const handle = path.join(directory, 'short')
-  const [files, startedAt] = [filesIn(handle), new Date().toISOString()]
+  const files = filesIn(handle)
+  const startedAt = new Date().toISOString()
   await mkdir(handle, { recursive: true })
   await writeFile(files.launch, JSON.stringify({ task: 'short', attempt: 1 }))
   // The FIFO blocks the runtime while it reads the exit file.

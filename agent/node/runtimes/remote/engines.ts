@@ -84,7 +84,8 @@ export class Engines {
 
   async #observe(name: string, tasks: readonly RemoteTask[]): Promise<void> {
     const { cluster, submitters } = this.#options
-    const [submitter, sweeps] = [submitters.of(name), this.#due.delete(name)]
+    const submitter = submitters.of(name)
+    const sweeps = this.#due.delete(name)
     const observed = await submitter.observe().catch((error: Error) => {
       for (const task of tasks) task.outage = error.message
       throw error

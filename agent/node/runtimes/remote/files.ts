@@ -136,7 +136,8 @@ export async function pullWithRetries(link: Link, options: PullOptions, waitMs =
 /** Parses one entry per line, so that a huge listing cannot block the agent. The last word says if it is complete. */
 async function readListing(body: Readable) {
   const entries = new Map<string, Entry>()
-  let [rest, bytes] = ['', 0]
+  let rest = ''
+  let bytes = 0
   for await (const text of body.setEncoding('utf8') as AsyncIterable<string>) {
     const lines = (rest + text).split('\n')
     rest = lines.pop() ?? ''

@@ -23,7 +23,9 @@ export async function* readLog(
   signal: AbortSignal,
 ): AsyncGenerator<LogBatch> {
   const records: LogRecord[] = []
-  let [count, now, nanoseconds] = [0, 0, 0n]
+  let count = 0
+  let now = 0
+  let nanoseconds = 0n
   const add = (s: LogRecord['s'], l: string) => {
     if (s === 'o') screens.e.release()
     const time = BigInt(now) * 1_000_000n

@@ -22,7 +22,8 @@ const Prepared = z.object({
 const pullTimeoutMs = 60_000
 const reportEveryMs = 3000
 /** The slowest copy that is waited for. Time limits and billing begin only with the command. */
-const [minBytesPerMs, maxMsPerFile] = [100, 100]
+const minBytesPerMs = 100
+const maxMsPerFile = 100
 
 export interface StartOptions {
   readonly submitter: Submitter
@@ -55,7 +56,9 @@ export class Start {
 
   /** Throws StartFailure. */
   async run(): Promise<void> {
-    const [task, launch, { gang, signal, deadlineSeconds }] = [this.#task, this.#launch, this.#options]
+    const task = this.#task
+    const launch = this.#launch
+    const { gang, signal, deadlineSeconds } = this.#options
     if (!launch.command.length && !launch.entrypoint?.length)
       throw new StartFailure('start_failed', message('start.no_command'))
     await createWorkdir(launch, workdirOf(launch) ?? '/code')
@@ -94,11 +97,9 @@ export class Start {
 
   /** Returns false if only an earlier supervisor knew the tokens. */
   async #submit(): Promise<boolean> {
-    const [task, { workload, person }, { submitter, signal, type }] = [
-      this.#task,
-      this.#launch,
-      this.#options,
-    ]
+    const task = this.#task
+    const { workload, person } = this.#launch
+    const { submitter, signal, type } = this.#options
     const gang = this.#options.gang()
     const roles = new Map<string, JobRole>()
     for (const one of gang) {
@@ -125,10 +126,12 @@ export class Start {
   }
 
   async #awaitHelper(): Promise<void> {
-    const [task, { signal, submitter }] = [this.#task, this.#options]
+    const task = this.#task
+    const { signal, submitter } = this.#options
     const logs = () => submitter.logs(task.replica).catch(() => '')
     // Until the engine lists the replica, its absence does not mean that it is lost.
-    let [wasListed, pullFailedAt] = [false, Infinity]
+    let wasListed = false
+    let pullFailedAt = Infinity
     for (
       ;
       !task.link || (task.status?.phase ?? 'waiting') === 'waiting';
@@ -157,13 +160,15 @@ export class Start {
 
   /** Copies the files to the helper. Returns undefined if the command runs already. */
   async #fill(link: Link, directories: string[], due: number): Promise<Site | undefined> {
-    const [task, launch] = [this.#task, this.#launch]
+    const task = this.#task
+    const launch = this.#launch
     if (task.hasStarted) return undefined
     if (!task.status?.isolated && launch.image && !this.#options.allowsNoIsolation)
       throw failure(task.reason('no_isolation'))
     const { root, apiPort, address } = await link.call('prepare', { directories }, Prepared)
     if (root && launch.kernels?.binds.length) throw failure(task.reason('no_kernels'))
-    let [bytes, files] = [0, 0]
+    let bytes = 0
+    let files = 0
     const onFile = (more: number) => {
       this.#report(task.reason('copying', formatBytes((bytes += more))))
       task.startBy = Math.max(task.startBy, due + bytes / minBytesPerMs + ++files * maxMsPerFile)
@@ -210,7 +215,8 @@ export class Start {
   }
 
   #report(reason: StoredReason): void {
-    const [text, at] = [JSON.stringify(reason), performance.now()]
+    const text = JSON.stringify(reason)
+    const at = performance.now()
     if (text === this.#reported.text || at - this.#reported.at < reportEveryMs) return
     this.#reported = { text, at }
     this.#launch.onPending?.(reason)

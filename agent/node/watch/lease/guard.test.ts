@@ -11,7 +11,8 @@ async function setUp() {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), 'leases-'))
   onTestFinished(() => rm(dataDir, { recursive: true }))
   const replica = cluster([1, 1, 1])
-  const [clock, ensureKeeper] = [vi.fn(() => 0), vi.fn<() => void>()]
+  const clock = vi.fn(() => 0)
+  const ensureKeeper = vi.fn<() => void>()
   const guard = new LeaseGuard({
     cluster: { self: { node: 'node-1', member: 1 }, state: () => replica.state },
     dataDir,

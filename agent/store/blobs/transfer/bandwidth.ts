@@ -8,7 +8,8 @@ const activeMs = 1000
 /** A transfer that yields still moves one block in this many ms, so that neither side takes it for stalled. */
 const trickleMs = 1000
 /** It also runs freely at the end of each minute. Otherwise one endless download would stop all syncs and repairs. */
-const [cycleMs, freeMs] = [60_000, 10_000]
+const cycleMs = 60_000
+const freeMs = 10_000
 
 /** Shares this node's network between transfers by priority, and limits the rate of those in the background. */
 export class Bandwidth {
@@ -72,7 +73,8 @@ export class Bandwidth {
   }
 
   #yields(priority: Priority): boolean {
-    const [now, urgent] = [this.#now(), this.#outranked.get(priority)]
+    const now = this.#now()
+    const urgent = this.#outranked.get(priority)
     return !!urgent && now - urgent.last < activeMs && (now - urgent.since) % cycleMs < cycleMs - freeMs
   }
 }

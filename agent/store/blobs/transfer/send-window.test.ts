@@ -8,8 +8,12 @@ test.each([
 ])(
   'a transfer fills a link of %d Mbit/s with a round trip of %d ms, but not its queue',
   (megabits, roundTrip) => {
-    const [window, bytesPerMs, arrived] = [new SendWindow(), megabits * 125, [] as number[]]
-    let [queued, longest, total] = [0, 0, 0]
+    const window = new SendWindow()
+    const bytesPerMs = megabits * 125
+    const arrived = [] as number[]
+    let queued = 0
+    let longest = 0
+    let total = 0
     for (let now = 0; now < 5000; now++) {
       if (now >= roundTrip) window.acknowledge(arrived[now - roundTrip]!, now)
       const room = window.room(now)

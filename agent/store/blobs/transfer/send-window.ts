@@ -2,7 +2,8 @@
 const queueMs = 50
 /** The best rate counts for this many ms, because a pause of a busy CPU or disk says nothing about the link. */
 const peakMs = 2000
-const [smallest, largest] = [32 * 1024, 4 * 1024 ** 2]
+const smallest = 32 * 1024
+const largest = 4 * 1024 ** 2
 
 /**
  * Limits the unacknowledged bytes of a transfer to those that arrive in two round trips and 50 ms. TCP alone

@@ -38,7 +38,8 @@ afterEach(() => rig.stop())
 
 /** Makes node a wait after 4 MiB, once. `reached` resolves when `onProgress` has reported them. */
 function holdHalfway() {
-  const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const reached = Promise.withResolvers<void>()
+  const released = Promise.withResolvers<void>()
   const { bandwidth } = blobsOf('a').transfers
   const counts = { sent: 0, reported: 0 }
   bandwidth.step = () => MiB / 4
@@ -89,7 +90,8 @@ test.each([
 
 test('a job that needs a file takes over its background transfer', async () => {
   const { reached, release, onProgress } = holdHalfway()
-  const [sync, joined] = [new AbortController(), Promise.withResolvers<number>()]
+  const sync = new AbortController()
+  const joined = Promise.withResolvers<number>()
   blobsOf('b').transfers.bandwidth.step = () => MiB / 4
   const syncing = blobsOf('b').fetch(sha256, ['a'], { priority: 'sync', onProgress, signal: sync.signal })
   await reached
@@ -179,7 +181,8 @@ test('a tree follows its large file to the node that has space for it', async ()
 })
 
 test('a writable copy of a remote file uses a transfer, and leaves only a cached replica', async () => {
-  const [{ files }, copy] = [blobsOf('b'), path.join(rig.agent('b').data, 'copy')]
+  const { files } = blobsOf('b')
+  const copy = path.join(rig.agent('b').data, 'copy')
   await using to = await open(copy, 'wx+')
   expect(await files.copy({ sha256, bytes: content.length, mode: 0o644, mtime_us: 0 }, to, {}, ['a'])).toBe(
     true,
@@ -192,7 +195,8 @@ test('a writable copy of a remote file uses a transfer, and leaves only a cached
 
 test('a file that arrives both as an input and as a replica outlasts the cache', async () => {
   const { reached, release, onProgress } = holdHalfway()
-  const [{ files }, joined] = [blobsOf('b'), Promise.withResolvers<number>()]
+  const { files } = blobsOf('b')
+  const joined = Promise.withResolvers<number>()
   const link = path.join(rig.agent('b').data, 'link')
   const replicating = blobsOf('a').replicate(sha256, undefined, undefined, { onProgress })
   await reached

@@ -94,7 +94,8 @@ export class Transfers {
 
   async #connect({ headers, body }: PeerResponse, localPort: number): Promise<Remote<FileConnection>> {
     const { remoteAddress: host = '', remotePort: port = 0 } = (body as IncomingMessage).socket
-    const [key, bytes] = [String(headers['x-transfer-key']), Number(headers['x-transfer-bytes'])]
+    const key = String(headers['x-transfer-key'])
+    const bytes = Number(headers['x-transfer-bytes'])
     const connection = threads.open()
     body.on('error', () => undefined).once('close', () => connection.close())
     await connection.call('connect', { host, port, localPort, key, bytes, idleMs: this.#options.idleMs })
@@ -112,7 +113,8 @@ export class Transfers {
     using _ = addAbortListener(signal, () => connection.close())
     try {
       for (let at = file.start; at < file.end;) {
-        const [start, end] = [at, Math.min(file.end, at + this.bandwidth.step(priority))]
+        const start = at
+        const end = Math.min(file.end, at + this.bandwidth.step(priority))
         at = await connection.call('receive', {
           fd: file.handle.fd,
           start,
@@ -160,7 +162,9 @@ export class Transfers {
     { handle: { fd }, sums, ...file }: FileRange,
     grown?: (beyond: number, signal: AbortSignal) => Promise<number>,
   ): Promise<void> {
-    const [connection, gone, priority] = [threads.open(), new AbortController(), priorityOf(request)]
+    const connection = threads.open()
+    const gone = new AbortController()
+    const priority = priorityOf(request)
     response.once('close', () => gone.abort())
     addAbortListener(gone.signal, () => connection.close())
     try {
@@ -192,7 +196,8 @@ export class Transfers {
     connection: Remote<FileConnection>,
     { start, end }: Pick<FileRange, 'start' | 'end'>,
   ): Promise<void> {
-    const [{ expected, idleMs }, key] = [this.#options, randomBytes(32).toString('hex')]
+    const { expected, idleMs } = this.#options
+    const key = randomBytes(32).toString('hex')
     const late = new AbortController()
     using _ = setTimeout(() => late.abort(), idleMs)
     response.once('close', () => late.abort())

@@ -59,7 +59,8 @@ export class FileConnection {
 
   /** Sends a span without its bytes before `from`, and returns the offset that it reached. */
   async send({ from, ...span }: Span & { from: number }): Promise<number> {
-    const [due, buffer] = [performance.now() + stepMs, (this.#spare[0] ??= Buffer.allocUnsafe(blockBytes))]
+    const due = performance.now() + stepMs
+    const buffer = (this.#spare[0] ??= Buffer.allocUnsafe(blockBytes))
     let at = span.start
     do {
       const block = buffer.subarray(0, readSync(span.fd, buffer, 0, Math.min(blockBytes, span.end - at), at))
