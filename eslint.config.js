@@ -10,8 +10,7 @@ const pureCode = [
   'agent/kinds/*.ts',
   'agent/kinds/*/{state,commands,rules}.ts',
 ]
-/** Tests, and the loops that drive the pure planner. */
-const notPure = ['**/*.test.ts', '**/testing/**', 'agent/scheduler/{forecaster,planner,slices}.ts']
+const notPure = ['**/*.test.ts', '**/testing/**']
 
 const message = 'Pure code has no clock, randomness, timers or I/O. Pass the value in as an argument.'
 const impureGlobals = [

@@ -9,16 +9,16 @@ import {
   type Tree,
 } from '../../contract/index.ts'
 import { checkTreeSize } from '../../contract/trees/upload.ts'
-import { checkStorage, storageOf } from '../state/rules/storage.ts'
+import { checkStorage, storageOf } from '../state/storage/storage.ts'
 import { Provisional } from '../store/blobs/provisional.ts'
 import { waitForSpace } from '../store/space.ts'
 import { validateManifest } from '../store/trees/validate.ts'
 import { authorize, hasUploaded } from './access/authorize.ts'
 import { type ServiceDeps, spacePatienceMs } from './context.ts'
 import { UserSlots } from './access/user-slots.ts'
-import { serversOf } from '../state/servers.ts'
+import { serversOf } from '../state/tasks/servers.ts'
 import { livenessOf } from './views.ts'
-import { recentOrLargeUploads } from '../state/uploads.ts'
+import { recentOrLargeUploads } from '../state/storage/uploads.ts'
 
 export interface Upload {
   readonly sha256?: string | undefined

@@ -1,7 +1,7 @@
 import { holdsResources } from '../../contract/index.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import type { Applied } from '../state/commands.ts'
-import { replicasOf } from '../state/endpoints.ts'
+import { replicasOf } from '../state/resources/endpoints.ts'
 import type { EventRow, NodeRow, ResourceRow, State, TaskRow, WorkloadRow } from '../state/state.ts'
 
 /** A change to one object, with the state to render it from. States share structure, so retaining one is cheap. */

@@ -23,9 +23,9 @@ import {
   type ResourceOf,
   type SpecOf,
 } from '../../contract/kinds/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import { activeOn, computeOf } from '../state/computes.ts'
-import type { KindTable } from '../state/kind-table.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { activeOn, computeOf } from '../state/scheduling/computes.ts'
+import type { KindTable } from '../state/core/kind-table.ts'
 import {
   resourceOf,
   resourceRefs,
@@ -33,9 +33,9 @@ import {
   trashRefs,
   workloadRefs,
   resourceKey,
-} from '../state/references.ts'
-import { idempotencyKeyOf } from '../state/rules/idempotency.ts'
-import { resourceContext } from '../state/sealed.ts'
+} from '../state/core/references.ts'
+import { idempotencyKeyOf } from '../state/core/idempotency.ts'
+import { resourceContext } from '../state/nodes/sealed.ts'
 import type { Ref, ResourceRow, ResourceVersion, State } from '../state/state.ts'
 import { userOf } from './access/actors.ts'
 import { authorize, authorizeOwn, mayKnowResource, mayUseUpload, ownTarget } from './access/authorize.ts'
@@ -45,8 +45,14 @@ import { type Page, pageOf, type PageQuery } from './paging.ts'
 import { mayReadReplicaLogs, withoutLogQuotes } from './access/log-quotes.ts'
 import { applyPlan, type DeletionOptions, type PlannedDeletion, type TrashHandler } from './deletion/plan.ts'
 import { planResourceDeletion, resourceTrash } from './deletion/resources.ts'
-import { trashAccess } from '../state/rules/trash.ts'
-import { checkSharesKnown, isOwnedByAdmins, isReserved, reservedId, resolveId } from '../state/ownership.ts'
+import { trashAccess } from '../state/deletion/trash.ts'
+import {
+  checkSharesKnown,
+  isOwnedByAdmins,
+  isReserved,
+  reservedId,
+  resolveId,
+} from '../state/resources/ownership.ts'
 
 export interface WriteOptions {
   /** The `resource_version` from an If-Match header. */

@@ -1,7 +1,7 @@
 // Lets a request continue from this agent's own state when there is no leader. See docs/decisions/0059-local-use.md.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { failedWith } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { apply } from '../state/apply.ts'
 import type { TaskReport } from '../state/commands.ts'
 import type { State } from '../state/state.ts'

@@ -5,13 +5,13 @@ import type { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { UnfinishedUploads, UploadRequest, UploadStatus } from '../../contract/api/uploads.ts'
 import { type Actor, actorName, limits, ProblemError } from '../../contract/index.ts'
-import { checkStorage } from '../state/rules/storage.ts'
+import { checkStorage } from '../state/storage/storage.ts'
 import { PartialUpload } from '../store/blobs/partial-upload.ts'
 import { authorize, hasUploaded } from './access/authorize.ts'
 import { UserSlots } from './access/user-slots.ts'
 import { checkDailyUploads, copied, limited, maxTreeBytes } from './blobs.ts'
 import type { ServiceDeps } from './context.ts'
-import { recentOrLargeUploads } from '../state/uploads.ts'
+import { recentOrLargeUploads } from '../state/storage/uploads.ts'
 
 /** How long an upload is unused before it stops reserving space, is closed, and is deleted. */
 const unusedMs = { idle: 30_000, pause: 10 * 60_000, expiry: 24 * 3600_000 }

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import type { Log } from '../daemon/log.ts'
 import { writeWhole } from '../store/disk.ts'
 import { every } from '../time/every.ts'
-import type { Cluster } from './cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 
 const saveEveryMs = 600_000
 const Saved = z.object({ at: z.number(), isolated_ms: z.number() })

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { render } from '../../contract/messages/cluster.ts'
 import { World } from '../api/testing/world.ts'
-import type { Chore } from './leader-chore.ts'
+import type { Chore } from '../cluster-interface/leader-chore.ts'
 import { startLivenessLog } from './liveness-log.ts'
 
 let world: World

@@ -1,9 +1,9 @@
 import type { Log } from '../daemon/log.ts'
-import type { Cluster } from './cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { type CommandOf, system } from '../state/commands.ts'
 import { theCluster } from '../state/state.ts'
 import { judgement } from '../peers/liveness.ts'
-import { type Chore, startChore } from './leader-chore.ts'
+import { type Chore, startChore } from '../cluster-interface/leader-chore.ts'
 
 /** Any leader but the first is recorded only after this long, so that a series of failed elections adds no events. */
 const steadyMs = 2_000

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { RaftDriver, Status } from '../../raft/index.ts'
-import type { Peers } from './cluster.ts'
+import type { Peers } from '../cluster-interface/cluster.ts'
 import { Member } from './member.ts'
 import type { ClusterStateMachine } from './state-machine.ts'
 

@@ -1,5 +1,5 @@
 import { formatDuration, ProblemError } from '../../contract/index.ts'
-import type { Cluster } from './cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 
 /** Returns the error for a request that needs a leader. It names the missing voters, and the ways out. */
 export function noLeader(

@@ -2,7 +2,7 @@ import { Map as ImmutableMap } from 'immutable'
 import { expect, it } from 'vitest'
 import type { NodeRow } from '../state/state.ts'
 import type { TrackingStore } from '../tracking/store.ts'
-import type { Cluster } from './cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { Promotion } from './promotion.ts'
 
 /** Promotes member 2 from member 1, whose tracking batches are trimmed up to index 50. */

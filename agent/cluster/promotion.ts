@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { failedWith, ProblemError } from '../../contract/index.ts'
-import { trackingOf } from '../state/rules/tracking.ts'
+import { trackingOf } from '../state/tracking/rules.ts'
 import type { NodeRow } from '../state/state.ts'
 import { discard } from '../store/peer-io.ts'
 import type { TrackingStore } from '../tracking/store.ts'
-import type { Cluster } from './cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 
 const path = '/promote/'
 const timeoutMs = 20_000

@@ -8,7 +8,7 @@ import { z } from 'zod'
 import { type LogStore, type RaftDriver, splitRows } from '../../raft/index.ts'
 import type { Log } from '../daemon/log.ts'
 import { digestOf } from '../store/metadata/state-db.ts'
-import type { Cluster } from './cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { writeFileDurably } from '../store/data-directory/files.ts'
 import { readImage } from '../store/metadata/snapshot.ts'
 

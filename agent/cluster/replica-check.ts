@@ -7,9 +7,9 @@ import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { Log } from '../daemon/log.ts'
 import { system } from '../state/commands.ts'
-import type { Cluster } from './cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { period } from '../time/time-scale.ts'
-import { type Chore, startChore } from './leader-chore.ts'
+import { type Chore, startChore } from '../cluster-interface/leader-chore.ts'
 
 const DigestRequest = z.object({ index: z.int().min(0) })
 const Answer = z.object({ digest: z.number().nullable() })

@@ -1,5 +1,5 @@
-import type { Cluster } from './cluster.ts'
-import { nodeIdOf } from '../state/rules/nodes.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { nodeIdOf } from '../state/nodes/rules.ts'
 import { theCluster } from '../state/state.ts'
 
 /**

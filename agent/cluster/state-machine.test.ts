@@ -8,7 +8,7 @@ import type { Actor } from '../../contract/index.ts'
 import { StateDb } from '../store/metadata/state-db.ts'
 import type { Command } from '../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
+import { supportsLevel } from '../state/nodes/upgrade.ts'
 import type { Archived } from '../state/state.ts'
 
 const actor: Actor = { kind: 'user', name: 'admin', role: 'admin' }

@@ -11,11 +11,11 @@ import { type AuditPage, type AuditRead, pageFrom } from '../store/metadata/audi
 import type { Applied, Entry } from '../state/commands.ts'
 import { DigestHistory } from './digests.ts'
 import { type History, imageLines, readImage, Tables } from '../store/metadata/snapshot.ts'
-import { oldestKept } from '../state/rules/event-days.ts'
-import { checkMinLevel } from '../state/rules/upgrade.ts'
-import type { Period } from '../state/gpu-allocations.ts'
+import { oldestKept } from '../state/audit/event-days.ts'
+import { checkMinLevel } from '../state/nodes/upgrade.ts'
+import type { Period } from '../state/quotas/gpu-allocations.ts'
 import type { Archived, EventRow, GpuAllocation, State } from '../state/state.ts'
-import { type ArchiveChange, tableNames } from '../state/transaction.ts'
+import { type ArchiveChange, tableNames } from '../state/core/transaction.ts'
 
 /** The result of `apply`, as it is returned to the proposer. */
 type Answer = { value: unknown } | { problem: Problem }

@@ -13,7 +13,7 @@ import { PathResolver } from '../node/host/mounts/resolver.ts'
 import { hasTerminal, runIn } from '../node/runtimes/run-in.ts'
 import { openBaseImage } from '../api/images/base-image.ts'
 import { shippedFiles } from '../daemon/shipped-files.ts'
-import { occupantsOf } from '../state/rules/allocations.ts'
+import { occupantsOf } from '../state/scheduling/allocations.ts'
 import { Backups } from '../recovery/backups.ts'
 import { agentVersion } from '../daemon/version.ts'
 import type { AgentContext } from './context.ts'
@@ -30,7 +30,7 @@ import type { Wire } from './peers.ts'
 import { HostModels } from '../api/data/host-models.ts'
 import { Sandboxes } from '../api/data/sandboxes.ts'
 import { referToServers } from '../http/tie-breaker.ts'
-import { serverAddresses } from '../state/servers.ts'
+import { serverAddresses } from '../state/tasks/servers.ts'
 
 /** Creates the agent's Prometheus monitor. */
 export function openMonitor(

@@ -9,8 +9,8 @@ import type { Wire } from './peers.ts'
 import { OutputStorage } from '../store/output-storage.ts'
 import type { Core } from './cluster.ts'
 import { ReplicationStatus } from '../store/upkeep/replication-status.ts'
-import { serversOf } from '../state/servers.ts'
-import { settingOf } from '../state/rules/config.ts'
+import { serversOf } from '../state/tasks/servers.ts'
+import { settingOf } from '../state/settings/config.ts'
 
 /** Opens the replicated stores for blobs and streams. */
 export async function openBlobStores(

@@ -1,6 +1,6 @@
 import { type Message, sameMessage } from '../../contract/messages/catalog.ts'
 import { message, render } from '../../contract/messages/cluster.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { every } from '../time/every.ts'
 import type { DockerRuntime } from '../node/runtimes/docker/runtime.ts'
 import { period } from '../time/time-scale.ts'

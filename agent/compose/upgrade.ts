@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { shippedFiles } from '../daemon/shipped-files.ts'
-import { levelOf } from '../state/rules/upgrade.ts'
+import { levelOf } from '../state/nodes/upgrade.ts'
 import { formatAtLevel, raiseFormat } from '../store/data-directory/data-folder.ts'
 import { NodeUpgrade } from '../upgrade/node.ts'
 import { packOwnPackage } from '../upgrade/own-package.ts'

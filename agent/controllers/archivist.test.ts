@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { World } from '../api/testing/world.ts'
-import type { Chore } from '../cluster/leader-chore.ts'
+import type { Chore } from '../cluster-interface/leader-chore.ts'
 import { startArchivist } from './archivist.ts'
 import type { StoredOutput } from '../state/state.ts'
 

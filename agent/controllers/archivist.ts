@@ -1,15 +1,15 @@
 import { isFinal, limits } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import { type Chore, startChore } from '../cluster/leader-chore.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { type Chore, startChore } from '../cluster-interface/leader-chore.ts'
 import type { Log } from '../daemon/log.ts'
 import { system } from '../state/commands.ts'
-import { holdersIn } from '../state/rules/archive.ts'
-import { unusedUploads } from '../state/rules/blobs.ts'
-import { isNextDay } from '../state/rules/event-days.ts'
-import { bytesOfRow, keptFinished } from '../state/rules/limits.ts'
+import { holdersIn } from '../state/workloads/archive.ts'
+import { unusedUploads } from '../state/storage/blobs.ts'
+import { isNextDay } from '../state/audit/event-days.ts'
+import { bytesOfRow, keptFinished } from '../state/workloads/limits.ts'
 import type { WorkloadRow, State } from '../state/state.ts'
-import { isInActiveFlow } from '../state/flows.ts'
-import { serversOf } from '../state/servers.ts'
+import { isInActiveFlow } from '../state/workloads/flows.ts'
+import { serversOf } from '../state/tasks/servers.ts'
 
 export interface ArchivistOptions {
   readonly cluster: Cluster

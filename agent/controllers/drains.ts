@@ -2,7 +2,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import type { CommandOf } from '../state/commands.ts'
 import type { NodeRow, State } from '../state/state.ts'
 import type { Controller } from './controller.ts'
-import { holdsCompute } from '../state/rules/allocations.ts'
+import { holdsCompute } from '../state/scheduling/allocations.ts'
 
 type Evict = CommandOf<'workload.evict'>
 

@@ -1,5 +1,5 @@
 import type { KindName } from '../../contract/kinds/index.ts'
-import { resourceRefs } from '../state/references.ts'
+import { resourceRefs } from '../state/core/references.ts'
 import type { Controller } from './controller.ts'
 
 /** Returns the parts of a controller that reconciles a resource of one kind whenever its row changes. */

@@ -1,4 +1,4 @@
-import { nextWarning } from '../state/rules/limit-warning.ts'
+import { nextWarning } from '../state/workloads/limit-warning.ts'
 import type { Controller } from './controller.ts'
 
 /** Warns of the time limits of running jobs. */

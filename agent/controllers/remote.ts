@@ -1,8 +1,8 @@
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { planRemote, type RemoteStep } from '../scheduler/remote.ts'
 import { surroundingsOf } from '../scheduler/surroundings.ts'
-import { workloadRefs } from '../state/references.ts'
-import { waits } from '../state/rules/gangs.ts'
+import { workloadRefs } from '../state/core/references.ts'
+import { waits } from '../state/tasks/gangs.ts'
 import type { State } from '../state/state.ts'
 import type { Controller } from './controller.ts'
 

@@ -1,6 +1,6 @@
 import { retryDelay } from '../../contract/api/retry-delay.ts'
 import { ProblemError } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import type { Log } from '../daemon/log.ts'
 import type { Command } from '../state/commands.ts'
 import type { Controller } from './controller.ts'

@@ -1,15 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Actor } from '../../contract/index.ts'
 import { joinToken } from '../../contract/serving/task-key.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import { allEndpoints, endpointOf, type EndpointRow, servingRevision } from '../state/endpoints.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { allEndpoints, endpointOf, type EndpointRow, servingRevision } from '../state/resources/endpoints.ts'
 import type { State } from '../state/state.ts'
 import { type Call, toGatewayError } from './call.ts'
 import { type Caller, callerOf, confinementHint, mayCall } from './callers.ts'
 import { GatewayError } from './errors.ts'
 import { checkRoute } from './wrong-route.ts'
 import { resourceName } from '../../contract/kinds/define.ts'
-import { isUnreviewed, ownershipsOf, resolveId } from '../state/ownership.ts'
+import { isUnreviewed, ownershipsOf, resolveId } from '../state/resources/ownership.ts'
 
 const barrierMs = 1000
 const betweenBarriersMs = 100

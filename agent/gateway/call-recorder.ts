@@ -1,4 +1,4 @@
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { callsKey, plusCalls } from '../kinds/endpoint/rules/calls.ts'
 import type { Calls } from '../state/state.ts'
 

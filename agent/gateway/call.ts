@@ -1,6 +1,6 @@
 import { ProblemError, type UserActor } from '../../contract/index.ts'
 import { RateLimited } from '../api/access/back-off.ts'
-import type { EndpointRow } from '../state/endpoints.ts'
+import type { EndpointRow } from '../state/resources/endpoints.ts'
 import { GatewayError, refusalOf } from './errors.ts'
 import type { MeteredRequest } from './meter.ts'
 import type { Channel } from './threads/channel.ts'

@@ -2,11 +2,11 @@
 import { type Actor, permits, ProblemError, type UserActor } from '../../contract/index.ts'
 import { asOfNow } from '../api/access/actors.ts'
 import { authorizeOwn } from '../api/access/authorize.ts'
-import type { EndpointRow } from '../state/endpoints.ts'
-import { resourceTarget } from '../state/references.ts'
-import { type Confinement, confinementOf, isWithin } from '../state/shared-workloads.ts'
+import type { EndpointRow } from '../state/resources/endpoints.ts'
+import { resourceTarget } from '../state/core/references.ts'
+import { type Confinement, confinementOf, isWithin } from '../state/workloads/shared-workloads.ts'
 import type { State, WorkloadRow } from '../state/state.ts'
-import { withoutAdminRoles } from '../state/session-login.ts'
+import { withoutAdminRoles } from '../state/users/session-login.ts'
 
 /** The user who is charged for a call. */
 export interface Caller extends UserActor {

@@ -6,7 +6,7 @@ import { BoundSocket, connect, type Socket } from 'node:net'
 import { json, text } from 'node:stream/consumers'
 import pLimit, { type LimitFunction } from 'p-limit'
 import { ProblemError } from '../../contract/index.ts'
-import type { Peers } from '../cluster/cluster.ts'
+import type { Peers } from '../cluster-interface/cluster.ts'
 import type { ExpectedConnections } from '../net/expected-connections.ts'
 import type { TaskPort } from './threads/protocol.ts'
 

@@ -1,7 +1,13 @@
 import { limits } from '../../contract/index.ts'
 import { render } from '../../contract/messages/cluster.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import { endpointOf, lacksFiles, retryAt, startFailureOf, whyUnavailable } from '../state/endpoints.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import {
+  endpointOf,
+  lacksFiles,
+  retryAt,
+  startFailureOf,
+  whyUnavailable,
+} from '../state/resources/endpoints.ts'
 import { notFound } from './access.ts'
 import type { Admitted } from './call.ts'
 import { GatewayError } from './errors.ts'

@@ -1,5 +1,5 @@
 import type { UserActor } from '../../contract/index.ts'
-import type { EndpointRow } from '../state/endpoints.ts'
+import type { EndpointRow } from '../state/resources/endpoints.ts'
 import type { Tokens } from './token-counter.ts'
 
 /** Applies rate limits to the gateway's requests, and records their number, latency and tokens. */

@@ -1,5 +1,5 @@
 // Answers GET /v1/models from the state. Front ends poll it, which must neither wake an endpoint nor keep it awake.
-import { contextOf, type EndpointRow, revisionsInUse, servingRevision } from '../state/endpoints.ts'
+import { contextOf, type EndpointRow, revisionsInUse, servingRevision } from '../state/resources/endpoints.ts'
 
 /** Describes an endpoint as a model of OpenAI's API. That API has no context length, so clients read other servers' fields. */
 export function modelView(row: EndpointRow) {

@@ -1,6 +1,6 @@
 import { counted } from '../../contract/index.ts'
 import { RateLimited } from '../api/access/back-off.ts'
-import { quotaOf } from '../state/rules/fair-share.ts'
+import { quotaOf } from '../state/quotas/fair-share.ts'
 import type { State } from '../state/state.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import type { Cluster } from '../cluster/cluster.ts'
-import { type Backend, endpointOf, routingOf } from '../state/endpoints.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { type Backend, endpointOf, routingOf } from '../state/resources/endpoints.ts'
 import type { State } from '../state/state.ts'
 import { Upstream } from './upstream.ts'
 

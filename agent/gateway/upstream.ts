@@ -1,4 +1,4 @@
-import type { Backend } from '../state/endpoints.ts'
+import type { Backend } from '../state/resources/endpoints.ts'
 
 const avoidMs = 2000
 let lastPool = 0

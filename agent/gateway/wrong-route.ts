@@ -1,5 +1,5 @@
 import { type ModelTask, modelTasks } from '../../contract/serving/tasks.ts'
-import { type EndpointRow, revisionOf } from '../state/endpoints.ts'
+import { type EndpointRow, revisionOf } from '../state/resources/endpoints.ts'
 import { GatewayError } from './errors.ts'
 
 const generative: readonly ModelTask[] = ['chat', 'completion']

@@ -5,7 +5,7 @@ import { SlotsExceeded } from '../api/access/user-slots.ts'
 import { mlflowError } from '../compat/mlflow/errors.ts'
 import { mlflowRoutes } from '../compat/mlflow/index.ts'
 import type { Context } from '../compat/mlflow/route.ts'
-import { userActorOf } from '../state/user-ids.ts'
+import { userActorOf } from '../state/users/user-ids.ts'
 import { serve, type Served } from './testing/served.ts'
 
 let served: Served

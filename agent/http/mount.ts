@@ -11,7 +11,7 @@ import {
   type RouteId,
   routes,
 } from '../../contract/index.ts'
-import { withOrigin } from '../cluster/audit/origin.ts'
+import { withOrigin } from '../cluster-interface/origin.ts'
 import type { CoreServices } from '../api/index.ts'
 import { checkScope } from '../api/access/authorize.ts'
 import { UserSlots } from '../api/access/user-slots.ts'

@@ -10,7 +10,7 @@ import { limited } from '../api/blobs.ts'
 import { attachment } from '../api/handlers.ts'
 import type { CoreServices } from '../api/index.ts'
 import type { Download } from '../api/tree-files.ts'
-import { withOrigin } from '../cluster/audit/origin.ts'
+import { withOrigin } from '../cluster-interface/origin.ts'
 import { parse } from '../compat/mlflow/route.ts'
 import { artifactFile } from '../compat/wandb/artifact-views.ts'
 import {

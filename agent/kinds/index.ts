@@ -10,7 +10,7 @@ import { notificationTable } from './notification/state.ts'
 import { scheduleTable } from './schedule/state.ts'
 import { secretTable } from './secret/state.ts'
 import { storageTable } from './storage/state.ts'
-import type { KindTable } from '../state/kind-table.ts'
+import type { KindTable } from '../state/core/kind-table.ts'
 import { templateTable } from './template/state.ts'
 import { volumeTable } from './volume/state.ts'
 

@@ -1,4 +1,4 @@
-import type { Rules } from '../state/transaction.ts'
+import type { Rules } from '../state/core/transaction.ts'
 import type { KindCommand } from './commands.ts'
 import { computeRules } from './compute/rules.ts'
 import { endpointRules } from './endpoint/rules.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { cluster, day, hour } from '../cluster/testing/replica.ts'
 import { clusterFamilies } from './cluster.ts'
 

@@ -1,4 +1,4 @@
-import { allEndpoints, replicasOf } from '../state/endpoints.ts'
+import { allEndpoints, replicasOf } from '../state/resources/endpoints.ts'
 import type { State } from '../state/state.ts'
 import { type EndpointTraffic, latencyBounds } from './endpoint-traffic.ts'
 import { family, type Family, gauge, samplesOf } from './family.ts'

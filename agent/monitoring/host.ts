@@ -1,6 +1,6 @@
 import type { Gpu, Resources, Usage } from '../../contract/index.ts'
-import { freeOf, subtract } from '../state/rules/capacity.ts'
-import { occupantsOf } from '../state/rules/allocations.ts'
+import { freeOf, subtract } from '../state/scheduling/capacity.ts'
+import { occupantsOf } from '../state/scheduling/allocations.ts'
 import type { NodeRow, State, TaskRow } from '../state/state.ts'
 import { type Family, gauge, type Labels } from './family.ts'
 

@@ -1,5 +1,5 @@
 import type { Usage } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { clusterFamilies, dataFamilies } from './cluster.ts'
 import type { EndpointTraffic } from './endpoint-traffic.ts'
 import { trafficFamilies } from './endpoints.ts'

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { family, type Family, gauge } from './family.ts'
 
 export interface RaftSource {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { longestShutdownGraceSeconds } from '../daemon/host-shutdown.ts'
-import { allVolumes, isDirty } from '../state/volumes.ts'
+import { allVolumes, isDirty } from '../state/volumes/queries.ts'
 import type { TaskRunner } from './task-runner.ts'
 
 /** The time beyond a grace period for draining connections and for a slow engine, in ms. */

@@ -4,7 +4,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net'
 import { PassThrough, Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
-import type { PeerRequest } from '../cluster/cluster.ts'
+import type { PeerRequest } from '../cluster-interface/cluster.ts'
 import { exchange, readWhole } from './exchange.ts'
 import { cleanUp, later } from './testing/agent.ts'
 

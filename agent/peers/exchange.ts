@@ -2,7 +2,7 @@ import { type Agent, type ClientRequest, type IncomingMessage, request as send }
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../contract/index.ts'
-import type { PeerRequest, PeerResponse } from '../cluster/cluster.ts'
+import type { PeerRequest, PeerResponse } from '../cluster-interface/cluster.ts'
 
 /** Sends one HTTP request to another agent. Throws ProblemError `node_unreachable`, or the signal's abort reason. */
 export async function exchange(

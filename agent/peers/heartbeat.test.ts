@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { ProblemError, type Usage } from '../../contract/index.ts'
-import type { NodeLiveness, PeerHandler, PeerRequest, PeerResponse } from '../cluster/cluster.ts'
+import type { NodeLiveness, PeerHandler, PeerRequest, PeerResponse } from '../cluster-interface/cluster.ts'
 import { Heartbeat } from './heartbeat.ts'
 import { judge, Ledger } from './liveness.ts'
 import { Lines } from './testing/agent.ts'

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { z } from 'zod'
 import { Liveness, ProblemError, Usage } from '../../contract/index.ts'
-import type { NodeLiveness, Peers } from '../cluster/cluster.ts'
+import type { NodeLiveness, Peers } from '../cluster-interface/cluster.ts'
 import type { AddressBook } from './address-book.ts'
 import { CallAround } from './call-around.ts'
 import { readWhole } from './exchange.ts'

@@ -1,5 +1,5 @@
 import type { Usage } from '../../contract/index.ts'
-import type { NodeLiveness } from '../cluster/cluster.ts'
+import type { NodeLiveness } from '../cluster-interface/cluster.ts'
 
 /** Liveness thresholds: milliseconds without a heartbeat, on the leader's clock. */
 export const judgement = {

@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
 import { ProblemError } from '../../contract/index.ts'
-import type { PeerHandler } from '../cluster/cluster.ts'
+import type { PeerHandler } from '../cluster-interface/cluster.ts'
 import { cleanUp, Inbox, startAgent, type TestAgent } from './testing/agent.ts'
 
 afterEach(cleanUp)

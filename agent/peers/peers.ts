@@ -1,7 +1,13 @@
 import { Agent, createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 import { Problem, ProblemError } from '../../contract/index.ts'
-import type { NodeLiveness, PeerHandler, PeerRequest, PeerResponse, Peers } from '../cluster/cluster.ts'
+import type {
+  NodeLiveness,
+  PeerHandler,
+  PeerRequest,
+  PeerResponse,
+  Peers,
+} from '../cluster-interface/cluster.ts'
 import type { AddressBook } from './address-book.ts'
 import { exchange, readWhole } from './exchange.ts'
 import { alpn, dial, type Log, type Self } from './tls.ts'

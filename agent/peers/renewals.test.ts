@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { ProblemError } from '../../contract/index.ts'
-import type { ClusterStatus, PeerHandler, PeerRequest, PeerResponse } from '../cluster/cluster.ts'
-import { nodeIdOf } from '../state/rules/nodes.ts'
+import type { ClusterStatus, PeerHandler, PeerRequest, PeerResponse } from '../cluster-interface/cluster.ts'
+import { nodeIdOf } from '../state/nodes/rules.ts'
 import { isMajority, Renewals, Told, vouchedFor } from './renewals.ts'
 
 test('a quorum needs a majority of both old and new voters during a Raft membership change', () => {

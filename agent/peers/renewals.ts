@@ -1,7 +1,7 @@
 import { json } from 'node:stream/consumers'
 import { z } from 'zod'
-import type { Cluster, ClusterStatus } from '../cluster/cluster.ts'
-import { nodeIdOf } from '../state/rules/nodes.ts'
+import type { Cluster, ClusterStatus } from '../cluster-interface/cluster.ts'
+import { nodeIdOf } from '../state/nodes/rules.ts'
 
 type Config = readonly number[]
 type Confs = readonly Config[]

@@ -3,7 +3,7 @@ import { connect, createSecureContext, type TLSSocket } from 'node:tls'
 import type { Logger } from 'pino'
 import { tlsEndpoint } from '../net/host-port.ts'
 import { certificatesIn, type Credentials, issuerOf, memberOf } from '../pki/crypto/ca.ts'
-import { memoize } from '../state/memoize.ts'
+import { memoize } from '../state/core/memoize.ts'
 
 export type Log = Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>
 

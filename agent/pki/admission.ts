@@ -5,13 +5,13 @@ import {
   JoinRequest,
   ProblemError,
 } from '../../contract/index.ts'
-import { currentOrigin, withOrigin } from '../cluster/audit/origin.ts'
+import { currentOrigin, withOrigin } from '../cluster-interface/origin.ts'
 import { Origin } from '../state/audit/origin.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { agentVersion, stateLevel } from '../daemon/version.ts'
 import { system } from '../state/commands.ts'
 import { theCluster } from '../state/state.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
+import { supportsLevel } from '../state/nodes/upgrade.ts'
 
 /** The CA operations that admission needs. */
 export interface Signer {

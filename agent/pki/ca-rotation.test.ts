@@ -13,7 +13,7 @@ import {
   type Pair,
   succeedCa,
 } from './crypto/ca.ts'
-import { nodeIdOf } from '../state/rules/nodes.ts'
+import { nodeIdOf } from '../state/nodes/rules.ts'
 import { theCluster } from '../state/state.ts'
 import { type Certified, certified, forged, reaches, resigned } from '../cluster/testing/certified.ts'
 import { cleanUp, closed, later } from '../peers/testing/agent.ts'

@@ -1,11 +1,11 @@
 import { text as textOf } from 'node:stream/consumers'
 import { type Actor, ProblemError } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import type { AuthorityCommand } from '../state/commands/ca.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import type { AuthorityCommand } from '../state/nodes/commands.ts'
 import { fingerprint, succeedCa } from './crypto/ca.ts'
 import { sealEnvelope } from './crypto/envelope.ts'
 import type { KeyRing } from './crypto/key-ring.ts'
-import { caKeyContext } from '../state/sealed.ts'
+import { caKeyContext } from '../state/nodes/sealed.ts'
 import { theCluster } from '../state/state.ts'
 
 type Rotate = Extract<AuthorityCommand, { type: 'authority.rotate' }>

@@ -6,7 +6,7 @@ import { RenewalGate } from './renewal-gate.ts'
 import { hostsOf, type Place } from './signer.ts'
 import { createCa, type Credentials, type Pair, renewNode } from './crypto/ca.ts'
 import type { NodeRow, State } from '../state/state.ts'
-import { emptyState } from '../state/transaction.ts'
+import { emptyState } from '../state/core/transaction.ts'
 import { cleanUp, cluster, credentialsOf, later, Lines, startAgent, theCa } from '../peers/testing/agent.ts'
 
 afterEach(cleanUp)

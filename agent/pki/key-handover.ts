@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { ProblemError } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import type { KeyRing } from './crypto/key-ring.ts'
 
 const keyBytes = 32

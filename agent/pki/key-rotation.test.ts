@@ -6,7 +6,7 @@ import { KeyRing } from './crypto/key-ring.ts'
 import { newClusterKey, newToken, seal } from './crypto/seal.ts'
 import { KeyHandover } from './key-handover.ts'
 import { keepCurrent, KeyRotation } from './key-rotation.ts'
-import { credentialsContext, providerContext, sealedIn, resourceContext } from '../state/sealed.ts'
+import { credentialsContext, providerContext, sealedIn, resourceContext } from '../state/nodes/sealed.ts'
 import { theCluster } from '../state/state.ts'
 
 const system: Actor = { kind: 'system' }

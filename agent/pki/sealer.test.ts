@@ -6,7 +6,7 @@ import { KeyRing } from './crypto/key-ring.ts'
 import { newClusterKey, sha256Of } from './crypto/seal.ts'
 import { credentialsContext, Sealer } from './sealer.ts'
 import { type NodeRow, theCluster } from '../state/state.ts'
-import { emptyState } from '../state/transaction.ts'
+import { emptyState } from '../state/core/transaction.ts'
 
 const key = newClusterKey()
 const context = credentialsContext('registry.lab')

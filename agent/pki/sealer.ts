@@ -1,13 +1,13 @@
 import { text as textOf } from 'node:stream/consumers'
 import { z } from 'zod'
 import { failedWith, ProblemError } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { sealEnvelope } from './crypto/envelope.ts'
 import type { KeyRing } from './crypto/key-ring.ts'
 import { seal as sealText } from './crypto/seal.ts'
-import { mayOpenForPeer, openForTask, type TaskSecret } from '../state/secret-access.ts'
+import { mayOpenForPeer, openForTask, type TaskSecret } from '../state/users/secret-access.ts'
 
-export { credentialsContext, providerContext } from '../state/sealed.ts'
+export { credentialsContext, providerContext } from '../state/nodes/sealed.ts'
 
 /** Returns the encryption context for the state of a login in progress, which the client holds but must not read. */
 export const loginContext = (provider: string, kind: 'browser' | 'device'): string =>

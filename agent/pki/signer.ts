@@ -6,10 +6,10 @@ import { openEnvelope } from './crypto/envelope.ts'
 import { sha256Of } from './crypto/seal.ts'
 import { ProblemError } from '../../contract/index.ts'
 import type { Signer } from './admission.ts'
-import { caKeyContext } from '../state/sealed.ts'
+import { caKeyContext } from '../state/nodes/sealed.ts'
 import { type State, theCluster } from '../state/state.ts'
 
-export { caKeyContext } from '../state/sealed.ts'
+export { caKeyContext } from '../state/nodes/sealed.ts'
 
 /** The names and addresses in a member's certificate. */
 export interface Place {

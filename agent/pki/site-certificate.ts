@@ -1,7 +1,7 @@
 import { createSecureContext, type SecureContext } from 'node:tls'
-import type { Cluster } from '../cluster/cluster.ts'
-import { hasSiteCertificate, publicAccessOf } from '../state/public-access.ts'
-import { siteKeyContext } from '../state/sealed.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { hasSiteCertificate, publicAccessOf } from '../state/settings/public-access.ts'
+import { siteKeyContext } from '../state/nodes/sealed.ts'
 import type { Sealer } from './sealer.ts'
 
 /** Selects the certificate that an admin has installed, by the name that a TLS client asks for. */

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { BackupFile } from '../../contract/cluster/backup.ts'
 import { type BackupRequest, permits, ProblemError } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import { keyId } from '../pki/crypto/envelope.ts'
 import { open, seal } from '../pki/crypto/seal.ts'
 import { theCluster } from '../state/state.ts'
@@ -13,7 +13,7 @@ import { type LocalStreams, streamName } from '../store/streams/local-streams.ts
 import type { TrackingStore } from '../tracking/store.ts'
 import { newNonce, writeBackup } from './backup-file.ts'
 import { keyForClusterKey } from './passphrase.ts'
-import { userOfToken } from '../state/secret-access.ts'
+import { userOfToken } from '../state/users/secret-access.ts'
 
 /** Returns the encryption context of the cluster key in a backup. */
 export const backupKeyContext = (cluster: string) => `backup:${cluster}`

@@ -4,7 +4,7 @@ import { createCa, createKeyAndRequest, type Credentials, type Pair, signNode } 
 import { keyId, sealEnvelope } from '../pki/crypto/envelope.ts'
 import { type History, imageLines } from '../store/metadata/snapshot.ts'
 import { caKeyContext, hostsOf } from '../pki/signer.ts'
-import { archiveOf } from '../state/rules/archive.ts'
+import { archiveOf } from '../state/workloads/archive.ts'
 import type { State } from '../state/state.ts'
 import type { StoredEvent } from '../store/metadata/state-db.ts'
 import type { Regrouped } from './regroup.ts'

@@ -2,11 +2,11 @@ import { type EventCode, holdsResources, isFinal, type StoredReason } from '../.
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { stateLevel } from '../daemon/version.ts'
-import { replicatedContent, type SurvivingCopies } from '../state/replicated-content.ts'
-import { archiveOf, theArchive } from '../state/rules/archive.ts'
-import { nodeIdOf } from '../state/rules/nodes.ts'
-import { isImageMissing } from '../state/images.ts'
-import { failGang, taskEvent } from '../state/rules/status.ts'
+import { replicatedContent, type SurvivingCopies } from '../state/storage/replicated-content.ts'
+import { archiveOf, theArchive } from '../state/workloads/archive.ts'
+import { nodeIdOf } from '../state/nodes/rules.ts'
+import { isImageMissing } from '../state/images/queries.ts'
+import { failGang, taskEvent } from '../state/workloads/status.ts'
 import {
   type Archived,
   type StoredOutput,
@@ -15,12 +15,12 @@ import {
   type TaskRow,
   theCluster,
 } from '../state/state.ts'
-import { Transaction } from '../state/transaction.ts'
+import { Transaction } from '../state/core/transaction.ts'
 import type { StoredEvent } from '../store/metadata/state-db.ts'
-import { isOnStorage, isStorageHolder } from '../state/output-storage.ts'
-import { isSupervised } from '../state/rules/remote.ts'
-import { moveUnsaved } from '../state/rules/unsaved.ts'
-import { endSessionLogins } from '../state/session-login.ts'
+import { isOnStorage, isStorageHolder } from '../state/storage/output-storage.ts'
+import { isSupervised } from '../state/tasks/remote.ts'
+import { moveUnsaved } from '../state/tasks/unsaved-rules.ts'
+import { endSessionLogins } from '../state/users/session-login.ts'
 
 /** Describes a single-member cluster that continues from a known state. */
 export interface NewGroup {

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { ProblemError } from '../../contract/index.ts'
-import { tableNames } from '../state/transaction.ts'
+import { tableNames } from '../state/core/transaction.ts'
 import { checkBackup } from './backup-file.ts'
 import type { OpenedBackup } from './content.ts'
 import { describeItems } from './full-backup.ts'

@@ -10,7 +10,7 @@ import {
   mountRuleFor,
   type SecretRow,
   type StorageRow,
-} from '../state/storages.ts'
+} from '../state/storage/storages.ts'
 import type { Connection } from '../external-storage/remote.ts'
 import type { Login, Source } from './protocol.ts'
 

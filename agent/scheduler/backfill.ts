@@ -1,4 +1,4 @@
-import { unlimitedMs } from '../state/rules/reserved.ts'
+import { unlimitedMs } from '../state/scheduling/reserved.ts'
 import type { TaskRow } from '../state/state.ts'
 import type { CapacityView, Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'

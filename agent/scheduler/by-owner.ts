@@ -1,4 +1,4 @@
-import type { Workload } from '../state/workloads.ts'
+import type { Workload } from '../state/workloads/queries.ts'
 
 type Owned = Pick<Workload, 'owner' | 'team' | 'quota_team'>
 

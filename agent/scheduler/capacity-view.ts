@@ -1,5 +1,5 @@
 import type { Gpu } from '../../contract/index.ts'
-import { meets, usableGpu } from '../state/rules/constraints.ts'
+import { meets, usableGpu } from '../state/scheduling/constraints.ts'
 import type { NodeRow, TaskRow } from '../state/state.ts'
 import { chooseDevices } from './devices.ts'
 import { runtimeFor } from './fit.ts'

@@ -1,8 +1,8 @@
 import { holdsResources } from '../../contract/index.ts'
 import type { Applied } from '../state/commands.ts'
-import { workloadRefs } from '../state/references.ts'
+import { workloadRefs } from '../state/core/references.ts'
 import type { State, TaskRow } from '../state/state.ts'
-import { isHeldBack, type Workload, workloadOf } from '../state/workloads.ts'
+import { isHeldBack, type Workload, workloadOf } from '../state/workloads/queries.ts'
 import { CapacityView } from './capacity-view.ts'
 import { endOf, waitingGangs } from './gang.ts'
 import { overdueAt } from './overdue.ts'
@@ -11,9 +11,9 @@ import { type VictimGang, victimGangsOf } from './victim-gangs.ts'
 import { Releases } from './releases.ts'
 import { CalendarMemory } from './reservations.ts'
 import { Shapes } from './shape.ts'
-import { serversOf } from '../state/servers.ts'
-import { allocatedPart, holdsCompute } from '../state/rules/allocations.ts'
-import { backloggedNodes } from '../state/rules/saving.ts'
+import { serversOf } from '../state/tasks/servers.ts'
+import { allocatedPart, holdsCompute } from '../state/scheduling/allocations.ts'
+import { backloggedNodes } from '../state/tasks/saving.ts'
 
 /** The tasks of a workload that hold resources. */
 export interface Live {

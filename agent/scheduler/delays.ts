@@ -1,5 +1,5 @@
 import type { State } from '../state/state.ts'
-import type { Workload } from '../state/workloads.ts'
+import type { Workload } from '../state/workloads/queries.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import type { Hold } from './hold.ts'
 import { priorityOf } from './lanes.ts'

@@ -2,7 +2,7 @@ import type { RuntimeName } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { NodeRow } from '../state/state.ts'
-import type { Workload, WorkloadRole } from '../state/workloads.ts'
+import type { Workload, WorkloadRole } from '../state/workloads/queries.ts'
 
 type Image = Pick<WorkloadRole, 'image' | 'image_arch'> & Pick<Workload, 'interactive'>
 

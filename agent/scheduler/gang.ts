@@ -1,6 +1,6 @@
 import { isFinal } from '../../contract/index.ts'
 import type { TaskRow } from '../state/state.ts'
-import { gangsOf, type Workload } from '../state/workloads.ts'
+import { gangsOf, type Workload } from '../state/workloads/queries.ts'
 import type { Shape, Shapes } from './shape.ts'
 
 /** Tasks that start together or not at all, in rank order. */

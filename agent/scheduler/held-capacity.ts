@@ -1,5 +1,5 @@
 import type { StoredReason } from '../../contract/index.ts'
-import type { Workload } from '../state/workloads.ts'
+import type { Workload } from '../state/workloads/queries.ts'
 import type { CapacityView, Take } from './capacity-view.ts'
 import { endOf, type Gang, hasGpus } from './gang.ts'
 import { applyingTo, beginsOf, boundsFor, charge, type Blockers, within } from './holds.ts'

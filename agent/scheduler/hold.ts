@@ -1,5 +1,5 @@
 import type { Bound, NodeCapacity } from './node-capacity.ts'
-import type { Workload } from '../state/workloads.ts'
+import type { Workload } from '../state/workloads/queries.ts'
 
 /** The capacity on each node that preemption frees for a workload. */
 export type Promised = Map<NodeCapacity, Bound>

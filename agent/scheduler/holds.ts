@@ -1,7 +1,7 @@
 import type { Take } from './capacity-view.ts'
 import { type Bounds, less, noBounds } from './place.ts'
 import type { ReservationRow } from '../state/state.ts'
-import type { Workload } from '../state/workloads.ts'
+import type { Workload } from '../state/workloads/queries.ts'
 import type { Leaving } from './leaving.ts'
 import { besideNominated } from './nominations.ts'
 import type { Hold } from './hold.ts'

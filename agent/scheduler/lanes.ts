@@ -1,6 +1,6 @@
 import { priorityClasses, type StoredReason } from '../../contract/index.ts'
-import { sharersOf } from '../state/rules/billing.ts'
-import type { Workload } from '../state/workloads.ts'
+import { sharersOf } from '../state/quotas/billing.ts'
+import type { Workload } from '../state/workloads/queries.ts'
 import type { Gang } from './gang.ts'
 
 /** A workload with pending tasks. */

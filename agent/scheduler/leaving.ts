@@ -1,7 +1,7 @@
-import { allocationsOf } from '../state/rules/allocations.ts'
-import { gpusOf, subjectsOf } from '../state/rules/billing.ts'
+import { allocationsOf } from '../state/scheduling/allocations.ts'
+import { gpusOf, subjectsOf } from '../state/quotas/billing.ts'
 import type { State, TaskRow } from '../state/state.ts'
-import { type Workload, workloadOf } from '../state/workloads.ts'
+import { type Workload, workloadOf } from '../state/workloads/queries.ts'
 import { ByOwner } from './by-owner.ts'
 import type { Left, NodeCapacity } from './node-capacity.ts'
 

@@ -1,12 +1,12 @@
 import type { StoredReason } from '../../contract/index.ts'
-import { hasBudget, overBudget } from '../state/rules/budget.ts'
-import { usageOf, type Use } from '../state/rules/allocations.ts'
-import { askOf, overLimitsOf, plus, remainingQuota } from '../state/rules/quota.ts'
-import { subjectsOf } from '../state/rules/billing.ts'
+import { hasBudget, overBudget } from '../state/quotas/budget.ts'
+import { usageOf, type Use } from '../state/scheduling/allocations.ts'
+import { askOf, overLimitsOf, plus, remainingQuota } from '../state/quotas/quota.ts'
+import { subjectsOf } from '../state/quotas/billing.ts'
 import type { State } from '../state/state.ts'
 import { ByOwner } from './by-owner.ts'
 import type { Gang } from './gang.ts'
-import { overStorage, storageOf } from '../state/rules/storage.ts'
+import { overStorage, storageOf } from '../state/storage/storage.ts'
 
 /** Checks quotas as `apply` does, including the placements of the current pass. */
 export class QuotaCheck {

@@ -3,7 +3,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import { sameMessage } from '../../contract/messages/catalog.ts'
 import type { NodeRow, TaskRow } from '../state/state.ts'
 import type { Surroundings } from './surroundings.ts'
-import { unhealthyCode, unhealthyText } from '../state/rules/node-health.ts'
+import { unhealthyCode, unhealthyText } from '../state/nodes/node-health.ts'
 
 /** An allocatable GPU or MIG slice. */
 export interface Device {

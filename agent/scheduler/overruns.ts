@@ -1,9 +1,9 @@
 import { message } from '../../contract/messages/cluster.ts'
 import type { CommandOf } from '../state/commands.ts'
-import { isHolder } from '../state/rules/reserved.ts'
-import { billOf } from '../state/rules/billing.ts'
+import { isHolder } from '../state/scheduling/reserved.ts'
+import { billOf } from '../state/quotas/billing.ts'
 import type { ReservationRow, State, TaskRow } from '../state/state.ts'
-import { type Workload, workloadOf } from '../state/workloads.ts'
+import { type Workload, workloadOf } from '../state/workloads/queries.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 
 export type Eviction = Omit<CommandOf<'workload.evict'>, 'type'>

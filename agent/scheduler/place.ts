@@ -1,5 +1,5 @@
-import { continuedFrom } from '../state/rules/attempts.ts'
-import { meets } from '../state/rules/constraints.ts'
+import { continuedFrom } from '../state/tasks/attempts.ts'
+import { meets } from '../state/scheduling/constraints.ts'
 import type { CapacityView, Take } from './capacity-view.ts'
 import { addedFragmentation } from './fragmentation.ts'
 import { type Gang, gpusOf, needsOneNode, type Part } from './gang.ts'

@@ -1,6 +1,6 @@
 import type { TaskRow } from '../state/state.ts'
-import type { Workload } from '../state/workloads.ts'
-import { unlimitedMs } from '../state/rules/reserved.ts'
+import type { Workload } from '../state/workloads/queries.ts'
+import { unlimitedMs } from '../state/scheduling/reserved.ts'
 import { endOf } from './gang.ts'
 
 /** The latest time at which a running task releases its resources. */

@@ -1,6 +1,6 @@
 import type { ReservationRow, State, TaskRow } from '../state/state.ts'
-import { endOf, isHolder, type Reserved, reservedFor } from '../state/rules/reserved.ts'
-import type { Workload } from '../state/workloads.ts'
+import { endOf, isHolder, type Reserved, reservedFor } from '../state/scheduling/reserved.ts'
+import type { Workload } from '../state/workloads/queries.ts'
 import type { CapacityView } from './capacity-view.ts'
 import { ByOwner } from './by-owner.ts'
 import { type Bounds, noBounds } from './place.ts'

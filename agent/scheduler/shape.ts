@@ -7,8 +7,8 @@ import {
   type Resources,
 } from '../../contract/index.ts'
 import type { TaskRow } from '../state/state.ts'
-import type { Workload } from '../state/workloads.ts'
-import { addsToBacklog } from '../state/rules/saving.ts'
+import type { Workload } from '../state/workloads/queries.ts'
+import { addsToBacklog } from '../state/tasks/saving.ts'
 
 /** The requirements of one task. Tasks of the same shape fit the same nodes, so results are cached per shape. */
 export interface Shape {

@@ -1,11 +1,11 @@
 import type { Liveness, Prefetch, StoredReason } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import { imagesOn } from '../state/images.ts'
-import { cachedKernelsOf } from '../state/kernels.ts'
-import { storedInputsOf } from '../state/prefetch.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { imagesOn } from '../state/images/queries.ts'
+import { cachedKernelsOf } from '../state/images/kernels.ts'
+import { storedInputsOf } from '../state/scheduling/prefetch.ts'
 import type { BlobRow } from '../state/state.ts'
 import { blockedGpus } from './blocked.ts'
-import type { LostAttempt } from '../state/commands/attempt.ts'
+import type { LostAttempt } from '../state/tasks/commands.ts'
 
 /** The planner's inputs that are not part of the replicated state. */
 export interface Surroundings {

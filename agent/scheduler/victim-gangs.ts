@@ -1,7 +1,7 @@
-import { preemptionsOf } from '../state/rules/preemption.ts'
-import { billOf } from '../state/rules/billing.ts'
+import { preemptionsOf } from '../state/scheduling/preemption.ts'
+import { billOf } from '../state/quotas/billing.ts'
 import type { TaskRow } from '../state/state.ts'
-import { gangsOf, type Workload } from '../state/workloads.ts'
+import { gangsOf, type Workload } from '../state/workloads/queries.ts'
 import { priorityOf } from './lanes.ts'
 
 /** A gang that could be preempted. */

@@ -1,4 +1,4 @@
-import { preemptionBounds } from '../state/rules/preemption.ts'
+import { preemptionBounds } from '../state/scheduling/preemption.ts'
 import type { ClusterIndex, Live } from './cluster-index.ts'
 import type { VictimGang } from './victim-gangs.ts'
 

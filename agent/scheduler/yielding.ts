@@ -8,12 +8,12 @@ import {
   type Replica,
   replicasOf,
   trafficOf,
-} from '../state/endpoints.ts'
-import { storedInputsOf } from '../state/prefetch.ts'
-import { waits } from '../state/rules/gangs.ts'
-import { priorityOf } from '../state/rules/nominations.ts'
+} from '../state/resources/endpoints.ts'
+import { storedInputsOf } from '../state/scheduling/prefetch.ts'
+import { waits } from '../state/tasks/gangs.ts'
+import { priorityOf } from '../state/scheduling/nominations.ts'
 import type { State, WorkloadRow } from '../state/state.ts'
-import { workloadOf } from '../state/workloads.ts'
+import { workloadOf } from '../state/workloads/queries.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import type { Plan } from './pass.ts'
 import { planSteps } from './plan.ts'

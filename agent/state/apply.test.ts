@@ -12,7 +12,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import { apply, UnknownCommand } from './apply.ts'
 import type { Command, TaskReport } from './commands.ts'
 import type { State } from './state.ts'
-import { emptyState } from './transaction.ts'
+import { emptyState } from './core/transaction.ts'
 import { because } from '../cluster/testing/reasons.ts'
 
 const GiB = 1024 ** 3

@@ -1,8 +1,14 @@
 import type { Map } from 'immutable'
-import type { ClusterRow, JoinTokenRow, NodeRow, ReleaseRow, UpgradeRow } from './rows/cluster.ts'
-import type { TrackingBatchRow, TrackingRow } from './rows/tracking.ts'
-import type { UserRow, TeamRow, FormerNameRow, TokenRow, IdentityProviderRow } from './rows/users.ts'
-import type { PolicyRow, KerberosRow, AuditHeadRow } from './rows/security.ts'
+import type { ClusterRow, JoinTokenRow, NodeRow, ReleaseRow, UpgradeRow } from './nodes/rows.ts'
+import type { TrackingBatchRow, TrackingRow } from './tracking/rows.ts'
+import type { UserRow, TeamRow, FormerNameRow, TokenRow, IdentityProviderRow } from './users/rows.ts'
+import type {
+  AuditHeadRow,
+  KerberosRow,
+  NotificationSettingsRow,
+  PolicyRow,
+  PublicAccessRow,
+} from './settings/rows.ts'
 import type {
   WorkloadRow,
   TaskRow,
@@ -10,8 +16,8 @@ import type {
   EventDaysRow,
   BlobRow,
   IdempotencyRow,
-} from './rows/workloads.ts'
-import type { BackupRow } from './rows/backups.ts'
+} from './workloads/rows.ts'
+import type { BackupRow } from './storage/rows.ts'
 import type {
   QueueRow,
   QuotaRow,
@@ -21,34 +27,30 @@ import type {
   PricesRow,
   CallsRow,
   CallBatchRow,
-} from './rows/queues.ts'
+} from './quotas/rows.ts'
 import type {
-  ImageRow,
   EngineImagesRow,
   ImageJobRow,
   ImagePolicyRow,
+  ImageRow,
   ImageTagRow,
+  MirrorImportRow,
+  MirrorMissRow,
   RegistryRow,
-} from './rows/images.ts'
-import type { ServingRuntimeRow } from './rows/serving-runtimes.ts'
-import type { MirrorImportRow, MirrorMissRow } from './rows/mirror.ts'
-import type { ResourceRow } from './rows/resources.ts'
-import type { TrashRow } from './rows/trash.ts'
-import type { PublicAccessRow } from './rows/public-access.ts'
-import type { NotificationSettingsRow } from './rows/notifications.ts'
+} from './images/rows.ts'
+import type { ResourceRow, ServingRuntimeRow } from './resources/rows.ts'
+import type { TrashRow } from './deletion/rows.ts'
 
-export type * from './rows/resources.ts'
-export type * from './rows/cluster.ts'
-export type * from './rows/users.ts'
-export type * from './rows/security.ts'
-export type * from './rows/workloads.ts'
-export type * from './rows/queues.ts'
-export type * from './rows/images.ts'
-export type * from './rows/volumes.ts'
-export type * from './rows/endpoints.ts'
-export type * from './rows/flows.ts'
-export type * from './rows/tracking.ts'
-export type * from './rows/trash.ts'
+export type * from './resources/rows.ts'
+export type * from './nodes/rows.ts'
+export type * from './users/rows.ts'
+export type * from './settings/rows.ts'
+export type * from './workloads/rows.ts'
+export type * from './quotas/rows.ts'
+export type * from './images/rows.ts'
+export type * from './volumes/rows.ts'
+export type * from './tracking/rows.ts'
+export type * from './deletion/rows.ts'
 
 /**
  * The replicated state: live tables of immutable rows. `apply` makes a new State and shares everything unchanged,

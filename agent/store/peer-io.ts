@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ProblemError } from '../../contract/index.ts'
-import type { PeerResponse, Peers } from '../cluster/cluster.ts'
+import type { PeerResponse, Peers } from '../cluster-interface/cluster.ts'
 
 /** The store's view of the other agents. */
 export interface Group {

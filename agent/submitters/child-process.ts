@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { z } from 'zod'
 import { shippedFiles } from '../daemon/shipped-files.ts'
-import type { Submitter } from './interface.ts'
+import type { Submitter } from '../../contract/submitter.ts'
 
 export const submitterLimits = {
   callMs: 120_000,

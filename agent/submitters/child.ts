@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline'
 import { pathToFileURL } from 'node:url'
 import { z } from 'zod'
 import { ComputeFinding } from '../../contract/kinds/compute.ts'
-import type { Connection, Submitter, SubmitterFactory } from './interface.ts'
+import type { Connection, Submitter, SubmitterFactory } from '../../contract/submitter.ts'
 
 interface Request {
   readonly id: number

@@ -1,10 +1,10 @@
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { shippedFiles } from '../daemon/shipped-files.ts'
-import type { ComputeRow } from '../state/computes.ts'
+import type { ComputeRow } from '../state/scheduling/computes.ts'
 import { type State, theCluster } from '../state/state.ts'
-import type { Helper } from './interface.ts'
-import { serversOf } from '../state/servers.ts'
+import type { Helper } from '../../contract/submitter.ts'
+import { serversOf } from '../state/tasks/servers.ts'
 
 /** Returns the files that tell a helper where the agents are and how to verify them. */
 export function agentFiles(state: State, { agent_urls }: ComputeRow['spec']): Helper['files'] {

@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { ProblemError } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
 import type { AgentOptions } from '../daemon/options.ts'
 import { shippedFiles } from '../daemon/shipped-files.ts'
-import { computeOf, type ComputeRow, jobOwner } from '../state/computes.ts'
-import { kerberosOf } from '../state/rules/kerberos.ts'
-import { resourceContext } from '../state/sealed.ts'
+import { computeOf, type ComputeRow, jobOwner } from '../state/scheduling/computes.ts'
+import { kerberosOf } from '../state/users/kerberos.ts'
+import { resourceContext } from '../state/nodes/sealed.ts'
 import { type Method, submitterLimits, SubmitterProcess } from './child-process.ts'
 import { agentFiles, helperOf } from './helper.ts'
-import type { Connection, Finding, Submitter } from './interface.ts'
+import type { Connection, Finding, Submitter } from '../../contract/submitter.ts'
 
 type Spec = ComputeRow['spec']
 type Credentials = Connection['credentials']

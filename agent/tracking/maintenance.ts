@@ -1,16 +1,16 @@
 import type { Logger } from 'pino'
 import { isFinal } from '../../contract/index.ts'
 import { crashedTag, heartbeatAttribute } from '../../contract/tracking/run.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import { type Chore, startChore } from '../cluster/leader-chore.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { type Chore, startChore } from '../cluster-interface/leader-chore.ts'
 import { system } from '../state/commands.ts'
-import { retainedProject } from '../state/projects.ts'
-import { nodeIdOf } from '../state/rules/nodes.ts'
-import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
+import { retainedProject } from '../state/tracking/projects.ts'
+import { nodeIdOf } from '../state/nodes/rules.ts'
+import { maxBacklog, trackingOf } from '../state/tracking/rules.ts'
 import { archivedTask } from '../store/metadata/archive.ts'
 import { ClockJumps } from '../store/upkeep/clock-jumps.ts'
 import type { TrackingStore } from './store.ts'
-import { serversOf } from '../state/servers.ts'
+import { serversOf } from '../state/tasks/servers.ts'
 
 /** How long a deleted run can be restored. */
 export const deletedRunMs = 30 * 24 * 3600_000

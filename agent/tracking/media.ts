@@ -1,5 +1,5 @@
 import type { Media, MediaEntry } from '../../contract/tracking/media.ts'
-import type { EncodedMedia } from '../state/rows/tracking.ts'
+import type { EncodedMedia } from '../state/tracking/rows.ts'
 import { batchBytes } from './spool/batches.ts'
 
 /** Like `Media`, but with the content of its files. */

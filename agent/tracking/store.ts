@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream'
 import type { Logger } from 'pino'
 import { holdsResources, ProblemError } from '../../contract/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import { trackingOf } from '../state/rules/tracking.ts'
+import type { Cluster } from '../cluster-interface/cluster.ts'
+import { trackingOf } from '../state/tracking/rules.ts'
 import type { Sender, State, TaskRow, TrackingWrite } from '../state/state.ts'
 import { errorOf, type RunDatabase } from './database.ts'
 import { Replica } from './replica.ts'
@@ -12,7 +12,7 @@ import { Spool } from './spool/spool.ts'
 import { DatabaseDamaged } from './sqlite/checksums.ts'
 import type { RunBlob } from './sqlite/files.ts'
 import type { ArgsOf, Operation, ResultOf } from './sqlite/operations.ts'
-import { serversOf } from '../state/servers.ts'
+import { serversOf } from '../state/tasks/servers.ts'
 
 interface Queued extends PromiseWithResolvers<void> {
   readonly write: TrackingWrite

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { render } from '../../contract/messages/cluster.ts'
 import { releaseKey } from '../api/testing/releases.ts'
 import { admin, World } from '../api/testing/world.ts'
-import { upgradeOf } from '../state/rules/upgrade.ts'
+import { upgradeOf } from '../state/nodes/upgrade.ts'
 import { NodeUpgrade } from './node.ts'
 import { Versions } from './versions.ts'
 

@@ -92,7 +92,7 @@ describe('the console', needs.chromium, () => {
 
     await page.getByRole('searchbox').fill('write submitter')
     await article.getByRole('link', { name: /Write a submitter/ }).click()
-    await article.getByText('(agent/submitters/interface.ts in the source repository)').waitFor()
+    await article.getByText('(contract/submitter.ts in the source repository)').waitFor()
     await page.getByRole('link', { name: 'Documentation', exact: true }).click()
     await article.getByRole('link', { name: 'known limitations' }).click()
     await article.locator('a[href="/docs/reference/limits"]').waitFor()

@@ -37,7 +37,7 @@ const groups: Record<string, { tests: string; covers: string }> = {
   recovery: {
     tests: `test/cluster/{crash,durability,host-crash,loss,outputs,recovery,replicas}.* test/docker/no-leader.*
       test/e2e/retention.*`,
-    covers: `agent/recovery/ agent/store/ agent/cluster/ agent/controllers/node-watch/ agent/node/outputs/
+    covers: `agent/recovery/ agent/store/ agent/cluster/ agent/cluster-interface/ agent/controllers/node-watch/ agent/node/outputs/
       agent/node/watch/lease/ raft/storage/`,
   },
   remote: {
@@ -47,7 +47,7 @@ const groups: Record<string, { tests: string; covers: string }> = {
   },
   cluster: {
     tests: 'test/cluster/** cli/mirror/*',
-    covers: `agent/cluster/ agent/compose/ agent/controllers/ agent/peers/ agent/pki/ agent/net/ agent/gateway/
+    covers: `agent/cluster/ agent/cluster-interface/ agent/compose/ agent/controllers/ agent/peers/ agent/pki/ agent/net/ agent/gateway/
       agent/tracking/ agent/kinds/endpoint/ agent/kinds/schedule/ agent/api/cluster/ agent/api/workloads/
       agent/node/runtimes/process/ cli/commands/cluster/ cli/code-upload/ cli/mirror/ cli/transfer/ client/ sdk/python/`,
   },
@@ -75,7 +75,7 @@ const groups: Record<string, { tests: string; covers: string }> = {
   onboarding: { tests: 'test/onboarding/**', covers: 'onboarding/ cli/hosts/ resources/agent-package/' },
   chaos: {
     tests: 'test/chaos/**',
-    covers: `raft/ agent/cluster/ agent/controllers/ agent/scheduler/ agent/state/ agent/store/ agent/time/
+    covers: `raft/ agent/cluster/ agent/cluster-interface/ agent/controllers/ agent/scheduler/ agent/plan-loop/ agent/state/ agent/store/ agent/time/
       agent/node/reconcile agent/node/task-runner agent/node/watch/lease/`,
   },
   bench: { tests: 'test/bench/**', covers: 'bench/' },
@@ -124,7 +124,15 @@ const defined: Omit<Suite, 'kind'>[] = [
     name: 'proofs',
     command: 'npm run test:proofs',
     files: find('test/proofs/*.test.ts'),
-    covers: ['raft/', 'agent/scheduler/', 'agent/state/rules/', 'agent/controllers/node-watch/'],
+    covers: [
+      'raft/',
+      'agent/scheduler/',
+      'agent/plan-loop/',
+      'agent/state/scheduling/',
+      'agent/state/tasks/',
+      'agent/state/quotas/',
+      'agent/controllers/node-watch/',
+    ],
   },
   {
     name: 'electron',

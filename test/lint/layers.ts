@@ -38,7 +38,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['distributed', 'distributed/',           'base'],
     ['state',       'state/',                 'crypto distributed'],
     ['kind-rules',  'kinds/*.ts kinds/*/state.ts kinds/*/commands.ts kinds/*/rules.ts kinds/*/rules/', 'state'],
-    ['interface',   'cluster/cluster.ts cluster/leader-chore.ts cluster/recall.ts cluster/audit/origin.ts cluster/join/token.ts submitters/interface.ts', 'base state store'],
+    ['interface',   'cluster-interface/', 'base state store'],
     ['program',     'sandbox/program/',       'storages sandbox node'],
     ['sandbox',     'sandbox/',               'storages state'],
     ['store',       'store/ tracking/',       'base crypto storages state interface'],
@@ -47,7 +47,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['cluster',     'cluster/',               'base crypto state interface store peers pki'],
     ['recovery',    'recovery/',              'base crypto storages state interface store pki cluster'],
     ['monitoring',  'monitoring/',            'base state interface'],
-    ['plan-loop',   'scheduler/planner.ts scheduler/forecaster.ts scheduler/slices.ts', 'base state interface monitoring scheduler'],
+    ['plan-loop',   'plan-loop/',             'base state interface monitoring scheduler'],
     ['scheduler',   'scheduler/',             'state interface'],
     ['yarn',        'submitters/yarn/',       'storages interface node'],
     ['submitters',  'submitters/',            'base state interface scheduler'],
@@ -84,5 +84,5 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
 export const upwardImports: Readonly<Record<string, string>> = {
   'agent/state/commands.ts': 'agent/kinds/commands.ts',
   'agent/state/apply.ts': 'agent/kinds/rules.ts',
-  'agent/state/rules/resources.ts': 'agent/kinds/index.ts',
+  'agent/state/resources/rules.ts': 'agent/kinds/index.ts',
 }

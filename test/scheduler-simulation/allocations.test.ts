@@ -1,6 +1,6 @@
 import { Map as ImmutableMap } from 'immutable'
 import { expect, it } from 'vitest'
-import { allocationsOf, nominatedIn } from '../../agent/state/rules/allocations.ts'
+import { allocationsOf, nominatedIn } from '../../agent/state/scheduling/allocations.ts'
 import { generate, hostsFor, usualMix } from './jobs.ts'
 import { planner } from './policies.ts'
 import { Simulation } from './simulation.ts'

@@ -1,7 +1,7 @@
 import { apply } from '../../agent/state/apply.ts'
 import type { Applied, Command } from '../../agent/state/commands.ts'
 import type { State } from '../../agent/state/state.ts'
-import { emptyState } from '../../agent/state/transaction.ts'
+import { emptyState } from '../../agent/state/core/transaction.ts'
 import { ClusterIndex } from '../../agent/scheduler/cluster-index.ts'
 import { stateLevel } from '../../agent/daemon/version.ts'
 import type { Actor, ExperimentSpec, Gpu, Inventory } from '../../contract/index.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { allocationsOf } from '../../agent/state/rules/allocations.ts'
-import { workloadOf } from '../../agent/state/workloads.ts'
+import { allocationsOf } from '../../agent/state/scheduling/allocations.ts'
+import { workloadOf } from '../../agent/state/workloads/queries.ts'
 import { holdsResources } from '../../contract/index.ts'
 import { Rng } from '../../raft/testing/rng.ts'
 import { generate, hostsFor, usualMix } from './jobs.ts'

@@ -83,7 +83,7 @@ describe('layers', () => {
     ['agent/kinds/model/rules.ts', 'agent/kinds/model/service.ts'],
     ['agent/kinds/model/handlers.ts', 'agent/http/a.ts'],
     ['agent/kinds/secret/state.ts', 'agent/api/a.ts'],
-    ['agent/scheduler/a.ts', 'agent/scheduler/planner.ts'],
+    ['agent/scheduler/a.ts', 'agent/plan-loop/planner.ts'],
     ['agent/node/a.ts', 'agent/http/a.ts'],
     ['agent/node/a.ts', 'agent/cluster/member.ts'],
     ['agent/node/host/a.ts', 'agent/node/attempt/a.ts'],
@@ -99,7 +99,7 @@ describe('layers', () => {
   it.each([
     ['renderer/a.ts', 'main/bridge/a.ts'],
     ['agent/state/apply.ts', 'agent/kinds/rules.ts'],
-    ['agent/node/a.ts', 'agent/cluster/cluster.ts'],
+    ['agent/node/a.ts', 'agent/cluster-interface/cluster.ts'],
     ['agent/node/launch/a.ts', 'agent/node/inputs/a.ts'],
     ['agent/main.ts', 'agent/compose/a.ts'],
     ['agent/state/a.test.ts', 'test/setup/a.ts'],

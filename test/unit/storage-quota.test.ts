@@ -13,7 +13,7 @@ import {
   overStorage,
   storageOf,
   storageParts,
-} from '../../agent/state/rules/storage.ts'
+} from '../../agent/state/storage/storage.ts'
 import { entriesOf, manifestOf } from '../../agent/store/testing/trees.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { type Actor, createClient } from '../../contract/index.ts'

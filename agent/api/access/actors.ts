@@ -1,9 +1,9 @@
 import { type Actor, holdsResources, type TeamRole, type UserActor } from '../../../contract/index.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
-import { memoize } from '../../state/memoize.ts'
-import { tokenId } from '../../state/token-trail.ts'
+import { memoize } from '../../state/core/memoize.ts'
+import { tokenId } from '../../state/users/token-trail.ts'
 import type { State, TaskRow, TokenRow, UserRow } from '../../state/state.ts'
-import { hasLogin, sessionActorOf, withinSession } from '../../state/session-login.ts'
+import { hasLogin, sessionActorOf, withinSession } from '../../state/users/session-login.ts'
 
 type Teams = Readonly<Record<string, TeamRole>>
 

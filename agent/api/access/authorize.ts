@@ -11,21 +11,21 @@ import {
   ProblemError,
   type UserActor,
 } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { recall, recallChildren } from '../../cluster/recall.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { recall, recallChildren } from '../../cluster-interface/recall.ts'
 import type { ResourceRow, WorkloadRow, State, TaskRow } from '../../state/state.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { isKindName } from '../../../contract/kinds/index.ts'
-import { resourceOf, resourceRefs, resourceTarget, trashRefs } from '../../state/references.ts'
-import { sharingOf } from '../../state/visibility.ts'
+import { resourceOf, resourceRefs, resourceTarget, trashRefs } from '../../state/core/references.ts'
+import { sharingOf } from '../../state/resources/visibility.ts'
 import { archivedWithName, withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
 import { sessionLimitsOf, userOf } from './actors.ts'
-import { serversOf } from '../../state/servers.ts'
+import { serversOf } from '../../state/tasks/servers.ts'
 import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
-import { resolveId } from '../../state/ownership.ts'
+import { resolveId } from '../../state/resources/ownership.ts'
 import { teamExcluding } from '../../../contract/api/permission.ts'
-import { deniedToSession } from '../../state/session-login.ts'
+import { deniedToSession } from '../../state/users/session-login.ts'
 import { sessionAllows } from '../../../contract/api/session-login.ts'
 
 /** Throws unless the actor may perform the action. Every service method starts with this check. */

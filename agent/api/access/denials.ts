@@ -1,6 +1,6 @@
 import { type Actor, actorName, type ProblemError, type Route } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { AuditNote } from '../../state/commands/audit.ts'
+import type { AuditNote } from '../../state/audit/commands.ts'
 
 /** A request that was denied. */
 export interface DeniedRequest {

@@ -8,7 +8,7 @@ import {
 } from '../../../contract/index.ts'
 import type { WorkloadRow, State } from '../../state/state.ts'
 import { isKindName } from '../../../contract/kinds/index.ts'
-import { resourceOf, resourceTarget } from '../../state/references.ts'
+import { resourceOf, resourceTarget } from '../../state/core/references.ts'
 import { workloadTarget, mayRead, ownTarget } from './authorize.ts'
 
 type EventScope = Pick<Event, 'subject' | 'actor'>

@@ -1,6 +1,6 @@
 import { type Actor, type Route, routes } from '../../../contract/index.ts'
 import { sessionMayRequest } from '../../../contract/api/session-login.ts'
-import { deniedToSession } from '../../state/session-login.ts'
+import { deniedToSession } from '../../state/users/session-login.ts'
 
 /** One action can cover several routes, such as uploading and pruning, so each route that changes something is named. */
 const allowedChanges: ReadonlySet<string> = new Set([

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 
 const flushMs = 3600_000
 /** The maximum number of tokens per command. */

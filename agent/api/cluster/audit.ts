@@ -8,8 +8,8 @@ import {
   type StoredAuditRecord,
 } from '../../../contract/index.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
-import { currentOrigin } from '../../cluster/audit/origin.ts'
-import type { AuditNote } from '../../state/commands/audit.ts'
+import { currentOrigin } from '../../cluster-interface/origin.ts'
+import type { AuditNote } from '../../state/audit/commands.ts'
 import { authorize } from '../access/authorize.ts'
 import { type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'

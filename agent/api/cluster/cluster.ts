@@ -9,12 +9,12 @@ import type {
   JoinToken,
   Version,
 } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { fingerprint } from '../../pki/crypto/ca.ts'
-import { encodeJoinToken } from '../../cluster/join/token.ts'
+import { encodeJoinToken } from '../../pki/join-token.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
-import { memoize } from '../../state/memoize.ts'
-import { withoutCertificate } from '../../state/rules/ca.ts'
+import { memoize } from '../../state/core/memoize.ts'
+import { withoutCertificate } from '../../state/nodes/ca.ts'
 import { type ClusterRow, type State, theCluster } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
@@ -25,7 +25,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import { aboutNotifications, aboutStalledJobs, warningsOf } from './warnings.ts'
 import type { Replication } from '../../../contract/cluster/data.ts'
 import { bearerTokenOf } from '../access/actors.ts'
-import { occupantsOf } from '../../state/rules/allocations.ts'
+import { occupantsOf } from '../../state/scheduling/allocations.ts'
 import { failureCosts } from './failure-costs.ts'
 
 const joinTokenMs = 24 * 3600 * 1000

@@ -11,8 +11,8 @@ import {
 } from '../../../contract/cluster/config.ts'
 import { quote } from '../../../contract/grammar/bytes.ts'
 import { type Actor, ProblemError } from '../../../contract/index.ts'
-import { commandToSet, settingOf } from '../../state/rules/config.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { commandToSet, settingOf } from '../../state/settings/config.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 

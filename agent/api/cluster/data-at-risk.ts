@@ -1,13 +1,13 @@
 import { z } from 'zod'
 import type { StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { occupantsOf } from '../../state/rules/allocations.ts'
-import { volumeNeeding } from '../../state/rules/volume-use.ts'
+import { occupantsOf } from '../../state/scheduling/allocations.ts'
+import { volumeNeeding } from '../../state/volumes/volume-use.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import type { ServiceDeps } from '../context.ts'
 import { livenessOf } from '../views.ts'
 import { NodeQuestion } from './node-question.ts'
-import { unsavedOf } from '../../state/unsaved.ts'
+import { unsavedOf } from '../../state/tasks/unsaved.ts'
 
 export interface DataAtRisk {
   /** Each of these prevents a removal without force. */

@@ -1,8 +1,8 @@
 import type { GpuHolder } from '../../../contract/cluster/nodes.ts'
 import { idleSecondsOf } from '../../../contract/notebooks/editors.ts'
-import { endpointOf } from '../../state/endpoints.ts'
+import { endpointOf } from '../../state/resources/endpoints.ts'
 import type { State, TaskRow, WorkloadRow } from '../../state/state.ts'
-import { limitOf } from '../../state/workloads.ts'
+import { limitOf } from '../../state/workloads/queries.ts'
 
 /** Returns who holds a task's GPUs, and until when. `nodeSeenBy` removes the name of a private workload. */
 export function gpuHolder(state: State, task: TaskRow): GpuHolder | undefined {

@@ -1,5 +1,5 @@
 import type { Actor, KerberosSettings } from '../../../contract/index.ts'
-import { kerberosOf } from '../../state/rules/kerberos.ts'
+import { kerberosOf } from '../../state/users/kerberos.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 

@@ -1,7 +1,7 @@
 import type { Usage } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { policyOf } from '../../state/rules/policy.ts'
+import { policyOf } from '../../state/settings/policy.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 
 /** Returns the cases in which a node does not enforce the network rules. `usage` is its latest heartbeat. */

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { readWhole } from '../../peers/exchange.ts'
 
 /** A question that each agent answers about its own host. */

@@ -16,7 +16,7 @@ import {
   ProblemError,
   type RebootNotice,
 } from '../../../contract/index.ts'
-import type { NodeCommand } from '../../state/commands/node.ts'
+import type { NodeCommand } from '../../state/nodes/commands.ts'
 import { readWhole } from '../../peers/exchange.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { Actor, ProblemError } from '../../../contract/index.ts'
-import { uidOf } from '../../state/user-ids.ts'
+import { uidOf } from '../../state/users/user-ids.ts'
 import { createExperiments } from '../workloads/experiments.ts'
 import { createPolicy } from './policy.ts'
 import { admin, World } from '../testing/world.ts'

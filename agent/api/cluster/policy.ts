@@ -4,10 +4,10 @@ import {
   type ContainerPolicy,
   mountRulesFor,
 } from '../../../contract/index.ts'
-import { pathKey } from '../../state/host-paths.ts'
-import { policyOf } from '../../state/rules/policy.ts'
+import { pathKey } from '../../state/scheduling/host-paths.ts'
+import { policyOf } from '../../state/settings/policy.ts'
 import type { State } from '../../state/state.ts'
-import { teamsOf } from '../../state/user-ids.ts'
+import { teamsOf } from '../../state/users/user-ids.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { checkSubjectExists } from '../users/subjects.ts'

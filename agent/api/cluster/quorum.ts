@@ -1,5 +1,5 @@
 import { formatDuration, ProblemError } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { NodeRow } from '../../state/state.ts'
 import { livenessOf } from '../views.ts'
 

@@ -8,15 +8,15 @@ import {
   type Upgrade,
 } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
-import { levelOf, manifestOf, noWayBack, upgradeOf, waitingOf, wantedOf } from '../../state/rules/upgrade.ts'
-import type { UpgradeCommand } from '../../state/commands/upgrade.ts'
+import { levelOf, manifestOf, noWayBack, upgradeOf, waitingOf, wantedOf } from '../../state/nodes/upgrade.ts'
+import type { UpgradeCommand } from '../../state/nodes/commands.ts'
 import type { ReleaseRow, State } from '../../state/state.ts'
 import { nextStep } from '../../upgrade/coordinator.ts'
 import { readBundle } from '../../upgrade/bundle.ts'
 import { authorize } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
-import { replicaCount } from '../../state/replication.ts'
+import { replicaCount } from '../../state/storage/replication.ts'
 
 export interface ReleaseFileView {
   readonly name: string

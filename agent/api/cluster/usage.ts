@@ -10,15 +10,15 @@ import {
 } from '../../../contract/index.ts'
 import type { z } from 'zod'
 import type { EndpointStats } from '../../../contract/serving/stats.ts'
-import { resourceTarget } from '../../state/references.ts'
-import { ledgerKeyOf, usedBy } from '../../state/rules/accounting.ts'
-import { free, thePrices } from '../../state/rules/prices.ts'
+import { resourceTarget } from '../../state/core/references.ts'
+import { ledgerKeyOf, usedBy } from '../../state/quotas/accounting.ts'
+import { free, thePrices } from '../../state/quotas/prices.ts'
 import type { Calls, LedgerRow, State } from '../../state/state.ts'
-import { workloadOf } from '../../state/workloads.ts'
+import { workloadOf } from '../../state/workloads/queries.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'
 import { type ServiceDeps, awaitConsistency } from '../context.ts'
 import { findResource } from '../resources.ts'
-import { endpointOf } from '../../state/endpoints.ts'
+import { endpointOf } from '../../state/resources/endpoints.ts'
 
 type Query = z.output<typeof UsageQuery>
 

@@ -12,7 +12,7 @@ import {
 import { Code, type FetchProgress, type FetchRequest } from '../../../contract/data/sources.ts'
 import { isBelowUrl, locationOf } from '../../../contract/data/url.ts'
 import { loginOf, sourceOf } from '../../sandbox/sources.ts'
-import { loginFor, storageFor } from '../../state/storages.ts'
+import { loginFor, storageFor } from '../../state/storage/storages.ts'
 import { authorize, mayUseUpload } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { PolledJobs } from '../polled-jobs.ts'

@@ -1,11 +1,11 @@
 import { buffer, json } from 'node:stream/consumers'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { identityOf } from '../../node/host/mounts/model-request.ts'
 import type { ModelRequest, ModelResult } from '../../node/host/mounts/model-steps.ts'
 import type { PathResolver } from '../../node/host/mounts/resolver.ts'
 import { statusOf } from '../../node/host/mounts/statuses.ts'
-import type { PathStatus } from '../../state/rows/cluster.ts'
-import { mountRuleFor } from '../../state/storages.ts'
+import type { PathStatus } from '../../state/nodes/rows.ts'
+import { mountRuleFor } from '../../state/storage/storages.ts'
 import { UserSlots } from '../access/user-slots.ts'
 
 export interface HostQuery {

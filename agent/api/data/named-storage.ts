@@ -1,7 +1,7 @@
 import { type Actor, ProblemError } from '../../../contract/index.ts'
-import { isUnreviewed } from '../../state/ownership.ts'
+import { isUnreviewed } from '../../state/resources/ownership.ts'
 import type { State } from '../../state/state.ts'
-import type { StorageRow } from '../../state/storages.ts'
+import type { StorageRow } from '../../state/storage/storages.ts'
 import { findResource } from '../resources.ts'
 
 /** Returns a storage to connect to. Throws ProblemError `not_found`, or `conflict` for a name that a former owner may have planted. */

@@ -1,7 +1,7 @@
 import { locationOf } from '../../../contract/data/url.ts'
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import type { State } from '../../state/state.ts'
-import { storageFor } from '../../state/storages.ts'
+import { storageFor } from '../../state/storage/storages.ts'
 import { userOf } from '../access/actors.ts'
 import { namedStorage } from './named-storage.ts'
 

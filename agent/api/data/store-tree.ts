@@ -12,7 +12,7 @@ import {
 import { Packer, smallestBlob, smallestWholeFile } from '../../../contract/trees/packer.ts'
 import { comparePaths, decodeName } from '../../../contract/trees/path.ts'
 import { checkTreeSize, manifestLines } from '../../../contract/trees/upload.ts'
-import { checkStorage } from '../../state/rules/storage.ts'
+import { checkStorage } from '../../state/storage/storage.ts'
 import { StreamDigest } from '../../store/blobs/stream-digest.ts'
 import { listTree } from '../../store/trees/walk.ts'
 import { createBlobs, maxTreeBytes } from '../blobs.ts'

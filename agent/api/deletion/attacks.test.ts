@@ -3,9 +3,9 @@ import { DeletionRequest, type DeletionTarget } from '../../../contract/data/del
 import type { Actor } from '../../../contract/index.ts'
 import { templateKind } from '../../../contract/kinds/template.ts'
 import { createServices, type Services } from '../../compose/services.ts'
-import { storageOf } from '../../state/rules/storage.ts'
+import { storageOf } from '../../state/storage/storage.ts'
 import type { ResourceRow } from '../../state/state.ts'
-import { volumeOf } from '../../state/volumes.ts'
+import { volumeOf } from '../../state/volumes/queries.ts'
 import { admin, GiB, World } from '../testing/world.ts'
 
 const eve = { kind: 'user', name: 'eve', role: 'member' } as const

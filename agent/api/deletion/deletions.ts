@@ -8,7 +8,7 @@ import {
   type PlannedObject,
 } from '../../../contract/data/deletion.ts'
 import { type Actor, invalidField, limits, permits, ProblemError } from '../../../contract/index.ts'
-import { trashSeconds } from '../../state/rules/trash.ts'
+import { trashSeconds } from '../../state/deletion/trash.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import { UserSlots } from '../access/user-slots.ts'

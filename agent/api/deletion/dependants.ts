@@ -1,8 +1,8 @@
 import type { Dependant } from '../../../contract/data/deletion.ts'
 import { type AccessTarget, type Actor, levelOf, permits } from '../../../contract/index.ts'
-import { type Dependants, dependantsOfRef } from '../../state/dependants.ts'
-import { endpointOf } from '../../state/endpoints.ts'
-import { resourceTarget } from '../../state/references.ts'
+import { type Dependants, dependantsOfRef } from '../../state/deletion/dependants.ts'
+import { endpointOf } from '../../state/resources/endpoints.ts'
+import { resourceTarget } from '../../state/core/references.ts'
 import type { ResourceRow, State, WorkloadRow } from '../../state/state.ts'
 import { mayRead } from '../access/authorize.ts'
 

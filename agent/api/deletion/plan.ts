@@ -9,7 +9,7 @@ import type {
 } from '../../../contract/data/deletion.ts'
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { listed } from '../../../contract/messages/format.ts'
-import type { StoredItem } from '../../state/replicated-content.ts'
+import type { StoredItem } from '../../state/storage/replicated-content.ts'
 import type { TrashRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 

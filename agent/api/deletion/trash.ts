@@ -7,7 +7,7 @@ import {
 import { type Actor, permits, ProblemError } from '../../../contract/index.ts'
 import { listed } from '../../../contract/messages/format.ts'
 import { system } from '../../state/commands.ts'
-import { trashAccess } from '../../state/rules/trash.ts'
+import { trashAccess } from '../../state/deletion/trash.ts'
 import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery, Position, readToken } from '../paging.ts'

@@ -17,13 +17,13 @@ import { bestTorchFor, torchReleases } from '../../../contract/kernels/torch-rel
 import { message, render } from '../../../contract/messages/cluster.ts'
 import { parseAddress } from '../../net/host-port.ts'
 import type { InstallerStatus } from '../../node/environment/installers.ts'
-import { whyUnavailable } from '../../state/host-paths.ts'
-import { policyOf } from '../../state/rules/policy.ts'
+import { whyUnavailable } from '../../state/scheduling/host-paths.ts'
+import { policyOf } from '../../state/settings/policy.ts'
 import type { NodeRow, State } from '../../state/state.ts'
-import { openWarnings } from '../../state/rules/warnings.ts'
-import { storageRoots } from '../../state/volumes.ts'
+import { openWarnings } from '../../state/nodes/warnings.ts'
+import { storageRoots } from '../../state/volumes/queries.ts'
 import type { Disk, HostFacts } from './probes.ts'
-import { unhealthyText } from '../../state/rules/node-health.ts'
+import { unhealthyText } from '../../state/nodes/node-health.ts'
 
 /** Records results. `node` is null for the whole cluster. */
 export type Tell = (node: NodeRow | null, check: DoctorCheck['check'], ...findings: Finding[]) => void

@@ -13,7 +13,7 @@ import {
 } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { buildsOf } from '../../state/references.ts'
+import { buildsOf } from '../../state/core/references.ts'
 import type { NodeRow, TaskRow } from '../../state/state.ts'
 import { timeLimited } from '../../time/time-limit.ts'
 import { userOf } from '../access/actors.ts'

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import type { DoctorCheck, DoctorReport } from '../../../contract/cluster/doctor.ts'
 import { render } from '../../../contract/messages/cluster.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { withoutCredentials } from '../../node/inputs/secrets/mask.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { warningsOf } from '../cluster/warnings.ts'

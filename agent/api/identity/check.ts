@@ -5,7 +5,7 @@ import {
   type ProviderCheck,
   type ProviderCheckInput,
 } from '../../../contract/index.ts'
-import { membership } from '../../state/rules/identity.ts'
+import { membership } from '../../state/users/identity.ts'
 import type { IdentityProviderRow, State } from '../../state/state.ts'
 import { checkPassword, lookUp, tryServer } from './ldap.ts'
 import type { OidcClients } from './oidc.ts'

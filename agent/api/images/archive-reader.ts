@@ -8,7 +8,7 @@ import { limited } from '../blobs.ts'
 import { checkJsonSize } from '../../../contract/api/untrusted-json.ts'
 import type { Stored, StoredFile } from './archive.ts'
 import { compressionOf, decompressed, notAnArchive } from './decompress.ts'
-import { cudaOf } from '../../state/image-cuda.ts'
+import { cudaOf } from '../../state/images/image-cuda.ts'
 
 /** An image found in an archive. */
 export interface Contained {

@@ -1,7 +1,7 @@
 import type { RoleSpec, WorkloadSpec } from '../../../contract/index.ts'
-import { environmentSettingsOf } from '../../state/kernels.ts'
+import { environmentSettingsOf } from '../../state/images/kernels.ts'
 import type { State } from '../../state/state.ts'
-import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import { defaultQueue, queueOf } from '../../state/workloads/queries.ts'
 
 const buildSeconds = 2 * 3600
 

@@ -6,8 +6,8 @@ import {
   type RoleSpec,
   type WorkloadSpec,
 } from '../../../contract/index.ts'
-import { cudaOf, mainRequirement, meetsCuda } from '../../state/image-cuda.ts'
-import { idsOf, imageToRun } from '../../state/images.ts'
+import { cudaOf, mainRequirement, meetsCuda } from '../../state/images/image-cuda.ts'
+import { idsOf, imageToRun } from '../../state/images/queries.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import type { ServiceDeps } from '../context.ts'
 import { suitableNodes } from '../workloads/default-resources.ts'

@@ -1,21 +1,21 @@
 import type { Dependant } from '../../../contract/data/deletion.ts'
 import { type Actor, normalImage, permits, type WorkloadSpec } from '../../../contract/index.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import type { Dependants } from '../../state/dependants.ts'
-import { allEndpoints, revisionOf } from '../../state/endpoints.ts'
-import { futureUses, usersOf } from '../../state/future-work.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import type { Dependants } from '../../state/deletion/dependants.ts'
+import { allEndpoints, revisionOf } from '../../state/resources/endpoints.ts'
+import { futureUses, usersOf } from '../../state/deletion/future-work.ts'
 import {
   type ImageRemoval,
   isRemoved,
   needsRemoved,
   removalOf,
   workloadsNeeding,
-} from '../../state/image-removal.ts'
-import { bytesOf } from '../../state/images.ts'
-import { allBuilds } from '../../state/kernels.ts'
-import { resourceRefs } from '../../state/references.ts'
-import { replicatedContent } from '../../state/replicated-content.ts'
+} from '../../state/images/image-removal.ts'
+import { bytesOf } from '../../state/images/queries.ts'
+import { allBuilds } from '../../state/images/kernels.ts'
+import { resourceRefs } from '../../state/core/references.ts'
+import { replicatedContent } from '../../state/storage/replicated-content.ts'
 import type { ImageRow, State, WorkloadRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { dependantViews } from '../deletion/dependants.ts'

@@ -9,7 +9,7 @@ import {
   normalImage,
   ProblemError,
 } from '../../../contract/index.ts'
-import { blobsOf, bytesOf, garbage, hexOf, imageFor, policyOf } from '../../state/images.ts'
+import { blobsOf, bytesOf, garbage, hexOf, imageFor, policyOf } from '../../state/images/queries.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { Provisional } from '../../store/blobs/provisional.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'

@@ -2,7 +2,7 @@ import { type Actor, actorName, limits, normalImage, permits, ProblemError } fro
 import type { ImageRow, State } from '../../state/state.ts'
 import type { Contained } from './archive-reader.ts'
 import { checkPrefix, controlsPrefix } from './prefixes.ts'
-import { imageOwnerOf } from '../../state/image-storage.ts'
+import { imageOwnerOf } from '../../state/images/image-storage.ts'
 
 export const ownerOf = (row: ImageRow): string => imageOwnerOf(row).replace(/^user:/, '')
 

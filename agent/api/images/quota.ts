@@ -1,6 +1,6 @@
 import type { Actor } from '../../../contract/index.ts'
-import { addedImageBytes } from '../../state/image-storage.ts'
-import { checkStorage } from '../../state/rules/storage.ts'
+import { addedImageBytes } from '../../state/images/image-storage.ts'
+import { checkStorage } from '../../state/storage/storage.ts'
 import type { State } from '../../state/state.ts'
 import type { Contained } from './archive-reader.ts'
 

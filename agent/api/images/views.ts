@@ -1,10 +1,10 @@
 import type { Image } from '../../../contract/index.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { bytesOf, hexOf, idsOf, keepersOf } from '../../state/images.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { bytesOf, hexOf, idsOf, keepersOf } from '../../state/images/queries.ts'
 import type { EngineImage, ImageRow, NodeRow, State } from '../../state/state.ts'
-import { replicaCount } from '../../state/replication.ts'
-import { serversOf } from '../../state/servers.ts'
+import { replicaCount } from '../../state/storage/replication.ts'
+import { serversOf } from '../../state/tasks/servers.ts'
 
 type OnNode = Image['nodes'][number]
 

@@ -8,7 +8,7 @@ import {
   type StoredReason,
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { Command } from '../../state/commands.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import type { ServiceDeps } from '../context.ts'

@@ -11,7 +11,7 @@ import {
   type ShellRequest,
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { currentOrigin, withOrigin } from '../../cluster/audit/origin.ts'
+import { currentOrigin, withOrigin } from '../../cluster-interface/origin.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadTarget, experimentFor, taskOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'

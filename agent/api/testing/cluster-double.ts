@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { type Actor, type StoredAuditRecord, Problem, ProblemError } from '../../../contract/index.ts'
 import { apply } from '../../state/apply.ts'
-import { actorInLog, originOf } from '../../cluster/audit/origin.ts'
+import { actorInLog, originOf } from '../../cluster-interface/origin.ts'
 import { type AuditPage, type AuditRead, pageFrom } from '../../store/metadata/audit-read.ts'
 import type {
   Cluster,
@@ -14,14 +14,14 @@ import type {
   PeerRequest,
   PeerResponse,
   Peers,
-} from '../../cluster/cluster.ts'
+} from '../../cluster-interface/cluster.ts'
 import type { Applied, Command, ResultOf } from '../../state/commands.ts'
 import { type Archive, scanningQueries } from '../../store/metadata/archive.ts'
-import { borrowedHolders } from '../../state/output-storage.ts'
+import { borrowedHolders } from '../../state/storage/output-storage.ts'
 import type { Archived, EventRow, GpuAllocation, State } from '../../state/state.ts'
-import { emptyState } from '../../state/transaction.ts'
+import { emptyState } from '../../state/core/transaction.ts'
 import { archiveOrder } from '../../store/metadata/archive-table.ts'
-import { datasetsOf } from '../../state/datasets.ts'
+import { datasetsOf } from '../../state/scheduling/datasets.ts'
 
 /**
  * TEST DOUBLE of the cluster log without Raft: any number of agents share one state in this process. It uses the real

@@ -1,14 +1,14 @@
 import { type Action, type Actor, permits, ProblemError, type UserActor } from '../../../contract/index.ts'
-import { resourceTarget } from '../../state/references.ts'
-import type { RunLogger } from '../../state/rows/tracking.ts'
-import { hasHadGuests } from '../../state/rules/sharing.ts'
+import { resourceTarget } from '../../state/core/references.ts'
+import type { RunLogger } from '../../state/tracking/rows.ts'
+import { hasHadGuests } from '../../state/workloads/sharing.ts'
 import type { ResourceRow, Sender, State, TaskRow, WorkloadRow } from '../../state/state.ts'
-import { userActorOf } from '../../state/user-ids.ts'
+import { userActorOf } from '../../state/users/user-ids.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
 import { stallMs } from '../../tracking/spool/forwarder.ts'
 import { authorizeOwn } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
-import { withoutAdminRoles } from '../../state/session-login.ts'
+import { withoutAdminRoles } from '../../state/users/session-login.ts'
 
 /** The user for whom a request reads or writes runs and models. A task acts for its owner. */
 export interface Caller {

@@ -5,7 +5,7 @@ import { parentTag, RunSearch, xAxisTag } from '../../../contract/tracking/run.t
 import { mlflowRoutes } from '../../compat/mlflow/index.ts'
 import type { Context } from '../../compat/mlflow/route.ts'
 import { createServices, type Services } from '../../compose/services.ts'
-import type { RunLogger } from '../../state/rows/tracking.ts'
+import type { RunLogger } from '../../state/tracking/rows.ts'
 import type { Field, TaskRow } from '../../state/state.ts'
 import type { TaskRun } from '../../tracking/sqlite/loggers.ts'
 import type { TrackingStore } from '../../tracking/store.ts'

@@ -1,5 +1,5 @@
 // Decides which of a task's runs another logger joins. See docs/decisions/0064-one-run-per-job.md.
-import type { LoggerEntry, RunLogger } from '../../state/rows/tracking.ts'
+import type { LoggerEntry, RunLogger } from '../../state/tracking/rows.ts'
 import type { TaskRun } from '../../tracking/sqlite/loggers.ts'
 
 /** A logger that needs a run. */

@@ -9,15 +9,15 @@ import {
   type ProjectRow,
   unusedProjectName,
   ownProject,
-} from '../../state/projects.ts'
-import { resourceOf, resourceTarget } from '../../state/references.ts'
+} from '../../state/tracking/projects.ts'
+import { resourceOf, resourceTarget } from '../../state/core/references.ts'
 import type { State, TrackingWrite } from '../../state/state.ts'
 import { authorize, mayKnowResource } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { ResourceService } from '../resources.ts'
 import { awaitNewest, type Caller, spooledSender } from './caller.ts'
-import { isOrWasUser } from '../../state/user-ids.ts'
-import { resolveId } from '../../state/ownership.ts'
+import { isOrWasUser } from '../../state/users/user-ids.ts'
+import { resolveId } from '../../state/resources/ownership.ts'
 
 /** Converts any text to a resource name. A digest is added if more than spaces had to change. */
 export function slugOf(text: string): string {

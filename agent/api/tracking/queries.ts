@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { type Actor, limits } from '../../../contract/index.ts'
 import type { RunExport, RunSearch, RunSeries, SeriesRequest } from '../../../contract/tracking/run.ts'
-import { allProjects, projectByNumber, type ProjectRow } from '../../state/projects.ts'
+import { allProjects, projectByNumber, type ProjectRow } from '../../state/tracking/projects.ts'
 import { type Condition, parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { jsonValue, type Point } from '../../tracking/points.ts'
 import type { ArgsOf, Operation } from '../../tracking/sqlite/operations.ts'

@@ -7,9 +7,9 @@ import {
   type RunPatch,
   warningTag,
 } from '../../../contract/tracking/run.ts'
-import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
-import { resourceTarget } from '../../state/references.ts'
-import type { Rewind, RunLogger } from '../../state/rows/tracking.ts'
+import { projectByNumber, type ProjectRow } from '../../state/tracking/projects.ts'
+import { resourceTarget } from '../../state/core/references.ts'
+import type { Rewind, RunLogger } from '../../state/tracking/rows.ts'
 import type { Field, RunChange, TaskRow, TrackingWrite } from '../../state/state.ts'
 import { encodeMedia } from '../../tracking/media.ts'
 import { encodePoints, type Point } from '../../tracking/points.ts'

@@ -9,9 +9,9 @@ import {
   type ProjectRow,
   trashedProject,
   trashedProjects,
-} from '../../state/projects.ts'
-import { trashAccess } from '../../state/rules/trash.ts'
-import { serversOf } from '../../state/servers.ts'
+} from '../../state/tracking/projects.ts'
+import { trashAccess } from '../../state/deletion/trash.ts'
+import { serversOf } from '../../state/tasks/servers.ts'
 import type { State, TrackingWrite } from '../../state/state.ts'
 import { deletedRunMs, publishUsage } from '../../tracking/maintenance.ts'
 import type { RunHeader } from '../../tracking/sqlite/runs.ts'

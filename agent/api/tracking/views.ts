@@ -1,7 +1,7 @@
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import { describeJob } from '../../../contract/tracking/job.ts'
 import type { Run, RunJob, RunStatus } from '../../../contract/tracking/run.ts'
-import { projectByNumber } from '../../state/projects.ts'
+import { projectByNumber } from '../../state/tracking/projects.ts'
 import type { State } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Caller } from './caller.ts'

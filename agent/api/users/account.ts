@@ -8,7 +8,7 @@ import {
   ProblemError,
   type User,
 } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import type { State, UserRow } from '../../state/state.ts'
 import { stateWith } from '../workloads/archive.ts'
@@ -22,7 +22,7 @@ import type { Directories } from './directories.ts'
 import { admit, type Origin, logInAs } from './login.ts'
 import type { TokenUse } from '../access/token-use.ts'
 import { userView } from './users.ts'
-import { sessionLoginEnded } from '../../state/session-login.ts'
+import { sessionLoginEnded } from '../../state/users/session-login.ts'
 import { sessionTokenPrefix } from '../../../contract/api/session-login.ts'
 
 /** Each password check takes tens of MiB and milliseconds, so a flood of logins could exhaust the agent. */

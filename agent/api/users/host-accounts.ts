@@ -8,7 +8,7 @@ import { hostAccount } from '../../node/host/mounts/host-account.ts'
 import { authorize } from '../access/authorize.ts'
 import { NodeQuestion } from '../cluster/node-question.ts'
 import type { ServiceDeps } from '../context.ts'
-import { serversOf } from '../../state/servers.ts'
+import { serversOf } from '../../state/tasks/servers.ts'
 
 /** A node's answer: null if it has no such account, and undefined if it did not answer. */
 type Answer = readonly [node: string, account: HostIdentity | null | undefined]

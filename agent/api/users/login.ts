@@ -1,6 +1,6 @@
 import { ProblemError, type LoginReply } from '../../../contract/index.ts'
 import { randomBytes } from 'node:crypto'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { newToken } from '../../pki/crypto/seal.ts'
 import type { IdentityProviderRow } from '../../state/state.ts'
 import type { ExternalUser } from '../identity/external-user.ts'

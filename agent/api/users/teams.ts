@@ -7,8 +7,8 @@ import {
   type Team,
   type TeamInput,
 } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { hasComputeQuota } from '../../state/quota-team.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { hasComputeQuota } from '../../state/quotas/quota-team.ts'
 import type { TeamRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'

@@ -8,7 +8,7 @@ import {
   type UserInput,
   type UserPatch,
 } from '../../../contract/index.ts'
-import type { UserChange } from '../../state/commands/users.ts'
+import type { UserChange } from '../../state/users/commands.ts'
 import { newPassword } from '../../pki/crypto/seal.ts'
 import type { State, UserRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'

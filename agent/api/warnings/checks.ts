@@ -1,15 +1,15 @@
 import type { NodeLoad } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { taskName } from '../../../contract/workload/tasks.ts'
-import type { NodeLiveness } from '../../cluster/cluster.ts'
-import type { Warning } from '../../state/rows/cluster.ts'
-import { allocationsOf } from '../../state/rules/allocations.ts'
-import { openWarnings } from '../../state/rules/warnings.ts'
+import type { NodeLiveness } from '../../cluster-interface/cluster.ts'
+import type { Warning } from '../../state/nodes/rows.ts'
+import { allocationsOf } from '../../state/scheduling/allocations.ts'
+import { openWarnings } from '../../state/nodes/warnings.ts'
 import type { NodeRow, State, TaskRow } from '../../state/state.ts'
-import { gangsOf, workloadOf } from '../../state/workloads.ts'
+import { gangsOf, workloadOf } from '../../state/workloads/queries.ts'
 import { floorOf } from '../../store/space.ts'
 import { forecastDisk } from './disk-trend.ts'
-import { unhealthyText } from '../../state/rules/node-health.ts'
+import { unhealthyText } from '../../state/nodes/node-health.ts'
 
 type Liveness = ReadonlyMap<string, NodeLiveness>
 

@@ -6,7 +6,7 @@ import { createServices, type Services } from '../../compose/services.ts'
 import { ControllerRunner } from '../../controllers/runner.ts'
 import { ClusterIndex } from '../../scheduler/cluster-index.ts'
 import { system } from '../../state/commands.ts'
-import { childrenOf } from '../../state/flows.ts'
+import { childrenOf } from '../../state/workloads/flows.ts'
 import { admin, World } from '../testing/world.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const

@@ -10,14 +10,20 @@ import {
 import { sameMessage } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Controller } from '../../controllers/controller.ts'
-import { awaitedBy, endStateOf, failureReason, firstActive, waitingReason } from '../../state/awaited.ts'
+import {
+  awaitedBy,
+  endStateOf,
+  failureReason,
+  firstActive,
+  waitingReason,
+} from '../../state/workloads/awaited.ts'
 import { type CommandOf, system } from '../../state/commands.ts'
-import { workloadRefs } from '../../state/references.ts'
+import { workloadRefs } from '../../state/core/references.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
-import { withinSession } from '../../state/session-login.ts'
-import { userActorOf } from '../../state/user-ids.ts'
+import { withinSession } from '../../state/users/session-login.ts'
+import { userActorOf } from '../../state/users/user-ids.ts'
 import { resumeNotes } from './resume/checks.ts'
-import { recall } from '../../cluster/recall.ts'
+import { recall } from '../../cluster-interface/recall.ts'
 import { findSource } from './resume/source.ts'
 import { mayRead } from '../access/authorize.ts'
 import type { ServiceDeps, SpecStep } from '../context.ts'

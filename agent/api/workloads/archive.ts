@@ -1,4 +1,4 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { Archived, State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import type { Actor } from '../../../contract/index.ts'
 import type { Archive } from '../../store/metadata/archive.ts'

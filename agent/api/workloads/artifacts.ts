@@ -10,8 +10,8 @@ import {
   type TreeEntry,
 } from '../../../contract/index.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
-import { withFiles } from '../../state/rules/attempts.ts'
-import { checkNotExpired } from '../../state/rules/retention.ts'
+import { withFiles } from '../../state/tasks/attempts.ts'
+import { checkNotExpired } from '../../state/deletion/retention.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { experimentToRead, mayRunCodeOf, taskOf, tasksOf } from '../access/authorize.ts'
@@ -26,7 +26,7 @@ import {
   started,
   type TreeQuery,
 } from '../tree-files.ts'
-import { replicaCount } from '../../state/replication.ts'
+import { replicaCount } from '../../state/storage/replication.ts'
 
 interface Selection extends TreeQuery {
   readonly task?: string | undefined

@@ -1,6 +1,6 @@
 import { isFinal, limits } from '../../../contract/index.ts'
 import type { Actor, Experiment, ExperimentPatch, ExperimentSummary } from '../../../contract/index.ts'
-import { sizeOfSpec } from '../../state/rules/limits.ts'
+import { sizeOfSpec } from '../../state/workloads/limits.ts'
 import { authorize, authorizeOwn, experimentFor, findExperiment } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { hasChanges } from '../../../contract/workload/changes.ts'

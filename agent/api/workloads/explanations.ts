@@ -1,17 +1,17 @@
 import { type Actor, type Explanation, type ExperimentSpec, isWithin } from '../../../contract/index.ts'
 import { message, reasonView } from '../../../contract/messages/cluster.ts'
-import { isUpcomingOn } from '../../state/prefetch.ts'
-import { parsePathKey, pathKey, pathKeysOf } from '../../state/host-paths.ts'
-import { policyOf } from '../../state/rules/policy.ts'
+import { isUpcomingOn } from '../../state/scheduling/prefetch.ts'
+import { parsePathKey, pathKey, pathKeysOf } from '../../state/scheduling/host-paths.ts'
+import { policyOf } from '../../state/settings/policy.ts'
 import type { State } from '../../state/state.ts'
 import { explainSteps } from '../../scheduler/explain.ts'
 import { withSubmission } from '../../scheduler/feasible.ts'
-import { inSlices } from '../../scheduler/slices.ts'
+import { inSlices } from '../../plan-loop/slices.ts'
 import { prefetchesOf, surroundingsOf } from '../../scheduler/surroundings.ts'
 import { experimentFor } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { explanationFor } from '../access/redact.ts'
-import { firstActive } from '../../state/awaited.ts'
+import { firstActive } from '../../state/workloads/awaited.ts'
 
 export function createExplanations(deps: ServiceDeps) {
   return {

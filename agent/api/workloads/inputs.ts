@@ -7,8 +7,8 @@ import {
   ProblemError,
 } from '../../../contract/index.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
-import { expiredOf } from '../../state/rules/retention.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { expiredOf } from '../../state/deletion/retention.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { locateInput } from '../../store/trees/inputs.ts'
 import { experimentsNamed, findExperiment, isOthersName, tasksOf } from '../access/authorize.ts'

@@ -9,13 +9,13 @@ import {
   searchTextOf,
   summaryOf,
 } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { memoize } from '../../state/memoize.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { memoize } from '../../state/core/memoize.ts'
 import type { WorkloadRow, State } from '../../state/state.ts'
 import { archiveOrder } from '../../store/metadata/archive-table.ts'
 import { type ArchiveFilter, labelsSeenBy } from '../../store/metadata/archive-search.ts'
 import { wordsOf } from '../../../contract/grammar/word-search.ts'
-import { hasUnsaved } from '../../state/unsaved.ts'
+import { hasUnsaved } from '../../state/tasks/unsaved.ts'
 import { mayRead } from '../access/authorize.ts'
 import { withArchived } from './archive.ts'
 import { type Page, type PageQuery, Position, readToken, writeToken } from '../paging.ts'

@@ -9,7 +9,7 @@ import {
   permits,
   ProblemError,
 } from '../../../contract/index.ts'
-import { checkNotExpired } from '../../state/rules/retention.ts'
+import { checkNotExpired } from '../../state/deletion/retention.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadTarget, experimentToRead, taskOf, tasksOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'

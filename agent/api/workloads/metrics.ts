@@ -1,6 +1,6 @@
 import { isFinal, isUse, limits, ProblemError } from '../../../contract/index.ts'
 import type { Actor, MetricBatch, MetricSeries, MetricSource } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { State, WorkloadRow, TaskRow } from '../../state/state.ts'
 import { jsonValue } from '../../tracking/points.ts'
 import { experimentFor, experimentToRead, nodesToAsk, taskOf, tasksOf } from '../access/authorize.ts'

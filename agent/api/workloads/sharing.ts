@@ -1,5 +1,5 @@
 import type { Actor, Sharing } from '../../../contract/index.ts'
-import { sharingOf } from '../../state/visibility.ts'
+import { sharingOf } from '../../state/resources/visibility.ts'
 import { experimentFor } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 

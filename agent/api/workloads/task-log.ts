@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { failedWith, isFinal, type LogLine, ProblemError } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
 import type { LogRecord, StreamRecord, Streams } from '../../store/store.ts'

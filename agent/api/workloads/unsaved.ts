@@ -10,7 +10,7 @@ import {
 import { nameOf } from '../../../contract/trees/path.ts'
 import type { UnsavedTarget } from '../../node/outputs/unsaved/access.ts'
 import type { WorkloadRow } from '../../state/state.ts'
-import { hasUnsaved, unsavedOf } from '../../state/unsaved.ts'
+import { hasUnsaved, unsavedOf } from '../../state/tasks/unsaved.ts'
 import { experimentFor, experimentToRead, taskOf, tasksOf } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'

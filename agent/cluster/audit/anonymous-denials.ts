@@ -4,7 +4,7 @@ import { appendFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Log } from '../../daemon/log.ts'
-import type { AuditNote } from '../../state/commands/audit.ts'
+import type { AuditNote } from '../../state/audit/commands.ts'
 import { whenAbsent } from '../../store/disk.ts'
 
 /** The rate limit in lines: the burst size, and the refill per second. */

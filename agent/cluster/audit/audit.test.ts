@@ -9,7 +9,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { StateDb } from '../../store/metadata/state-db.ts'
 import type { Command } from '../../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from '../state-machine.ts'
-import type { AuditNote } from '../../state/commands/audit.ts'
+import type { AuditNote } from '../../state/audit/commands.ts'
 import type { Origin } from '../../state/audit/origin.ts'
 import { because } from '../testing/reasons.ts'
 

@@ -3,10 +3,10 @@ import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { passesByItself, ProblemError } from '../../../contract/index.ts'
 import type { Log } from '../../daemon/log.ts'
-import type { AuditNote } from '../../state/commands/audit.ts'
+import type { AuditNote } from '../../state/audit/commands.ts'
 import { writeWhole } from '../../store/disk.ts'
 import { every } from '../../time/every.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 
 type Proposer = Pick<Cluster, 'self' | 'status' | 'propose'>
 

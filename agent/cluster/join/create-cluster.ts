@@ -8,7 +8,7 @@ import { createCa, createKeyAndRequest, signNode } from '../../pki/crypto/ca.ts'
 import { checkUnused, initFolder } from '../../store/data-directory/data-folder.ts'
 import { writeFileDurably } from '../../store/data-directory/files.ts'
 import { hashPassword, newClusterKey, newPassword, seal } from '../../pki/crypto/seal.ts'
-import { nodeIdOf } from '../../state/rules/nodes.ts'
+import { nodeIdOf } from '../../state/nodes/rules.ts'
 import { caKeyContext, hostsOf } from '../../pki/signer.ts'
 import { whenAbsent } from '../../store/disk.ts'
 

@@ -7,7 +7,7 @@ import { afterEach, expect, test } from 'vitest'
 import { type JoinReply, ProblemError } from '../../../contract/index.ts'
 import { createCa, createKeyAndRequest, fingerprint, type Pair, signNode } from '../../pki/crypto/ca.ts'
 import { requestJoin } from './request.ts'
-import { encodeJoinToken, parseJoinToken } from './token.ts'
+import { encodeJoinToken, parseJoinToken } from '../../pki/join-token.ts'
 
 const servers: Server[] = []
 afterEach(() => {

@@ -15,7 +15,7 @@ import {
 import { tlsEndpoint } from '../../net/host-port.ts'
 import { fingerprint, memberOf } from '../../pki/crypto/ca.ts'
 import { stateLevel } from '../../daemon/version.ts'
-import { type JoinTicket, parseJoinToken } from './token.ts'
+import { type JoinTicket, parseJoinToken } from '../../pki/join-token.ts'
 
 export interface Joiner {
   readonly name: string

@@ -11,7 +11,7 @@ import { stateLevel } from '../../daemon/version.ts'
 import { apply } from '../../state/apply.ts'
 import type { Command, TaskReport } from '../../state/commands.ts'
 import type { State } from '../../state/state.ts'
-import { emptyState } from '../../state/transaction.ts'
+import { emptyState } from '../../state/core/transaction.ts'
 
 export const GiB = 1024 ** 3
 export const hour = 3600_000

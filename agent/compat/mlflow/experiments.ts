@@ -23,15 +23,15 @@ import {
   titleOf,
   trashedProject,
   trashedProjects,
-} from '../../state/projects.ts'
-import { resourceTarget } from '../../state/references.ts'
-import { trashAccess } from '../../state/rules/trash.ts'
+} from '../../state/tracking/projects.ts'
+import { resourceTarget } from '../../state/core/references.ts'
+import { trashAccess } from '../../state/deletion/trash.ts'
 import type { TrashRow } from '../../state/state.ts'
 import { notFound } from './errors.ts'
 import { ExperimentId, Key, list, searchFields, Tag, Title, toPairs, toRecord, View } from './fields.ts'
 import { type Context, parse, retrying, route } from './route.ts'
 import { search, searchRoute } from './search.ts'
-import { isNamedBy } from '../../state/ownership.ts'
+import { isNamedBy } from '../../state/resources/ownership.ts'
 
 /** Looks up a project that the caller can see. ID 0 is the task's project, or else the caller's default project. */
 export function visibleProject({ deps, caller }: Context, id: number): ProjectRow | undefined {

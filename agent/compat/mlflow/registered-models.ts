@@ -7,15 +7,21 @@ import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
 import { ResourceService } from '../../api/resources.ts'
 import { type Caller, callerMay, confinedError } from '../../api/tracking/caller.ts'
 import { slugOf } from '../../api/tracking/projects.ts'
-import { aliasesOf, allModels, modelOf, type ModelRow, type StoredVersion } from '../../state/models.ts'
-import { resourceTarget } from '../../state/references.ts'
+import {
+  aliasesOf,
+  allModels,
+  modelOf,
+  type ModelRow,
+  type StoredVersion,
+} from '../../state/resources/models.ts'
+import { resourceTarget } from '../../state/core/references.ts'
 import { invalid } from './errors.ts'
 import { list, searchFields, Tag, Title, toPairs, toRecord } from './fields.ts'
 import { versionUri } from './locations.ts'
 import { type Context, parse, retrying, route } from './route.ts'
 import { promptTag, search, searchRoute } from './search.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
-import { checkSharesKnown, isNamedBy, resolveId } from '../../state/ownership.ts'
+import { checkSharesKnown, isNamedBy, resolveId } from '../../state/resources/ownership.ts'
 
 export const Stage = z
   .string()

@@ -5,7 +5,7 @@ import { type InputOf, type KindName, kinds } from '../../../contract/kinds/inde
 import { userOf } from '../../api/access/actors.ts'
 import type { CoreServices } from '../../api/index.ts'
 import type { ResourceServices } from '../../api/resources.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { EndpointService } from '../../kinds/endpoint/service.ts'
 import type { ModelService } from '../../kinds/model/service.ts'
 import type { SessionService } from '../../kinds/notebook/sessions.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { message } from '../../../contract/messages/cluster.ts'
-import { notificationsOf } from '../../state/rules/notify.ts'
+import { notificationsOf } from '../../state/settings/notify.ts'
 import { parse } from '../mlflow/route.ts'
 import { type Context, now, placeOf, runIdOf } from './context.ts'
 import { progressOf } from './row-writer.ts'

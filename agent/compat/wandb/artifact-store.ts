@@ -2,7 +2,7 @@
 // of a model in a logged model, and others in a directory of the run that logged them.
 import { hash } from 'node:crypto'
 import { ProblemError } from '../../../contract/index.ts'
-import { allProjects, type ProjectRow } from '../../state/projects.ts'
+import { allProjects, type ProjectRow } from '../../state/tracking/projects.ts'
 import type { Condition } from '../../tracking/filter.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import { type Context, fieldOf, findProject, type Place } from './context.ts'

@@ -15,14 +15,20 @@ import {
 } from '../../api/tracking/projects.ts'
 import type { RunQueries } from '../../api/tracking/queries.ts'
 import type { RunService } from '../../api/tracking/runs.ts'
-import { allProjects, projectByNumber, type ProjectRow, titleOf, ownProject } from '../../state/projects.ts'
+import {
+  allProjects,
+  projectByNumber,
+  type ProjectRow,
+  titleOf,
+  ownProject,
+} from '../../state/tracking/projects.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Manifests } from './manifests.ts'
 import type { RunLists } from './run-lists.ts'
-import { isOrWasUser } from '../../state/user-ids.ts'
+import { isOrWasUser } from '../../state/users/user-ids.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
 import { defaultProject } from '../../../contract/kinds/project.ts'
-import { ownershipsOf } from '../../state/ownership.ts'
+import { ownershipsOf } from '../../state/resources/ownership.ts'
 
 /** The services that wandb's requests are translated to. */
 export interface WandbServices {

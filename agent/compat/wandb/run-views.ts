@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { parseJson } from '../../../contract/grammar/json.ts'
 import { checkJsonSize } from '../../../contract/api/untrusted-json.ts'
-import { allProjects } from '../../state/projects.ts'
+import { allProjects } from '../../state/tracking/projects.ts'
 import type { HistoryQuery } from '../../tracking/wandb/history.ts'
 import type { WandbRun } from '../../tracking/wandb/runs.ts'
 import { parse } from '../mlflow/route.ts'

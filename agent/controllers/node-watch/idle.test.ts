@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type WorkloadSpec, ProblemError, type Usage } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import { admin, GiB, World } from '../../api/testing/world.ts'
-import type { Chore } from '../../cluster/leader-chore.ts'
+import type { Chore } from '../../cluster-interface/leader-chore.ts'
 import { startNodeWatch } from './watch.ts'
 
 const minute = 60_000

@@ -1,10 +1,10 @@
 import { idlePercent } from '../../../contract/cluster/gpu-use.ts'
-import type { NodeLiveness } from '../../cluster/cluster.ts'
+import type { NodeLiveness } from '../../cluster-interface/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import { allocationsOf } from '../../state/rules/allocations.ts'
-import { decidersOf } from '../../state/rules/idle.ts'
+import { allocationsOf } from '../../state/scheduling/allocations.ts'
+import { decidersOf } from '../../state/tasks/idle.ts'
 import type { State, TaskRow } from '../../state/state.ts'
-import { gangsOf, workloadOf } from '../../state/workloads.ts'
+import { gangsOf, workloadOf } from '../../state/workloads/queries.ts'
 
 type Idle = CommandOf<'task.idle'>
 

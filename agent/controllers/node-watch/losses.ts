@@ -1,11 +1,11 @@
 import { holdsResources, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { NodeLiveness } from '../../cluster/cluster.ts'
+import type { NodeLiveness } from '../../cluster-interface/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import { leaseSecondsOf } from '../../state/rules/leases.ts'
-import { hasBegun } from '../../state/rules/loss.ts'
+import { leaseSecondsOf } from '../../state/tasks/leases.ts'
+import { hasBegun } from '../../state/tasks/loss.ts'
 import type { State, TaskRow } from '../../state/state.ts'
-import { workloadOf } from '../../state/workloads.ts'
+import { workloadOf } from '../../state/workloads/queries.ts'
 import { leaseLength } from '../../time/time-scale.ts'
 
 /**

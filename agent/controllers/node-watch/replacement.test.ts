@@ -4,7 +4,7 @@ import { ClusterIndex, finish } from '../../scheduler/cluster-index.ts'
 import { plan, planSteps } from '../../scheduler/plan.ts'
 import { calm } from '../../scheduler/surroundings.ts'
 import type { Command } from '../../state/commands.ts'
-import { volumeOf } from '../../state/volumes.ts'
+import { volumeOf } from '../../state/volumes/queries.ts'
 import { awaitsReplacement, lossesDue } from './losses.ts'
 
 type Spec = Parameters<Replica['submit']>[1]

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { portRanges } from '../../../contract/cluster/ports.ts'
 import { limits } from '../../../contract/index.ts'
-import { environmentSettingsOf } from '../../state/kernels.ts'
+import { environmentSettingsOf } from '../../state/images/kernels.ts'
 import type { State } from '../../state/state.ts'
 
 /** Plain HTTP is served only on loopback, for the demo. */

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import type { ClusterStatus } from '../../cluster/cluster.ts'
+import type { ClusterStatus } from '../../cluster-interface/cluster.ts'
 import { open, seal } from '../../pki/crypto/seal.ts'
 import { passKeys } from './pass-keys.ts'
 

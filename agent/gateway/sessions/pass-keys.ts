@@ -1,6 +1,6 @@
 import { hkdfSync } from 'node:crypto'
 import type { ServiceDeps } from '../../api/context.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { within } from '../../node/host/deadline.ts'
 import { open, seal } from '../../pki/crypto/seal.ts'
 

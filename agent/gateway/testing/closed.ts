@@ -1,4 +1,4 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { Services } from '../../compose/services.ts'
 import { Gateway, type GatewayDeps } from '../gateway.ts'
 import { GatewayListener } from '../listener.ts'

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import type { MessagePort } from 'node:worker_threads'
-import type { Backend } from '../../state/endpoints.ts'
+import type { Backend } from '../../state/resources/endpoints.ts'
 import type { Refusal } from '../errors.ts'
 import type { SiteCertificate } from '../servers.ts'
 import type { Tokens } from '../token-counter.ts'

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { computeKind } from '../../../contract/kinds/compute.ts'
 import { admin } from '../../api/testing/world.ts'
 import { serve, type Served } from '../../http/testing/served.ts'
-import { mayOpenForPeer } from '../../state/secret-access.ts'
+import { mayOpenForPeer } from '../../state/users/secret-access.ts'
 import type { TaskRow } from '../../state/state.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const

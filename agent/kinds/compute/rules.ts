@@ -1,5 +1,5 @@
 import type { CommandOf } from '../../state/commands.ts'
-import type { Rules, Transaction } from '../../state/transaction.ts'
+import type { Rules, Transaction } from '../../state/core/transaction.ts'
 import type { ComputeCommand } from './commands.ts'
 
 export const computeRules: Rules<ComputeCommand> = {

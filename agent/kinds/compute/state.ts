@@ -1,9 +1,9 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { localClusterNames } from '../../../contract/kinds/compute.ts'
-import { activeOn, computeName, type ComputeRow, computesOf } from '../../state/computes.ts'
+import { activeOn, computeName, type ComputeRow, computesOf } from '../../state/scheduling/computes.ts'
 import type { ResourceRow, State } from '../../state/state.ts'
-import type { KindTable } from '../../state/kind-table.ts'
-import { allEndpoints, mainRevision } from '../../state/endpoints.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
+import { allEndpoints, mainRevision } from '../../state/resources/endpoints.ts'
 
 /** After a change of one of these settings, a submitter would no longer find its jobs. */
 const locationKeys = ['context', 'namespace', 'url', 'webhdfs', 'user', 'principal']

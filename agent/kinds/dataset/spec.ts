@@ -24,7 +24,7 @@ import {
   readableStorage,
   type StorageRow,
   storagesFor,
-} from '../../state/storages.ts'
+} from '../../state/storage/storages.ts'
 import { authorizeOwn } from '../../api/access/authorize.ts'
 import { present } from '../../api/present.ts'
 import { findVersion } from '../../api/resources.ts'

@@ -1,5 +1,5 @@
-import { cacheKeyOf, hasCached } from '../../state/datasets.ts'
-import type { KindTable } from '../../state/kind-table.ts'
+import { cacheKeyOf, hasCached } from '../../state/scheduling/datasets.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
 
 export const datasetTable: KindTable<'dataset'> = {
   deletion: 'trash',

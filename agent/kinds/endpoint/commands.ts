@@ -1,7 +1,7 @@
 import type { StoredReason } from '../../../contract/index.ts'
 import type { EndpointPatch } from '../../../contract/kinds/endpoint.ts'
 import type { ServingRuntimeSettings } from '../../../contract/serving/runtimes.ts'
-import type { Nomination } from '../../state/rows/workloads.ts'
+import type { Nomination } from '../../state/workloads/rows.ts'
 import type { Calls, Template } from '../../state/state.ts'
 
 /** How to serve a model's `version` after revision `from`, or why that is not possible. */

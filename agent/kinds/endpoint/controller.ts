@@ -16,7 +16,7 @@ import {
   revisionOf,
   scaledDown,
   trafficOf,
-} from '../../state/endpoints.ts'
+} from '../../state/resources/endpoints.ts'
 import type { State } from '../../state/state.ts'
 
 /** The leader's knowledge of an endpoint's requests on all gateways. Times are wall-clock ms. */

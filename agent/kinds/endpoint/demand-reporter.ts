@@ -1,5 +1,5 @@
 import { json } from 'node:stream/consumers'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { every } from '../../time/every.ts'
 import { discard } from '../../store/peer-io.ts'
 import type { DemandReport, LoadTable } from './load-table.ts'

@@ -10,10 +10,10 @@ import {
   readableVersion,
   type ResolvedModel,
   resolveModel,
-} from '../../state/models.ts'
-import { resourceTarget } from '../../state/references.ts'
+} from '../../state/resources/models.ts'
+import { resourceTarget } from '../../state/core/references.ts'
 import type { State } from '../../state/state.ts'
-import { userActorOf } from '../../state/user-ids.ts'
+import { userActorOf } from '../../state/users/user-ids.ts'
 import type { ModelDirectory } from '../model/inspect/directory.ts'
 import { refusal } from './refusal.ts'
 

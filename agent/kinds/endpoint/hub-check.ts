@@ -1,7 +1,7 @@
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import type { HubImport } from '../../../contract/serving/hub.ts'
 import { authorizePut } from '../../api/resources.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { recognize } from '../model/format.ts'
 import { readDirectory } from '../model/inspect/directory.ts'
 import type { ModelFiles } from '../model/inspect/files.ts'

@@ -4,9 +4,9 @@ import { canRunCuda, type RoleSpec, skipsCudaChecks, type WorkloadSpec } from '.
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import { suitableNodes } from '../../api/workloads/default-resources.ts'
-import { usableGpu } from '../../state/rules/constraints.ts'
+import { usableGpu } from '../../state/scheduling/constraints.ts'
 import type { State } from '../../state/state.ts'
-import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import { defaultQueue, queueOf } from '../../state/workloads/queries.ts'
 import { imageCode } from './rules/runtime-catalog.ts'
 
 /** Each cause is stored with the endpoint's revision. */

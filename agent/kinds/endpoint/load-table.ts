@@ -1,5 +1,5 @@
-import type { Cluster } from '../../cluster/cluster.ts'
-import { endpointOf, startFailureOf } from '../../state/endpoints.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { endpointOf, startFailureOf } from '../../state/resources/endpoints.ts'
 import type { Load, Loads } from './controller.ts'
 
 /** One gateway's requests to an endpoint since its last report. */

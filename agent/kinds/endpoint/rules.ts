@@ -1,4 +1,4 @@
-import type { Rules } from '../../state/transaction.ts'
+import type { Rules } from '../../state/core/transaction.ts'
 import type { EndpointCommand } from './commands.ts'
 import { recordCalls } from './rules/calls.ts'
 import { addReplica, failed, ready, scale, yieldTo } from './rules/replicas.ts'

@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest'
 import type { Actor, Sharing } from '../../../contract/index.ts'
 import { findExperiment } from '../../api/access/authorize.ts'
 import { admin } from '../../api/testing/world.ts'
-import { unusedUploads } from '../../state/rules/blobs.ts'
+import { unusedUploads } from '../../state/storage/blobs.ts'
 import { Simulation } from './testing/simulation.ts'
 
 const ben: Actor = { kind: 'user', name: 'ben', role: 'member' }

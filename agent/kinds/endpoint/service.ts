@@ -12,15 +12,15 @@ import { authorize } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { EndpointCommand } from './commands.ts'
-import { type EndpointRow, revisionOf } from '../../state/endpoints.ts'
-import type { ResolvedModel } from '../../state/models.ts'
+import { type EndpointRow, revisionOf } from '../../state/resources/endpoints.ts'
+import type { ResolvedModel } from '../../state/resources/models.ts'
 import { findModel } from './find-model.ts'
 import { checkDelegated, checkDelegatedModels, type Release } from './rules/revisions.ts'
 import { followAlias } from './follow.ts'
 import { inspectModel } from './served-model.ts'
 import { templateOf } from './template.ts'
 import { userOf } from '../../api/access/actors.ts'
-import { notAdopted } from '../../state/rules/resources.ts'
+import { notAdopted } from '../../state/resources/rules.ts'
 
 /** A command that a user sends, without the endpoint's ID. */
 type Change<C = EndpointCommand> = C extends { type: `endpoint.${'edit' | 'rollback' | 'restart'}` }

@@ -14,11 +14,11 @@ import {
   trafficOf,
   updateFailed,
   whyUnavailable,
-} from '../../state/endpoints.ts'
-import { requestStop } from '../../state/rules/status.ts'
+} from '../../state/resources/endpoints.ts'
+import { requestStop } from '../../state/workloads/status.ts'
 import { deploy, edit, type Release } from './rules/revisions.ts'
 import type { EndpointStatus, Revision, State } from '../../state/state.ts'
-import type { KindTable } from '../../state/kind-table.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
 
 export const endpointTable: KindTable<'endpoint'> = {
   deletion: 'permanent',

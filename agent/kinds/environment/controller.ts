@@ -1,7 +1,7 @@
 import { isFinal } from '../../../contract/index.ts'
 import type { Controller } from '../../controllers/controller.ts'
-import { allBuilds, isBuildInUse, isBuilt } from '../../state/kernels.ts'
-import { workloadRefs } from '../../state/references.ts'
+import { allBuilds, isBuildInUse, isBuilt } from '../../state/images/kernels.ts'
+import { workloadRefs } from '../../state/core/references.ts'
 
 const dayMs = 24 * 3600_000
 /** How long an unused build is retained. A failed one has only its log. */

@@ -1,7 +1,7 @@
 // Chooses the earlier build whose files a new one starts with. See docs/decisions/0046-projects.md.
 import { hash } from 'node:crypto'
 import { packagesOf } from '../../../contract/kernels/kernel.ts'
-import { allBuilds, kernelTreeOf } from '../../state/kernels.ts'
+import { allBuilds, kernelTreeOf } from '../../state/images/kernels.ts'
 import type { BuildOf, State } from '../../state/state.ts'
 import type { Base, Layer } from './build-spec.ts'
 import { indexOption } from './project-inputs.ts'

@@ -9,10 +9,10 @@ import {
 import { tooOldForConda, torchLimits } from '../../../contract/kernels/gpu-limits.ts'
 import { packagesOf } from '../../../contract/kernels/kernel.ts'
 import { bestTorchFor, torchReleases } from '../../../contract/kernels/torch-releases.ts'
-import { meets, usableGpu } from '../../state/rules/constraints.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { meets, usableGpu } from '../../state/scheduling/constraints.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
 import type { NodeRow, State } from '../../state/state.ts'
-import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import { defaultQueue, queueOf } from '../../state/workloads/queries.ts'
 import { clusterCuda, type GpuLimits, type Layer } from './build-spec.ts'
 
 /** `nodes` are all those that have the architecture of the role's builds. */

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Actor, actorName } from '../../../contract/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import { createServices, type Services } from '../../compose/services.ts'
-import { buildsOf } from '../../state/references.ts'
+import { buildsOf } from '../../state/core/references.ts'
 
 let world: World
 let services: Services

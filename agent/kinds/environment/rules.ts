@@ -1,7 +1,7 @@
 import { isFinal, limits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import { awaitKernels } from '../../state/rules/kernel-use.ts'
+import { awaitKernels } from '../../state/images/kernel-use.ts'
 import { theCluster } from '../../state/state.ts'
 import type { EnvironmentCommand } from './commands.ts'
 import {
@@ -11,14 +11,14 @@ import {
   isBuilt,
   kernelTreeOf,
   usableBuild,
-} from '../../state/kernels.ts'
-import { resourceKey, resourceOf } from '../../state/references.ts'
-import type { Rules, Transaction } from '../../state/transaction.ts'
-import { remove } from '../../state/rules/workload-deletion.ts'
-import { create } from '../../state/rules/workloads.ts'
+} from '../../state/images/kernels.ts'
+import { resourceKey, resourceOf } from '../../state/core/references.ts'
+import type { Rules, Transaction } from '../../state/core/transaction.ts'
+import { remove } from '../../state/deletion/workload-deletion.ts'
+import { create } from '../../state/workloads/rules.ts'
 import { environmentTable, programs, isForAllUsers } from './state.ts'
-import { isOwnedByAdmins } from '../../state/ownership.ts'
-import { notAdopted } from '../../state/rules/resources.ts'
+import { isOwnedByAdmins } from '../../state/resources/ownership.ts'
+import { notAdopted } from '../../state/resources/rules.ts'
 
 export const environmentRules: Rules<EnvironmentCommand> = {
   'environment.select': selectEnvironment,

@@ -1,7 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { allBuilds, buildSharing, environmentSettingsOf } from '../../state/kernels.ts'
+import { allBuilds, buildSharing, environmentSettingsOf } from '../../state/images/kernels.ts'
 import { theCluster, type State } from '../../state/state.ts'
-import type { KindTable } from '../../state/kind-table.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
 
 /** The settings that name an environment for all users. */
 export const programs = [

@@ -7,7 +7,7 @@ import { gitRecordPath } from '../../../contract/workload/git-record.ts'
 import { skippedRecordPath } from '../../../contract/workload/skipped-paths.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import { createServices, type Services } from '../../compose/services.ts'
-import { buildsOf } from '../../state/references.ts'
+import { buildsOf } from '../../state/core/references.ts'
 
 let world: World
 let services: Services

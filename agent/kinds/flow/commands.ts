@@ -1,5 +1,5 @@
 import type { StoredReason, WorkloadSpec } from '../../../contract/index.ts'
-import type { ChildOf, Ending, FlowOf } from '../../state/rows/flows.ts'
+import type { ChildOf, Ending, FlowOf } from '../../state/workloads/rows.ts'
 
 export type ChildChange = Partial<ChildOf> & { readonly id: string }
 

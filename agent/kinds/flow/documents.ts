@@ -15,7 +15,7 @@ import { packagesOf, RunKernel, toolsPath } from '../../../contract/kernels/kern
 import { floatText, spelled } from '../../../contract/grammar/spelling.ts'
 import { invalidSpec } from '../template/expand.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
-import { memoize } from '../../state/memoize.ts'
+import { memoize } from '../../state/core/memoize.ts'
 import type { State } from '../../state/state.ts'
 import { extremesOf } from './search.ts'
 

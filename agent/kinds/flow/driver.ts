@@ -2,7 +2,7 @@ import type { StoredReason, UserActor } from '../../../contract/index.ts'
 import type { Progress } from '../../../contract/flows/children.ts'
 import type { Document } from '../../../contract/flows/document.ts'
 import type { ChildChange } from './commands.ts'
-import type { ChildRow, FlowRow } from '../../state/flows.ts'
+import type { ChildRow, FlowRow } from '../../state/workloads/flows.ts'
 import type { ChildOf, Ending, State } from '../../state/state.ts'
 
 export interface Flow {

@@ -1,21 +1,28 @@
 import { isFinal, jsonBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import { type ChildRow, childrenOf, childState, hasResult, isFlow, wholeFamily } from '../../state/flows.ts'
-import { activeFlow, addChild, restoreChild } from '../../state/rules/children.ts'
+import {
+  type ChildRow,
+  childrenOf,
+  childState,
+  hasResult,
+  isFlow,
+  wholeFamily,
+} from '../../state/workloads/flows.ts'
+import { activeFlow, addChild, restoreChild } from '../../state/workloads/children.ts'
 import type { Ending, WorkloadRow } from '../../state/state.ts'
-import { trailOf } from '../../state/token-trail.ts'
-import type { Rules, Transaction } from '../../state/transaction.ts'
-import { checkActive } from '../../state/rules/limits.ts'
-import { checkNotExpired } from '../../state/rules/retention.ts'
-import { stateEvent, tasksOf, workloadEvent } from '../../state/rules/status.ts'
-import { checkVersion } from '../../state/rules/versions.ts'
+import { trailOf } from '../../state/users/token-trail.ts'
+import type { Rules, Transaction } from '../../state/core/transaction.ts'
+import { checkActive } from '../../state/workloads/limits.ts'
+import { checkNotExpired } from '../../state/deletion/retention.ts'
+import { stateEvent, tasksOf, workloadEvent } from '../../state/workloads/status.ts'
+import { checkVersion } from '../../state/core/versions.ts'
 import type { FlowCommand } from './commands.ts'
-import { checkSaved } from '../../state/unsaved.ts'
+import { checkSaved } from '../../state/tasks/unsaved.ts'
 import { checkNotHandedOver } from '../../../contract/workload/own-name.ts'
 import { After } from '../../../contract/workload/after.ts'
-import { awaitJobs } from '../../state/rules/after.ts'
-import { withQuotaTeam } from '../../state/quota-team.ts'
+import { awaitJobs } from '../../state/workloads/after.ts'
+import { withQuotaTeam } from '../../state/quotas/quota-team.ts'
 
 export const flowRules: Rules<FlowCommand> = {
   'workload.retry': retry,

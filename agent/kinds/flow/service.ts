@@ -6,7 +6,7 @@ import { hasChanges } from '../../../contract/workload/changes.ts'
 import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { userOf } from '../../api/access/actors.ts'
-import { recallChildren } from '../../cluster/recall.ts'
+import { recallChildren } from '../../cluster-interface/recall.ts'
 import { findTemplate } from '../template/service.ts'
 import { invalidSpec } from '../template/expand.ts'
 import {
@@ -16,8 +16,8 @@ import {
   hasResult,
   isCurrentChild,
   isFlow,
-} from '../../state/flows.ts'
-import { workloadRefs } from '../../state/references.ts'
+} from '../../state/workloads/flows.ts'
+import { workloadRefs } from '../../state/core/references.ts'
 import type { FlowOf } from '../../state/state.ts'
 import { authorize, experimentFor, findExperiment, isOthersName } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'

@@ -1,7 +1,7 @@
 // The owner can submit a session's sweep again with all their rights, so no trial may ask for more than the session has.
 import { type Document, isDocument, omitFields, pickFields } from '../../../contract/flows/document.ts'
 import { sizeOf, type Sweep } from '../../../contract/flows/sweep.ts'
-import { deniedToSession } from '../../state/session-login.ts'
+import { deniedToSession } from '../../state/users/session-login.ts'
 import { trialDocument } from './documents.ts'
 import { extremesOf, valuesOf } from './search.ts'
 

@@ -4,10 +4,10 @@ import { type Actor, invalidField, permits, ProblemError } from '../../../contra
 import { findExperiment } from '../../api/access/authorize.ts'
 import { findResource } from '../../api/resources.ts'
 import { checkSubjectExists } from '../../api/users/subjects.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { resourceKey } from '../../state/references.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { resourceKey } from '../../state/core/references.ts'
 import type { Ownership, State } from '../../state/state.ts'
-import { userActorOf } from '../../state/user-ids.ts'
+import { userActorOf } from '../../state/users/user-ids.ts'
 
 /** Whether an object is part of a handover. `key` is that of a resource, or the ID of an experiment. */
 export type Scope = (object: Ownership, key?: string) => boolean

@@ -1,5 +1,5 @@
 import type { MirrorMiss } from '../../../contract/mirror/mirror.ts'
-import type { MirrorImportRow } from '../../state/rows/mirror.ts'
+import type { MirrorImportRow } from '../../state/images/rows.ts'
 
 /** `filled` has the IDs of the misses that the command makes obsolete. */
 export type MirrorCommand =

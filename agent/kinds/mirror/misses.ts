@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { limits } from '../../../contract/index.ts'
 import type { MirrorMiss, MirrorMissInput } from '../../../contract/mirror/mirror.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 
 type Miss = Omit<MirrorMiss, 'owner' | 'time'>
 

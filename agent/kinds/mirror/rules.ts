@@ -1,8 +1,8 @@
 import { formatBytes, limits, ProblemError } from '../../../contract/index.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import type { Rules, Transaction } from '../../state/transaction.ts'
+import type { Rules, Transaction } from '../../state/core/transaction.ts'
 import type { MirrorCommand } from './commands.ts'
-import type { MirrorImportRow } from '../../state/rows/mirror.ts'
+import type { MirrorImportRow } from '../../state/images/rows.ts'
 import type { State } from '../../state/state.ts'
 
 export const mirrorRules: Rules<MirrorCommand> = {

@@ -1,16 +1,16 @@
 // Decides whose content a user gets under a public name. See docs/decisions/0066-offline-mirror.md.
 import { failedWith, limits, permits, type UserActor } from '../../../contract/index.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
-import { memberAuthors } from '../../state/environment-authors.ts'
-import { allModels } from '../../state/models.ts'
-import { resourceRefs, resourceTarget } from '../../state/references.ts'
-import type { MirrorImportRow } from '../../state/rows/mirror.ts'
-import { type Confinement, isWithin } from '../../state/shared-workloads.ts'
+import { memberAuthors } from '../../state/images/environment-authors.ts'
+import { allModels } from '../../state/resources/models.ts'
+import { resourceRefs, resourceTarget } from '../../state/core/references.ts'
+import type { MirrorImportRow } from '../../state/images/rows.ts'
+import { type Confinement, isWithin } from '../../state/workloads/shared-workloads.ts'
 import type { ResourceRow, State } from '../../state/state.ts'
 import type { Blobs } from '../../store/store.ts'
 import { type Catalog, CatalogCache, listFiles, readCatalog, type Snapshot } from './catalog.ts'
-import { isOwnedByAdmins, ownershipsOf } from '../../state/ownership.ts'
-import { hubPrefixOf, type HubVersion, isFromHub } from '../../state/hub-models.ts'
+import { isOwnedByAdmins, ownershipsOf } from '../../state/resources/ownership.ts'
+import { hubPrefixOf, type HubVersion, isFromHub } from '../../state/resources/hub-models.ts'
 
 interface Source {
   readonly isOwn: boolean

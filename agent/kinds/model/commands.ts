@@ -1,7 +1,7 @@
-import type { SourceOutputs } from '../../state/rows/workloads.ts'
+import type { SourceOutputs } from '../../state/workloads/rows.ts'
 import type { ModelVersionFields, ModelVersionPatch } from '../../../contract/kinds/model.ts'
-import type { RunCheck, StoredVersion } from '../../state/models.ts'
-import type { Idempotency } from '../../state/commands/resources.ts'
+import type { RunCheck, StoredVersion } from '../../state/resources/models.ts'
+import type { Idempotency } from '../../state/resources/commands.ts'
 
 /** `id` is the model's `OWNER/NAME`. */
 export type ModelCommand =

@@ -3,7 +3,7 @@ import { DeletionRequest } from '../../../contract/data/deletion.ts'
 import { scheduleKind } from '../../../contract/kinds/schedule.ts'
 import { admin } from '../../api/testing/world.ts'
 import { createServices, type Services } from '../../compose/services.ts'
-import { modelOf } from '../../state/models.ts'
+import { modelOf } from '../../state/resources/models.ts'
 import { Simulation } from '../endpoint/testing/simulation.ts'
 
 let sim: Simulation

@@ -10,10 +10,10 @@ import {
   resourceTrash,
   restoredId,
 } from '../../api/deletion/resources.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { dependantsOfResource } from '../../state/dependants.ts'
-import { aliasesOf, type ModelRow, type StoredVersion } from '../../state/models.ts'
-import { resourceTarget } from '../../state/references.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { dependantsOfResource } from '../../state/deletion/dependants.ts'
+import { aliasesOf, type ModelRow, type StoredVersion } from '../../state/resources/models.ts'
+import { resourceTarget } from '../../state/core/references.ts'
 
 /** An alias blocks the deletion of its version, unless `withAliases` is set, as MLflow's clients expect. */
 export type VersionDeletionOptions = DeletionOptions & { readonly withAliases?: boolean }

@@ -10,7 +10,7 @@ import {
   ProblemError,
   type TreeEntry,
 } from '../../../contract/index.ts'
-import { systemPackagesOf } from '../../state/image-builds.ts'
+import { systemPackagesOf } from '../../state/images/image-builds.ts'
 import type {
   ModelRegistration,
   ModelSource,
@@ -22,9 +22,9 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { manifestLine, OutputsCopy } from '../../api/data/job-files.ts'
 import { authorizePut, findResource } from '../../api/resources.ts'
 import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
-import { recall } from '../../cluster/recall.ts'
-import { type ModelRow, type VersionContent, versionView } from '../../state/models.ts'
-import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
+import { recall } from '../../cluster-interface/recall.ts'
+import { type ModelRow, type VersionContent, versionView } from '../../state/resources/models.ts'
+import { idempotencyKeyOf } from '../../state/core/idempotency.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { userOf } from '../../api/access/actors.ts'

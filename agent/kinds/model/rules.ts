@@ -15,21 +15,21 @@ import {
   selectVersion,
   type StoredVersion,
   treesOfModel,
-} from '../../state/models.ts'
-import { resourceKey, resourceTarget, trashRefs } from '../../state/references.ts'
-import { isReserved, reservedId, resolveId } from '../../state/ownership.ts'
+} from '../../state/resources/models.ts'
+import { resourceKey, resourceTarget, trashRefs } from '../../state/core/references.ts'
+import { isReserved, reservedId, resolveId } from '../../state/resources/ownership.ts'
 import type { State, TrashRow } from '../../state/state.ts'
-import type { Rules, Transaction } from '../../state/transaction.ts'
-import { hasOutputs } from '../../state/rules/outputs.ts'
-import { replayOf } from '../../state/rules/idempotency.ts'
-import { put, putBack, remove } from '../../state/rules/resources.ts'
-import { recheckAccess } from '../../state/rules/sharing.ts'
-import { checkAddedStorage, checkTeamStorage, discount, nominalParts } from '../../state/rules/storage.ts'
-import { trashEntryOf } from '../../state/resource-content.ts'
-import { dependantsOfResource } from '../../state/dependants.ts'
-import { batchesAfter, trackingOf } from '../../state/rules/tracking.ts'
-import { checkNoDependants, settleDependants } from '../../state/rules/dependants.ts'
-import { putInTrash, takeFromTrash, withCurrentHolders } from '../../state/rules/trash.ts'
+import type { Rules, Transaction } from '../../state/core/transaction.ts'
+import { hasOutputs } from '../../state/tasks/outputs.ts'
+import { replayOf } from '../../state/core/idempotency.ts'
+import { put, putBack, remove } from '../../state/resources/rules.ts'
+import { recheckAccess } from '../../state/workloads/sharing.ts'
+import { checkAddedStorage, checkTeamStorage, discount, nominalParts } from '../../state/storage/storage.ts'
+import { trashEntryOf } from '../../state/storage/resource-content.ts'
+import { dependantsOfResource } from '../../state/deletion/dependants.ts'
+import { batchesAfter, trackingOf } from '../../state/tracking/rules.ts'
+import { checkNoDependants, settleDependants } from '../../state/deletion/dependant-rules.ts'
+import { putInTrash, takeFromTrash, withCurrentHolders } from '../../state/deletion/trash.ts'
 
 export const modelRules: Rules<ModelCommand> = {
   'model.register': register,

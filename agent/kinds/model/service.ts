@@ -36,15 +36,15 @@ import {
   listTree,
   type TreeQuery,
 } from '../../api/tree-files.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import {
   checkModelLocation,
   type ModelRow,
   type VersionContent,
   versionView,
   withModelPaths,
-} from '../../state/models.ts'
-import { resourceTarget } from '../../state/references.ts'
+} from '../../state/resources/models.ts'
+import { resourceTarget } from '../../state/core/references.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
 import { downloadFromHost } from './host-path.ts'

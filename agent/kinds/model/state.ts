@@ -1,5 +1,5 @@
 import { formatBytes, jsonBytes, limits, ProblemError } from '../../../contract/index.ts'
-import { endpointsServing } from '../../state/endpoints.ts'
+import { endpointsServing } from '../../state/resources/endpoints.ts'
 import {
   mayReadModel,
   type ModelRow,
@@ -8,12 +8,12 @@ import {
   selectVersion,
   type StoredVersion,
   versionView,
-} from '../../state/models.ts'
-import { resourceKey, workloadRefs } from '../../state/references.ts'
+} from '../../state/resources/models.ts'
+import { resourceKey, workloadRefs } from '../../state/core/references.ts'
 import type { ResourceRow } from '../../state/state.ts'
-import type { Transaction } from '../../state/transaction.ts'
-import type { KindTable } from '../../state/kind-table.ts'
-import { withCurrentHolders } from '../../state/rules/trash.ts'
+import type { Transaction } from '../../state/core/transaction.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
+import { withCurrentHolders } from '../../state/deletion/trash.ts'
 
 export const modelTable: KindTable<'model'> = {
   deletion: 'trash',

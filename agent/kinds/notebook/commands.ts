@@ -1,7 +1,7 @@
 import type { WorkloadSpec } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { MergeReport } from '../../../contract/notebooks/workspace.ts'
-import type { SessionDefaults } from '../../state/rows/volumes.ts'
+import type { SessionDefaults } from '../../state/volumes/rows.ts'
 
 /** The attempt of a session that sends a command. */
 export interface Sender {

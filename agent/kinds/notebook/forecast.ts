@@ -5,7 +5,7 @@ import { parseUntrustedJson } from '../../../contract/api/untrusted-json.ts'
 import { excludedPath } from '../../../contract/notebooks/workspace.ts'
 import { decodeName, encodeName, parentOf } from '../../../contract/trees/path.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import type { VolumeRow } from '../../state/volumes.ts'
+import type { VolumeRow } from '../../state/volumes/queries.ts'
 import { type CodeFiles, codeSearches, openCode } from '../environment/code-files.ts'
 import type { SessionRow, WorkspaceNote } from './state.ts'
 

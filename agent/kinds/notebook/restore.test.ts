@@ -10,7 +10,7 @@ import { needs } from '../../../test/setup/needs.ts'
 import type { RunIn } from '../../api/shells/sessions.ts'
 import { World } from '../../api/testing/world.ts'
 import { createServices } from '../../compose/services.ts'
-import { type VolumeRow, volumeOf } from '../../state/volumes.ts'
+import { type VolumeRow, volumeOf } from '../../state/volumes/queries.ts'
 import { saveTree } from '../../store/trees/save.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }

@@ -12,9 +12,9 @@ import { tooLarge } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { Download } from '../../api/tree-files.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { ResourceRow } from '../../state/state.ts'
-import { checkNotByAlias } from '../../state/ownership.ts'
+import { checkNotByAlias } from '../../state/resources/ownership.ts'
 
 /** Reads and writes notebooks. Their content is never parsed here, because a large one would stall the agent. */
 export class NotebookService extends ResourceService<'notebook'> {

@@ -5,7 +5,7 @@ import { editorOf } from '../../../contract/notebooks/editors.ts'
 import type { Session, SessionInput } from '../../../contract/notebooks/session.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { State, TaskRow } from '../../state/state.ts'
-import { sharingOf } from '../../state/visibility.ts'
+import { sharingOf } from '../../state/resources/visibility.ts'
 import { authorize, authorizeOwn, checkGuest, mayRead, workloadTarget } from '../../api/access/authorize.ts'
 import type { AuditService } from '../../api/cluster/audit.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
@@ -23,7 +23,7 @@ import {
   warningsOf,
   workspaceVolumeOf,
 } from './state.ts'
-import { resolveId } from '../../state/ownership.ts'
+import { resolveId } from '../../state/resources/ownership.ts'
 import { noteView } from '../../api/views.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */

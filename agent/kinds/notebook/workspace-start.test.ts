@@ -6,9 +6,9 @@ import { SessionInput } from '../../../contract/notebooks/session.ts'
 import { excludedPath, projectRecordPath } from '../../../contract/notebooks/workspace.ts'
 import { World } from '../../api/testing/world.ts'
 import { createServices, type Services } from '../../compose/services.ts'
-import { resourceRefs } from '../../state/references.ts'
+import { resourceRefs } from '../../state/core/references.ts'
 import type { WorkloadRow } from '../../state/state.ts'
-import { volumeOf } from '../../state/volumes.ts'
+import { volumeOf } from '../../state/volumes/queries.ts'
 import { isSameProject } from './same-project.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }

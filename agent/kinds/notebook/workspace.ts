@@ -2,14 +2,14 @@ import type { Readable } from 'node:stream'
 import { type Actor, limits, ProblemError } from '../../../contract/index.ts'
 import type { WorkspaceFile } from '../../../contract/kinds/notebook.ts'
 import { contentOf } from './service.ts'
-import { userActorOf } from '../../state/user-ids.ts'
+import { userActorOf } from '../../state/users/user-ids.ts'
 import { authorizeOwn } from '../../api/access/authorize.ts'
 import { type BlobService, limited } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import type { Download } from '../../api/tree-files.ts'
 import { notebooksIn, type SessionRow, warningsOf, workspaceVolumeOf } from './state.ts'
 import { displacementKinds, type MergeReport } from '../../../contract/notebooks/workspace.ts'
-import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
 
 /** Nodes of version 0.4 have no text for the newer kinds, so those are left to the session's log. */
 function forOlderNodes(notes: MergeReport['notes']): MergeReport['notes'] {

@@ -1,8 +1,8 @@
 import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import type { Controller } from '../../controllers/controller.ts'
 import { forKind } from '../../controllers/for-kind.ts'
-import { resourceOf } from '../../state/references.ts'
-import { statusOf } from '../../state/rules/notify.ts'
+import { resourceOf } from '../../state/core/references.ts'
+import { statusOf } from '../../state/settings/notify.ts'
 import type { NotificationService } from './service.ts'
 
 /** Delivers queued notices in order. A notice is sent again if the leader fails before it has recorded the delivery. */

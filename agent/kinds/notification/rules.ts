@@ -1,10 +1,10 @@
 import { notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import { resourceOf } from '../../state/references.ts'
-import { checkKey } from '../../state/rules/cluster-key.ts'
-import { sendAlert, statusOf, update } from '../../state/rules/notify.ts'
+import { resourceOf } from '../../state/core/references.ts'
+import { checkKey } from '../../state/nodes/cluster-key.ts'
+import { sendAlert, statusOf, update } from '../../state/settings/notify.ts'
 import { theCluster } from '../../state/state.ts'
-import type { Rules, Transaction } from '../../state/transaction.ts'
+import type { Rules, Transaction } from '../../state/core/transaction.ts'
 import type { NotificationCommand } from './commands.ts'
 
 export const notificationRules: Rules<NotificationCommand> = {

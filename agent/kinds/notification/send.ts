@@ -4,8 +4,8 @@ import { ProblemError } from '../../../contract/index.ts'
 import { notificationLimits, type NotificationSettings } from '../../../contract/kinds/notification.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import { guarded } from '../../net/link-local-guard.ts'
-import type { Notice } from '../../state/rows/notifications.ts'
-import { emailErrors } from '../../state/rules/notify.ts'
+import type { Notice } from '../../state/settings/rows.ts'
+import { emailErrors } from '../../state/settings/notify.ts'
 import { chatServiceOf, refusalOf } from './chat-services.ts'
 
 const { timeoutMs } = notificationLimits

@@ -1,11 +1,11 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import type { NotificationStatus } from '../../state/rows/notifications.ts'
-import { notificationsOf, statusOf } from '../../state/rules/notify.ts'
-import type { KindTable } from '../../state/kind-table.ts'
+import type { NotificationStatus } from '../../state/settings/rows.ts'
+import { notificationsOf, statusOf } from '../../state/settings/notify.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
 import { type State, theCluster } from '../../state/state.ts'
-import { sendOpenWarnings } from '../../state/rules/warnings.ts'
+import { sendOpenWarnings } from '../../state/nodes/warnings.ts'
 
 export const notificationTable: KindTable<'notification'> = {
   deletion: 'credential',

@@ -1,9 +1,9 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { allProjects, type ProjectRow, titleOf } from '../../state/projects.ts'
-import type { KindTable } from '../../state/kind-table.ts'
-import { mayHaveNewRuns } from '../../state/rules/tracking.ts'
+import { allProjects, type ProjectRow, titleOf } from '../../state/tracking/projects.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
+import { mayHaveNewRuns } from '../../state/tracking/rules.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
-import { isNamedBy } from '../../state/ownership.ts'
+import { isNamedBy } from '../../state/resources/ownership.ts'
 
 export const projectTable: KindTable<'project'> = {
   deletion: 'trash',

@@ -1,6 +1,6 @@
 import { scheduleLimits } from '../../../contract/kinds/schedule.ts'
-import { resourceOf } from '../../state/references.ts'
-import type { Rules, Transaction } from '../../state/transaction.ts'
+import { resourceOf } from '../../state/core/references.ts'
+import type { Rules, Transaction } from '../../state/core/transaction.ts'
 import type { ScheduleCommand } from './commands.ts'
 import { statusOf, update } from './state.ts'
 

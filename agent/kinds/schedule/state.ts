@@ -1,10 +1,10 @@
 import { uploadsIn } from '../../../contract/flows/document.ts'
 import type { ScheduledRun } from '../../../contract/kinds/schedule.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { resourceKey } from '../../state/references.ts'
+import { resourceKey } from '../../state/core/references.ts'
 import type { ResourceRow } from '../../state/state.ts'
-import type { Transaction } from '../../state/transaction.ts'
-import type { KindTable } from '../../state/kind-table.ts'
+import type { Transaction } from '../../state/core/transaction.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
 import type { JobScriptDefault } from '../../../contract/job-script/stored.ts'
 
 export interface ScheduleStatus extends JobScriptDefault {

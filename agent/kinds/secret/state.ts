@@ -1,5 +1,5 @@
 import { mostSecretBytes, ProblemError, type SecretInput } from '../../../contract/index.ts'
-import type { KindTable } from '../../state/kind-table.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
 
 /** The value is sealed in base64. Fields that an update omits stay as they were. */
 export const secretTable: KindTable<'secret'> = {

@@ -4,7 +4,7 @@ import { bearerTokenOf } from '../../api/access/actors.ts'
 import { authorize } from '../../api/access/authorize.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { targetOf } from '../../api/data/storage-target.ts'
-import { outputsToMove, targetsOf } from '../../state/output-storage.ts'
+import { outputsToMove, targetsOf } from '../../state/storage/output-storage.ts'
 import { theCluster } from '../../state/state.ts'
 
 /** Lets admins choose where the logs and outputs of ended workloads are stored. */

@@ -9,7 +9,7 @@ import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { ResourceService } from '../../api/resources.ts'
 import { connectionOf, hostSource } from '../../sandbox/sources.ts'
-import { credentialsFor, type StorageRow } from '../../state/storages.ts'
+import { credentialsFor, type StorageRow } from '../../state/storage/storages.ts'
 import { namedStorage } from '../../api/data/named-storage.ts'
 
 /** Tests connections to storages, and stores users' credentials for them. */

@@ -1,7 +1,7 @@
 import { invalidField, readMount } from '../../../contract/index.ts'
 import { faultOfServerUrl } from '../../../contract/data/url.ts'
 import { type StorageSpec, storageUrlExamples } from '../../../contract/kinds/storage.ts'
-import type { KindTable } from '../../state/kind-table.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
 
 /** The types to which each optional field applies. */
 const appliesTo = {

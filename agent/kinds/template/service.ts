@@ -12,9 +12,9 @@ import { authorizeOwn, mayKnowResource } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
-import { resourceOf } from '../../state/references.ts'
+import { resourceOf } from '../../state/core/references.ts'
 import type { State } from '../../state/state.ts'
-import { checkNotByAlias } from '../../state/ownership.ts'
+import { checkNotByAlias } from '../../state/resources/ownership.ts'
 import type { JobScriptDefault } from '../../../contract/job-script/stored.ts'
 
 /** A template that can be run. A built-in one has no owner, and may have a directory with its code. */

@@ -4,8 +4,8 @@ import { readValue } from '../../../contract/flows/parameters.ts'
 import { fill } from '../../../contract/flows/placeholders.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { builtinOwner } from '../../../contract/kinds/template.ts'
-import type { KindTable } from '../../state/kind-table.ts'
-import { resourceKey } from '../../state/references.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
+import { resourceKey } from '../../state/core/references.ts'
 
 export const templateTable: KindTable<'template'> = {
   deletion: 'permanent',

@@ -1,5 +1,5 @@
 import type { Message } from '../../../contract/messages/catalog.ts'
-import type { StoredTree } from '../../state/rows/workloads.ts'
+import type { StoredTree } from '../../state/workloads/rows.ts'
 
 /** Fences a node's report. */
 export interface VolumeReport {

@@ -1,6 +1,6 @@
 import type { Controller } from '../../controllers/controller.ts'
-import { mayBeFenced, volumePatienceMs } from '../../state/rules/volume-use.ts'
-import { allVolumes, volumeOf } from '../../state/volumes.ts'
+import { mayBeFenced, volumePatienceMs } from '../../state/volumes/volume-use.ts'
+import { allVolumes, volumeOf } from '../../state/volumes/queries.ts'
 
 /** Fences the volumes of an unreachable node that no lost task fences. The IDs are node IDs. */
 export const volumeController: Controller = {

@@ -19,10 +19,10 @@ import {
   listTree,
   type TreeQuery,
 } from '../../api/tree-files.ts'
-import { resourceTarget } from '../../state/references.ts'
-import { checkVolumes } from '../../state/rules/volume-use.ts'
-import { uidOf } from '../../state/user-ids.ts'
-import { isDirty, volumeName, type VolumeRow } from '../../state/volumes.ts'
+import { resourceTarget } from '../../state/core/references.ts'
+import { checkVolumes } from '../../state/volumes/volume-use.ts'
+import { uidOf } from '../../state/users/user-ids.ts'
+import { isDirty, volumeName, type VolumeRow } from '../../state/volumes/queries.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { StorageCheck } from './storage-check.ts'
 import { checkTeamVolumeName } from './state.ts'

@@ -7,7 +7,7 @@ import {
 } from '../../../contract/kinds/volume.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
-import { resourceKey, workloadRefs } from '../../state/references.ts'
+import { resourceKey, workloadRefs } from '../../state/core/references.ts'
 import { type State, theCluster, type VolumeStatus } from '../../state/state.ts'
 import {
   isDirty,
@@ -16,11 +16,11 @@ import {
   volumeIn,
   type VolumeRow,
   volumeTeam,
-} from '../../state/volumes.ts'
-import type { KindTable } from '../../state/kind-table.ts'
-import { replicaCount } from '../../state/replication.ts'
+} from '../../state/volumes/queries.ts'
+import type { KindTable } from '../../state/core/kind-table.ts'
+import { replicaCount } from '../../state/storage/replication.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
-import { asPlainVolume, workspaceOf } from '../../state/workspaces.ts'
+import { asPlainVolume, workspaceOf } from '../../state/volumes/workspaces.ts'
 
 export const volumeTable: KindTable<'volume'> = {
   deletion: 'trash',

@@ -8,8 +8,8 @@ import { isSystemId } from '../../node/host/mounts/host-account.ts'
 import { PathResolver } from '../../node/host/mounts/resolver.ts'
 import type { PathResult } from '../../node/host/mounts/walker.ts'
 import { SharedVolume } from '../../node/volumes/shared-volume.ts'
-import { whyUnavailable } from '../../state/host-paths.ts'
-import { serversOf } from '../../state/servers.ts'
+import { whyUnavailable } from '../../state/scheduling/host-paths.ts'
+import { serversOf } from '../../state/tasks/servers.ts'
 
 const Trial = z.object({
   directory: z.string().regex(/\/\.check-\w+$/),

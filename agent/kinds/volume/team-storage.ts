@@ -3,11 +3,11 @@ import { ProblemError } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import { PathResolver } from '../../node/host/mounts/resolver.ts'
 import { SharedVolume } from '../../node/volumes/shared-volume.ts'
-import { whyUnavailable } from '../../state/host-paths.ts'
-import { teamStorageOf } from '../../state/rules/storage.ts'
+import { whyUnavailable } from '../../state/scheduling/host-paths.ts'
+import { teamStorageOf } from '../../state/storage/storage.ts'
 import { type State, theCluster, type VolumeGroup, type VolumeStatus } from '../../state/state.ts'
-import { accessTo } from '../../state/team-volumes.ts'
-import { uidOf } from '../../state/user-ids.ts'
+import { accessTo } from '../../state/volumes/team-volumes.ts'
+import { uidOf } from '../../state/users/user-ids.ts'
 
 /** All requests share one resolver, which limits the number of its processes. */
 const paths = new PathResolver()

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { WorkloadRow } from '../../state/state.ts'
-import { emptyState } from '../../state/transaction.ts'
+import { emptyState } from '../../state/core/transaction.ts'
 import { workloadRow } from '../testing/rows.ts'
 import { linkablePaths, mayReachRoot } from './exposure.ts'
 

@@ -1,8 +1,8 @@
 // A task can pass descriptors to another one through a Unix socket. See docs/decisions/0087-linked-files.md.
 import { isWithin } from '../../../contract/cluster/policy.ts'
-import { policyOf } from '../../state/rules/policy.ts'
+import { policyOf } from '../../state/settings/policy.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
-import { uidOf } from '../../state/user-ids.ts'
+import { uidOf } from '../../state/users/user-ids.ts'
 import type { RunnerContext } from './context.ts'
 import type { AttemptRecord, Exposure } from './records.ts'
 

@@ -1,5 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { Command, TaskReport } from '../../state/commands.ts'
 
 interface Waiting {

@@ -2,7 +2,7 @@
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { mirrorKeyOf } from '../../pki/crypto/mirror-key.ts'
-import { environmentSettingsOf } from '../../state/kernels.ts'
+import { environmentSettingsOf } from '../../state/images/kernels.ts'
 import type { State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import type { Launch, Mirrors } from '../attempt/runtime.ts'
 import { isForTasks } from './proxy.ts'

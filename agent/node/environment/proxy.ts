@@ -1,7 +1,7 @@
 // Gives tasks the site's HTTP proxy, and keeps traffic within the cluster away from any proxy.
 import { isLoopback } from '../../net/listen-address.ts'
 import { parseAddress } from '../../net/host-port.ts'
-import { hostnameOf, publicAccessOf } from '../../state/public-access.ts'
+import { hostnameOf, publicAccessOf } from '../../state/settings/public-access.ts'
 import type { State } from '../../state/state.ts'
 import type { Launch } from '../attempt/runtime.ts'
 

@@ -1,9 +1,9 @@
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { allowsInfiniband, infinibandDirectory } from '../../../contract/cluster/policy.ts'
-import { policyOf } from '../../state/rules/policy.ts'
+import { policyOf } from '../../state/settings/policy.ts'
 import type { State } from '../../state/state.ts'
-import { teamsOf } from '../../state/user-ids.ts'
+import { teamsOf } from '../../state/users/user-ids.ts'
 
 /** Returns the node's RDMA devices, if the container policy allows them to this user. */
 export async function infinibandDevices(state: State, owner: string): Promise<string[]> {

@@ -1,10 +1,10 @@
 // Labels stay with an image under every name and ID, and also mark the intermediate images of a build.
 import { message } from '../../../contract/messages/cluster.ts'
 import { StartFailure } from '../attempt/runtime.ts'
-import { isAdminOrAmong } from '../../state/image-builds.ts'
+import { isAdminOrAmong } from '../../state/images/image-builds.ts'
 import { type State, theCluster } from '../../state/state.ts'
 import { labels as taskLabels } from '../runtimes/docker/spec.ts'
-import { imageToRun } from '../../state/images.ts'
+import { imageToRun } from '../../state/images/queries.ts'
 
 export type Labels = Readonly<Record<string, string>> | null | undefined
 

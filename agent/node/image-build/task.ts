@@ -6,10 +6,10 @@ import { getCACertificates } from 'node:tls'
 import { sandboxImage } from '../../../contract/data/sql.ts'
 import { sandboxBinds } from '../runtimes/docker/sandbox.ts'
 import type { Launch } from '../attempt/runtime.ts'
-import { isTrustedBase } from '../../state/trusted-images.ts'
+import { isTrustedBase } from '../../state/images/trusted-images.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
-import { stateForOwner } from '../../state/session-jobs.ts'
+import { stateForOwner } from '../../state/users/session-jobs.ts'
 
 const mount = '/run/submarine/build'
 const relay = `until [ -s status ]; do sleep 0.2; done & tail -c +1 -f -s 0.2 --pid $! log & wait; exit "$(cat status)"`

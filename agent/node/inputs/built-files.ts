@@ -1,5 +1,5 @@
 import { message } from '../../../contract/messages/cluster.ts'
-import { kernelTreeOf } from '../../state/kernels.ts'
+import { kernelTreeOf } from '../../state/images/kernels.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { StartFailure } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'

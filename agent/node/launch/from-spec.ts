@@ -7,10 +7,10 @@ import {
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { checkReader } from '../image-build/labels.ts'
-import { digestToRun } from '../../state/image-builds.ts'
+import { digestToRun } from '../../state/images/image-builds.ts'
 import type { State } from '../../state/state.ts'
-import { uidOf, hostUserOf } from '../../state/user-ids.ts'
-import { checkContainer } from '../../state/rules/policy.ts'
+import { uidOf, hostUserOf } from '../../state/users/user-ids.ts'
+import { checkContainer } from '../../state/settings/policy.ts'
 import { type Launch, StartFailure } from '../attempt/runtime.ts'
 import { type Attempt, graceOf } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
@@ -18,7 +18,7 @@ import { specVariables } from '../environment/variables.ts'
 import { mirrorsOf } from '../environment/mirror.ts'
 import { appendNotes } from '../attempt/notes.ts'
 import { clusterHosts } from '../environment/proxy.ts'
-import { stateForOwner } from '../../state/session-jobs.ts'
+import { stateForOwner } from '../../state/users/session-jobs.ts'
 
 /** Pins the image to its digest at submission, if known, so that all tasks and attempts run the same image. */
 function imageOf(state: State, role: RoleSpec | undefined): string | null {

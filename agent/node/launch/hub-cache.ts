@@ -13,8 +13,8 @@ import {
   isForeign,
   isFromHub,
   mayUsePublicName,
-} from '../../state/hub-models.ts'
-import { readableVersion } from '../../state/models.ts'
+} from '../../state/resources/hub-models.ts'
+import { readableVersion } from '../../state/resources/models.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'

@@ -5,7 +5,7 @@ import { type Attempt, beganAt } from '../attempt/attempt.ts'
 import { writeBaseline } from '../attempt/baseline.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { fetchCode } from '../inputs/code.ts'
-import { serversOf } from '../../state/servers.ts'
+import { serversOf } from '../../state/tasks/servers.ts'
 
 /** The helper has the rest of a longer log. */
 const maxCopiedBytes = 64 * 1024 ** 2

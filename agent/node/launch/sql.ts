@@ -1,6 +1,6 @@
 import { sandboxImage, type SqlJob } from '../../../contract/data/sql.ts'
 import { datasetName } from '../../../contract/kinds/dataset.ts'
-import { resourceOf } from '../../state/references.ts'
+import { resourceOf } from '../../state/core/references.ts'
 import { sandboxBinds, sandboxCommand } from '../runtimes/docker/sandbox.ts'
 import type { Launch } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Message } from '../../../contract/messages/catalog.ts'
-import { unhealthyCode } from '../../state/rules/node-health.ts'
+import { unhealthyCode } from '../../state/nodes/node-health.ts'
 import { isDiskFull } from '../../store/space.ts'
 import type { Health } from '../attempt/context.ts'
 import { StartFailure } from '../attempt/runtime.ts'

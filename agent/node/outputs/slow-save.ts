@@ -1,7 +1,7 @@
 // The work beside a save that is not over at once. See docs/decisions/0085-saving.md.
 import { stat } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import { addsToBacklog } from '../../state/rules/saving.ts'
+import { addsToBacklog } from '../../state/tasks/saving.ts'
 import { spareFloors } from '../../store/space.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'

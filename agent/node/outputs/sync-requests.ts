@@ -1,4 +1,4 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { discard, unlessAborted } from '../../store/peer-io.ts'
 import type { SyncRequests } from '../attempt/context.ts'

@@ -1,9 +1,9 @@
 import { Map as Rows } from 'immutable'
 import { isFinal, isLegal, ProblemError } from '../../../contract/index.ts'
-import type { Cluster, ClusterStatus } from '../../cluster/cluster.ts'
+import type { Cluster, ClusterStatus } from '../../cluster-interface/cluster.ts'
 import type { Applied, Command, ResultOf, TaskReport } from '../../state/commands.ts'
 import type { WorkloadRow, State, TaskRow } from '../../state/state.ts'
-import { emptyState } from '../../state/transaction.ts'
+import { emptyState } from '../../state/core/transaction.ts'
 import { workloadRow, taskRow } from './rows.ts'
 
 type Listener = (applied: Applied) => void

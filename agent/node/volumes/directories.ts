@@ -1,6 +1,6 @@
 import { lstat, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { volumeKey, type VolumeRow } from '../../state/volumes.ts'
+import { volumeKey, type VolumeRow } from '../../state/volumes/queries.ts'
 import { Lane } from '../../store/disk.ts'
 import { ask } from '../host/tool.ts'
 import { giveTo } from '../host/ownership.ts'

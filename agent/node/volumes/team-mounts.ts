@@ -2,8 +2,8 @@
 import type { VolumeUse } from '../../../contract/kinds/volume.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
-import { whyNotMountable } from '../../state/team-volumes.ts'
-import { type VolumeRow, volumeTeam } from '../../state/volumes.ts'
+import { whyNotMountable } from '../../state/volumes/team-volumes.ts'
+import { type VolumeRow, volumeTeam } from '../../state/volumes/queries.ts'
 import { type Launch, StartFailure } from '../attempt/runtime.ts'
 import { mountAs } from '../host/mounts/mapped-mount.ts'
 

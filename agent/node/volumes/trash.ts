@@ -1,9 +1,9 @@
 import pLimit from 'p-limit'
 import type { Logger } from 'pino'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { theCluster } from '../../state/state.ts'
-import { uidOf } from '../../state/user-ids.ts'
-import { ownerOfTrash } from '../../state/volumes.ts'
+import { uidOf } from '../../state/users/user-ids.ts'
+import { ownerOfTrash } from '../../state/volumes/queries.ts'
 import type { PathResolver } from '../host/mounts/resolver.ts'
 import { SharedVolume } from './shared-volume.ts'
 

@@ -8,7 +8,7 @@ import type { Found } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { portTaken } from '../launch/server.ts'
-import { endpointOf, revisionOf } from '../../state/endpoints.ts'
+import { endpointOf, revisionOf } from '../../state/resources/endpoints.ts'
 import { askContext } from './server-context.ts'
 import { Loading } from './loading.ts'
 

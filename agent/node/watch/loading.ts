@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { message } from '../../../contract/messages/cluster.ts'
-import { loadingCode } from '../../state/rules/readiness.ts'
+import { loadingCode } from '../../state/tasks/readiness.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import type { Found } from '../attempt/runtime.ts'

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { setInterval as every } from 'node:timers/promises'
-import { parsePathKey, pathKeysOf, storageKey } from '../../state/host-paths.ts'
+import { parsePathKey, pathKeysOf, storageKey } from '../../state/scheduling/host-paths.ts'
 import { period } from '../../time/time-scale.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'

@@ -1,10 +1,10 @@
 import { type AuditRecord, workloadKinds } from '../../../contract/index.ts'
 import { isKindName } from '../../../contract/kinds/index.ts'
 import type { Command } from '../commands.ts'
-import type { ResourceCommand } from '../commands/resources.ts'
-import { resourceKey } from '../references.ts'
+import type { ResourceCommand } from '../resources/commands.ts'
+import { resourceKey } from '../core/references.ts'
 import type { State, TableName } from '../state.ts'
-import { tableNames } from '../transaction.ts'
+import { tableNames } from '../core/transaction.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 

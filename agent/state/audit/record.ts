@@ -3,7 +3,7 @@ import { actorName, auditOrigin, type StoredAuditRecord, auditText } from '../..
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Entry, Outcome } from '../commands.ts'
 import type { State } from '../state.ts'
-import type { Transaction } from '../transaction.ts'
+import type { Transaction } from '../core/transaction.ts'
 import { actionOf, objectOf, rowOf } from './object.ts'
 
 type Result = ReturnType<Transaction['end']> & { readonly outcome: Outcome }

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { type Problem, ProblemError } from '../../../contract/index.ts'
-import type { PeerHandler } from '../../cluster/cluster.ts'
+import type { PeerHandler } from '../../cluster-interface/cluster.ts'
 import { type LocalBlobs, smallBlobBytes } from './local-blobs.ts'
 import type { Blobs, TransferOptions } from '../store.ts'
 import { priorityOf, type Transfers } from './transfer/transfers.ts'

@@ -22,7 +22,7 @@ import {
   isAlone,
   unlessAborted,
 } from '../peer-io.ts'
-import { isStorageHolder } from '../../state/output-storage.ts'
+import { isStorageHolder } from '../../state/storage/output-storage.ts'
 import type { OutputStorage } from '../output-storage.ts'
 import type { ExpectedConnections } from '../../net/expected-connections.ts'
 import type { Rest } from './download.ts'

@@ -1,7 +1,7 @@
 // A node without its store directory stays out of the cluster, and only tells the other nodes why.
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Peers } from '../../cluster/cluster.ts'
+import type { Peers } from '../../cluster-interface/cluster.ts'
 import { discard } from '../peer-io.ts'
 
 const route = '/missing-store'

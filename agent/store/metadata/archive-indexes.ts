@@ -2,14 +2,14 @@
 import { crc32 } from 'node:zlib'
 import type { DataAmount } from '../../../contract/cluster/data.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
-import { gpuDaysOf } from '../../state/gpu-allocations.ts'
-import { isStorageHolder } from '../../state/output-storage.ts'
-import { itemsOfTask, type StoredItem } from '../../state/replicated-content.ts'
-import { needsReplicas } from '../../state/replication.ts'
+import { gpuDaysOf } from '../../state/quotas/gpu-allocations.ts'
+import { isStorageHolder } from '../../state/storage/output-storage.ts'
+import { itemsOfTask, type StoredItem } from '../../state/storage/replicated-content.ts'
+import { needsReplicas } from '../../state/storage/replication.ts'
 import type { Archived } from '../../state/state.ts'
 import { searchTextOf } from '../../../contract/workload/experiment-search.ts'
 import { labelsOf } from './archive-search.ts'
-import { sharingOf } from '../../state/visibility.ts'
+import { sharingOf } from '../../state/resources/visibility.ts'
 
 export interface IndexDefinition {
   keys(record: Archived): readonly string[]

@@ -3,7 +3,7 @@ import type { Level } from 'level'
 import { wordsOf } from '../../../contract/grammar/word-search.ts'
 import type { Actor } from '../../../contract/index.ts'
 import type { WorkloadRow } from '../../state/state.ts'
-import { sharingOf } from '../../state/visibility.ts'
+import { sharingOf } from '../../state/resources/visibility.ts'
 
 /** Lets a read skip records. It may still yield others, so the caller must check each one, and the access to it. */
 export interface ArchiveFilter {

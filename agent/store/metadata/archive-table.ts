@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Level } from 'level'
 import type { Archived, WorkloadRow } from '../../state/state.ts'
-import type { ArchiveChange } from '../../state/transaction.ts'
+import type { ArchiveChange } from '../../state/core/transaction.ts'
 import { safe } from './audit-table.ts'
 import { decode, encode, keyOnly } from './record-checksum.ts'
-import { borrowedHolders } from '../../state/output-storage.ts'
-import { datasetsOf } from '../../state/datasets.ts'
+import { borrowedHolders } from '../../state/storage/output-storage.ts'
+import { datasetsOf } from '../../state/scheduling/datasets.ts'
 
 export type { ArchiveChange }
 

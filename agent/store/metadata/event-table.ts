@@ -1,6 +1,6 @@
 import type { Level } from 'level'
 import { decode, encode, keyOnly } from './record-checksum.ts'
-import { daysIn, type Period } from '../../state/gpu-allocations.ts'
+import { daysIn, type Period } from '../../state/quotas/gpu-allocations.ts'
 import type { EventRow, GpuAllocation } from '../../state/state.ts'
 
 /** An event and the workload that it belongs to, if any. */

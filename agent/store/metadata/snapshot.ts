@@ -1,6 +1,6 @@
 import { Map as ImmutableMap } from 'immutable'
 import type { Archived, BlobRow, State, TableName } from '../../state/state.ts'
-import { emptyState, tableNames } from '../../state/transaction.ts'
+import { emptyState, tableNames } from '../../state/core/transaction.ts'
 import type { StoredAuditRecord } from '../../../contract/index.ts'
 import type { StoredEvent } from './event-table.ts'
 

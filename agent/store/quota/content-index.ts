@@ -1,12 +1,17 @@
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { Applied } from '../../state/commands.ts'
-import { projectByNumber } from '../../state/projects.ts'
-import { trashRefs } from '../../state/references.ts'
-import { itemsOfTask, liveItems, type StoredItem, treesOfResource } from '../../state/replicated-content.ts'
+import { projectByNumber } from '../../state/tracking/projects.ts'
+import { trashRefs } from '../../state/core/references.ts'
+import {
+  itemsOfTask,
+  liveItems,
+  type StoredItem,
+  treesOfResource,
+} from '../../state/storage/replicated-content.ts'
 import type { Archived, State } from '../../state/state.ts'
-import { quotaBytesOf, unsavedOf } from '../../state/unsaved.ts'
-import { payingTeam, unsyncedBytesOf } from '../../state/volumes.ts'
+import { quotaBytesOf, unsavedOf } from '../../state/tasks/unsaved.ts'
+import { payingTeam, unsyncedBytesOf } from '../../state/volumes/queries.ts'
 import type { RunContent } from '../../tracking/sqlite/content.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { Lane } from '../disk.ts'
@@ -14,7 +19,7 @@ import type { Blobs } from '../store.ts'
 import { BlobLists, forEachInSlices } from './blob-lists.ts'
 import { type Holding, holdingsOf, unshared } from './holdings.ts'
 import { type UploadUse, uploadsOfWorkload } from './released-uploads.ts'
-import { recentOrLargeUploads } from '../../state/uploads.ts'
+import { recentOrLargeUploads } from '../../state/storage/uploads.ts'
 
 export interface ContentSources {
   readonly cluster: Cluster

@@ -1,10 +1,10 @@
 // Describes stored data by who pays for it. See docs/decisions/0095-content-counts-once.md.
-import { imagePayersOf } from '../../state/image-storage.ts'
-import { blobsOf, hexOf } from '../../state/images.ts'
-import { isOfTeamVolume, type StoredItem } from '../../state/replicated-content.ts'
+import { imagePayersOf } from '../../state/images/image-storage.ts'
+import { blobsOf, hexOf } from '../../state/images/queries.ts'
+import { isOfTeamVolume, type StoredItem } from '../../state/storage/replicated-content.ts'
 import type { State } from '../../state/state.ts'
-import { payersOf } from '../../state/storage-totals.ts'
-import { chargedBytes, volumeOf } from '../../state/volumes.ts'
+import { payersOf } from '../../state/storage/storage-totals.ts'
+import { chargedBytes, volumeOf } from '../../state/volumes/queries.ts'
 
 /** One user's claim on a stored item. An upload or an image has one for each user who pays for it. */
 export interface Holding extends Pick<StoredItem, 'source' | 'id' | 'sha256' | 'form' | 'bytes' | 'holders'> {

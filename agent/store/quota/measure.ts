@@ -1,8 +1,8 @@
 // Measures what the running totals of the rules cannot know: shared content, and the size of the trash.
 import { isDeepStrictEqual } from 'node:util'
 import { system } from '../../state/commands.ts'
-import { trashRefs } from '../../state/references.ts'
-import { nominalParts, noStorage } from '../../state/rules/storage.ts'
+import { trashRefs } from '../../state/core/references.ts'
+import { nominalParts, noStorage } from '../../state/storage/storage.ts'
 import type { StorageParts, StoredTree } from '../../state/state.ts'
 import { unlessAborted } from '../peer-io.ts'
 import { DistinctBytes, forEachInSlices } from './blob-lists.ts'

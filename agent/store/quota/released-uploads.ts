@@ -1,8 +1,8 @@
-import type { Cluster } from '../../cluster/cluster.ts'
-import { modelsOwnedBy, treesOfModel } from '../../state/models.ts'
-import { resourceRefs, trashRefs, workloadRefs } from '../../state/references.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { modelsOwnedBy, treesOfModel } from '../../state/resources/models.ts'
+import { resourceRefs, trashRefs, workloadRefs } from '../../state/core/references.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
-import { payersOf } from '../../state/storage-totals.ts'
+import { payersOf } from '../../state/storage/storage-totals.ts'
 import { forEachInSlices } from './blob-lists.ts'
 
 /** A reference to an upload by a workload, a resource, a model version or an entry of the trash. */

@@ -7,7 +7,7 @@ import { StreamReader } from './stream-reader.ts'
 import { StreamWriter, type StreamTiming } from './stream-writer.ts'
 import { type LocalStreams, streamName } from './local-streams.ts'
 import type { StreamKey, StreamRead, StreamRecord, Streams } from '../store.ts'
-import { isStorageHolder } from '../../state/output-storage.ts'
+import { isStorageHolder } from '../../state/storage/output-storage.ts'
 import type { OutputStorage } from '../output-storage.ts'
 
 export interface ReplicatedStreamsOptions extends Group {

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../../contract/index.ts'
-import type { PeerHandler } from '../../cluster/cluster.ts'
+import type { PeerHandler } from '../../cluster-interface/cluster.ts'
 import { newline } from '../disk.ts'
 import { streamOf } from '../peer-io.ts'
 import type { Placed, StreamFile } from './stream-file.ts'

@@ -4,7 +4,13 @@ import type { AddressInfo, Server, Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../../contract/index.ts'
-import type { NodeLiveness, PeerHandler, PeerRequest, PeerResponse, Peers } from '../../cluster/cluster.ts'
+import type {
+  NodeLiveness,
+  PeerHandler,
+  PeerRequest,
+  PeerResponse,
+  Peers,
+} from '../../cluster-interface/cluster.ts'
 import { problemIn } from '../../peers/peers.ts'
 import { ExpectedConnections } from '../../net/expected-connections.ts'
 

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { Applied } from '../../state/commands.ts'
 import type { Archived, State } from '../../state/state.ts'
 import { forEachInSlices, keyOf } from '../quota/blob-lists.ts'

@@ -1,15 +1,15 @@
 import type { DiskGroup, DiskShare, DiskUsage } from '../../../contract/cluster/storage.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { retainedProject, trashedProject } from '../../state/projects.ts'
-import { isOfTeamVolume, type StoredItem } from '../../state/replicated-content.ts'
-import { teamStorageOf } from '../../state/rules/storage.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { retainedProject, trashedProject } from '../../state/tracking/projects.ts'
+import { isOfTeamVolume, type StoredItem } from '../../state/storage/replicated-content.ts'
+import { teamStorageOf } from '../../state/storage/storage.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { holdersOfKey } from '../metadata/archive-indexes.ts'
 import { unarchivedItems } from './inventory.ts'
 import { DistinctBytes, forEachInSlices } from '../quota/blob-lists.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
 import { ContentIndex, type ContentSources } from '../quota/content-index.ts'
-import { serversOf } from '../../state/servers.ts'
+import { serversOf } from '../../state/tasks/servers.ts'
 
 export interface DataSources {
   readonly cluster: Cluster

@@ -1,9 +1,9 @@
 // Enumerates all stored data: that of the live state, of the archive and of the run database.
 import { setImmediate } from 'node:timers/promises'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { retainedProject } from '../../state/projects.ts'
-import { liveItems, type StoredItem } from '../../state/replicated-content.ts'
-import { needsReplicas } from '../../state/replication.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { retainedProject } from '../../state/tracking/projects.ts'
+import { liveItems, type StoredItem } from '../../state/storage/replicated-content.ts'
+import { needsReplicas } from '../../state/storage/replication.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { digestKey, holdersKey, itemsOfRecord } from '../metadata/archive-indexes.ts'
 import type { Blobs } from '../store.ts'

@@ -1,6 +1,6 @@
 import { failedWith } from '../../../contract/index.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { isSurplusOn } from '../../state/replication.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { isSurplusOn } from '../../state/storage/replication.ts'
 import type { Archived, TaskRow } from '../../state/state.ts'
 import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
 import { itemsOfRecord } from '../metadata/archive-indexes.ts'

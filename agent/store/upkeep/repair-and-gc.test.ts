@@ -5,7 +5,7 @@ import { Readable } from 'node:stream'
 import { Map as ImmutableMap } from 'immutable'
 import { pino } from 'pino'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { Applied } from '../../state/commands.ts'
 import type {
   Archived,
@@ -19,7 +19,7 @@ import type {
   State,
   TaskRow,
 } from '../../state/state.ts'
-import { emptyState } from '../../state/transaction.ts'
+import { emptyState } from '../../state/core/transaction.ts'
 import { archiveDouble } from '../../api/testing/cluster-double.ts'
 import { RepairAndGc } from './repair-and-gc.ts'
 import { grace } from './repair-plan.ts'

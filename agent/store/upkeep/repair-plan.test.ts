@@ -1,8 +1,8 @@
 import { Map as ImmutableMap } from 'immutable'
 import { describe, expect, test } from 'vitest'
-import { liveItems } from '../../state/replicated-content.ts'
+import { liveItems } from '../../state/storage/replicated-content.ts'
 import type { NodeRow, State, TaskRow } from '../../state/state.ts'
-import { emptyState } from '../../state/transaction.ts'
+import { emptyState } from '../../state/core/transaction.ts'
 import { grace, isUselessStream, manifestsOf, mayBeSwept } from './repair-plan.ts'
 
 const storedOn = (...holders: string[]) => ({ files: 1, bytes: 1, sha256: 'd1', holders })

@@ -1,11 +1,11 @@
 import { isFinal } from '../../../contract/index.ts'
-import { liveItems, type StoredItem } from '../../state/replicated-content.ts'
+import { liveItems, type StoredItem } from '../../state/storage/replicated-content.ts'
 import type { State, StoredOutput, TaskRow } from '../../state/state.ts'
 import type { HeldBlob } from '../blobs/local-blobs.ts'
 import type { StreamKey } from '../store.ts'
 import type { HeldStream } from '../streams/local-streams.ts'
-import { isOnStorage } from '../../state/output-storage.ts'
-import { isSurplusOn, replicaCount } from '../../state/replication.ts'
+import { isOnStorage } from '../../state/storage/output-storage.ts'
+import { isSurplusOn, replicaCount } from '../../state/storage/replication.ts'
 
 const hour = 60 * 60_000
 

@@ -1,8 +1,8 @@
 import { DataCategory } from '../../../contract/cluster/data.ts'
-import type { StoredItem } from '../../state/replicated-content.ts'
-import { intactHolders, needsReplicas, targetReplicas } from '../../state/replication.ts'
+import type { StoredItem } from '../../state/storage/replicated-content.ts'
+import { intactHolders, needsReplicas, targetReplicas } from '../../state/storage/replication.ts'
 import type { State } from '../../state/state.ts'
-import { uploadsByHolders } from '../../state/storage-totals.ts'
+import { uploadsByHolders } from '../../state/storage/storage-totals.ts'
 import { holdersOfKey } from '../metadata/archive-indexes.ts'
 import {
   archivedByDigest,

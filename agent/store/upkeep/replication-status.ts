@@ -1,10 +1,10 @@
 import pLimit from 'p-limit'
 import type { DataAmount, Replication } from '../../../contract/cluster/data.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { replicatedContent, type StoredItem } from '../../state/replicated-content.ts'
-import { intactHolders, needsReplicas, targetReplicas } from '../../state/replication.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { replicatedContent, type StoredItem } from '../../state/storage/replicated-content.ts'
+import { intactHolders, needsReplicas, targetReplicas } from '../../state/storage/replication.ts'
 import type { NodeRow, State } from '../../state/state.ts'
-import { uploadsByHolders } from '../../state/storage-totals.ts'
+import { uploadsByHolders } from '../../state/storage/storage-totals.ts'
 import { holdersOfKey } from '../metadata/archive-indexes.ts'
 import {
   archivedByDigest,

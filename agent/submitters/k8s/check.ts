@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import type { Finding, Helper } from '../interface.ts'
+import type { Finding, Helper } from '../../../contract/submitter.ts'
 import { type Api, ApiError, groupOf, ignore } from './api.ts'
 import { installedResources, trainingJob, trainingKinds, type TrainingResource } from './kubeflow.ts'
 import { helperPod, keys, ownedBy, type Settings } from './objects.ts'

@@ -1,5 +1,5 @@
 // Runs jobs on Kubernetes. A job's Service owns its other objects, so an interrupted call leaves nothing unlisted.
-import type { Connection, Job, Submitter } from '../interface.ts'
+import type { Connection, Job, Submitter } from '../../../contract/submitter.ts'
 import { Api, ApiError, ignore, type Stored } from './api.ts'
 import { check } from './check.ts'
 import { readKubeconfig } from './kubeconfig.ts'

@@ -1,6 +1,6 @@
 // PyTorchJobs and TFJobs of Kubeflow's training operator. See docs/decisions/0072-kubeflow-operator.md.
 import { isDeepStrictEqual } from 'node:util'
-import type { Job, JobRole } from '../interface.ts'
+import type { Job, JobRole } from '../../../contract/submitter.ts'
 import { type Api, ApiError, ignore, type Stored } from './api.ts'
 import { keys, ownedBy, type Settings, taskTemplate } from './objects.ts'
 

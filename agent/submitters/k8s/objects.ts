@@ -1,6 +1,6 @@
 // The Kubernetes objects of a job.
 import { z } from 'zod'
-import type { Job, JobRole } from '../interface.ts'
+import type { Job, JobRole } from '../../../contract/submitter.ts'
 import type { Stored } from './api.ts'
 
 export const Settings = z.strictObject({

@@ -1,5 +1,5 @@
 // Translates the state of Jobs, PyTorchJobs, TFJobs and pods.
-import type { ReplicaStatus } from '../interface.ts'
+import type { ReplicaStatus } from '../../../contract/submitter.ts'
 import { type Api, ignore, type Pod, type Resources, type Stored, type TrainingJob } from './api.ts'
 import { storedReplicas, type TrainingResource, trainingResources } from './kubeflow.ts'
 import { keys } from './objects.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Finding } from '../interface.ts'
+import type { Finding } from '../../../contract/submitter.ts'
 import { type Jobs, noGpus } from './jobs.ts'
 
 const probeSeconds = 180

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
 import { networkProblem } from '../../external-storage/network.ts'
 import { readJson, send, WebHdfs } from '../../external-storage/webhdfs.ts'
-import type { Connection } from '../interface.ts'
+import type { Connection } from '../../../contract/submitter.ts'
 import type { Settings } from './settings.ts'
 import { negotiate } from './spnego.ts'
 

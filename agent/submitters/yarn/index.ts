@@ -1,5 +1,5 @@
 import pMap from 'p-map'
-import type { Connection, Submitter } from '../interface.ts'
+import type { Connection, Submitter } from '../../../contract/submitter.ts'
 import { check, isRecentProbe } from './check.ts'
 import { Jobs } from './jobs.ts'
 

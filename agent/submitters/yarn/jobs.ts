@@ -1,7 +1,7 @@
 // Runs each job as a YARN service. A job's directory in HDFS is created first and deleted last, so it lists our jobs.
 import { hash } from 'node:crypto'
 import { text } from 'node:stream/consumers'
-import type { Connection, Job, Replica, ReplicaStatus } from '../interface.ts'
+import type { Connection, Job, Replica, ReplicaStatus } from '../../../contract/submitter.ts'
 import { Hadoop, HadoopError, ignoreMissing } from './hadoop.ts'
 import {
   component,

@@ -1,5 +1,5 @@
 // The YARN services API: https://hadoop.apache.org/docs/stable/hadoop-yarn/hadoop-yarn-site/yarn-service/YarnServiceAPI.html
-import type { JobRole, ReplicaStatus } from '../interface.ts'
+import type { JobRole, ReplicaStatus } from '../../../contract/submitter.ts'
 import type { Settings } from './settings.ts'
 
 export interface Service {

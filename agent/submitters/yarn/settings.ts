@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { Connection } from '../interface.ts'
+import type { Connection } from '../../../contract/submitter.ts'
 
 const HttpUrl = z.url({ protocol: /^https?$/, error: 'expected an http:// or https:// URL' })
 const Settings = z.strictObject({

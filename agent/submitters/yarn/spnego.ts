@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 import { realmOf } from '../../../contract/index.ts'
 import { kerberosConfig } from '../../node/inputs/secrets/kerberos/config.ts'
 import { getTicket } from '../../node/inputs/secrets/kerberos/kinit.ts'
-import type { Connection } from '../interface.ts'
+import type { Connection } from '../../../contract/submitter.ts'
 
 /** Logs in to a Hadoop server by SPNEGO (RFC 4559) with the host's kinit and curl, and returns its login cookie. */
 export async function negotiate(url: URL, { settings, credentials, kerberos }: Connection): Promise<string> {

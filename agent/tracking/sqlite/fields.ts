@@ -1,7 +1,7 @@
 // Stores the fields of runs, and counts the bytes of runs against their limits.
 import { limits } from '../../../contract/api/limits.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
-import type { Field } from '../../state/rows/tracking.ts'
+import type { Field } from '../../state/tracking/rows.ts'
 import type { Connection } from './connection.ts'
 import type { RunHeader } from './runs.ts'
 

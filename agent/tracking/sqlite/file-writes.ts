@@ -2,7 +2,7 @@
 import { limits } from '../../../contract/api/limits.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
-import type { StoredFile, TrackingWrite } from '../../state/rows/tracking.ts'
+import type { StoredFile, TrackingWrite } from '../../state/tracking/rows.ts'
 import type { Connection } from './connection.ts'
 import { charge, record, sizeOf } from './fields.ts'
 import { fileOf, filesIn } from './files.ts'

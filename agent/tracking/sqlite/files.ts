@@ -1,5 +1,5 @@
 import type { RunFile } from '../../../contract/tracking/run.ts'
-import type { StoredFile } from '../../state/rows/tracking.ts'
+import type { StoredFile } from '../../state/tracking/rows.ts'
 import { intact } from './checksums.ts'
 import type { Connection } from './connection.ts'
 

@@ -6,7 +6,7 @@ import {
   loggers,
   type NewRun,
   type RunLogger,
-} from '../../state/rows/tracking.ts'
+} from '../../state/tracking/rows.ts'
 import type { Connection } from './connection.ts'
 
 export type StoredField = { readonly kind: Field[0]; readonly key: string; readonly value: string }

@@ -1,6 +1,6 @@
 // Media is stored with one row for each key and step. See docs/decisions/0065-media.md.
 import type { Media, MediaEntry, MediaKey, MediaRequest, RunMedia } from '../../../contract/tracking/media.ts'
-import type { EncodedMedia, TrackingWrite } from '../../state/rows/tracking.ts'
+import type { EncodedMedia, TrackingWrite } from '../../state/tracking/rows.ts'
 import { unpackMedia } from '../media.ts'
 import { intact } from './checksums.ts'
 import type { Connection } from './connection.ts'

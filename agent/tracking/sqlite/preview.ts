@@ -1,7 +1,7 @@
 // Without a leader, the spooled writes are applied in a transaction that is never committed, so that every query sees
 // them. These are the tentative writes of Bayou (Terry et al., SOSP 1995).
 import type { ProblemBody } from '../../../contract/api/problem.ts'
-import type { TrackingWrite } from '../../state/rows/tracking.ts'
+import type { TrackingWrite } from '../../state/tracking/rows.ts'
 import type { Connection } from './connection.ts'
 import { applyWrites } from './writes.ts'
 

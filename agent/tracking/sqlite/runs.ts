@@ -1,7 +1,7 @@
 import type { StoredReason } from '../../../contract/api/reason.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { damagedTag, labelsTag, type Run, type MetricSummary } from '../../../contract/tracking/run.ts'
-import type { NewRun } from '../../state/rows/tracking.ts'
+import type { NewRun } from '../../state/tracking/rows.ts'
 import { jsonValue } from '../points.ts'
 import { intact, verifiedRows } from './checksums.ts'
 import type { Connection } from './connection.ts'

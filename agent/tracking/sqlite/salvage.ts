@@ -1,5 +1,5 @@
 import { damagedTag } from '../../../contract/tracking/run.ts'
-import type { TrackingBatchRow } from '../../state/rows/tracking.ts'
+import type { TrackingBatchRow } from '../../state/tracking/rows.ts'
 import { pointBytes, unpackPoints } from '../points.ts'
 import { partNames, parts, sqlOf } from './checksums.ts'
 import type { Connection } from './connection.ts'

@@ -1,5 +1,5 @@
 // The parts of the write rules that concern a run with several loggers or attempts.
-import type { RunLogger, Sender } from '../../state/rows/tracking.ts'
+import type { RunLogger, Sender } from '../../state/tracking/rows.ts'
 import { decodePoints } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { record, store } from './fields.ts'

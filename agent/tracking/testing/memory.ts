@@ -1,5 +1,5 @@
 import { pino } from 'pino'
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { RunDatabase } from '../database.ts'
 import { Backlog } from '../spool/backlog.ts'
 import { Connection } from '../sqlite/connection.ts'

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import type { TrackingWrite } from '../../state/rows/tracking.ts'
+import type { TrackingWrite } from '../../state/tracking/rows.ts'
 import { encodePoints } from '../points.ts'
 import { Connection } from '../sqlite/connection.ts'
 import { applyWrites } from '../sqlite/writes.ts'

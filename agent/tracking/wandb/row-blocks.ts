@@ -1,7 +1,7 @@
 // The rows of a wandb history as the client sent them. See docs/decisions/0114-wandb-reads.md.
 import { promisify } from 'node:util'
 import { deflateRaw, inflateRawSync } from 'node:zlib'
-import type { EncodedMedia } from '../../state/rows/tracking.ts'
+import type { EncodedMedia } from '../../state/tracking/rows.ts'
 import { intact } from '../sqlite/checksums.ts'
 import type { Connection } from '../sqlite/connection.ts'
 import { spread } from '../sqlite/media.ts'

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { admin, World } from '../../../agent/api/testing/world.ts'
 import { createServices } from '../../../agent/compose/services.ts'
 import { shippedFiles } from '../../../agent/daemon/shipped-files.ts'
-import { buildsOf } from '../../../agent/state/references.ts'
+import { buildsOf } from '../../../agent/state/core/references.ts'
 import { actorName, type Gpu } from '../../../contract/index.ts'
 import { gpuDrivers, gpuModels } from '../../docker/gpu-host.ts'
 

@@ -1,6 +1,6 @@
 // The submitter alone, with a stand-in for the helper.
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { Job, JobRole, Submitter } from '../../../agent/submitters/interface.ts'
+import type { Job, JobRole, Submitter } from '../../../contract/submitter.ts'
 import createSubmitter from '../../../agent/submitters/k8s/index.ts'
 import { type Bridge, claimBridge } from '../../docker/lan.ts'
 import { Kubernetes, needsKubernetes } from './kubernetes.ts'

@@ -1,6 +1,6 @@
 import { hash, randomUUID } from 'node:crypto'
 import { layerOf, savedArchive } from '../../../agent/api/testing/image-archives.ts'
-import { parseJoinToken } from '../../../agent/cluster/join/token.ts'
+import { parseJoinToken } from '../../../agent/pki/join-token.ts'
 import { stateLevel } from '../../../agent/daemon/version.ts'
 import { exampleParams } from '../../../agent/kinds/testing/examples.ts'
 import { createKeyAndRequest } from '../../../agent/pki/crypto/ca.ts'

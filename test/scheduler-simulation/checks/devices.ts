@@ -1,6 +1,6 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
 import type { Command } from '../../../agent/state/commands.ts'
-import { monthUseOf } from '../../../agent/state/rules/budget.ts'
+import { monthUseOf } from '../../../agent/state/quotas/budget.ts'
 import type { TaskRow } from '../../../agent/state/state.ts'
 import {
   cluster,
@@ -11,7 +11,7 @@ import {
   type Replica,
   submission,
 } from '../../../agent/cluster/testing/replica.ts'
-import { workloadOf } from '../../../agent/state/workloads.ts'
+import { workloadOf } from '../../../agent/state/workloads/queries.ts'
 import type { Check } from './check.ts'
 import { because } from '../../../agent/cluster/testing/reasons.ts'
 

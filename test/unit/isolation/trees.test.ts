@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type Served, serve } from '../../../agent/http/testing/served.ts'
-import { unusedUploads } from '../../../agent/state/rules/blobs.ts'
+import { unusedUploads } from '../../../agent/state/storage/blobs.ts'
 import { manifestOf } from '../../../agent/store/testing/trees.ts'
 import type { Actor, ExperimentInput } from '../../../contract/index.ts'
 

@@ -1,4 +1,4 @@
-import { allProjects } from '../../../agent/state/projects.ts'
+import { allProjects } from '../../../agent/state/tracking/projects.ts'
 import { gitDiffPath } from '../../../contract/index.ts'
 import { putExamples } from '../../../agent/kinds/testing/examples.ts'
 import { Readable } from 'node:stream'

@@ -1,4 +1,4 @@
-import type { Period } from '../../../state/gpu-allocations.ts'
+import type { Period } from '../../../state/quotas/gpu-allocations.ts'
 import type { ShownAllocation } from './allocations.ts'
 
 /** One attempt on one GPU, or several merged ones. Times are in ms. */

@@ -1,4 +1,4 @@
-import { gpuLabel, overlapMs, type Period } from '../../../state/gpu-allocations.ts'
+import { gpuLabel, overlapMs, type Period } from '../../../state/quotas/gpu-allocations.ts'
 import type { NodeRow, State } from '../../../state/state.ts'
 import type { ShownAllocation } from './allocations.ts'
 import { BarRow } from './bars.ts'

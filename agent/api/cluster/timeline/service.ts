@@ -18,12 +18,12 @@ import {
   permits,
   ProblemError,
 } from '../../../../contract/index.ts'
-import type { Cluster } from '../../../cluster/cluster.ts'
-import { inSlices } from '../../../scheduler/slices.ts'
+import type { Cluster } from '../../../cluster-interface/cluster.ts'
+import { inSlices } from '../../../plan-loop/slices.ts'
 import { surroundingsOf } from '../../../scheduler/surroundings.ts'
-import { usableCompute } from '../../../state/computes.ts'
-import { dayMs, type Period } from '../../../state/gpu-allocations.ts'
-import { reservationsOf } from '../../../state/rules/reserved.ts'
+import { usableCompute } from '../../../state/scheduling/computes.ts'
+import { dayMs, type Period } from '../../../state/quotas/gpu-allocations.ts'
+import { reservationsOf } from '../../../state/scheduling/reserved.ts'
 import type { State } from '../../../state/state.ts'
 import { authorize, mayRead } from '../../access/authorize.ts'
 import { UserSlots } from '../../access/user-slots.ts'

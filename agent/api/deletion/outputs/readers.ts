@@ -1,6 +1,6 @@
 import { isBelow } from '../../../../contract/trees/path.ts'
-import { mayBeFetching } from '../../../state/rules/output-deletion.ts'
-import { readersOf } from '../../../state/rules/workload-deletion.ts'
+import { mayBeFetching } from '../../../state/deletion/output-deletion.ts'
+import { readersOf } from '../../../state/deletion/workload-deletion.ts'
 import type { State, TaskRow, WorkloadRow } from '../../../state/state.ts'
 import { locateInput } from '../../../store/trees/inputs.ts'
 import { locateOutput } from '../../../store/trees/output-names.ts'

@@ -1,9 +1,14 @@
 import pMap from 'p-map'
 import { type Actor, failedWith, ProblemError } from '../../../../contract/index.ts'
-import type { OutputChange, OutputSlot } from '../../../state/commands/output-deletion.ts'
-import { replicaCount } from '../../../state/replication.ts'
-import { isShown, mayStillWrite, type TrashedOutputs, treeAt } from '../../../state/rules/output-deletion.ts'
-import { checkNotExpired } from '../../../state/rules/retention.ts'
+import type { OutputChange, OutputSlot } from '../../../state/deletion/commands.ts'
+import { replicaCount } from '../../../state/storage/replication.ts'
+import {
+  isShown,
+  mayStillWrite,
+  type TrashedOutputs,
+  treeAt,
+} from '../../../state/deletion/output-deletion.ts'
+import { checkNotExpired } from '../../../state/deletion/retention.ts'
 import type { State, StoredOutput, TrashRow } from '../../../state/state.ts'
 import { blobsOfTree } from '../../../store/trees/manifest.ts'
 import { mergedManifest, TreeTotals } from '../../../store/trees/split.ts'

@@ -3,7 +3,7 @@ import { parseSignal } from '../../../../contract/job-script/directives.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import { scriptOf } from '../../../../contract/workload/command-text.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
+import { supportsLevel } from '../../../state/nodes/upgrade.ts'
 import type { State } from '../../../state/state.ts'
 import type { ScriptOptions } from './options.ts'
 

@@ -9,7 +9,7 @@ import {
 import { storageUrls } from '../../../../contract/data/url.ts'
 import type { Actor } from '../../../../contract/index.ts'
 import { specToInput } from '../../../../contract/workload/spec-to-input.ts'
-import type { Cluster } from '../../../cluster/cluster.ts'
+import type { Cluster } from '../../../cluster-interface/cluster.ts'
 import type { WorkloadRow } from '../../../state/state.ts'
 import { userOf } from '../../access/actors.ts'
 import { authorize, workloadTarget } from '../../access/authorize.ts'

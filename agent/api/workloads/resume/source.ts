@@ -5,8 +5,8 @@ import {
   isFinal,
   ProblemError,
 } from '../../../../contract/index.ts'
-import type { Cluster } from '../../../cluster/cluster.ts'
-import { passesOnTo } from '../../../state/rules/resume.ts'
+import type { Cluster } from '../../../cluster-interface/cluster.ts'
+import { passesOnTo } from '../../../state/workloads/resume.ts'
 import type { State, WorkloadRow } from '../../../state/state.ts'
 import { findExperiment, isOthersName } from '../../access/authorize.ts'
 

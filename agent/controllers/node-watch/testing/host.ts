@@ -2,7 +2,7 @@ import { holdsResources, isFinal } from '../../../../contract/index.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { Command, TaskReport } from '../../../state/commands.ts'
 import type { State, TaskRow } from '../../../state/state.ts'
-import { workloadOf } from '../../../state/workloads.ts'
+import { workloadOf } from '../../../state/workloads/queries.ts'
 import { Told } from '../../../peers/renewals.ts'
 
 /** The part of the simulated world that a host uses. */

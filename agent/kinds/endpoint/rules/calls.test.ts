@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { cluster } from '../../../cluster/testing/replica.ts'
-import { manyRows } from '../../../state/rules/accounting.ts'
+import { manyRows } from '../../../state/quotas/accounting.ts'
 
 it('merges old endpoint usage records at the size limit without changing the totals', () => {
   const replica = cluster([1])

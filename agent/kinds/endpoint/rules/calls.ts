@@ -1,7 +1,7 @@
 import type { CommandOf } from '../../../state/commands.ts'
 import type { Calls } from '../../../state/state.ts'
-import type { Transaction } from '../../../state/transaction.ts'
-import { keepDays, manyRows } from '../../../state/rules/accounting.ts'
+import type { Transaction } from '../../../state/core/transaction.ts'
+import { keepDays, manyRows } from '../../../state/quotas/accounting.ts'
 
 export const callsKey = ({ day, user, team, endpoint }: Calls) => `${day}/${user}/${team ?? ''}/${endpoint}`
 

@@ -5,7 +5,7 @@ import {
   type RoleSpec,
   type WorkloadSpec,
 } from '../../../../contract/index.ts'
-import type { EndpointRow } from '../../../state/endpoints.ts'
+import type { EndpointRow } from '../../../state/resources/endpoints.ts'
 import type { Revision } from '../../../state/state.ts'
 
 const placeholder = /(?<!\$)\{(model|model_dir|base_model|name|owner|script|cpus|gpus)\}/g

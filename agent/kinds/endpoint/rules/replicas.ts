@@ -10,22 +10,22 @@ import {
   revisionOf,
   scaledDown,
   trafficOf,
-} from '../../../state/endpoints.ts'
-import { withModelPaths } from '../../../state/models.ts'
-import { publicName } from '../../../state/public-name.ts'
+} from '../../../state/resources/endpoints.ts'
+import { withModelPaths } from '../../../state/resources/models.ts'
+import { publicName } from '../../../state/settings/public-name.ts'
 import { replicaSpec } from './replica-spec.ts'
 import type { Revision, State } from '../../../state/state.ts'
-import type { Transaction } from '../../../state/transaction.ts'
-import { userActorOf } from '../../../state/user-ids.ts'
-import { workloadOf } from '../../../state/workloads.ts'
-import { passHeldResources } from '../../../state/rules/failed-update.ts'
-import { tasksFor, waits } from '../../../state/rules/gangs.ts'
-import { recheckModels } from '../../../state/rules/host-paths.ts'
-import { checkActive, sizeOfSpec } from '../../../state/rules/limits.ts'
-import { preemptionBounds } from '../../../state/rules/preemption.ts'
+import type { Transaction } from '../../../state/core/transaction.ts'
+import { userActorOf } from '../../../state/users/user-ids.ts'
+import { workloadOf } from '../../../state/workloads/queries.ts'
+import { passHeldResources } from '../../../state/tasks/failed-update.ts'
+import { tasksFor, waits } from '../../../state/tasks/gangs.ts'
+import { recheckModels } from '../../../state/scheduling/host-path-rules.ts'
+import { checkActive, sizeOfSpec } from '../../../state/workloads/limits.ts'
+import { preemptionBounds } from '../../../state/scheduling/preemption.ts'
 import { getEndpoint, setStatus, withRevision } from './revisions.ts'
-import { requestStop } from '../../../state/rules/status.ts'
-import { create } from '../../../state/rules/workloads.ts'
+import { requestStop } from '../../../state/workloads/status.ts'
+import { create } from '../../../state/workloads/rules.ts'
 
 /** A failure after this many ms without one starts the back-off again. */
 const failuresForgottenMs = 10 * 60_000

@@ -9,13 +9,13 @@ import {
   movedModel,
   revisionOf,
   servingRevision,
-} from '../../../state/endpoints.ts'
-import { hostPathOfVersion, readableVersion, versionOf } from '../../../state/models.ts'
-import { resourceKey, resourceTarget } from '../../../state/references.ts'
+} from '../../../state/resources/endpoints.ts'
+import { hostPathOfVersion, readableVersion, versionOf } from '../../../state/resources/models.ts'
+import { resourceKey, resourceTarget } from '../../../state/core/references.ts'
 import type { EndpointStatus, Ref, Revision, State } from '../../../state/state.ts'
-import { trailOf } from '../../../state/token-trail.ts'
-import type { Transaction } from '../../../state/transaction.ts'
-import { recheckAccess } from '../../../state/rules/sharing.ts'
+import { trailOf } from '../../../state/users/token-trail.ts'
+import type { Transaction } from '../../../state/core/transaction.ts'
+import { recheckAccess } from '../../../state/workloads/sharing.ts'
 
 /** The part of a revision that decides what its replicas run. */
 export type Release = Pick<Revision, 'template' | 'model' | 'refused'>

@@ -2,7 +2,7 @@ import { formatBytes, jsonBytes, limits, ProblemError } from '../../../../contra
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../../state/commands.ts'
 import { builtInRuntimes } from './runtime-catalog.ts'
-import type { Transaction } from '../../../state/transaction.ts'
+import type { Transaction } from '../../../state/core/transaction.ts'
 
 export function putRuntime(tx: Transaction, { name, change }: CommandOf<'runtime.put'>): void {
   const before = tx.get('runtimes', name)

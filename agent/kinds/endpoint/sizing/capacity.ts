@@ -1,13 +1,13 @@
 // The nodes and GPUs that a replica could get, whether or not they are free.
 import { resourceOf } from '../../../../contract/grammar/resources.ts'
 import { defaultOf, suitableNodes } from '../../../api/workloads/default-resources.ts'
-import { codeConstraints } from '../../../state/gpu-code.ts'
-import { versionOf } from '../../../state/models.ts'
-import { subjectsOf } from '../../../state/rules/billing.ts'
-import { usableGpu } from '../../../state/rules/constraints.ts'
-import { quotaOf } from '../../../state/rules/fair-share.ts'
+import { codeConstraints } from '../../../state/scheduling/gpu-code.ts'
+import { versionOf } from '../../../state/resources/models.ts'
+import { subjectsOf } from '../../../state/quotas/billing.ts'
+import { usableGpu } from '../../../state/scheduling/constraints.ts'
+import { quotaOf } from '../../../state/quotas/fair-share.ts'
 import { GiB, type Sizing } from './estimator.ts'
-import { payersFor } from '../../../state/quota-team.ts'
+import { payersFor } from '../../../state/quotas/quota-team.ts'
 
 const constraintsOf = ({ state, spec, role }: Sizing) => [
   ...(spec.constraints ?? []),

@@ -1,6 +1,6 @@
 // See https://docs.vllm.ai/en/latest/serving/parallelism_scaling/
 import { hasUnifiedMemory } from '../../../../contract/serving/memory.ts'
-import { supportsLevel } from '../../../state/rules/upgrade.ts'
+import { supportsLevel } from '../../../state/nodes/upgrade.ts'
 import { vllmHas } from '../../model/inspect/supported.ts'
 import { usesRuntime } from '../served-model.ts'
 import { decimalIn, numberIn, optionIn } from './arguments.ts'

@@ -4,7 +4,7 @@ import { resourceId } from '../../../../contract/kinds/define.ts'
 import { splitModelRef } from '../../../../contract/kinds/model.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
-import { computeOf } from '../../../state/computes.ts'
+import { computeOf } from '../../../state/scheduling/computes.ts'
 import {
   allEndpoints,
   currentRevisions,
@@ -13,17 +13,17 @@ import {
   replicaSharing,
   replicasOf,
   revisionOf,
-} from '../../../state/endpoints.ts'
-import { modelOf, withModelPaths } from '../../../state/models.ts'
-import { resourceOf, resourceTarget } from '../../../state/references.ts'
-import { isApproved, policyOf } from '../../../state/rules/policy.ts'
+} from '../../../state/resources/endpoints.ts'
+import { modelOf, withModelPaths } from '../../../state/resources/models.ts'
+import { resourceOf, resourceTarget } from '../../../state/core/references.ts'
+import { isApproved, policyOf } from '../../../state/settings/policy.ts'
 import type { ResourceRow, Revision, State } from '../../../state/state.ts'
-import { mayUse } from '../../../state/storages.ts'
-import type { Transaction } from '../../../state/transaction.ts'
-import { teamsOf, userActorOf } from '../../../state/user-ids.ts'
+import { mayUse } from '../../../state/storage/storages.ts'
+import type { Transaction } from '../../../state/core/transaction.ts'
+import { teamsOf, userActorOf } from '../../../state/users/user-ids.ts'
 import type { Move } from '../commands.ts'
 import { withTeam } from './workloads.ts'
-import { replaceWorkload } from '../../../state/rules/replace-workload.ts'
+import { replaceWorkload } from '../../../state/workloads/replace-workload.ts'
 
 /** A disabled or deleted owner still stands for the endpoint's team. */
 function actorOf(state: State, { owner: name, team }: Pick<ResourceRow, 'owner' | 'team'>): UserActor {

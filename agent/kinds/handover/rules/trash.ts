@@ -1,6 +1,6 @@
 // Deleted parts follow their experiment or model, because only its owner can put them back.
-import { mayBeGated, type ModelRow } from '../../../state/models.ts'
-import { trashRefs } from '../../../state/references.ts'
+import { mayBeGated, type ModelRow } from '../../../state/resources/models.ts'
+import { trashRefs } from '../../../state/core/references.ts'
 import type { ResourceRow, State, TrashRow } from '../../../state/state.ts'
 
 export const trashedOutputsOf = ({ trash }: State, workload: string): TrashRow[] =>

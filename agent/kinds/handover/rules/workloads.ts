@@ -1,5 +1,5 @@
 import { isFinal, type WorkloadSpec } from '../../../../contract/index.ts'
-import { isInActiveFlow } from '../../../state/flows.ts'
+import { isInActiveFlow } from '../../../state/workloads/flows.ts'
 import type { State, WorkloadRow } from '../../../state/state.ts'
 
 /** An active experiment stays, because its tasks have the secrets, volumes and token of its owner. */

@@ -8,7 +8,7 @@ import { hasUploaded } from '../../../api/access/authorize.ts'
 import type { BlobService } from '../../../api/blobs.ts'
 import type { ServiceDeps } from '../../../api/context.ts'
 import type { ResumableUploads } from '../../../api/uploads.ts'
-import { checkStorage } from '../../../state/rules/storage.ts'
+import { checkStorage } from '../../../state/storage/storage.ts'
 import { validateManifest } from '../../../store/trees/validate.ts'
 import { type HubFile, offlineHint, sha256Of, wrongContent } from '../../../../contract/hub/repository.ts'
 

@@ -1,8 +1,8 @@
 // Finds the files of an import among the versions of all users. The caller checks the user's access on the hub.
 import { type HubFile, sha256Of } from '../../../../contract/hub/repository.ts'
 import type { ServiceDeps } from '../../../api/context.ts'
-import { hubNamesOf, type HubVersion, isFromHub } from '../../../state/hub-models.ts'
-import { allModels } from '../../../state/models.ts'
+import { hubNamesOf, type HubVersion, isFromHub } from '../../../state/resources/hub-models.ts'
+import { allModels } from '../../../state/resources/models.ts'
 import type { State, StoredTree } from '../../../state/state.ts'
 import { listFiles, readStored, type StoredFile } from '../../mirror/catalog.ts'
 import type { Download } from './download.ts'

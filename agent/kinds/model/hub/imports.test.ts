@@ -8,7 +8,7 @@ import type { HubImport } from '../../../../contract/serving/hub.ts'
 import { createBlobs } from '../../../api/blobs.ts'
 import { admin, World } from '../../../api/testing/world.ts'
 import { ResumableUploads } from '../../../api/uploads.ts'
-import { storageOf } from '../../../state/rules/storage.ts'
+import { storageOf } from '../../../state/storage/storage.ts'
 import { MirrorService } from '../../mirror/service.ts'
 import { HubImports } from './imports.ts'
 

@@ -3,8 +3,8 @@ import { message } from '../../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../../state/commands.ts'
 import type { State, TaskRow } from '../../../state/state.ts'
 import { endsTasks } from './nvidia-health.ts'
-import { nameOf } from '../../../state/rules/devices.ts'
-import { holdsCompute } from '../../../state/rules/allocations.ts'
+import { nameOf } from '../../../state/nodes/devices.ts'
+import { holdsCompute } from '../../../state/scheduling/allocations.ts'
 
 type Evict = CommandOf<'workload.evict'>
 

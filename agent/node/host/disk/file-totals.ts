@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { FileTotals } from '../../../state/state.ts'
-import { inodeBytes } from '../../../state/unsaved.ts'
+import { inodeBytes } from '../../../state/tasks/unsaved.ts'
 
 /** Counts the files and symlinks below directories, at any depth, and their bytes. */
 export async function measure(directories: readonly string[], signal: AbortSignal): Promise<FileTotals> {

@@ -1,7 +1,7 @@
 // The path walker's work on a team volume on shared storage. See docs/decisions/0103-team-volumes.md.
 import { randomUUID } from 'node:crypto'
 import fs from 'node:fs'
-import type { VolumeGroup } from '../../../state/rows/volumes.ts'
+import type { VolumeGroup } from '../../../state/volumes/rows.ts'
 import { asUser } from './as-user.ts'
 
 /** O_PATH, for which Node has no constant. A descriptor cannot be swapped for a symlink, as a path can. */

@@ -1,7 +1,7 @@
 import type { TreeEntry } from '../../../../contract/index.ts'
 import { decodeName } from '../../../../contract/trees/path.ts'
 import type { State } from '../../../state/state.ts'
-import { uidOf } from '../../../state/user-ids.ts'
+import { uidOf } from '../../../state/users/user-ids.ts'
 import type { Blobs } from '../../../store/store.ts'
 import { readManifest, type TreeRef } from '../../../store/trees/manifest.ts'
 import type { Identity } from './as-user.ts'

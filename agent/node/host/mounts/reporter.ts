@@ -2,15 +2,21 @@ import pLimit, { type LimitFunction } from 'p-limit'
 import type { Logger } from 'pino'
 import { isFinal, isWithin } from '../../../../contract/index.ts'
 import { limits } from '../../../../contract/api/limits.ts'
-import type { Cluster } from '../../../cluster/cluster.ts'
-import { allEndpoints, replicasOf } from '../../../state/endpoints.ts'
-import { isStorageKey, parsePathKey, pathKey, pathKeysOf, storageKey } from '../../../state/host-paths.ts'
-import type { PathStatus } from '../../../state/rows/cluster.ts'
-import { policyOf } from '../../../state/rules/policy.ts'
+import type { Cluster } from '../../../cluster-interface/cluster.ts'
+import { allEndpoints, replicasOf } from '../../../state/resources/endpoints.ts'
+import {
+  isStorageKey,
+  parsePathKey,
+  pathKey,
+  pathKeysOf,
+  storageKey,
+} from '../../../state/scheduling/host-paths.ts'
+import type { PathStatus } from '../../../state/nodes/rows.ts'
+import { policyOf } from '../../../state/settings/policy.ts'
 import type { State } from '../../../state/state.ts'
-import { versionOf } from '../../../state/models.ts'
+import { versionOf } from '../../../state/resources/models.ts'
 import type { Blobs } from '../../../store/store.ts'
-import { storageRoots } from '../../../state/volumes.ts'
+import { storageRoots } from '../../../state/volumes/queries.ts'
 import { period } from '../../../time/time-scale.ts'
 import { identityOf, registeredFiles } from './model-request.ts'
 import type { PathResolver } from './resolver.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { render } from '../../../../contract/messages/cluster.ts'
 import { cluster } from '../../../cluster/testing/replica.ts'
-import { whyUnavailable } from '../../../state/host-paths.ts'
+import { whyUnavailable } from '../../../state/scheduling/host-paths.ts'
 import { statusOf } from './statuses.ts'
 
 test.for([

@@ -1,5 +1,5 @@
 import { encodeName } from '../../../../contract/trees/path.ts'
-import type { PathStatus } from '../../../state/rows/cluster.ts'
+import type { PathStatus } from '../../../state/nodes/rows.ts'
 import type { State } from '../../../state/state.ts'
 import { isSystemId } from './host-account.ts'
 import type { PathRequest, PathResult } from './walker.ts'

@@ -5,7 +5,7 @@ import fs from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { agentUid, asUser, type Identity } from './as-user.ts'
 import { isInGroup, shareEntry, shareFiles } from './group-steps.ts'
-import type { VolumeGroup } from '../../../state/rows/volumes.ts'
+import type { VolumeGroup } from '../../../state/volumes/rows.ts'
 
 export interface VolumeRequest {
   /** The name of its directory in the storage's directory. */

@@ -3,7 +3,7 @@
 // It reads a `WalkerInput` from stdin and prints `WalkerLine`s.
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
-import type { PathStatus } from '../../../state/rows/cluster.ts'
+import type { PathStatus } from '../../../state/nodes/rows.ts'
 import { agentUid, asUser, type Identity } from './as-user.ts'
 import { type Hidden, isExposed, pinWithout } from './hide.ts'
 import { openVolume, type VolumeRequest, type VolumeResult } from './volume-steps.ts'

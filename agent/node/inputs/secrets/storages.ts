@@ -1,5 +1,5 @@
 // Gives the clients in a task the addresses of its storages and its owner's credentials.
-import { azureAccount, credentialsFor, readableStorage } from '../../../state/storages.ts'
+import { azureAccount, credentialsFor, readableStorage } from '../../../state/storage/storages.ts'
 import { connectionOf, type SecretReader } from '../../../sandbox/sources.ts'
 import type { Connection } from '../../../external-storage/remote.ts'
 import type { WorkloadRow } from '../../../state/state.ts'

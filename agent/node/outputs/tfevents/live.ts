@@ -1,6 +1,6 @@
 import { json } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
-import type { Cluster } from '../../../cluster/cluster.ts'
+import type { Cluster } from '../../../cluster-interface/cluster.ts'
 import type { TaskRow } from '../../../state/state.ts'
 import { readBlocks } from '../../../store/disk.ts'
 import { chunksOf } from '../../../store/peer-io.ts'

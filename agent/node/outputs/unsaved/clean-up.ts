@@ -1,6 +1,6 @@
 import { mkdir, rename } from 'node:fs/promises'
-import type { Cluster } from '../../../cluster/cluster.ts'
-import { attemptOf } from '../../../state/rules/attempts.ts'
+import type { Cluster } from '../../../cluster-interface/cluster.ts'
+import { attemptOf } from '../../../state/tasks/attempts.ts'
 import type { TaskRow, WorkloadRow } from '../../../state/state.ts'
 import { archivedTask } from '../../../store/metadata/archive.ts'
 import type { Blobs } from '../../../store/store.ts'
@@ -14,7 +14,7 @@ import { hasUserFiles, outputSource, preparedAt } from '../output-source.ts'
 import { type AttemptRecords, bootOf } from '../../attempt/records.ts'
 import type { UnsavedDirectories } from '../../attempt/unsaved-directories.ts'
 import { deleteStored } from './survey.ts'
-import { isBeingDeleted } from '../../../state/unsaved.ts'
+import { isBeingDeleted } from '../../../state/tasks/unsaved.ts'
 
 export interface CleanUpContext {
   readonly cluster: Pick<Cluster, 'state' | 'barrier'> & Partial<Pick<Cluster, 'archive'>>

@@ -1,6 +1,6 @@
 // The disk guard judges running tasks. A user can also fill a disk with several tasks that have ended.
-import type { Cluster } from '../../../cluster/cluster.ts'
-import { storageOf } from '../../../state/rules/storage.ts'
+import type { Cluster } from '../../../cluster-interface/cluster.ts'
+import { storageOf } from '../../../state/storage/storage.ts'
 import { spareFloors } from '../../../store/space.ts'
 import { type DiskGuard, stopShare } from '../../host/disk/guard.ts'
 import type { UnsavedDirectories } from '../../attempt/unsaved-directories.ts'

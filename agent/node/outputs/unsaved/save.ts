@@ -1,6 +1,6 @@
 import path from 'node:path'
-import { withFiles } from '../../../state/rules/attempts.ts'
-import { storageOf } from '../../../state/rules/storage.ts'
+import { withFiles } from '../../../state/tasks/attempts.ts'
+import { storageOf } from '../../../state/storage/storage.ts'
 import type { TaskRow, UnsavedFiles, WorkloadRow } from '../../../state/state.ts'
 import { Provisional } from '../../../store/blobs/provisional.ts'
 import { replicateTree } from '../../../store/trees/replicate.ts'
@@ -12,7 +12,7 @@ import { OutputRules, taskPath, quotaOverdraft } from '../../attempt/output-rule
 import { adoptStaged, resetStaging } from '../../../store/trees/staging.ts'
 import { linkablePaths } from '../../attempt/exposure.ts'
 import { deleteStored } from './survey.ts'
-import { quotaBytesOf } from '../../../state/unsaved.ts'
+import { quotaBytesOf } from '../../../state/tasks/unsaved.ts'
 
 export type SaveContext = Pick<
   RunnerContext,

@@ -3,7 +3,7 @@ import { formatImage, normalImage, parseImage, ProblemError } from '../../../../
 import { ended } from '../../../../contract/messages/format.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
-import { archOf, bytesOf, idsOf, imageToRun } from '../../../state/images.ts'
+import { archOf, bytesOf, idsOf, imageToRun } from '../../../state/images/queries.ts'
 import type { ImageManifest, ImageRow, State } from '../../../state/state.ts'
 import { refuseLinkLocal } from '../../../external-storage/network.ts'
 import type { DigestNow } from './images/digest-now.ts'

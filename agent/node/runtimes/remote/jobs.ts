@@ -1,8 +1,8 @@
 // Maps tasks to the jobs of an engine. Every agent derives the same answer from the replicated state.
 import { hash } from 'node:crypto'
 import { holdsResources } from '../../../../contract/index.ts'
-import type { Cluster } from '../../../cluster/cluster.ts'
-import { jobOwner } from '../../../state/computes.ts'
+import type { Cluster } from '../../../cluster-interface/cluster.ts'
+import { jobOwner } from '../../../state/scheduling/computes.ts'
 import type { State, TaskRow } from '../../../state/state.ts'
 
 const isInArray = (task: TaskRow) => task.array_index !== undefined

@@ -6,7 +6,7 @@ import type { RemoteReason } from '../../../../contract/messages/remote.ts'
 import type { TaskRow } from '../../../state/state.ts'
 import { Lane } from '../../../store/disk.ts'
 import { unlessAborted } from '../../../store/peer-io.ts'
-import type { JobRole, Replica, ReplicaStatus, Submitter } from '../../../submitters/interface.ts'
+import type { JobRole, Replica, ReplicaStatus, Submitter } from '../../../../contract/submitter.ts'
 import { type Link, printable } from './link.ts'
 
 const Status = z.object({

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { writeSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { SubmitterFactory } from '../../interface.ts'
+import type { SubmitterFactory } from '../../../../contract/submitter.ts'
 
 function flood(fd: number, text: string): void {
   const bytes = Buffer.from(text.repeat(10_000))

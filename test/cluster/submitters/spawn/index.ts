@@ -1,7 +1,7 @@
 // A plug-in whose engine is this machine. A job is a directory, and a replica is a detached helper process.
 import { spawn } from 'node:child_process'
 import fs from 'node:fs'
-import type { ReplicaStatus, SubmitterFactory } from '../../../../agent/submitters/interface.ts'
+import type { ReplicaStatus, SubmitterFactory } from '../../../../contract/submitter.ts'
 
 const read = (file: string) => (fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '')
 

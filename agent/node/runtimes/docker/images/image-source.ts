@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { ProblemError } from '../../../../../contract/index.ts'
-import { blobsOf, hexOf, imageFor } from '../../../../state/images.ts'
+import { blobsOf, hexOf, imageFor } from '../../../../state/images/queries.ts'
 import type { ImageRow, State } from '../../../../state/state.ts'
 import type { Incoming } from '../../../../store/blobs/incoming-blobs.ts'
 import type { Blobs } from '../../../../store/store.ts'

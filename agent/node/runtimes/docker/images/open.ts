@@ -1,6 +1,6 @@
 import path from 'node:path'
 import type { Logger } from 'pino'
-import type { Cluster } from '../../../../cluster/cluster.ts'
+import type { Cluster } from '../../../../cluster-interface/cluster.ts'
 import { credentialsContext, type Sealer } from '../../../../pki/sealer.ts'
 import type { Incoming } from '../../../../store/blobs/incoming-blobs.ts'
 import type { Blobs } from '../../../../store/store.ts'

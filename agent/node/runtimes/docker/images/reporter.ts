@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type Docker from 'dockerode'
 import type { Logger } from 'pino'
 import { normalImage } from '../../../../../contract/index.ts'
-import type { Cluster } from '../../../../cluster/cluster.ts'
+import type { Cluster } from '../../../../cluster-interface/cluster.ts'
 import type { EngineImage } from '../../../../state/state.ts'
 import { isInRegistry, usesContainerd } from '../containerd.ts'
 import { type DockerEngine, gone } from '../../../host/docker-engine.ts'
@@ -10,7 +10,7 @@ import { idleImage } from '../idle-image.ts'
 import { tagsOf } from '../image.ts'
 import type { PulledImages } from './pulled.ts'
 import { period } from '../../../../time/time-scale.ts'
-import { cudaOf } from '../../../../state/image-cuda.ts'
+import { cudaOf } from '../../../../state/images/image-cuda.ts'
 
 export interface ImageReporterOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>

@@ -1,4 +1,4 @@
-import { hexOf } from '../../../../state/images.ts'
+import { hexOf } from '../../../../state/images/queries.ts'
 import type { Incoming } from '../../../../store/blobs/incoming-blobs.ts'
 import type { ImageSource } from './registry.ts'
 
