@@ -61,9 +61,14 @@ describe('blob replication', () => {
     const { sha256 } = await store(rig.agent('a'), Buffer.from('code'))
     const thawed = Promise.withResolvers<void>()
     rig.agent('b').peers.before = () => thawed.promise
+    // Other transfers to the frozen node must not take the turns of those to the next node.
+    const others = Array.from({ length: 10 }, () =>
+      rig.agent('a').blobs.replicate(sha256, undefined, sha256, { preferred: ['b'] }),
+    )
     const options = { preferred: ['b'], hedgeMs: 10 }
     const holders = await rig.agent('a').blobs.replicate(sha256, AbortSignal.timeout(3000), sha256, options)
     thawed.resolve()
+    await Promise.all(others)
     expect(holders).toEqual(['a', 'c'])
   })
 

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import pLimit from 'p-limit'
+import pLimit, { type LimitFunction } from 'p-limit'
 import type { Logger } from 'pino'
 import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
@@ -80,8 +80,8 @@ export class ReplicatedBlobs implements Blobs {
   readonly #timeoutMs: number
   readonly #closed = new AbortController()
   readonly #repairs: Repairs
-  /** Limits concurrency, so that small files reuse connections. Connecting takes longer than sending one. */
-  readonly #inTurn = pLimit(8)
+  /** Small files take turns, so that they reuse connections. Each node has its own queue, because one may be frozen. */
+  readonly #queues = new Map<string, LimitFunction>()
 
   constructor(options: ReplicatedBlobsOptions) {
     this.local = options.local
@@ -152,12 +152,11 @@ export class ReplicatedBlobs implements Blobs {
       reported = Math.max(reported, bytes)
     }
     const file = { sha256, bytes: here, signal: until, priority: options.priority ?? 'foreground', onArrived }
+    const hedgeMs = here > smallBlobBytes ? undefined : options.hedgeMs
     for (let retries = 0; ; retries++) {
       if (othersOf(this.#group).length === 0) return [this.#group.self]
-      const places = () => placesFor(this.#group, together, options.preferred)
-      const { node, areFull } = await (here > smallBlobBytes
-        ? this.#giveOne(places(), file)
-        : this.#inTurn(() => this.#giveHedged(places(), file, options.hedgeMs)))
+      const places = placesFor(this.#group, together, options.preferred)
+      const { node, areFull } = await this.#giveHedged(places, file, hedgeMs)
       if (node) onArrived(here)
       if (node) return [this.#group.self, node]
       const wait = retryDelay(retries, { first: this.#retryMs, longest: 5000 })
@@ -188,11 +187,20 @@ export class ReplicatedBlobs implements Blobs {
     let areFull = true
     for (const node of places) {
       if (file.signal.aborted) break
-      const outcome = await this.#give(node, file)
+      // A node can become unreachable while the file waits for its turn.
+      const give = async () =>
+        living(this.#group, places).includes(node) ? this.#give(node, file) : 'failed'
+      const outcome = await (file.bytes > smallBlobBytes ? give() : this.#queueOf(node)(give))
       if (outcome === 'stored') return { node }
       areFull &&= outcome === 'full'
     }
     return { areFull }
+  }
+
+  #queueOf(node: string): LimitFunction {
+    const queue = this.#queues.get(node) ?? pLimit(8)
+    this.#queues.set(node, queue)
+    return queue
   }
 
   #give(node: string, file: Pushed) {
