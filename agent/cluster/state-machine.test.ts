@@ -8,7 +8,7 @@ import type { Actor } from '../../contract/index.ts'
 import { StateDb } from '../store/metadata/state-db.ts'
 import type { Command } from '../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
-import { supportsLevel } from '../state/nodes/upgrade.ts'
+import { checkMinLevel, supportsLevel } from '../state/nodes/upgrade.ts'
 import type { Archived } from '../state/state.ts'
 
 const actor: Actor = { kind: 'user', name: 'admin', role: 'admin' }
@@ -91,12 +91,24 @@ describe('the state level', () => {
     expect(supportsLevel(a.state, stateLevel)).toBe(true)
   })
 
-  it.each([
-    ['host-2 joined under an earlier release', joining],
-    ['version 0.3 or older', reportOfOldAgent],
-  ])('refuses entries and the stored state, and changes nothing: %s', async (reason, command) => {
+  it('does not fall when a host that has joined reports an older version', async () => {
     const a = await machine()
-    run(a, createCluster, token, command)
+    run(a, createCluster)
+    expect(() => run(a, reportOfOldAgent)).toThrow('older version than when it joined')
+    expect(supportsLevel(a.state, stateLevel)).toBe(true)
+  })
+
+  it('is refused with the reason if an old agent has reported it', async () => {
+    const a = await machine()
+    run(a, createCluster)
+    const nodes = a.state.nodes.map((node) => ({ ...node, inventory: { state_level: 2 } as never }))
+    expect(() => checkMinLevel({ ...a.state, nodes })).toThrow('version 0.3 or older')
+  })
+
+  it('refuses entries and the stored state after a join of the previous release, and changes nothing', async () => {
+    const reason = 'host-2 joined under an earlier release'
+    const a = await machine()
+    run(a, createCluster, token, joining)
     expect(() => run(a, submit('job'))).toThrow(reason)
     await a.flush(a.applied, [], true)
     const digest = a.digestAt(3)

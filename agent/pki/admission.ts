@@ -49,6 +49,8 @@ export class Admission {
     const { leader, isLeader } = this.#cluster.status()
     if (isLeader) return this.#admitHere(request)
     if (!leader) throw new ProblemError('no_leader')
+    // A leader of the previous release would admit the host.
+    this.#checkLevel(request)
     const { body } = await this.#cluster.peers.request(leader, {
       method: 'POST',
       path: '/admit',
@@ -65,10 +67,10 @@ export class Admission {
       throw new ProblemError('conflict', `${name} cannot join while the cluster is being upgraded.`, {
         hint: 'Finish the upgrade first. See `submarine cluster upgrade status`.',
       })
-    if (state_level < stateLevel)
+    if (state_level !== stateLevel)
       throw new ProblemError(
         'unsupported',
-        `${name} cannot join: it runs an older version than the cluster.`,
+        `${name} cannot join: it runs ${state_level < stateLevel ? 'an older' : 'a newer'} version than the cluster.`,
         {
           hint: `Install version ${agentVersion} on it, or add it with \`submarine cluster join\`.`,
         },

@@ -96,6 +96,11 @@ export function reportNode(
   { node, address, gateway_port, inventory, allocatable, gpus, boot_id }: CommandOf<'node.report'>,
 ): void {
   const before = tx.getOrThrow('nodes', node, 'node')
+  // Such a report would lower the level of the whole cluster, and all agents would then refuse its state.
+  if ((inventory.state_level ?? 1) < (before.joined_at_level ?? 1))
+    throw new ProblemError('unsupported', `${before.name} runs an older version than when it joined.`, {
+      hint: "Install the cluster's version on it.",
+    })
   const row = boot_id === undefined ? before : newBoot(tx, before, boot_id)
   if (row.tie_breaker) return tx.put('nodes', node, { ...row, address, inventory })
   const { owned, refused } = ownedOf(tx, node, gpus)
