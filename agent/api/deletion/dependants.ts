@@ -1,6 +1,6 @@
 import type { Dependant } from '../../../contract/data/deletion.ts'
 import { type AccessTarget, type Actor, levelOf, permits } from '../../../contract/index.ts'
-import { type Dependants, dependantsOfRef } from '../../state/deletion/dependants.ts'
+import type { Dependants } from '../../state/deletion/dependants.ts'
 import { endpointOf } from '../../state/resources/endpoints.ts'
 import { resourceTarget } from '../../state/core/references.ts'
 import type { ResourceRow, State, WorkloadRow } from '../../state/state.ts'
@@ -16,10 +16,6 @@ export const mayForce = (actor: Actor, access: AccessTarget): boolean =>
   actor.kind === 'system' ||
   (actor.kind === 'user' &&
     levelOf(actor, { ...access, sharing: { visibility: 'private', shares: [] } }) === 'admin')
-
-/** Returns the dependants of a key of `workloadRefs` or `resourceRefs`, as the actor may see them. */
-export const dependantsOf = (actor: Actor, state: State, ref: string, target: Target): Dependant[] =>
-  dependantViews(actor, state, dependantsOfRef(state, ref), target)
 
 /** Hides the names that the actor may not see, and shows replicas as their endpoint. */
 export function dependantViews(

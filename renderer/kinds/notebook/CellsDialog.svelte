@@ -19,13 +19,14 @@
   function add(cell_type: 'code' | 'markdown') {
     // Cells have IDs since nbformat 4.5.
     const named = Number(before['nbformat_minor']) >= 5 && { id: newKey() }
-    cells.push({
+    const cell = {
       ...named,
       cell_type,
       metadata: {},
       source: '',
       ...(cell_type === 'code' && { execution_count: null, outputs: [] }),
-    })
+    }
+    cells.push(cell)
   }
 
   async function save(): Promise<undefined> {
