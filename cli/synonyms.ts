@@ -35,8 +35,8 @@ const nowSettings = new Map([
   ['storage bandwidth', 'bandwidth 50Mi'],
   ['cluster voters', 'max-voters 7'],
   ['volume storage', 'volume-storage PATH'],
-  ['image policy', 'node-image-retention 14d'],
-  ['cluster usage prices', 'gpu-price 1.50'],
+  ['image policy', 'node-image-retention 14d (or cluster-image-retention)'],
+  ['cluster usage prices', 'gpu-price 1.50 (or gpu-model-prices, cpu-price, memory-price, currency)'],
 ])
 
 /** Returns the words that call a command, such as `image registry list`. */

@@ -38,7 +38,9 @@ export async function serveConsole(app: FastifyInstance, deps: ConsoleDeps): Pro
     const isPage = request.method === 'GET' || request.method === 'HEAD'
     if (!isPage || path === '/api' || path.startsWith('/api/'))
       return sendProblem(
-        new ProblemError('not_found', `Route ${request.method} ${clip(path)} not found.`),
+        new ProblemError('not_found', `Route ${request.method} ${clip(path)} not found.`, {
+          hint: 'The client and the cluster may have different versions. See /docs/guide/install in the console.',
+        }),
         request,
         reply,
       )

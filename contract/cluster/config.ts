@@ -42,7 +42,15 @@ const modelPrices = z
     z.array(z.tuple([z.string().trim().min(1).max(100), price], 'expected MODEL=PRICE, such as A100=1.50')),
   )
   .transform((pairs) => Object.fromEntries(pairs))
-const imageAge = orWord('never', seconds(0, 366 * 86_400), (age) => (age ? formatLimit(age) : '0'))
+// `3m` is refused, because it may be meant as three months.
+const daysOrHours = z
+  .custom<string | number>()
+  .refine(
+    (text) => !/^\s*([1-9]\d*\s*m?|none)\s*$/i.test(String(text)),
+    'expected days or hours, such as 14d or 12h, or never',
+  )
+  .pipe(seconds(0, 36_500 * 86_400))
+const imageAge = orWord('never', daysOrHours, (age) => (age ? formatLimit(age) : '0'))
 
 export const settings = {
   bandwidth: setting({
@@ -116,10 +124,7 @@ export const settings = {
     default: 'EUR',
     permission: 'quota:admin',
     level: 1,
-    text: [
-      'Unit of prices and budgets, such as USD or points. New prices apply to the whole runtime of running tasks, but not to finished ones.',
-      '价格和预算的单位，例如 CNY 或 points。新价格适用于运行中任务的全部运行时间，已结束任务的费用不变。',
-    ],
+    text: ['Unit of prices and budgets, such as USD or points.', '价格和预算的单位，例如 CNY 或 points。'],
   }),
   'gpu-price': setting({
     schema: price,
@@ -127,8 +132,8 @@ export const settings = {
     permission: 'quota:admin',
     level: 1,
     text: [
-      'Price per GPU-hour, for models without their own price.',
-      '每 GPU 小时的价格，用于未单独定价的型号。',
+      'Price per GPU-hour, for models without their own price. New prices apply to the whole runtime of running tasks, but not to finished ones.',
+      '每 GPU 小时的价格，用于未单独定价的型号。新价格适用于运行中任务的全部运行时间，已结束任务的费用不变。',
     ],
   }),
   'gpu-model-prices': setting({
@@ -138,8 +143,8 @@ export const settings = {
     permission: 'quota:admin',
     level: 1,
     text: [
-      'Prices per GPU-hour by a part of the model name, such as A100=1.50,H100=3. The longest match applies.',
-      '按型号名称的一部分设置每 GPU 小时的价格，例如 A100=1.50,H100=3。以最长的匹配为准。',
+      'Prices per GPU-hour by a part of the model name, such as A100=1.50,H100=3. The longest match applies. A new value replaces the whole list.',
+      '按型号名称的一部分设置每 GPU 小时的价格，例如 A100=1.50,H100=3。以最长的匹配为准。新值会替换整个列表。',
     ],
   }),
   'cpu-price': setting({

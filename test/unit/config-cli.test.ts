@@ -1,5 +1,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
+import { apply } from '../../agent/state/apply.ts'
+import { system } from '../../agent/state/commands.ts'
+import { policyOf } from '../../agent/state/images/queries.ts'
+import { commandToSet } from '../../agent/state/settings/config.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 
 let served: Served
@@ -25,6 +29,20 @@ it.each([
   expect(await shown('get', name)).toBe(initial)
 })
 
+it('keeps both of two concurrent changes of the image retention', () => {
+  const { state } = served.world.log
+  const commands = [
+    commandToSet(state, 'cluster-image-retention', 60),
+    commandToSet(state, 'node-image-retention', 120),
+  ]
+  const at = new Date().toISOString()
+  const after = commands.reduce(
+    (now, command) => apply(now, 1e6, { v: 1, at, actor: system, command }).state,
+    state,
+  )
+  expect(policyOf(after)).toEqual({ cluster_unused_seconds: 60, engine_unused_seconds: 120 })
+})
+
 it('changes a setting that version 0.4 lacks only when all nodes are upgraded', async () => {
   const { world } = served
   const nodes = [...world.log.state.nodes.keys()]
@@ -45,6 +63,7 @@ it.each([
   ['cluster config set bandwidth', 'either a value or --unset'],
   ['cluster config set bandwidth 1Mi --unset', 'either a value or --unset'],
   ['cluster config set bandwidth fast', 'expected a size'],
+  ['cluster config set cluster-image-retention 3m', 'expected days or hours'],
   ['cluster config set max-voters 4', 'expected 3, 5 or 7'],
   ['cluster config set gpu-model-prices A100=1,50', 'expected MODEL=PRICE'],
   ['cluster config set subnet-range 8.8.0.0/16', 'expected a private IPv4 range'],

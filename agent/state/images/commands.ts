@@ -31,10 +31,11 @@ export type ImageCommand =
   | { type: 'image.done'; kind: 'pull' | 'remove'; node: string; image: string; reason?: StoredReason }
   /** Records an imported image as the result of a running build. */
   | { type: 'image.built'; id: string; digest: string }
-  | { type: 'image.policy'; policy: ImagePolicy }
-  /** Replaces the list of images in a node's engine. */
+  /** A partial policy needs state level 4. */
+  | { type: 'image.policy'; policy: Partial<ImagePolicy> }
   /** Stores a tag's digest, or forgets it after the registry has refused. Needs state level 4. */
   | { type: 'image.resolved'; image: string; digest: string | null }
+  /** Replaces the list of images in a node's engine. */
   | { type: 'node.images'; node: string; images: readonly EngineImage[] }
   | {
       type: 'registry.put'

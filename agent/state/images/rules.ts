@@ -1,7 +1,7 @@
 import { limits, normalImage, parseImage, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
-import { hasImage, idsOf, isWanted } from './queries.ts'
+import { hasImage, idsOf, isWanted, policyOf } from './queries.ts'
 import type { ImageRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
 import { checkKey } from '../nodes/cluster-key.ts'
@@ -170,7 +170,8 @@ export function done(tx: Transaction, { kind, node: id, image, reason }: Command
   else tx.record('image.evicted', subject, { name, image })
 }
 
-export function setPolicy(tx: Transaction, { policy }: CommandOf<'image.policy'>): void {
+export function setPolicy(tx: Transaction, command: CommandOf<'image.policy'>): void {
+  const policy = { ...policyOf(tx.state), ...command.policy }
   tx.put('imagePolicy', 'self', policy)
   tx.record(
     'image.policy_changed',

@@ -3,6 +3,7 @@ import type { Command, CommandOf } from '../commands.ts'
 import { policyOf } from '../images/queries.ts'
 import { type PricesRow, type State, theCluster } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
+import { supportsLevel } from '../nodes/upgrade.ts'
 import { thePrices } from '../quotas/prices.ts'
 
 interface Storage<T> {
@@ -17,7 +18,11 @@ const inPrices = <K extends keyof PricesRow>(key: K): Storage<PricesRow[K]> => (
 })
 const inImagePolicy = (key: keyof ReturnType<typeof policyOf>): Storage<number | null> => ({
   read: (state) => policyOf(state)[key],
-  command: (value, state) => ({ type: 'image.policy', policy: { ...policyOf(state), [key]: value } }),
+  command: (value, state) => ({
+    type: 'image.policy',
+    // Version 0.4 needs the whole policy, which can undo a concurrent change of the other key.
+    policy: { ...(!supportsLevel(state, 4) && policyOf(state)), [key]: value },
+  }),
 })
 
 /** The settings that version 0.4 has keep its rows and commands. Do not add new ones: they are stored in `config`. */
