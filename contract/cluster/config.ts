@@ -46,7 +46,7 @@ const modelPrices = z
 const daysOrHours = z
   .custom<string | number>()
   .refine(
-    (text) => !/^\s*([1-9]\d*\s*m?|none)\s*$/i.test(String(text)),
+    (text) => !/^([1-9]\d* ?m?|none)$/i.test(String(text).trim()),
     'expected days or hours, such as 14d or 12h, or never',
   )
   .pipe(seconds(0, 36_500 * 86_400))
