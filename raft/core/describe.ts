@@ -1,5 +1,5 @@
 import { decodeConfChange } from './codec.ts'
-import type { PeerStatus, Ready } from './node.ts'
+import type { PeerStatus, Ready, Status } from './node.ts'
 import type { ConfChange, ConfState, Entry, Message } from './types.ts'
 
 /** Formats a configuration as stable text for logs and tests. */
@@ -80,6 +80,12 @@ export function describeReady(r: Ready): string {
   for (const m of r.afterSync) lines.push(`send after sync ${describeMessage(m)}`)
   for (const { id, index } of r.reads) lines.push(`read ${id} at ${index}`)
   return lines.join('\n')
+}
+
+/** Formats a status as stable text. */
+export function describeStatus(s: Status): string {
+  const peers = [...s.progress].map(([id, p]) => `${id}:${describePeer(p)}`)
+  return `${s.id} ${s.role} term=${s.term} leader=${s.leader} commit=${s.commit} applied=${s.applied} last=${s.lastIndex} ${describeConf(s.conf)}${peers.length > 0 ? ` {${peers.join(', ')}}` : ''}`
 }
 
 export function describePeer(p: PeerStatus): string {
