@@ -18,8 +18,8 @@ initialize() {
   INT=$((1 << 1)) QUIT=$((1 << 2)) ILL=$((1 << 3)) TERM=$((1 << 14)) TTOU=$((1 << 21))
   # All arrays are indexed by PID.
   foreign=() known=() role=() due=() awaited=() signalled=() fed_at=() jobs_of=() spared_until=()
-  # Bash would report how its child died. The notes go to descriptor 3.
-  exec 3>&2 2>/dev/null
+  # The notes go to descriptor 3.
+  exec 3>&"$_stderr"
 }
 
 pause() {
@@ -338,9 +338,12 @@ trap '_is_stopping=1' TERM
 [[ $SUBMARINE_HUB ]] && . "${0%/*}/hub-cache.bash" && link_hub_caches
 # shellcheck disable=SC2064 # The signal's name must expand now.
 for _signal in HUP USR1 USR2 INT QUIT WINCH ALRM PWR; do trap "kill -$_signal \${_command:-\$!}" $_signal; done
+# Bash would report how its child died, which can happen at once.
+exec {_stderr}>&2 2>/dev/null
 # The command must not ignore SIGINT or lose its input, as a background job would.
 (
   trap - INT QUIT
+  exec 2>&"$_stderr" {_stderr}>&-
   exec -- "${@:2}"
 ) <&0 &
 initialize "$1"
