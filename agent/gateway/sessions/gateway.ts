@@ -75,6 +75,11 @@ export class SessionGateway {
           'refresh',
           '5',
         ])
+      else if (error instanceof ProblemError && error.code === 'node_unreachable')
+        sendPage(response, 503, "This node cannot reach the session's node. This page reloads by itself.", [
+          'refresh',
+          '5',
+        ])
       else
         sendPage(
           response,

@@ -114,6 +114,11 @@ export class Work {
     await this.#site.hosts.killAgent(this.node)
     this.#site.hosts.restartAgent(this.node)
     await this.expectLogging()
+    // Otherwise the CLI would switch to another node for good, which cannot reach this node's session.
+    const url = `https://${this.#site.hosts.machine(this.node).host.address}:7460/api/v2/version`
+    await expect
+      .poll(async () => (await fetch(url, { dispatcher: this.#site.dispatcher })).text(), slow)
+      .toContain('version')
   }
 
   /** Expects reads and saves to work without a leader, and a write to be refused with a message that matches `missing`. */
