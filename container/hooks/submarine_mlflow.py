@@ -4,6 +4,7 @@ Many scripts name a server on localhost, which their author started by hand. A t
 for minutes without a word. This file must run on Python 3.6.
 """
 
+import logging
 import os
 import socket
 import sys
@@ -21,6 +22,8 @@ def connect(mlflow: ModuleType, patch: "Callable[..., None]") -> None:
     """Patches `mlflow`, which has just been imported, unless the user gave the task another server."""
     if os.environ.get("MLFLOW_TRACKING_URI") != _CLUSTER or not hasattr(mlflow, "MlflowClient"):
         return
+    # This warning has 50 lines in an image without git. GIT_PYTHON_REFRESH would hide it too, but crashes wandb 0.19.
+    logging.getLogger("mlflow.utils.git_utils").addFilter(lambda record: "Failed to import Git" not in str(record.msg))
     patch(mlflow, "set_tracking_uri", _replace_uris, _explain)
     patch(mlflow, "set_registry_uri", _replace_uris)
     patch(mlflow.MlflowClient, "__init__", _replace_uris)

@@ -22,7 +22,6 @@ test('sets the variables of MLflow and wandb, and the SDK path for a task', () =
     MLFLOW_TRACKING_SERVER_CERT_PATH: '/bundle.pem',
     MLFLOW_HTTP_REQUEST_MAX_RETRIES: '9',
     MLFLOW_DISABLE_TELEMETRY: 'true',
-    GIT_PYTHON_REFRESH: 'quiet',
     ...wandbVariables(api, token, consoleUrl),
     WANDB_ERROR_REPORTING: 'false',
     SSL_CERT_FILE: '/bundle.pem',

@@ -97,8 +97,6 @@ function forMlflow(given: Variables, bundle: string | undefined): Variables {
     // The client then waits eight minutes for a stopped agent instead of four. Some versions allow no more.
     MLFLOW_HTTP_REQUEST_MAX_RETRIES: '9',
     MLFLOW_DISABLE_TELEMETRY: 'true',
-    // Otherwise MLflow prints 50 lines of warnings in an image without git.
-    GIT_PYTHON_REFRESH: 'quiet',
   }
 }
 

@@ -90,7 +90,11 @@ export class Site {
 
   async untilLogged(job: string, text: string): Promise<void> {
     const log = async () => (await runCli(['logs', job], { env: this.hosts.env })).stdout
-    await eventually(`${job} prints ${text}`, async () => (await log()).includes(text), 240)
+    await eventually(`${job} prints ${text}`, async () => (await log()).includes(text), 240).catch(
+      async (cause: unknown) => {
+        throw new Error(`${await this.cli('experiment', 'get', job)}\n${await log()}`, { cause })
+      },
+    )
   }
 }
 
