@@ -33,8 +33,8 @@ export class Runners {
     await mkdir(dir)
     const client = fleet.client(await fleet.leader())
     const { team, resources } = large
+    // The admin is no member, because the quota would then apply to all of the admin's other work.
     await client.call('teams.put', { params: { team }, body: {} })
-    await client.call('teams.set_member', { params: { team, user: 'admin' }, body: { role: 'member' } })
     const limits = { cpu: resources.cpu * fleet.agents.length }
     await client.call('quotas.put', { params: { subject: `team:${team}` }, body: { limits } })
     const runs: Run[] = []
