@@ -97,7 +97,7 @@ test.each([{ python: '3.9' }, { file: 'gpu.txt' }])(
     }),
 )
 
-test('keeps the key of existing builds of a lock', async () => {
+test('reuses the builds that 0.4 made from a lock file', async () => {
   const pyproject = '[project]\nname = "p"\n[dependency-groups]\ndev = []'
   const keys = []
   for (const lock of ['uv.lock', 'poetry.lock']) {

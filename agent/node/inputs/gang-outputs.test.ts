@@ -118,7 +118,9 @@ it('gives every rank the files of a plain directory after each attempt', { timeo
       expect(await gang.next()).toBe(filesAtStart(root, job, attempt + 1, 0))
     }
   })
-  await fc.assert(property, { numRuns: Number(process.env['FILE_JOBS'] ?? 10) })
+  // FILE_JOBS=N tries N new jobs. Shrinking a failure would take longer than the timeout, and hide the seed.
+  const numRuns = Number(process.env['FILE_JOBS'])
+  await fc.assert(property, { endOnFailure: true, ...(numRuns ? { numRuns } : { numRuns: 10, seed: 1 }) })
 })
 
 it('retains both shards if each rank renames its own directory over the checkpoint', async () => {

@@ -96,6 +96,9 @@ class Planner {
     const mayShare = ({ path: at, wasDirectory }: Change) =>
       wasDirectory ? isBelow(to, at) : at === to && isFile
     if (!ofPeers.every((one) => !overlaps(one.path, to) || mayShare(one))) return undefined
+    // A file that is renamed and renamed back looks like one that was only changed by chmod, so the peer's write wins.
+    const hasChanged = this.#unseen.some((one) => one.task === task && overlaps(one.path, to))
+    if (isRename && hasChanged && !isPrivate(to)) return undefined
     const content = action === 'write same' ? 'same' : `${task}-${++this.#writes}`
     if (!this.#mayOverwrite && !isPrivate(to) && (this.#files.get(to) ?? content) !== content)
       return undefined

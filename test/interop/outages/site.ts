@@ -1,5 +1,5 @@
 // Hosts with short leases, and the faults that the cases inject.
-import { chmod, cp, mkdir, readFile } from 'node:fs/promises'
+import { chmod, cp, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { realpathSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -81,14 +81,19 @@ export class Site {
     await this.hosts.stop()
   }
 
-  /** Logs the node's user in at that node, and returns a function that runs their CLI. */
+  /** Logs the node's user in at that node, and returns a function that runs their CLI, which tries that node first. */
   async logIn(node: string) {
     const env = { SUBMARINE_CONFIG: path.join(this.hosts.directory, `${node}.json`) }
     const cwd = path.join(this.hosts.directory, 'project')
     const address = `${this.hosts.machine(node).host.address}:7460`
     const login = ['login', address, '--ca', this.#ca, '--user', userOf(node), '--password-stdin']
     await runCli(login, { env, input: password })
-    return (...args: string[]) => runCli(args, { env, cwd })
+    // After an election or a slow response, the CLI saves another node first. That one may be cut off from the work.
+    const config = await readFile(env.SUBMARINE_CONFIG)
+    return async (...args: string[]) => {
+      await writeFile(env.SUBMARINE_CONFIG, config)
+      return runCli(args, { env, cwd })
+    }
   }
 
   /** Disconnects a host that has no tasks, and kills its agent. */

@@ -114,7 +114,7 @@ export class Work {
     await this.#site.hosts.killAgent(this.node)
     this.#site.hosts.restartAgent(this.node)
     await this.expectLogging()
-    // Otherwise the CLI would switch to another node for good, which cannot reach this node's session.
+    // Otherwise the CLI would switch to another node, which cannot reach this node's session.
     const url = `https://${this.#site.hosts.machine(this.node).host.address}:7460/api/v2/version`
     await expect
       .poll(async () => (await fetch(url, { dispatcher: this.#site.dispatcher })).text(), slow)
