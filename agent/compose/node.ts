@@ -13,7 +13,7 @@ import { detectInventory } from '../node/host/detect/inventory.ts'
 import { KernelLog } from '../node/host/detect/kernel-log.ts'
 import { CacheMeter } from '../node/host/cache/cache-meter.ts'
 import { LoadHistory } from '../node/host/detect/load-history.ts'
-import { latestDisks, sampleDisks } from '../node/host/disk/samples.ts'
+import { latestDisks, sampleDisks, withImages } from '../node/host/disk/samples.ts'
 import { layersFolder } from '../node/watch/disk-recovery.ts'
 import { defaultThreshold, ProcessOwners } from '../node/host/detect/processes.ts'
 import { NodeReporter } from '../node/host/detect/reporter.ts'
@@ -149,14 +149,23 @@ export async function openHost(
   let layers: string | undefined
   const disks = latestDisks(async () => {
     layers ??= await layersFolder(runtimes)
-    const samples = await sampleDisks([storeDir, dataDir, join(storeDir, 'tasks'), layers])
+    const images = runtimes.find((runtime) => 'imageBytes' in runtime)?.imageBytes?.()
+    const samples = await withImages(
+      await sampleDisks([storeDir, dataDir, join(storeDir, 'tasks'), layers]),
+      layers,
+      images,
+    )
     const evictable = cacheMeter.bytes
     return samples.map((one) =>
       one.path === storeDir && evictable !== undefined ? { ...one, evictable } : one,
     )
   })
   const measure = () => {
-    measured = { ...usage.read(), ...(firewallFault && { firewall_fault: firewallFault() }) }
+    measured = {
+      ...usage.read(),
+      disks: [...disks()],
+      ...(firewallFault && { firewall_fault: firewallFault() }),
+    }
     if (prefetches.size) measured.prefetches = structuredClone([...prefetches.values()])
     load.note(measured, disks())
     return measured

@@ -27,6 +27,7 @@ import { categoryLabel, formatAmount } from '../../contract/cluster/data.ts'
 import { unsavedIn, unsavedSummary } from './unsaved.ts'
 import { message, render } from '../../contract/messages/cluster.ts'
 import { nodeState } from '../../contract/cluster/nodes.ts'
+import { riskTexts, summaryRows } from './cluster-summary.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
 function oomWarning({ tasks }: Experiment): string | undefined {
@@ -341,11 +342,17 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
   return head + nodeGpus(terminal, n) + gaps.join('')
 }
 
-export function clusterDetails(terminal: Terminal, c: Cluster, replication: Replication | null): string {
+export function clusterDetails(
+  terminal: Terminal,
+  c: Cluster,
+  replication: Replication | null,
+  stored?: number,
+): string {
   const data = replicationText(replication)
   const leader = c.members.find((m) => m.leader)
   const head = properties([
     ['cluster', `${plain(c.name)} (${c.id})`],
+    ...(c.summary ? summaryRows(c.summary, stored) : []),
     ['leader', leader?.name ?? terminal.paint('red', 'none')],
     ['term', String(c.term)],
     ['log applied', `${c.applied_index} of ${c.commit_index}`],
@@ -365,7 +372,9 @@ export function clusterDetails(terminal: Terminal, c: Cluster, replication: Repl
     ],
     c.members,
   )
-  const warnings = c.warnings.map((w) => `${terminal.paint('yellow', 'warning:')} ${plain(w)}\n`).join('')
+  const warnings = [...c.warnings, ...(c.summary ? riskTexts(c.summary) : [])]
+    .map((w) => `${terminal.paint('yellow', 'warning:')} ${plain(w)}\n`)
+    .join('')
   const lost = replication?.unavailable_examples.map(
     ({ category, id }) => `unavailable: ${plain(id)} (${categoryLabel(category)})\n`,
   )

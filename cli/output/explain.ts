@@ -47,7 +47,10 @@ function pendingLines(terminal: Terminal, why: Explanation, tasks: number): stri
       : [`Already finished${why.reason ? `: ${plain(why.reason.message)}` : ''}`]
   const { expected_start: start } = why
   const rest = why.position - 1 - why.ahead.length
+  // Any other summary repeats the first reason.
+  const summary = why.summary?.message.startsWith(why.reason?.message ?? '') ? undefined : why.summary
   return [
+    ...(summary ? [plain(summary.message), ''] : []),
     ...why.rules.map(
       ({ code, message }) => `${terminal.paint('yellow', 'Pending reason:')} ${plain(message)} (${code})`,
     ),

@@ -13,6 +13,7 @@ import { plain } from './table.ts'
 import { unsavedText } from './unsaved.ts'
 import { retryAdvice } from '../../contract/messages/retry-advice.ts'
 import { transferText } from '../../contract/messages/transfers.ts'
+import { shortReason } from '../../contract/messages/waiting.ts'
 
 /** Each request for the queue position costs the agent a scheduling pass. */
 const positionEveryMs = 5000
@@ -30,7 +31,7 @@ export class RunStatus {
   #warnings: readonly string[] = []
   #prefetch: { codes: string; text: string; progress: ProgressLine } | undefined
   #liveRows: readonly string[] = []
-  #position = { value: 0, askedAt: -Infinity }
+  #position = { text: '', askedAt: -Infinity }
   #step: { code: string; began: number; progress: ProgressLine } | undefined
   #held: { size: number; writes: (() => void)[] } | undefined
 
@@ -104,10 +105,12 @@ export class RunStatus {
     if (Date.now() - this.#position.askedAt < positionEveryMs) return
     this.#position.askedAt = Date.now()
     const request = { params: { experiment: id }, signal: this.#closed.signal }
-    const { position, prefetch = [] } = await this.#client.call('experiments.explanation', request)
-    if (position !== null && position !== this.#position.value)
-      this.#printLine(`${id}: Queue position ${position}`)
-    this.#position.value = position ?? 0
+    const { position, summary, prefetch = [] } = await this.#client.call('experiments.explanation', request)
+    // An agent of version 0.4 sends no summary.
+    const text = summary?.message ?? (position === null ? '' : `Queue position ${position}`)
+    if (text && text !== this.#position.text && !this.#stateLine.endsWith(text))
+      this.#printLine(`${id}: ${plain(text)}`)
+    this.#position.text = text
     this.#showPrefetch(id, prefetch)
   }
 
@@ -172,7 +175,7 @@ export function savedOutputsText(experiment: Experiment): string {
 export function stateLine(e: Experiment, warnings = warningsOf(e)): string {
   const where = e.tasks.flatMap((t) => (t.node ? [`${t.cluster ?? t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
-  const reason = e.reason && (failedTasksText(e) ?? e.reason.message)
+  const reason = e.reason && (failedTasksText(e) ?? shortReason(e.reason) ?? e.reason.message)
   // The hint of a failure can repeat a warning.
   const texts = [reason, ...warnings.filter((text) => !reason?.includes(text))].filter(Boolean)
   return plain(`${e.id}: ${e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`)

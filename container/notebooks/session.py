@@ -204,6 +204,8 @@ async def _observe(activity_times):
     while True:
         await asyncio.sleep(2)
         check_memory()
+        left = workspace.stops_in_seconds
+        notices["gpus"] = bool(left) and f"This session's GPUs are unused. It stops in {left} s, unless you use them."
         with suppress(Exception):
             open_ports[:] = await asyncio.to_thread(session_ports.open_ports)
         # The agent may be restarting. The next turn tries again.

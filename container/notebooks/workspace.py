@@ -81,6 +81,8 @@ class Workspace:
         self.waiting_stamps = {}
         # By path: how often a version from the cluster has replaced the file.
         self.replaced = {}
+        # Set while the cluster is about to stop the session for not using its GPUs.
+        self.stops_in_seconds: int | None = None
 
     def move(self, old: str, new: str | None) -> None:
         """Records the rename of a file or directory, or with None its deletion."""
@@ -145,7 +147,9 @@ class Workspace:
             while changes:
                 self._send(changes[0])
                 changes.pop(0)
-        stored = {one["path"]: one for one in json.loads(call("GET", "notebooks"))["items"]}
+        listing = json.loads(call("GET", "notebooks"))
+        self.stops_in_seconds = listing.get("stops_in_seconds")
+        stored = {one["path"]: one for one in listing["items"]}
         self.synced = {path: known for path, known in self.synced.items() if path in stored}
         problems = []
         for path in {*stored, *self.saved}:

@@ -15,6 +15,7 @@ import { line, Name, ResourceVersion, Sha256, text, Time } from '../grammar/text
 import { Progress } from '../flows/children.ts'
 import { Transfer } from '../workload/transfer.ts'
 import { JobChanges } from '../workload/changes.ts'
+import { Disk } from '../cluster/nodes.ts'
 
 const State = z.enum(runStates).meta({ id: 'State' })
 
@@ -65,6 +66,23 @@ export const Member = z
       ),
   })
   .meta({ id: 'Member' })
+const ClusterSummary = z
+  .object({
+    nodes: z.object({ ready: z.int(), total: z.int() }),
+    gpus: z.object({ used: z.int(), total: z.int() }),
+    pending: z.int().describe('Number of queued jobs, sessions and replicas.'),
+    fullest_disk: Disk.extend({ node: z.string(), has_store: z.boolean() }).nullable(),
+    last_backup: Time.nullable().describe('End of the last full backup to a storage.'),
+    release: z.object({ version: z.string(), date: z.string().describe('YYYY-MM-DD.') }),
+    risks: z
+      .array(Reason)
+      .describe(
+        'A missing backup, and disks that are nearly full. To accept one, add its code to the setting accepted-warnings.',
+      ),
+  })
+  .meta({ id: 'ClusterSummary' })
+export type ClusterSummary = z.infer<typeof ClusterSummary>
+
 export const Cluster = z
   .object({
     id: z.string(),
@@ -84,6 +102,7 @@ export const Cluster = z
     failure_cost_texts: Texts,
     warnings: z.array(z.string()),
     warning_texts: Texts,
+    summary: ClusterSummary.optional(),
     copy_age: z
       .int()
       .nullable()

@@ -119,6 +119,36 @@ export const settings = {
       '没有名称或节点 Docker 中也存在的已导入镜像未使用多久后删除，例如 90d，或 never（永不）。',
     ],
   }),
+  'session-idle-limit': setting({
+    ...orWord('none', seconds(60, 7 * 86_400), formatLimit),
+    default: null,
+    permission: 'policy:admin',
+    level: 4,
+    text: [
+      'Longest idle timeout of a session, such as 4h. A session with GPUs also stops when they have been unused for this long, whatever runs in it.',
+      '会话空闲超时的上限，例如 4h。带 GPU 的会话在其 GPU 未被使用达到此时长后也会停止，无论其中运行着什么。',
+    ],
+  }),
+  'accepted-warnings': setting({
+    schema: z
+      .string()
+      .transform((text) => (text === 'none' ? [] : text.split(',').map((one) => one.trim())))
+      .pipe(
+        z
+          .array(
+            z.string().regex(/^(backup|setup|disk:[\w.-]{1,63})$/, 'expected backup, setup or disk:NODE'),
+          )
+          .max(200),
+      ),
+    format: (names) => names.join() || 'none',
+    default: [],
+    permission: 'cluster:admin',
+    level: 4,
+    text: [
+      'Warnings that the overview and the status leave out, separated by commas: backup, disk:NODE, and setup for the checklist.',
+      '概览和状态中不再显示的警告，以逗号分隔：backup、disk:节点名，以及 setup（初始设置清单）。',
+    ],
+  }),
   currency: setting({
     schema: z.string().regex(/^[A-Za-z€$£¥]{1,12}$/, 'expected a currency such as EUR'),
     default: 'EUR',

@@ -149,6 +149,19 @@ const Prefetch = z.object({
 })
 export type Prefetch = z.infer<typeof Prefetch>
 
+/** A file system that the agent or Docker uses. Sizes are in bytes. */
+export const Disk = z
+  .object({
+    path: z.string().describe('A directory on it.'),
+    total: z.number(),
+    used: z.number(),
+    free: z.number().describe('Blocks that are reserved for root are neither used nor free, as in df.'),
+    evictable: z.number().optional().describe('Caches, which are deleted when space runs out.'),
+    images: z.number().optional().describe('Docker images.'),
+  })
+  .meta({ id: 'Disk' })
+export type Disk = z.infer<typeof Disk>
+
 /** Live usage, which is not stored in the log. Units are percent (0–100), bytes, °C and W. */
 export const Usage = z
   .object({
@@ -158,6 +171,7 @@ export const Usage = z
     memory_total: z.int(),
     disk_free: z.int(),
     disk_total: z.int(),
+    disks: z.array(Disk).optional().describe('The disk of the store directory comes first.'),
     load1: z.number(),
     gpus: z.array(
       z.object({

@@ -48,7 +48,7 @@ const textOf = (value: unknown): string =>
       : JSON.stringify(value)
 
 /** Splits a command into its options and the remaining text. */
-function optionsOf(text: string): { options: Map<string, string>; without: string } {
+export function optionsOf(text: string): { options: Map<string, string>; without: string } {
   const options = new Map<string, string>()
   const without = text.replaceAll(option, (_, flag?: string, value?: string, key?: string, set?: string) => {
     options.set(flag ?? key ?? '', (value ?? set)?.replace(/^(["'])(.*)\1$/, '$2') ?? isSet)

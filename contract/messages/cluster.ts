@@ -31,6 +31,7 @@ import { workspaces } from './workspaces.ts'
 import { warnings } from './warnings.ts'
 import { handover } from './handover.ts'
 import { jobScripts } from './job-scripts.ts'
+import { waiting } from './waiting.ts'
 
 /** Creates and renders what a cluster says: events, reasons and warnings. One catalog lets them nest. */
 export const { message, render } = catalog({
@@ -62,6 +63,7 @@ export const { message, render } = catalog({
   ...servers,
   ...sizing,
   ...supervision,
+  ...waiting,
   ...warnings,
   ...doctor,
   ...upkeep,

@@ -138,6 +138,19 @@ export const warnings = templates({
     ({ name, path, days, bytes }) =>
       `${name} 上 ${path} 所在的磁盘每天增加 ${formatBytes(bytes)}，将在${days ? `约 ${days} 天` : '数小时'}内写满。请运行 \`submarine storage disks\` 查看已存储的数据，然后删除部分数据、设置保留规则或扩容磁盘。`,
   ],
+  'risk.disk': [
+    ({ name, path, percent, free }: Args<'name' | 'path', 'percent' | 'free'>) =>
+      `The disk of ${path} on ${name} is ${percent}% full (${formatBytes(free)} free).`,
+    ({ name, path, percent, free }) =>
+      `${name} 上 ${path} 所在的磁盘已用 ${percent}%（剩余 ${formatBytes(free)}）。`,
+  ],
+  'risk.backup': [
+    ({ days }: { days: number | null }) =>
+      days === null
+        ? 'Results have no backup on a storage.'
+        : `The last backup of the results is ${days} days old.`,
+    ({ days }) => (days === null ? '结果尚未备份到外部存储。' : `结果的上次备份已是 ${days} 天前。`),
+  ],
   'warning.unreachable': [
     ({ name, since }: Args<'name' | 'since'>) =>
       `${name} has been unreachable since ${formatUtc(since)}. Check its power and network, and run \`systemctl status submarine\` there.`,

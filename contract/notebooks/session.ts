@@ -34,8 +34,10 @@ export const SessionInput = z
       .int()
       .min(10)
       .max(7 * 86_400)
-      .default(3600)
-      .describe('The session stops after this long without activity.'),
+      .optional()
+      .describe(
+        'The session stops after this long without activity. Default: 3600, or the setting session-idle-limit if it is shorter.',
+      ),
     environment: Deployment.shape.environment.describe('The name of an environment, or {image: …}.'),
     secrets: Deployment.shape.secrets.describe('Secrets, as NAME, {name, env} or {name, file}.'),
     ...Deployment.pick({

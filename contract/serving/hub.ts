@@ -3,6 +3,8 @@ import { line } from '../grammar/text.ts'
 import { Deployment } from '../kinds/endpoint.ts'
 import { ModelVersion, ModelVersionFields } from '../kinds/model.ts'
 import { nameOf } from '../trees/path.ts'
+import { Reason } from '../api/reason.ts'
+import { MemoryEstimate } from './memory.ts'
 
 export const defaultHub = 'https://huggingface.co'
 
@@ -30,6 +32,28 @@ export function parseHubMount(text: string): { source: string; name: string; suf
   return { source, name: name.replace(/^[._-]{1,63}|[._-]{1,63}$/g, ''), suffix: text.slice(source.length) }
 }
 
+/**
+ * Converts `ORG/REPO`, or the address of a model's page, directory or file, to a `HubSource`. `:QUANT` selects a GGUF file, as
+ * in llama.cpp and Ollama. Returns undefined for any other text.
+ */
+export function hubSourceOf(text: string): string | undefined {
+  const rest = text
+    .trim()
+    .replace(/^hf:\/\/|^(https?:\/\/)?(www\.)?(huggingface|hf)\.co\/(models\/)?/, '')
+    .replace(/[?#].*/, '')
+    .replace(/\/$/, '')
+  const found = `hf://${rest}`
+    .replace(
+      /^(hf:\/\/[^/]+(?:\/[^/]+)??)\/(?:blob|resolve|tree)\/(refs%2Fpr%2F\d+|[^/]+)/,
+      (_, model: string, revision: string) => `${model}@${revision.replaceAll('%2F', '/')}`,
+    )
+    .replace(/^(hf:\/\/[^/]+\/[^/]+):(\w[\w-]*)$/, '$1/*$2*')
+  const isAddress = rest !== text.trim()
+  // A bare name is a registered model, and a host of another site has a dot.
+  const isId = /^[\w-]+\/[^/]+$/.test(rest)
+  return (isAddress || isId) && HubSource.safeParse(found).success ? found : undefined
+}
+
 export const HubImport = ModelVersionFields.extend({
   source: HubSource,
   token: z
@@ -45,6 +69,10 @@ export const HubImport = ModelVersionFields.extend({
     .describe(
       'The endpoint that the model is meant for. If it could not serve the model, no weights are downloaded.',
     ),
+  dry_run: z
+    .boolean()
+    .optional()
+    .describe('Only list the files and check `endpoint`. The first response is the result.'),
 }).meta({ id: 'HubImport' })
 export type HubImport = z.output<typeof HubImport>
 
@@ -58,5 +86,11 @@ export const HubProgress = z.object({
     .optional()
     .describe('Bytes that have a second copy. Set once all files are downloaded.'),
   version: ModelVersion.nullable(),
+  fit: z
+    .object({ runtime: z.string(), memory: MemoryEstimate, notes: z.array(Reason) })
+    .optional()
+    .describe(
+      'After a dry run: how the endpoint would serve the model, unless only its weights can show that.',
+    ),
 })
 export type HubProgress = z.output<typeof HubProgress>

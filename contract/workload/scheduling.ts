@@ -214,6 +214,9 @@ export const Explanation = z
     ),
     placeable: z.boolean().describe('Whether the next scheduling pass will place the workload.'),
     reason: Reason.nullable().describe('The main pending reason.'),
+    summary: Reason.optional().describe(
+      'For a queued workload: the scarce resource, who is using it, and the place in the queue.',
+    ),
     position: z
       .int()
       .nullable()

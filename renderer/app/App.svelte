@@ -49,7 +49,10 @@
 
   $effect(() => {
     if (login.status !== 'logged-in') return
-    untrack(() => cluster.start())
+    untrack(() => {
+      cluster.start()
+      notices.restore(login.user ?? '')
+    })
     const timer = setTimeout(() => (waited = true), patience)
     return () => {
       clearTimeout(timer)

@@ -1,17 +1,20 @@
 <script lang="ts">
   import { onMount } from 'svelte'
   import { problemFrom } from '../api/client.ts'
-  import { t } from '../messages/app.ts'
+  import { pages, t } from '../messages/app.ts'
   import Button from '../ui/Button.svelte'
   import ProblemView from '../ui/ProblemView.svelte'
   import Banner from './Banner.svelte'
   import { getConsole } from './context.ts'
   import NotFound from './NotFound.svelte'
   import PageError from './PageError.svelte'
-  import { loadPage, preloadPages } from './pages.ts'
+  import { isPanel, loadPage, preloadPages } from './pages.ts'
   import Keyboard from './palette/Keyboard.svelte'
   import Sidebar from './Sidebar.svelte'
   import StatusBar from './StatusBar.svelte'
+  import PageHead from '../ui/PageHead.svelte'
+  import NotAllowed from './NotAllowed.svelte'
+  import SectionTabs from './SectionTabs.svelte'
 
   const { router, login } = getConsole()
   let palette = $state(false)
@@ -36,6 +39,7 @@
   <Sidebar openPalette={() => (palette = true)} />
   <div class="main">
     <Banner />
+    <SectionTabs />
     <main id="page" tabindex="-1" bind:this={main}>
       {#if !opening}
         <NotFound />
@@ -45,6 +49,7 @@
           {#key JSON.stringify(place)}
             <!-- Navigation keeps working if a page throws. The error is still reported to the browser console. -->
             <svelte:boundary onerror={(error) => reportError(error)}>
+              {#if isPanel(place.page) && Page !== NotAllowed}<PageHead title={pages[place.page]} />{/if}
               <Page params={place.params} />
               {#snippet failed(error, reset)}<PageError {error} {reset} />{/snippet}
             </svelte:boundary>

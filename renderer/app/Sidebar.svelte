@@ -1,28 +1,17 @@
 <script lang="ts">
   import './sidebar.css'
-  import Contrast from '@lucide/svelte/icons/contrast'
-  import LogOut from '@lucide/svelte/icons/log-out'
-  import Monitor from '@lucide/svelte/icons/monitor'
-  import Moon from '@lucide/svelte/icons/moon'
   import Search from '@lucide/svelte/icons/search'
-  import Sun from '@lucide/svelte/icons/sun'
-  import { looks, t } from '../messages/app.ts'
+  import { t } from '../messages/app.ts'
   import { t as palette } from '../messages/palette.ts'
-  import { words } from '../messages/words.ts'
-  import { choices } from '../state/choices.ts'
-  import Button from '../ui/Button.svelte'
-  import Choice from '../ui/Choice.svelte'
   import { getConsole } from './context.ts'
-  import LanguageChoice from './LanguageChoice.svelte'
   import Logo from './Logo.svelte'
   import Navigation from './Navigation.svelte'
   import Bell from './notices/Bell.svelte'
   import { href } from './routes.ts'
+  import AccountMenu from './AccountMenu.svelte'
 
   const { openPalette }: { openPalette: () => void } = $props()
-  const { login, router, preferences } = getConsole()
-  const icons = { system: Monitor, light: Sun, dark: Moon, contrast: Contrast }
-  const themes = choices.theme.map((key) => ({ key, title: looks[key], icon: icons[key] }))
+  const { login, router } = getConsole()
 
   let bar: HTMLElement
   // In a narrow window, the navigation scrolls horizontally. Keep the current entry visible.
@@ -44,20 +33,5 @@
     <Bell />
   </div>
   <Navigation />
-  <div class="foot">
-    <div class="look">
-      <Choice
-        compact
-        label={t.theme}
-        options={themes}
-        current={preferences.chosen.theme}
-        select={(theme) => preferences.choose('theme', theme)}
-      />
-      <LanguageChoice />
-    </div>
-    <div class="person">
-      <span title={t.loggedInAs(login.user)}>{login.user}</span>
-      <Button small kind="quiet" icon={LogOut} label={words.logOut} onclick={() => void login.logOut()} />
-    </div>
-  </div>
+  <div class="foot"><AccountMenu /></div>
 </header>

@@ -3,6 +3,8 @@ import Overview from '../pages/overview/Overview.svelte'
 import type { RouteId } from '../../contract/api/routes.ts'
 import { type KindPage, kindPageNames, kindPages } from '../kinds/index.ts'
 import type { PageName } from './routes.ts'
+import NotAllowed from './NotAllowed.svelte'
+import { needs } from './sections.ts'
 
 type Page = Component<{ params: Readonly<Record<string, string>> }>
 type Loader = () => Promise<{ default: Component<never> }>
@@ -11,8 +13,36 @@ const kindLoaders = import.meta.glob('../kinds/*/Page.svelte')
 
 const docs = () => import('../pages/docs/DocsPage.svelte')
 
+/** The pages that have no heading of their own. */
+const panels = {
+  queue: () => import('../pages/queue/PendingJobs.svelte'),
+  queues: () => import('../pages/queue/QueueTable.svelte'),
+  quotas: () => import('../pages/queue/Quotas.svelte'),
+  reservations: () => import('../pages/queue/Reservations.svelte'),
+  usage: () => import('../pages/usage/Usage.svelte'),
+  storageUsage: () => import('../pages/usage/Storage.svelte'),
+  disks: () => import('../pages/usage/Disks.svelte'),
+  images: () => import('../pages/images/ImageTable.svelte'),
+  registries: () => import('../pages/images/Registries.svelte'),
+  imageCleanup: () => import('../pages/images/CleanUp.svelte'),
+  users: () => import('../pages/users/Users.svelte'),
+  teams: () => import('../pages/users/Teams.svelte'),
+  tokens: () => import('../pages/users/Tokens.svelte'),
+  security: () => import('../pages/security/Policy.svelte'),
+  providers: () => import('../pages/security/Providers.svelte'),
+  kerberos: () => import('../pages/security/Realms.svelte'),
+  audit: () => import('../pages/security/AuditLog.svelte'),
+  account: () => import('../pages/settings/AccountPage.svelte'),
+  settings: () => import('../pages/settings/General.svelte'),
+  config: () => import('../pages/settings/Config.svelte'),
+  upgrades: () => import('../pages/settings/Versions.svelte'),
+  backups: () => import('../pages/settings/Recovery.svelte'),
+}
+export const isPanel = (page: PageName): page is keyof typeof panels => page in panels
+
 /** All pages except the overview are loaded on demand. */
 const loaders: Record<PageName, Loader> = {
+  ...panels,
   overview: () => Promise.resolve({ default: Overview }),
   experiments: () => import('../pages/experiments/ExperimentList.svelte'),
   newExperiment: () => import('../pages/experiments/NewExperiment.svelte'),
@@ -24,36 +54,21 @@ const loaders: Record<PageName, Loader> = {
   node: () => import('../pages/nodes/NodeDetail.svelte'),
   addHosts: () => import('../pages/hosts/AddHosts.svelte'),
   doctor: () => import('../pages/doctor/DoctorPage.svelte'),
-  queue: () => import('../pages/queue/QueuePage.svelte'),
   timeline: () => import('../pages/timeline/TimelinePage.svelte'),
-  usage: () => import('../pages/usage/UsagePage.svelte'),
   trash: () => import('../pages/trash/TrashPage.svelte'),
-  images: () => import('../pages/images/ImagesPage.svelte'),
   mirror: () => import('../pages/mirror/MirrorPage.svelte'),
   ...(Object.fromEntries(
     kindPageNames.map((page) => [page, kindLoaders[`../kinds/${kindPages[page]}/Page.svelte`]]),
   ) as Record<KindPage, Loader>),
-  users: () => import('../pages/users/UsersPage.svelte'),
-  security: () => import('../pages/security/SecurityPage.svelte'),
   events: () => import('../pages/events/EventsPage.svelte'),
-  settings: () => import('../pages/settings/Settings.svelte'),
   about: () => import('../pages/about/AboutPage.svelte'),
   docs,
   doc: docs,
 }
 
-/** The permission that each form page requires. */
-const needs: Partial<Record<PageName, RouteId>> = {
-  newExperiment: 'experiments.create',
-  newPipeline: 'experiments.create',
-  addHosts: 'joinTokens.create',
-  doctor: 'doctor.run',
-}
-
 export async function loadPage(name: PageName, may: (route: RouteId) => boolean): Promise<Page> {
   const need = needs[name]
-  const load = need && !may(need) ? () => import('./NotAllowed.svelte') : loaders[name]
-  return (await load()).default as unknown as Page
+  return (need && !may(need) ? NotAllowed : (await loaders[name]()).default) as unknown as Page
 }
 
 /** Preloads the other pages while the browser is idle, so that they still open if the agent goes down. */

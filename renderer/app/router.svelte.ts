@@ -1,5 +1,5 @@
 import { attempt } from '../state/drafts.ts'
-import { href, match, mlflowHref, type Place, type Query, searchOf } from './routes.ts'
+import { href, match, mlflowHref, movedTo, type Place, type Query, searchOf } from './routes.ts'
 
 const returnKey = 'submarine.return'
 
@@ -14,6 +14,7 @@ export class Router {
   readonly #query = $derived(new URLSearchParams(this.#search))
 
   constructor() {
+    this.#read()
     addEventListener('popstate', () => this.#read())
     document.addEventListener('click', (event) => this.#follow(event))
     const remembered = attempt(() => sessionStorage.getItem(returnKey))
@@ -71,6 +72,8 @@ export class Router {
   }
 
   #read(): void {
+    const moved = movedTo(location.pathname, location.search)
+    if (moved) history.replaceState(null, '', moved)
     this.#path = location.pathname
     this.#search = location.search
   }

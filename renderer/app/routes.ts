@@ -13,21 +13,63 @@ export const paths = {
   node: '/nodes/{name}',
   addHosts: '/add-hosts',
   doctor: '/doctor',
+  disks: '/disks',
   queue: '/queue',
+  queues: '/queues',
+  quotas: '/quotas',
+  reservations: '/reservations',
   timeline: '/timeline',
   usage: '/usage',
+  storageUsage: '/storage-usage',
   trash: '/trash',
   images: '/images',
+  registries: '/registries',
+  imageCleanup: '/image-cleanup',
   mirror: '/mirror',
   ...(Object.fromEntries(kindPageNames.map((page) => [page, `/${page}`])) as { [P in KindPage]: `/${P}` }),
   users: '/users',
+  teams: '/teams',
+  providers: '/identity-providers',
+  kerberos: '/kerberos',
+  audit: '/audit',
+  account: '/account',
+  tokens: '/tokens',
   security: '/security',
   events: '/events',
   settings: '/settings',
+  config: '/config',
+  backups: '/backups',
+  upgrades: '/upgrades',
   about: '/about',
   docs: '/docs',
   doc: '/docs/{book}/{page}',
 } as const
+
+/** The pages that were tabs of other pages in 0.4, by path and tab. */
+const formerTabs: Readonly<Record<string, PlainPage>> = {
+  '/queue queues': 'queues',
+  '/queue quotas': 'quotas',
+  '/queue reservations': 'reservations',
+  '/usage storage': 'storageUsage',
+  '/usage disks': 'disks',
+  '/images registries': 'registries',
+  '/images cleanup': 'imageCleanup',
+  '/users teams': 'teams',
+  '/users tokens': 'tokens',
+  '/security providers': 'providers',
+  '/security kerberos': 'kerberos',
+  '/security audit': 'audit',
+  '/settings config': 'config',
+  '/settings versions': 'upgrades',
+  '/settings recovery': 'backups',
+}
+
+/** Returns today's address for one of 0.4, or undefined if it has not changed. */
+export function movedTo(pathname: string, search: string): string | undefined {
+  const { tab, ...query } = Object.fromEntries(new URLSearchParams(search))
+  const page = formerTabs[`${pathname.replace(/\/$/, '')} ${tab}`]
+  return page && paths[page] + searchOf(query)
+}
 
 export type PageName = keyof typeof paths
 /** A page whose path has no parameters. */

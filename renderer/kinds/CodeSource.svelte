@@ -41,6 +41,7 @@
   <Field
     label={isGit ? t.repository : t.archiveUrl}
     at="/code"
+    isSet
     {error}
     hint={isGit ? t.repositoryHint : t.archiveHint}
   >
@@ -56,7 +57,7 @@
     {/snippet}
   </Field>
   {#if isGit}
-    <Field label={t.ref} optional hint={t.refHint}>
+    <Field label={t.ref} isSet optional hint={t.refHint}>
       {#snippet children(control)}
         <input {...control} class="mono" bind:value={() => code.ref ?? '', setRef} spellcheck="false" />
       {/snippet}

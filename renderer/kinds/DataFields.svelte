@@ -1,48 +1,91 @@
 <script lang="ts">
-  import type { ResourceMetadata } from '../../contract/kinds/define.ts'
+  import { homeVolume } from '../../contract/kinds/volume.ts'
   import { getConsole } from '../app/context.ts'
-  import { t } from '../messages/datasets.ts'
-  import { t as storageTexts } from '../messages/storages.ts'
-  import { unknown } from '../ui/format.ts'
+  import { t as datasets } from '../messages/datasets.ts'
+  import { t } from '../messages/new-experiment.ts'
+  import { t as storages } from '../messages/storages.ts'
   import { Reading } from '../ui/read.svelte.ts'
-  import TextFields from '../ui/TextFields.svelte'
+  import MountList from './MountList.svelte'
 
-  type Values = Record<'datasets' | 'storages', string>
-  /** Edits the datasets and storages of a workload. A field is hidden while there is nothing to enter in it. */
+  type Values = Record<'datasets' | 'volumes' | 'mounts' | 'models' | 'inputs' | 'storages', string>
+
+  /** Picks the data of an experiment or a session. Each value has one entry per line. */
   let { form = $bindable(), errors = {} }: { form: Values; errors?: Partial<Values> } = $props()
-  const { api, login } = getConsole()
-  const query = { page_size: 20 }
-  const datasets = new Reading(async () => (await api.call('datasets.list', { query })).items)
-  const storages = new Reading(async () => (await api.call('storages.list', { query })).items)
-  void datasets.refresh()
-  void storages.refresh()
+  const { api, cluster, login } = getConsole()
+  const query = { page_size: 1000 }
+  const refOf = ({ id, name, owner }: Record<'id' | 'name' | 'owner', string>) =>
+    owner === login.user ? name : id
+  const lastName = (ref: string) => ref.replace(/^.*\//, '')
 
-  function fieldOf(
-    key: keyof Values,
-    items: readonly ResourceMetadata[] = [],
-    hint: (names: string) => string,
-  ) {
-    const names = items.map(({ id, name, owner }) => (owner === login.user ? name : id)).join(', ')
-    return (
-      !!(names || form[key] || errors[key]) && {
-        optional: true,
-        error: errors[key],
-        hint: hint(names || unknown),
-      }
-    )
+  function read<T>(list: () => Promise<{ items: T[] }>, sourceOf: (item: T) => string | string[]) {
+    const reading = new Reading(async () => (await list()).items.flatMap(sourceOf))
+    void reading.refresh()
+    return reading
   }
-  const dataset = $derived(fieldOf('datasets', datasets.value, t.datasetsHint))
-  const storage = $derived(fieldOf('storages', storages.value, storageTexts.storagesHint))
+  const known = {
+    datasets: read(() => api.call('datasets.list', { query }), refOf),
+    volumes: read(
+      () => api.call('volumes.list', { query }),
+      (one) => (one.team_writable ? one.id : one.owner === login.user ? one.name : []),
+    ),
+    mounts: read(
+      () => api.call('mounts.list', {}),
+      ({ path }) => path,
+    ),
+    models: read(
+      () => api.call('models.list', { query }),
+      (one) => [refOf(one), ...Object.keys(one.aliases).map((alias) => `${refOf(one)}@${alias}`)],
+    ),
+    storages: read(() => api.call('storages.list', { query }), refOf),
+  }
+  const propsOf = (key: keyof typeof known) => ({
+    at: `/${key}`,
+    error: errors[key],
+    sources: known[key].value ?? [],
+  })
+  const outputs = $derived(
+    cluster.experiments
+      .filter((one) => one.started_at && login.owns(one))
+      .slice(0, 100)
+      .map(({ name }) => name),
+  )
 </script>
 
-<TextFields
-  bind:form
-  fields={{
-    datasets: dataset && {
-      ...dataset,
-      label: t.datasets,
-      rows: Math.max(2, form.datasets.split('\n').length),
-    },
-    storages: storage && { ...storage, label: storageTexts.storages },
-  }}
+<MountList
+  {...propsOf('datasets')}
+  label={datasets.datasets}
+  targetOf={() => ''}
+  bind:value={form.datasets}
+/>
+<MountList
+  {...propsOf('volumes')}
+  sources={[homeVolume, ...(known.volumes.value ?? [])]}
+  label={t.volumes}
+  mode="ro"
+  targetOf={(name) => `/volumes/${lastName(name)}`}
+  bind:value={form.volumes}
+/>
+<MountList
+  {...propsOf('mounts')}
+  label={t.mounts}
+  hint={t.mountsHint}
+  mode="rw"
+  targetOf={(path) => path}
+  bind:value={form.mounts}
+/>
+<MountList {...propsOf('models')} label={t.models} targetOf={() => ''} bind:value={form.models} />
+<MountList
+  at="/inputs"
+  error={errors.inputs}
+  sources={outputs}
+  label={t.inputs}
+  hint={t.inputsHint}
+  targetOf={(name) => `/inputs/${name}`}
+  bind:value={form.inputs}
+/>
+<MountList
+  {...propsOf('storages')}
+  label={storages.storages}
+  hint={t.storagesHint}
+  bind:value={form.storages}
 />

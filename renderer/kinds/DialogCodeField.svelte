@@ -7,6 +7,7 @@
   import { bytes } from '../ui/format.ts'
   import CodeSource from './CodeSource.svelte'
   import UploadField from './UploadField.svelte'
+  import Foldable from '../ui/Foldable.svelte'
 
   /** The code of a session or an endpoint. `label` and `hint` are for the upload. */
   const { label, hint, initial }: { label: string; hint?: string; initial?: Code } = $props()
@@ -32,7 +33,11 @@
   }
 </script>
 
-<CodeSource {code} change={(to) => (code = to)}>
-  <UploadField {label} {hint} isCode bind:this={files} />
-</CodeSource>
+<Foldable wide isSet={!!code || !!files?.hasFiles()}
+  ><div class="stack" style:gap="0.5rem">
+    <CodeSource {code} change={(to) => (code = to)}>
+      <UploadField {label} {hint} isCode bind:this={files} />
+    </CodeSource>
+  </div></Foldable
+>
 {#if fetched !== undefined}<p role="status">{t.fetching(bytes(fetched))}</p>{/if}

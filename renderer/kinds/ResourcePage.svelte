@@ -43,12 +43,12 @@
     live?: boolean
     /** The page of the resource that the URL names, as in `/models?model=ID`. `buttons` edit, share and delete it. */
     detail?: Snippet<[resource: ResourceOf<K>, buttons: Snippet, refresh: () => void]>
-    /** A command that creates a resource. It is shown while there is none. */
-    command?: string
+    /** Shown beside the button that creates a resource. */
+    more?: Snippet
     /** Shown above the list. */
     children?: Snippet<[resources: readonly ResourceOf<K>[]]>
   }
-  const { kind, icon, texts, columns, form, live = false, detail, command, children }: Props = $props()
+  const { kind, icon, texts, columns, form, live = false, detail, more, children }: Props = $props()
   const { api, notices, login, router } = getConsole()
   const definition = $derived(kinds[kind])
   const client = $derived(resourceClient<K>(api, definition))
@@ -147,7 +147,12 @@
   <ProblemView problem={shown.problem} />
 {:else if shown}<Loading />
 {:else}
-  <PageHead {title} actions={may('create') ? add : undefined} />
+  <PageHead {title}>
+    {#snippet actions()}
+      {@render more?.()}
+      {#if may('create') && (reading.value?.length || reading.problem)}{@render add()}{/if}
+    {/snippet}
+  </PageHead>
   {#if reading.value}{@render children?.(reading.value)}{/if}
   <List
     label={title}
@@ -159,7 +164,7 @@
     {icon}
     actions={buttons}
     follows={kind}
-    command={may('create') ? command : undefined}
+    start={may('create') ? add : undefined}
   />
 {/if}
 {#if opened?.dialog === 'edit'}{@render form(opened.resource, close)}

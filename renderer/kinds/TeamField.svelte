@@ -14,7 +14,7 @@
 </script>
 
 {#if names.size}
-  <Field label={words.team} at="/team" hint={t.teamHint} {error}>
+  <Field label={words.team} at="/team" hint={t.teamHint} {error} isSet={!!value}>
     {#snippet children(control)}
       <select {...control} bind:value>
         <option value="">{t.noTeam}</option>

@@ -29,6 +29,8 @@
   let cancel: (() => void) | undefined
   onDestroy(() => cancel?.())
 
+  export const hasFiles = (): boolean => !!files?.length
+
   /**
    * Uploads the files, and resolves to their tree, or to undefined if there are none. `recordsOf` adds files to code.
    * Throws if it is cancelled.
@@ -57,7 +59,7 @@
   }
 </script>
 
-<Field {label} {hint} optional={isCode || !!select}>
+<Field {label} {hint} isSet optional={isCode || !!select}>
   {#snippet children(control)}
     <input {...control} type="file" multiple webkitdirectory={isDirectory} bind:files />
   {/snippet}

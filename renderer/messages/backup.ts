@@ -37,18 +37,13 @@ export const t = texts({
   lastSuccess: ['Last success:', '上次成功：'],
   nextBackup: ['Next backup:', '下次备份：'],
   running: [(size: string) => `Running: ${size} copied`, (size) => `进行中：已复制 ${size}`],
-  removeJob: ['Remove backup job', '移除备份作业'],
+  removeJob: ['Remove backup schedule', '移除备份计划'],
   removeJobEffect: [
     'The job stops and does not run again. Finished backups stay on the storage.',
     '该作业将停止且不再运行。已完成的备份仍保留在存储中。',
   ],
   destination: ['Destination', '目标位置'],
   schedule: ['Schedule', '定时计划'],
-  scheduleHint: [
-    (zone: string) =>
-      `A cron expression in ${zone}, which replaces the current schedule. Leave it empty to back up once.`,
-    (zone) => `cron 表达式（${zone}），将替换当前计划。留空则只备份一次。`,
-  ],
   retain: ['Backups to retain', '保留的备份数'],
   storedPassphraseHint: [
     (shortest: number) =>
@@ -97,4 +92,16 @@ export const t = texts({
   ],
   keyRotated: ['Cluster key rotated', '已轮换集群密钥'],
   keyNotRotated: ['Failed to rotate the cluster key', '无法轮换集群密钥'],
+  daily: ['Every day', '每天'],
+  weekly: [(day: string) => `Every ${day}`, (day) => `每${day}`],
+  once: ['Only once', '仅一次'],
+  startTime: ['Time', '时间'],
+  destinationHint: [
+    'A directory on an NFS share that all nodes mount, or an S3 URL.',
+    '所有节点都挂载的 NFS 共享上的目录，或 S3 URL。',
+  ],
+  registerShare: [
+    (name: string) => `Register this directory as the storage “${name}”`,
+    (name) => `将此目录注册为外部存储“${name}”`,
+  ],
 })

@@ -42,7 +42,7 @@ export const t = texts({
     'Use one or more Linux servers that you can reach over SSH. The app checks the requirements and installs the agent.',
     '使用一台或多台可通过 SSH 登录的 Linux 服务器。应用会检查环境并安装 Agent。',
   ],
-  createButton: ['Choose servers', '选择服务器'],
+  createButton: ['Choose nodes', '选择节点'],
 
   here: ['Try it on this computer', '在本机试用'],
   hereWhy: [

@@ -52,10 +52,4 @@ export const t = texts({
   downloadResult: ['Download result', '下载结果'],
 
   datasets: ['Datasets', '数据集'],
-  datasetsHint: [
-    (names: string) =>
-      `One \`NAME[@VERSION][:TARGET]\` per line, mounted read-only. The default target is /datasets/NAME. Available: ${names}`,
-    (names) =>
-      `每行一个 \`NAME[@VERSION][:TARGET]\`，以只读方式挂载。默认挂载到 /datasets/NAME。可用：${names}`,
-  ],
 })

@@ -1,7 +1,7 @@
 import { texts } from './language.ts'
 
 export const t = texts({
-  create: ['New endpoint', '新建服务端点'],
+  create: ['Serve model', '部署模型'],
   empty: ['No endpoints', '没有服务端点'],
   hint: [
     'An endpoint serves a model at a stable URL. Its replicas share the GPUs with experiments.',
@@ -12,8 +12,8 @@ export const t = texts({
     '副本将停止，URL 将失效。模型不会被删除。',
   ],
   modelHint: [
-    'NAME, NAME@VERSION, or NAME@ALIAS to follow an alias.',
-    '填写 NAME、NAME@VERSION，或用 NAME@ALIAS 跟随别名。',
+    'A Hugging Face ID or URL, such as Qwen/Qwen3-0.6B, or a registered model.',
+    'Hugging Face ID 或网址（如 Qwen/Qwen3-0.6B），或已注册的模型。',
   ],
   runtime: ['Runtime', '运行时'],
   task: ['Task', '任务类型'],
@@ -37,7 +37,6 @@ export const t = texts({
     '允许后，模型文件中的 Python 代码将以服务端点所有者的身份运行。',
   ],
   automatic: ['Automatic', '自动选择'],
-  imageHint: ["Default: the runtime's image.", '默认使用运行时的镜像。'],
   code: ['Code', '代码'],
   codeHint: ['Choose files only to replace the current code.', '仅在需要替换当前代码时选择文件。'],
   script: ['Script', '脚本'],
@@ -51,10 +50,6 @@ export const t = texts({
     '可以包含 `{host}`、`{port}` 和 `{model}`。',
   ],
   resources: ['Resources per replica', '每个副本的资源'],
-  resourcesHint: [
-    'For example `gpu=2`, or `gpu.share=8Gi` for part of a GPU.',
-    '例如 `gpu=2`，或用 `gpu.share=8Gi` 使用 GPU 的一部分。',
-  ],
   args: ['Arguments', '参数'],
   argsHint: [
     'Options for the runtime, which follow `--` in the CLI.',
@@ -202,6 +197,21 @@ export const t = texts({
   runtimeNameHint: ['Enter a new name to add a runtime.', '输入新名称即可添加运行时。'],
   formats: ['Formats', '模型格式'],
   settings: ['Settings (JSON)', '设置（JSON）'],
+  serve: ['Serve', '部署'],
+  packages: ['Additional packages', '额外的软件包'],
+  otherResources: ['Other resources', '其他资源'],
+  checkingFit: [
+    (id: string) => `Looking up ${id} on Hugging Face…`,
+    (id) => `正在 Hugging Face 上查找 ${id}…`,
+  ],
+  fits: [
+    (size: string, onGpu: boolean, runtime: string) =>
+      `The model fits. It needs about ${size} of ${onGpu ? 'memory per GPU' : 'memory'} with ${runtime}.`,
+    (size, onGpu, runtime) =>
+      `可以容纳此模型。使用 ${runtime} 约需 ${size} ${onGpu ? '显存（每个 GPU）' : '内存'}。`,
+  ],
+  fitUnknown: ['Whether the model fits is checked after its download.', '下载后才能检查是否可容纳此模型。'],
+  downloadSize: [(size: string) => `The download is ${size}.`, (size) => `下载大小为 ${size}。`],
 })
 
 /** The states of endpoints and replicas. */

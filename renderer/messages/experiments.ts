@@ -87,17 +87,13 @@ export const t = texts({
     (name: string) => `Updated ${name}, which has lost its queue position`,
     (name) => `已更新 ${name}，它将从现在起重新排队`,
   ],
-  safeCopy: ['last safe copy {when}', '最近的安全副本：{when}'],
-  noSafeCopy: ['no safe copy yet', '尚无安全副本'],
+  safeCopy: ['outputs synced {when}', '输出同步于 {when}'],
+  noSafeCopy: ['outputs not synced yet', '输出尚未同步'],
   safeCopyWhy: [
     'If the node is lost, the outputs up to this time remain.',
     '如果节点丢失，截至此时的输出仍会保留。',
   ],
   endsBy: ['time limit expires {when}', '时限于 {when} 到期'],
-  rerun: ['Rerun', '再次运行'],
-  submittedAgain: [(name: string) => `Resubmitted ${name}`, (name) => `已重新提交 ${name}`],
-  notSubmitted: [(name: string) => `Failed to submit ${name}`, (name) => `无法提交 ${name}`],
-  clone: ['Clone', '克隆'],
   stopAll: [
     (number: number) => `Stop ${count(number, 'experiment')}?`,
     (number) => `停止 ${number} 个实验？`,
@@ -210,11 +206,9 @@ export const t = texts({
     (files, size) => `${files} 个文件，共 ${size}`,
   ],
   lastSaved: ['Last saved', '上次保存：'],
-  useAsInput: ['Use as input of another run:', '用作其他实验的输入：'],
-  inputOption: ['option', '选项'],
+  useAsInput: ['Use in a new experiment', '在新实验中使用'],
   lineage: ['Lineage', '血缘'],
   resumes: ['Resumes', '接续自'],
-  resumeAsNew: ['Resume as new job', '接续为新作业'],
   inputs: ['Inputs', '输入'],
   inputSource: ['Source', '来源'],
   inputTarget: ['Mounted at (read-only)', '挂载位置（只读）'],
@@ -232,6 +226,7 @@ export const t = texts({
     'Every file that a task writes to `/output`, to `/code`, beside it or to its home is saved. You can browse and download the files while the task runs.',
     '任务写入 `/output`、`/code`、其同级目录或主目录的所有文件都会被保存。任务运行期间即可浏览和下载。',
   ],
+  runAgain: ['Edit and run again', '编辑并重新运行'],
 })
 
 export const filterNames = texts({

@@ -7,14 +7,14 @@ export const t = texts({
     'Use one or more Linux servers that you can reach over SSH. You do not need to install anything on them first.',
     '使用一台或多台可通过 SSH 登录的 Linux 服务器。无需事先安装任何软件。',
   ],
-  addHosts: ['Add hosts', '添加主机'],
+  addHosts: ['Add nodes', '添加节点'],
   addHostsWhy: [
     'Add Linux servers to this cluster as nodes. You need SSH access to them.',
     '将 Linux 服务器添加为此集群的节点。需要 SSH 访问权限。',
   ],
   back: ['Back', '返回'],
 
-  addresses: ['Servers', '服务器'],
+  addresses: ['Addresses', '地址'],
   address: ['lab@10.0.0.5', 'lab@10.0.0.5'],
   addressesHint: [
     'One or more SSH addresses or aliases from `~/.ssh/config`, separated by spaces. Example: `lab@10.0.0.5`.',
@@ -41,7 +41,7 @@ export const t = texts({
   checking: ['Checking', '正在检查'],
   ready: ['Ready to install', '可以安装'],
   notReady: ['Checks failed', '检查未通过'],
-  waiting: ['Waiting for the first host', '等待第一台主机'],
+  waiting: ['Waiting for the first node', '等待第一个节点'],
   installing: ['Installing', '正在安装'],
   done: ['Joined', '已加入集群'],
   stopped: ['Stopped', '已停止'],
@@ -101,7 +101,7 @@ export const t = texts({
     (hosts: number) => `Install on ${hosts} ${hosts === 1 ? 'host' : 'hosts'}`,
     (hosts) => `在 ${hosts} 台主机上安装`,
   ],
-  noneReady: ['No hosts ready', '尚无主机就绪'],
+  noneReady: ['No nodes ready', '尚无节点就绪'],
   notReadyCount: [
     (hosts: number) =>
       `${hosts} ${hosts === 1 ? 'host is' : 'hosts are'} not ready yet. You can add ${hosts === 1 ? 'it' : 'them'} later.`,

@@ -5,7 +5,6 @@ export const t = texts({
   images: ['Images', '镜像'],
   image: ['Image', '镜像'],
   registries: ['Registries', '镜像仓库'],
-  cleanUp: ['Cleanup', '清理'],
   replicas: ['Replicas', '副本'],
   lastUsed: ['Last used', '最近使用'],
   nodes: ['Nodes', '节点'],

@@ -65,8 +65,6 @@ export const t = texts({
   dirty: ['(with uncommitted changes)', '（含未提交的更改）'],
   image: ['Image', '镜像'],
   inputs: ['Inputs', '输入'],
-  mounts: ['Models to mount', '要挂载的模型'],
-  mountsHint: ['One NAME[@VERSION|@ALIAS][:TARGET] per line.', '每行一个 NAME[@VERSION|@ALIAS][:TARGET]。'],
 })
 
 export const stages = texts({

@@ -17,7 +17,6 @@ export const t = texts({
   resources: ['Resources', '资源'],
   submitted: [(name: string) => `Submitted ${name}`, (name) => `已提交 ${name}`],
 
-  nameHint: ['Letters, digits, “.”, “_” and “-”.', '字母、数字、“.”、“_”和“-”。'],
   ownRoles: [
     (roles: string) =>
       `This spec defines roles (${roles}). Edit their images, commands and resources in the YAML.`,
@@ -25,8 +24,7 @@ export const t = texts({
   ],
   type: ['Type', '类型'],
   image: ['Image', '镜像'],
-  imageOfEnvironment: ['The environment supplies the image.', '镜像由所选环境提供。'],
-  imageHint: ['Leave empty to use the default image.', '留空则使用默认镜像。'],
+  imageOfEnvironment: ['From the environment', '由环境提供'],
   entrypoint: ['Entrypoint', '入口程序'],
   entrypointHint: [
     'Replaces the one of the image. Enter [] for none.',
@@ -45,25 +43,19 @@ export const t = texts({
 
   mounts: ['Host paths', '宿主机路径'],
   mountsHint: [
-    'One `PATH[:TARGET[:rw]]` per line, read-only by default. A relative target is below /code. You can mount any path in these directories:',
-    '每行一个 `PATH[:TARGET[:rw]]`，默认只读。相对目标路径位于 /code 之下。可挂载以下目录中的任意路径：',
-  ],
-  allowedMounts: ['Allowed directories', '允许的目录'],
-  allowedMount: [
-    (readOnly: boolean, nodes: string) =>
-      `(${readOnly ? 'read-only' : 'read-write'}) ${nodes ? `on ${nodes}` : 'not found on any node'}`,
-    (readOnly, nodes) => `（${readOnly ? '只读' : '读写'}）${nodes ? `位于 ${nodes}` : '所有节点上均不存在'}`,
+    'You can add a subdirectory to the path. A relative target is below /code.',
+    '可在路径后追加子目录。相对的目标路径位于 /code 之下。',
   ],
 
-  resumeFrom: ['Job to resume', '要接续的作业'],
+  resumeFrom: ['Experiment to continue', '要接续的实验'],
   resumeHint: [
-    'The tasks start when that job has ended, with a writable copy of its outputs.',
-    '任务在该作业结束后启动，并获得其输出的可写副本。',
+    'Starts with a writable copy of its outputs, once it has ended. Your script must load its checkpoint.',
+    '在其结束后，以其输出的可写副本启动。您的脚本须自行加载检查点。',
   ],
   inputs: ['Inputs', '输入'],
   inputsHint: [
-    'Mounts the outputs of earlier experiments read-only. One `EXPERIMENT[/PATH]:TARGET` per line.',
-    '以只读方式挂载先前实验的输出。每行一个 `EXPERIMENT[/PATH]:TARGET`。',
+    'The outputs of earlier experiments, read-only. You can add a path to the name.',
+    '以只读方式挂载先前实验的输出。可在名称后追加路径。',
   ],
   downloads: ['Files to download', '要下载的文件'],
   downloadsHint: [
@@ -88,8 +80,8 @@ export const t = texts({
   notRead: ['Could not read the directory', '无法读取目录'],
   dropOne: ['Drop a single directory.', '请拖放单个目录。'],
   outerRules: [
-    'This page cannot read ignore files outside the directory, such as your global git ignore file. List private files in .submarineignore, or use the CLI.',
-    '本页无法读取该目录之外的忽略文件，例如 git 的全局忽略文件。请在 .submarineignore 中列出私密文件，或使用 CLI。',
+    'Ignore files outside this directory do not apply. List private files in .submarineignore.',
+    '此目录之外的忽略文件不生效。请将私密文件列入 .submarineignore。',
   ],
   notUploaded: [(names: string) => `Excluded: ${names}`, (names) => `已排除：${names}`],
   ignoredData: [
@@ -128,20 +120,9 @@ export const t = texts({
   ],
   cpuHint: ["Default: 1, or the GPUs' share of a node", '默认为 1，或按 GPU 占节点的比例分配'],
   memoryHint: ["Default: 1Gi, or the GPUs' share of a node", '默认为 1Gi，或按 GPU 占节点的比例分配'],
-  chosenResources: [
-    (role: string, cpu: number, memory: string) =>
-      `Each ${role} task gets ${cpu} CPU and ${memory} of memory.`,
-    (role, cpu, memory) => `每个 ${role} 任务分配 ${cpu} 个 CPU 和 ${memory} 内存。`,
-  ],
-  chosenImage: [
-    (role: string, image: string) => `Each ${role} task runs in the image ${image}.`,
-    (role, image) => `每个 ${role} 任务在镜像 ${image} 中运行。`,
-  ],
   changedRole: ['Role whose resources change', '要修改资源的角色'],
   gpus: ['GPUs', 'GPU'],
-  gpusHint: ['Number of GPUs', 'GPU 数量'],
   gpuModel: ['GPU model', 'GPU 型号'],
-  gpuModelHint: ['Part of the model name: A100', '型号名称的一部分，例如 A100'],
   gpuMemory: ['GPU memory', '显存'],
   gpuMemoryHint: ['Minimum per GPU: 40Gi', '每个 GPU 的最小显存，例如 40Gi'],
   project: ['Project', '项目'],
@@ -151,18 +132,10 @@ export const t = texts({
   ],
   tensorboard: ['TensorBoard', 'TensorBoard'],
   onDemand: ['Start on demand', '按需启动'],
-  withExperiment: ['Start with the job', '随作业启动'],
+  withExperiment: ['Start with the experiment', '随实验启动'],
   after: ['Dependencies', '依赖的实验'],
-  afterHint: [
-    'Experiments that must succeed first. Separate their names or IDs with commas.',
-    '必须先成功的实验。多个名称或 ID 用逗号分隔。',
-  ],
-  more: ['Advanced', '高级'],
-  moreHint: [
-    'replicas, job array, retries, restart policy, queue, priority, TensorBoard, inputs',
-    '副本数、作业数组、重试、重启策略、队列、优先级、TensorBoard、输入',
-  ],
-  array: ['Job array', '作业数组'],
+  afterHint: ['Experiments that must succeed first.', '必须先成功完成的实验。'],
+  array: ['Task array', '任务数组'],
   arrayHint: [
     '`1-8%2` runs eight tasks, two at a time. Each task gets its index in `$SUBMARINE_ARRAY_INDEX`.',
     '`1-8%2` 表示运行 8 个任务，最多同时运行 2 个。任务索引在 `$SUBMARINE_ARRAY_INDEX` 中。',
@@ -170,7 +143,6 @@ export const t = texts({
   retries: ['Retries', '重试次数'],
   retriesHint: ['Maximum number of retries for a failed task', '任务失败后的最大重试次数'],
   queue: ['Queue', '队列'],
-  queueHint: ['Queue to submit to', '要提交到的队列'],
   teamHint: [
     'Uses this team’s quota, and lets it see a job or endpoint. With none, your own team’s quota applies.',
     '使用该团队的配额，且该团队可以查看作业或服务端点。不选择时，计入你所在团队的配额。',
@@ -180,7 +152,7 @@ export const t = texts({
   defaultCluster: ['Default', '默认'],
   defaultQueue: ['Default', '默认队列'],
   priority: ['Priority', '优先级'],
-  priorityHint: ['Jobs with higher priority start first', '优先级高的先运行'],
+  priorityHint: ['Experiments with higher priority start first', '优先级高的先运行'],
   queueDefault: ['Queue default', '队列默认值'],
   replicas: ['Replicas', '副本数'],
   replicasHint: ['Number of tasks that start together', '同时启动的任务数'],
@@ -197,6 +169,25 @@ export const t = texts({
   check: ['Validate', '校验'],
   uploading: ['Uploading code…', '正在上传代码…'],
   submitting: ['Submitting…', '正在提交…'],
+  pick: ['Add…', '添加…'],
+  sourceOf: [(list: string, at: number) => `${list} ${at}`, (list, at) => `${list}第 ${at} 项`],
+  targetOf: [(source: string) => `Mount path of ${source}`, (source) => `${source} 的挂载路径`],
+  defaultTarget: ['Default path', '默认路径'],
+  ro: ['Read-only', '只读'],
+  rw: ['Writable', '可写'],
+  volumes: ['Volumes', '存储卷'],
+  models: ['Models', '模型'],
+  storagesHint: ['The tasks get your credentials for these.', '任务将获得您对这些存储的凭据。'],
+  noGpu: ['None', '无'],
+  anyModel: ['Any', '任意'],
+  defaultImage: ['Default image', '默认镜像'],
+  browse: ['Manage', '管理'],
+  preview: ['What will be used', '将使用的配置'],
+  packages: ['Packages', '软件包'],
+  packagesOfCode: ['Those that the code lists', '代码中列出的软件包'],
+  noPackages: ['Only those of the image', '仅镜像自带的软件包'],
+  imageOfNode: ['The default of the node', '节点的默认镜像'],
+  continueFrom: [(name: string) => `Continue from the files of ${name}`, (name) => `从 ${name} 的文件继续`],
 })
 
 /** The types of experiment that the form offers. */

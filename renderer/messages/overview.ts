@@ -24,7 +24,7 @@ export const t = texts({
   noDemo: ['Failed to start the demo', '演示实验无法运行'],
   running: ['My running work', '我正在运行的工作'],
   pending: ['My pending work', '我正在等待的工作'],
-  experiments: [(all: number) => count(all, 'job'), (all) => `${all} 个作业`],
+  experiments: [(all: number) => count(all, 'experiment'), (all) => `${all} 个实验`],
   sessions: [(all: number) => count(all, 'notebook'), (all) => `${all} 个 Notebook`],
   replicas: [(all: number) => count(all, 'endpoint'), (all) => `${all} 个服务端点`],
   comma: [', ', '、'],
@@ -85,11 +85,30 @@ export const t = texts({
       `Unavailable data: ${count(items, 'item')} (${size}) without a usable replica`,
     (items, size) => `数据不可用：${items} 项（${size}）没有可用副本`,
   ],
-  noFurtherVoter: ['The cluster cannot tolerate another voter failure', '集群无法再容忍投票成员故障'],
+  noFurtherVoter: ['The cluster cannot tolerate another node failure', '集群无法再容忍节点故障'],
+  startNotebook: ['Start notebook', '启动 Notebook'],
+  addNode: ['Add nodes', '添加节点'],
+  setUpBackup: ['Set up backup', '设置备份'],
+  accept: ['Accept', '接受'],
+  accepted: [
+    'Hidden for all admins. To undo this, edit accepted-warnings in the configuration.',
+    '已对所有管理员隐藏。如需恢复，请在配置中编辑 accepted-warnings。',
+  ],
+  notAccepted: ['Could not hide it', '未能隐藏'],
+  oneNode: [
+    (node: string) =>
+      `${node} is the only node, so all data has only one copy. Three nodes tolerate a failure.`,
+    (node) => `${node} 是唯一的节点，所有数据只有一份。三个节点才能容忍故障。`,
+  ],
+  oneVoter: [
+    (node: string) =>
+      `Nothing can start while ${node} is down. Add a third node to tolerate that. It can be any small computer.`,
+    (node) => `${node} 停机期间无法启动任何工作。添加第三个节点即可容忍此故障，任意小型计算机均可。`,
+  ],
 })
 
 export const kinds = texts({
-  experiment: ['job', '作业'],
+  experiment: ['experiment', '实验'],
   session: ['notebook', 'Notebook'],
   replica: ['endpoint', '服务端点'],
   build: ['build', '构建'],

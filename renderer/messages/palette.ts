@@ -18,7 +18,7 @@ export const t = texts({
 
   stop: [(experiment: string) => `Stop ${experiment}…`, (experiment) => `停止 ${experiment}…`],
   delete: [(experiment: string) => `Delete ${experiment}…`, (experiment) => `删除 ${experiment}…`],
-  clone: [(experiment: string) => `Clone ${experiment}`, (experiment) => `克隆 ${experiment}`],
+  clone: [(name: string) => `Edit and run again: ${name}`, (name) => `编辑并重新运行：${name}`],
   log: [(experiment: string) => `View log of ${experiment}`, (experiment) => `查看 ${experiment} 的日志`],
   part: [(of: string, part: string) => `${of}: ${part}`, (of, part) => `${of}：${part}`],
   change: [(node: string) => `Edit ${node}…`, (node) => `编辑 ${node}…`],

@@ -7,7 +7,6 @@ export const t = texts({
   queues: ['Queues', '队列设置'],
   quotas: ['Quotas', '配额'],
   reservations: ['Reservations', '预留'],
-  usageTab: ['Compute', '算力'],
 
   requested: ['Requested', '申请的资源'],
   submitted: ['Submitted', '提交时间'],
@@ -19,8 +18,6 @@ export const t = texts({
     'No estimate: the job is blocked by a quota, a very long queue or jobs without a time limit',
     '无法估计：受配额限制、队列过长，或在等待没有时限的任务',
   ],
-  heldBy: [(holders: string) => `Resources in use by ${holders}.`, (holders) => `资源占用者：${holders}。`],
-  andMore: [(more: number) => ` and ${more} more`, (more) => `等，另有 ${more} 个`],
   gpusFree: [
     (free: number, all: number) => `${free} of ${count(all, 'GPU')} ${free === 1 ? 'is' : 'are'} free.`,
     (free, all) => `${all} 个 GPU 中有 ${free} 个空闲。`,
@@ -30,7 +27,7 @@ export const t = texts({
     (waiting, all) => `${all} 个任务中的 ${waiting} 个`,
   ],
   notEvaluated: ['Waiting for the scheduler.', '等待调度器处理。'],
-  noPending: ['No pending jobs', '没有排队中的作业'],
+  noPending: ['No pending experiments', '没有排队中的实验'],
   pendingHint: [
     'Jobs that cannot start yet are listed here with their pending reason.',
     '暂时无法启动的作业及其排队原因会显示在这里。',
@@ -97,10 +94,6 @@ export const t = texts({
     '运行中的作业不受影响。仅受此配额限制的作业可以立即启动。',
   ],
   appliesTo: ['Applies to', '适用对象'],
-  appliesToHint: [
-    'user:NAME, team:NAME or cluster. Use user:* or team:* to set the default for each user or team.',
-    'user:名称、team:名称 或 cluster。user:* 和 team:* 用于设置每个用户或团队的默认值。',
-  ],
   expectedNumber: ['Enter a number, or leave empty.', '请输入数字，或留空。'],
   storageHint: ['For users and teams. Empty: the default quota.', '适用于用户和团队。留空则使用默认配额。'],
   noLimitHint: ['Leave empty for no limit.', '留空表示不限。'],
@@ -123,10 +116,6 @@ export const t = texts({
   newReservation: ['New reservation', '新建预留'],
   reserved: [(name: string) => `Created reservation ${name}`, (name) => `已创建预留 ${name}`],
   reservedFor: ['Reserved for', '预留给'],
-  reservedForHint: [
-    'user:NAME or team:NAME, separated by commas.',
-    'user:名称 或 team:名称，多个以逗号分隔。',
-  ],
   gpusPerNode: ['GPUs per node', '每个节点的 GPU 数'],
   wholeNodes: ['Leave empty to reserve whole nodes.', '留空表示整个节点。'],
   from: ['Start time', '开始时间'],
@@ -196,7 +185,7 @@ export const t = texts({
     (from, to) => `${from} 至 ${to}（UTC）。浪费：失败、被抢占或丢失的尝试所用。闲置：已分配但未使用。`,
   ],
 
-  idleNow: ['Jobs with idle GPUs', 'GPU 闲置的作业'],
+  idleNow: ['Experiments with idle GPUs', 'GPU 闲置的实验'],
   heldGpus: ['GPUs', 'GPU'],
   idleFor: ['Idle for', '闲置时长'],
   noIdleGpus: [
@@ -205,6 +194,9 @@ export const t = texts({
   ],
 
   prices: ['Edit prices', '编辑价格'],
+  chooseSubject: ['Choose…', '请选择…'],
+  noLimit: ['No limit', '不限'],
+  noSizeLimit: ['No limit, or such as 512Gi', '不限，或如 512Gi'],
 })
 
 /** Column titles for the grouping keys of the usage report. */
@@ -226,7 +218,7 @@ export const bounds = texts({
   memory: ['Memory', '内存'],
   disk: ['Disk', '磁盘'],
   storage: ['Storage', '存储'],
-  running: ['Concurrent jobs', '并发作业数'],
+  running: ['Concurrent experiments', '并发实验数'],
   gpu_hours_month: ['GPU-hours this month', '本月 GPU 小时'],
   money_month: ['Cost this month', '本月费用'],
   requests_per_minute: ['Requests per minute', '每分钟请求数'],

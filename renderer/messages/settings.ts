@@ -1,7 +1,6 @@
 import { texts } from './language.ts'
 
 export const t = texts({
-  general: ['General', '常规'],
   config: ['Cluster settings', '集群设置'],
   value: ['Value', '值'],
   editSetting: [(name: string) => `Edit ${name}`, (name) => `编辑 ${name}`],
@@ -9,8 +8,6 @@ export const t = texts({
     (value: string) => `Leave empty for the default: ${value}`,
     (value) => `留空则使用默认值：${value}`,
   ],
-  versions: ['Versions', '版本'],
-  recovery: ['Backup and keys', '备份与密钥'],
   appearance: ['Appearance', '外观'],
   language: ['Language', '语言'],
   theme: ['Theme', '主题'],

@@ -61,6 +61,10 @@ export const t = texts({
   showTimes: ['Show timestamps', '显示时间戳'],
   wrap: ['Wrap long lines', '自动换行'],
   downloadLog: ['Download full log', '下载完整日志'],
+  undo: ['Undo', '撤销'],
+  more: ['More', '更多'],
+  moreOptions: ['More options', '更多选项'],
+  fewerOptions: ['Fewer options', '收起选项'],
 })
 
 /** Names of run states and node states. */

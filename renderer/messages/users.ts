@@ -159,6 +159,20 @@ export const t = texts({
   expectedDays: ['Enter a whole number of days from 1 to 3660.', '应为 1 到 3660 之间的整数天数。'],
   days: ['Expiration (days)', '有效天数'],
   createToken: ['Create token', '创建令牌'],
+  createsTeam: ['This team will be created.', '将创建此团队。'],
+  teamGpuLimit: ['GPU quota of the team', '团队的 GPU 配额'],
+  userGpuLimit: ['GPU quota of the user', '用户的 GPU 配额'],
+  notSetUp: [
+    (name: string) => `Created ${name}, but could not set the team or the quota`,
+    (name) => `已创建 ${name}，但未能设置团队或配额`,
+  ],
+  invitationText: [
+    (address: string, user: string, password: string, fingerprint: string) =>
+      `Address: ${address}\nUser name: ${user}\nOne-time password: ${password}\nCertificate fingerprint: ${fingerprint}`,
+    (address, user, password, fingerprint) =>
+      `地址：${address}\n用户名：${user}\n一次性密码：${password}\n证书指纹：${fingerprint}`,
+  ],
+  sendInvitation: ['Send them this text:', '请将以下内容发送给对方：'],
 })
 
 export const workKinds = texts({

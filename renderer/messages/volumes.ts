@@ -62,11 +62,4 @@ export const t = texts({
   ],
   conflictDeleted: ['Deleted the conflict copy', '已删除冲突副本'],
   conflictNotDeleted: ['Could not delete the conflict copy', '无法删除冲突副本'],
-
-  mounts: ['Volumes', '存储卷'],
-  mountsHint: [
-    (names: string) =>
-      `One \`NAME:TARGET[:ro]\` per line. A relative target is below /code. Your volumes: ${names}.`,
-    (names) => `每行一个 \`NAME:TARGET[:ro]\`。相对目标路径位于 /code 之下。您的存储卷：${names}。`,
-  ],
 })

@@ -115,6 +115,11 @@ export class ClusterState {
     this.#snapshot = applied(this.#snapshot, [{ kind: 'experiment', type: 'MODIFIED', object: experiment }])
   }
 
+  /** Reads the cluster's health now, instead of within five seconds. */
+  refreshInfo(): void {
+    if (this.#stop) this.#readInfo(this.#stop.signal).catch(() => undefined)
+  }
+
   start(): void {
     this.#stop?.abort()
     const { signal } = (this.#stop = new AbortController())

@@ -10,6 +10,7 @@
     compact?: boolean
   }
   const { label, options, current, select, compact = false }: Props = $props()
+  const group = $props.id()
 </script>
 
 <div class="choice" role="radiogroup" aria-label={label}>
@@ -18,7 +19,7 @@
       <input
         class="visually-hidden"
         type="radio"
-        name={label}
+        name={group}
         value={key}
         checked={key === current}
         onchange={() => select(key)}

@@ -13,6 +13,7 @@
   import Loading from './Loading.svelte'
   import ProblemView from './ProblemView.svelte'
   import { Reading } from './read.svelte.ts'
+  import { t as trash } from '../messages/trash.ts'
 
   /** Shows the plan of a deletion, and applies exactly that plan. It is open while it is mounted. */
   interface Props {
@@ -55,6 +56,14 @@
     if (JSON.stringify(blocking) !== before) force = false
   }
 
+  /** Runs after this dialog has closed. */
+  async function restore(entries: readonly string[], what: string) {
+    const restoreAll = async () => {
+      for (const entry of entries) await api.call('trash.restore', { params: { entry }, body: {} })
+    }
+    await notices.outcome(restoreAll, trash.restored(what), trash.notRestored(what))
+  }
+
   async function apply({ digest }: DeletionPlan) {
     // The page can drop the object, and with it `name`, before the response arrives.
     const what = name
@@ -62,7 +71,8 @@
     failure = undefined
     try {
       const result = await api.call('deletions.create', { body: { ...request, force, digest } })
-      notices.good(result.restorable_until ? t.trashed(what) : common.deleted(what))
+      if (result.trash.length) notices.good(t.trashed(what), () => restore(result.trash, what))
+      else notices.good(common.deleted(what))
       deleted?.()
       close()
     } catch (error) {

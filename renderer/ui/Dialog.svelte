@@ -62,6 +62,9 @@
   dialog.wide {
     width: min(60rem, calc(100vw - 2rem));
   }
+  dialog:has(:global(.form-grid)) {
+    width: min(36rem, calc(100vw - 2rem));
+  }
   dialog {
     width: min(27rem, calc(100vw - 2rem));
     padding: 1.25rem;

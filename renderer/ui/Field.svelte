@@ -4,6 +4,7 @@
   import { words } from '../messages/words.ts'
   import { errorsOfForm } from './field-errors.svelte.ts'
   import RichText from './RichText.svelte'
+  import Foldable from './Foldable.svelte'
 
   interface Props {
     label: string
@@ -12,10 +13,25 @@
     /** The JSON pointer of this field in the request. Server errors for that pointer are shown here. */
     at?: string
     optional?: boolean
+    /** Whether it differs from its default, which keeps it visible in `MoreOptions`. */
+    isSet?: boolean
+    wide?: boolean
+    /** The page that manages what the field offers. */
+    link?: { title: string; href: string }
     /** The control; spread what it is given on the input. */
     children: Snippet<[{ id: string; 'aria-describedby': string | undefined; 'aria-invalid': boolean }]>
   }
-  const { label, hint, error, at, optional = false, children }: Props = $props()
+  const {
+    label,
+    hint,
+    error,
+    at,
+    optional = false,
+    isSet = false,
+    wide = false,
+    link,
+    children,
+  }: Props = $props()
   const id = $props.id()
   const note = `${id}-note`
   const refused = errorsOfForm()
@@ -24,28 +40,32 @@
   $effect(() => (at === undefined ? undefined : refused?.show(at)))
 </script>
 
-<div class="field">
-  <label for={id}>{label}</label>{#if optional}<span class="optional">{words.optional}</span>{/if}
-  {@render children({
-    id,
-    'aria-describedby': wrong || hint ? note : undefined,
-    'aria-invalid': wrong !== undefined,
-  })}
-  {#if wrong}
-    <p id={note} class="error"><CircleAlert size={13} />{wrong}</p>
-  {:else if hint}
-    <p id={note} class="hint"><RichText text={hint} /></p>
-  {/if}
-</div>
+<Foldable isSet={isSet || !!wrong} {wide}
+  ><div class="field">
+    <label for={id}>{label}</label>{#if optional}<span class="optional">{words.optional}</span>{/if}
+    {#if link}<a href={link.href}>{link.title}</a>{/if}
+    {@render children({
+      id,
+      'aria-describedby': wrong || hint ? note : undefined,
+      'aria-invalid': wrong !== undefined,
+    })}
+    {#if wrong}
+      <p id={note} class="error"><CircleAlert size={13} />{wrong}</p>
+    {:else if hint}
+      <p id={note} class="hint"><RichText text={hint} /></p>
+    {/if}
+  </div></Foldable
+>
 
 <style>
-  .field {
-    min-width: 0;
-  }
   label {
     display: inline-block;
     margin-bottom: 0.3rem;
     font-weight: 550;
+  }
+  a {
+    float: inline-end;
+    font-size: var(--size-s);
   }
   .optional {
     margin-left: 0.4rem;
@@ -68,7 +88,7 @@
   .error :global(svg) {
     margin-top: 0.1rem;
   }
-  .field :global(:is(input, textarea, select)) {
+  .field :global(:is(input:not([type='radio'], [type='checkbox'], .visually-hidden), textarea, select)) {
     display: block;
     width: 100%;
   }

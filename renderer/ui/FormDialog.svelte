@@ -5,6 +5,7 @@
   import Button from './Button.svelte'
   import Dialog from './Dialog.svelte'
   import { provideErrors } from './field-errors.svelte.ts'
+  import CodeText from './CodeText.svelte'
 
   interface Props {
     title: string
@@ -68,7 +69,7 @@
 <Dialog open {title} {close} stays={isEditor} wide={isEditor}>
   <form bind:this={form} {id} novalidate onsubmit={(event) => void send(event)}>
     {@render children()}
-    {#if problem}<p role="alert">{problem}</p>{/if}
+    {#if problem}<p role="alert"><CodeText text={problem} /></p>{/if}
   </form>
   {#snippet actions()}
     {@render more?.()}

@@ -27,9 +27,9 @@
     icon: Component<{ size?: number; strokeWidth?: number }>
     /** The event code prefix that triggers a reload. */
     follows: string
-    /** A command that fills the empty list. */
-    command?: string
-    /** Hides the buttons and the command. */
+    /** The button that fills the empty list, if `form` does not. */
+    start?: Snippet | undefined
+    /** Hides the buttons. */
     readonly?: boolean
     /** The text of the button that opens `form` without a row. */
     create?: string
@@ -106,8 +106,7 @@
     </div>
     <Table {label} rows={reading.value} {columns} {key} />
   {:else if reading.value}
-    {@const command = readonly ? undefined : props.command}
-    <EmptyState title={props.empty} icon={props.icon} {command} actions={mayCreate ? add : undefined}>
+    <EmptyState title={props.empty} icon={props.icon} actions={mayCreate ? add : props.start}>
       {hint}
     </EmptyState>
   {:else}<Loading problem={reading.problem} />{/if}

@@ -20,7 +20,7 @@
   <div>
     <p class="message">
       <RichText text={problem.message} />
-      {#if problem.code}<code class="name">{problem.code}</code>{/if}
+
       <CopyButton {text} what={t.error} />
     </p>
     <p class="hint"><RichText text={problem.hint} /></p>
@@ -44,10 +44,6 @@
   .message {
     font-weight: 550;
     overflow-wrap: anywhere;
-  }
-  .name {
-    margin-left: 0.25rem;
-    font-weight: 400;
   }
   .hint {
     color: var(--text-2);

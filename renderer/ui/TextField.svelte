@@ -20,6 +20,8 @@
     value: V
     example?: string
     rows?: number
+    /** Values that the user can pick, besides typing another. */
+    suggestions?: readonly string[]
     onkeydown?: (event: KeyboardEvent) => void
     options?: readonly (readonly [string, string])[]
   }
@@ -33,13 +35,27 @@
     example,
     rows,
     options,
+    suggestions,
+    isSet,
+    wide,
+    link,
     ...rest
   }: Props = $props()
+  const list = $props.id()
   // Most fields hold names, paths or commands, which the browser must not correct.
   const verbatim = { autocomplete: 'off', autocapitalize: 'none', spellcheck: false } as const
 </script>
 
-<Field {label} {hint} {error} {at} {optional}>
+<Field
+  {label}
+  {hint}
+  {error}
+  {at}
+  {optional}
+  {wide}
+  {link}
+  isSet={isSet ?? value !== (options?.[0]?.[0] ?? '')}
+>
   {#snippet children(control)}
     {@const attributes = { ...control, ...verbatim, placeholder: example, ...rest }}
     {#if options}
@@ -47,6 +63,11 @@
         {#each options as [key, title] (key)}<option value={key}>{title}</option>{/each}
       </select>
     {:else if rows}<textarea {...attributes} {rows} bind:value></textarea>
+    {:else if suggestions}
+      <input {...attributes} {list} bind:value />
+      <datalist id={list}
+        >{#each new Set(suggestions) as one (one)}<option value={one}></option>{/each}</datalist
+      >
     {:else}<input {...attributes} bind:value />{/if}
   {/snippet}
 </Field>

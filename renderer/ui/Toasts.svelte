@@ -8,6 +8,7 @@
   import RichText from './RichText.svelte'
   import { lasting } from './motion.ts'
   import type { Notices } from '../state/notices.svelte.ts'
+  import Button from './Button.svelte'
 
   const { notices }: { notices: Notices } = $props()
 </script>
@@ -22,7 +23,9 @@
         <p><RichText text={notice.text} /></p>
         {#if notice.hint}<p class="hint"><RichText text={notice.hint} /></p>{/if}
       </div>
-      {#if notice.kind === 'bad'}
+      {#if notice.undo}
+        <Button small onclick={() => (void notice.undo?.(), notices.dismiss(notice.id))}>{t.undo}</Button>
+      {:else if notice.kind === 'bad'}
         <CopyButton text={[notice.text, notice.hint].filter(Boolean).join('\n')} what={t.error} />
       {/if}
       <button type="button" aria-label={t.dismiss} onclick={() => notices.dismiss(notice.id)}

@@ -1,10 +1,17 @@
+import { withoutCommands } from './without-commands.ts'
 import type { Cluster } from '../../contract/api/objects.ts'
 import { type Localizable, localized, paired } from '../messages/localized.ts'
+import { t } from '../messages/overview.ts'
 
-/** Returns a warning in the console's language. That of a stalled job loses its CLI commands, because the job's page has both. */
+/** The link beside each of these leads to a page that does what its commands do. */
+const withButton = /^warning\.(stalled|disk_filling|backup|backup_overdue)$/
+
+/** Returns a warning in the console's language and words. */
 export function warningText(warning: Localizable): string {
-  const text = localized(warning)
-  return warning.text?.key === 'warning.stalled' ? text.replace(/[^.。]*`submarine .*/, '') : text
+  const { key = '', args } = warning.text ?? {}
+  if (key === 'members.one_voter') return t.oneVoter(args?.['name'] as string)
+  if (key === 'warning.one_node') return t.oneNode(args?.['name'] as string)
+  return withButton.test(key) ? withoutCommands(localized(warning)) : localized(warning)
 }
 
 const matching = (info: Cluster | undefined, key: string, argument: string, value: string) =>

@@ -19,7 +19,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/', 'Overview', 'host-3'],
   ['/nodes', 'Nodes', 'host-3'],
   ['/nodes/host-1', 'host-1', 'Load average'],
-  ['/add-hosts', 'Add hosts', ''],
+  ['/add-hosts', 'Add nodes', ''],
   ['/doctor', 'Doctor', 'Test PyTorch'],
   ['/experiments', 'Experiments', 'gone-wrong'],
   // This text is in the editor, which is loaded lazily.
@@ -32,7 +32,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/experiments/{ended}?tab=spec', 'penguins', 'name: penguins'],
   ['/experiments/{ended}?tab=terminal', 'penguins', 'No running tasks'],
   ['/experiments/{failed}', 'gone-wrong', 'Exited with code 3'],
-  ['/queue', 'Queue', 'No pending jobs'],
+  ['/queue', 'Queue', 'No pending experiments'],
   ['/queue?tab=queues', 'Queue', 'Maximum priority'],
   ['/queue?tab=quotas', 'Queue', 'No quotas'],
   ['/queue?tab=reservations', 'Queue', 'No reservations'],

@@ -25,7 +25,7 @@ try {
   const browser = await chromium.connectOverCDP(address)
   const [context] = browser.contexts()
   const page = context.pages()[0] ?? (await context.waitForEvent('page'))
-  await page.getByRole('link', { name: 'Choose servers' }).waitFor({ timeout: 120_000 })
+  await page.getByRole('link', { name: 'Choose nodes' }).waitFor({ timeout: 120_000 })
   console.log('The app has started.')
   await browser.close()
 } finally {

@@ -27,6 +27,7 @@ import type { Replication } from '../../../contract/cluster/data.ts'
 import { bearerTokenOf } from '../access/actors.ts'
 import { occupantsOf } from '../../state/scheduling/allocations.ts'
 import { failureCosts } from './failure-costs.ts'
+import { summaryOf } from './summary.ts'
 
 const joinTokenMs = 24 * 3600 * 1000
 
@@ -150,7 +151,7 @@ function versionOf({ cluster, version, demo }: ServiceDeps, { id, name, ca }: Cl
 }
 
 function clusterView(
-  { cluster }: ServiceDeps,
+  { cluster, version, now = Date.now }: ServiceDeps,
   { id, name, created_at }: ClusterRow,
   actor: Actor,
 ): ClusterView {
@@ -198,6 +199,7 @@ function clusterView(
       ...aboutNotifications(cluster.state(), actor),
       ...aboutStalledJobs(cluster.state(), actor),
     ]),
+    summary: summaryOf(cluster, version, now()),
     copy_age: copyAge(cluster),
   }
 }

@@ -12,6 +12,7 @@ import { experimentFor } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { explanationFor } from '../access/redact.ts'
 import { firstActive } from '../../state/workloads/awaited.ts'
+import { waitSummary } from './wait-summary.ts'
 
 export function createExplanations(deps: ServiceDeps) {
   return {
@@ -20,7 +21,7 @@ export function createExplanations(deps: ServiceDeps) {
       await awaitConsistency(deps.cluster, consistency)
       const row = await experimentFor(deps.cluster, actor, 'experiment:read', ref)
       const state = deps.cluster.state()
-      const explanation = explanationFor(actor, state, await explain(deps, state, row.id))
+      const explanation = await explain(deps, actor, state, row.id)
       const prefetch = prefetchProgress(deps, state, row.tasks)
       return prefetch.length ? { ...explanation, prefetch } : explanation
     },
@@ -49,7 +50,7 @@ export async function explainSpec(
   const now = (deps.now ?? Date.now)()
   const state = assumePaths(deps.cluster.state(), pathKeysOf({ spec, owner }))
   const planned = firstActive(state, spec) ? spec : { ...spec, after: [], resume: undefined }
-  return explanationFor(actor, state, await explain(deps, withSubmission(state, id, planned, owner, now), id))
+  return explain(deps, actor, withSubmission(state, id, planned, owner, now), id)
 }
 
 /** Nodes check a host path only after the submission, so a dry run assumes the status of its allowed directory. */
@@ -69,5 +70,13 @@ function assumePaths(state: State, keys: readonly string[]): State {
   return { ...state, nodes }
 }
 
-const explain = ({ cluster, now = Date.now }: ServiceDeps, state: State, id: string): Promise<Explanation> =>
-  inSlices(explainSteps(state, surroundingsOf(cluster, now), id))
+async function explain(
+  { cluster, now = Date.now }: ServiceDeps,
+  actor: Actor,
+  state: State,
+  id: string,
+): Promise<Explanation> {
+  const why = await inSlices(explainSteps(state, surroundingsOf(cluster, now), id))
+  const summary = waitSummary(actor, state, why)
+  return { ...explanationFor(actor, state, why), ...(summary && { summary }) }
+}

@@ -2,7 +2,7 @@ import { idlePercent } from '../../../contract/cluster/gpu-use.ts'
 import type { NodeLiveness } from '../../cluster-interface/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import { allocationsOf } from '../../state/scheduling/allocations.ts'
-import { decidersOf } from '../../state/tasks/idle.ts'
+import { decidersOf, idleStopOf } from '../../state/tasks/idle.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { gangsOf, workloadOf } from '../../state/workloads/queries.ts'
 
@@ -24,13 +24,12 @@ export class IdleWatch {
   /** `now` is monotonic time in ms. */
   look(state: State, liveness: ReadonlyMap<string, NodeLiveness>, now: number): Idle[] {
     const held = [...allocationsOf(state).byNode.values()].flatMap((on) => [...on.values()])
-    // Replicas and sessions are meant to wait, and have their own rules for stopping.
-    const running = held.filter(
-      (task) =>
-        task.state === 'Running' &&
-        !task.saving &&
-        !['replica', 'session'].includes(state.workloads.get(task.workload)?.kind ?? ''),
-    )
+    // Replicas and sessions are meant to wait, and have their own rules for stopping, apart from the admin's limit.
+    const isWatched = (task: TaskRow) => {
+      const { kind } = state.workloads.get(task.workload) ?? {}
+      return kind === 'session' ? idleStopOf(state, task) !== undefined : kind !== 'replica'
+    }
+    const running = held.filter((task) => task.state === 'Running' && !task.saving && isWatched(task))
     const keys = new Set(running.map(keyOf))
     for (const key of this.#since.keys()) if (!keys.has(key)) this.#since.delete(key)
     const busy = running.filter((task) => this.#measure(task, liveness.get(task.node ?? ''), now) === false)
@@ -63,8 +62,13 @@ export class IdleWatch {
   /** Whether to report the task as idle, to notify users or to stop its gang. One task reports the stop for all. */
   #isDue(state: State, task: TaskRow, now: number): boolean {
     const seconds = this.#seconds(task, now)
-    const stop = state.workloads.get(task.workload)?.spec.idle_stop_seconds ?? Infinity
-    if (!task.idle_since && seconds >= Math.min(idleNoticeSeconds, stop)) return true
+    const stop = idleStopOf(state, task) ?? Infinity
+    const isSession = state.workloads.get(task.workload)?.kind === 'session'
+    // Pauses are normal in a session, so it is warned only shortly before the stop.
+    const notice = isSession
+      ? Math.max(stop / 2, stop - 2 * idleNoticeSeconds)
+      : Math.min(idleNoticeSeconds, stop)
+    if (!task.idle_since && seconds >= notice) return true
     if (seconds < stop || task.evict) return false
     const deciders = decidersOf(gangOf(state, task))
     return deciders[0]?.id === task.id && deciders.every((one) => this.#seconds(one, now) >= stop)

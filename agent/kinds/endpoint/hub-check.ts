@@ -1,5 +1,5 @@
 import { type Actor, ProblemError } from '../../../contract/index.ts'
-import type { HubImport } from '../../../contract/serving/hub.ts'
+import type { HubImport, HubProgress } from '../../../contract/serving/hub.ts'
 import { authorizePut } from '../../api/resources.ts'
 import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { recognize } from '../model/format.ts'
@@ -9,18 +9,19 @@ import { profileOf } from '../model/inspect/hugging-face.ts'
 import { type ServedModel, ggufProfile, mayBeDirectory, usesRuntime, withProfile } from './served-model.ts'
 import { planOf } from './template.ts'
 import { userOf } from '../../api/access/actors.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
 
 /**
  * Reads a model's small files on the hub, and throws the ProblemError that its deployment would throw after the download.
- * An adapter passes, because it is small and its base model is checked when that is imported.
+ * An adapter passes, because it is small and its base model is checked when that is imported. Returns the estimate, if there is one.
  */
 export async function checkBeforeDownload(
   cluster: Cluster,
   actor: Actor,
   { source: title, endpoint }: HubImport,
   files: ModelFiles,
-): Promise<void> {
-  if (!endpoint || !usesRuntime(endpoint)) return
+): Promise<HubProgress['fit']> {
+  if (!endpoint || !usesRuntime(endpoint)) return undefined
   const { name: ref, ...source } = endpoint
   const { id, before } = await authorizePut(cluster, actor, 'endpoint', ref, null)
   const owner = before?.owner ?? userOf(actor)
@@ -30,16 +31,18 @@ export async function checkBeforeDownload(
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
   let model: ServedModel = { id: title, title, version: 0, format, file, bytes }
   if (format === 'gguf' && file !== null) model = withProfile(model, await ggufProfile(files, file, source))
-  if (format === 'other' && entries.some(({ path }) => path.endsWith('.keras'))) return
+  if (format === 'other' && entries.some(({ path }) => path.endsWith('.keras'))) return undefined
   // A checkpoint has .pt files too.
   const isAmbiguous = format === 'torchscript'
   const directory =
     mayBeDirectory(source, isAmbiguous ? { ...model, format: 'other' } : model) &&
     (await readDirectory(files))
-  if (directory && directory.adapter) return
+  if (directory && directory.adapter) return undefined
   if (directory) model = withProfile({ ...model, format: 'transformers' }, profileOf(directory))
   try {
-    planOf(cluster.state(), actor, { id, owner, team: null, source, model })
+    const { runtime, estimate } = planOf(cluster.state(), actor, { id, owner, team: null, source, model })
+    const notes = estimate?.notes.map((text) => reasonView({ code: text.key, text })) ?? []
+    return estimate && { runtime: runtime.name, memory: estimate.memory, notes }
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     const { code, message, errors, hint } = error

@@ -19,6 +19,8 @@ import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 import type { SessionDefaults } from '../../state/volumes/rows.ts'
 import { continueWorkspace, type WorkspaceStart, workspaceStart } from './workspace-start.ts'
+import { settingOf } from '../../state/settings/config.ts'
+import { formatDuration } from '../../../contract/grammar/duration.ts'
 
 const sharedPackagesPath = '/opt/submarine/packages'
 
@@ -61,7 +63,7 @@ export async function sessionSpec(
     ...(volume && { volumes: [...(input.volumes ?? []), `${volume}:${sharedPackagesPath}`] }),
     cluster: remote ?? 'local',
     resources: { ...(hasGpus && !size ? {} : sessionSizes[size ?? 'S']), ...input.resources },
-    command: [program, '{host}', '{port}', String(idle_seconds), mode],
+    command: [program, '{host}', '{port}', String(idleTimeout(deps.cluster.state(), idle_seconds)), mode],
     home: !shared && !remote,
     sync_interval: 60,
     grace: 30,
@@ -80,6 +82,20 @@ export async function sessionSpec(
     spec: { ...spec, roles: { [role]: { ...resolved, env } } },
     ...(start && { workspace: present({ ...start.fields, code: spec.code }) }),
   }
+}
+
+/** Returns the idle timeout in seconds. Throws ProblemError `invalid_spec` if it is above the admin's limit. */
+function idleTimeout(state: State, requested: number | undefined): number {
+  const limit = settingOf(state, 'session-idle-limit') ?? Infinity
+  if (requested && requested > limit)
+    throw new ProblemError(
+      'invalid_spec',
+      `An admin has limited the idle timeout to ${formatDuration(limit)}.`,
+      {
+        hint: 'Choose a shorter one, or run long work as an experiment.',
+      },
+    )
+  return requested ?? Math.min(3600, limit)
 }
 
 /**

@@ -25,6 +25,7 @@ import {
 } from './state.ts'
 import { resolveId } from '../../state/resources/ownership.ts'
 import { noteView } from '../../api/views.ts'
+import { idleStopAt } from '../../state/tasks/idle.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
@@ -169,7 +170,8 @@ export class SessionService {
   }
 }
 
-export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
+export function sessionView(cluster: State, row: SessionRow): Session {
+  const { tasks, nodes } = cluster
   const { id, name, owner, created_at, session } = row
   const task = tasks.get(row.tasks[0] ?? '') as TaskRow
   const { environment, image = null, resources, defaulted, command } = row.spec.roles[task.role] as RoleSpec
@@ -188,6 +190,10 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
           }),
         }
       : task.reason
+  const stops = [
+    session.warning?.attempt === task.attempt && session.warning.stops_at,
+    new Date(idleStopAt(cluster, task) ?? NaN).toJSON(),
+  ].flatMap((at) => at || [])
   return {
     id,
     name,
@@ -206,8 +212,7 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
     node: node?.name ?? null,
     ...(row.spec.cluster && { cluster: row.spec.cluster }),
     environment: environment ?? image,
-    stops_at:
-      state === 'ready' && session.warning?.attempt === task.attempt ? session.warning.stops_at : null,
+    stops_at: state === 'ready' ? (stops.sort()[0] ?? null) : null,
   }
 }
 

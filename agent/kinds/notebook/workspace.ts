@@ -10,6 +10,7 @@ import type { Download } from '../../api/tree-files.ts'
 import { notebooksIn, type SessionRow, warningsOf, workspaceVolumeOf } from './state.ts'
 import { displacementKinds, type MergeReport } from '../../../contract/notebooks/workspace.ts'
 import { supportsLevel } from '../../state/nodes/upgrade.ts'
+import { idleStopAt } from '../../state/tasks/idle.ts'
 
 /** Nodes of version 0.4 have no text for the newer kinds, so those are left to the session's log. */
 function forOlderNodes(notes: MergeReport['notes']): MergeReport['notes'] {
@@ -31,11 +32,14 @@ export function createWorkspace(deps: ServiceDeps, blobs: BlobService) {
   }
 
   return {
-    async list(actor: Actor): Promise<{ items: WorkspaceFile[] }> {
-      const { row } = callerOf(actor)
+    async list(actor: Actor): Promise<{ items: WorkspaceFile[]; stops_in_seconds?: number }> {
+      const { row, sender } = callerOf(actor)
       await cluster.barrier()
       const all = [...notebooksIn(cluster.state(), row)]
+      const task = cluster.state().tasks.get(sender.task)
+      const stopsAt = task && idleStopAt(cluster.state(), task)
       return {
+        ...(stopsAt && { stops_in_seconds: Math.max(1, Math.round((stopsAt - Date.now()) / 1000)) }),
         items: all.map(([path, one]) => ({
           path,
           content: contentOf(deps, one).etag,

@@ -47,6 +47,8 @@ export interface Runtime {
   isRemoved?(found: Found): Promise<boolean>
   /** The host directory that holds the containers' writable layers, if it is known. */
   layers?(): Promise<string | undefined>
+  /** The size of all images, if it has been measured. */
+  imageBytes?(): number | undefined
   /** Whether an attempt with these requests gets a network of its own. Default: it shares the host's. */
   hasOwnNetwork?(asks: ContainerAsks): Promise<boolean>
   /** Returns how a running attempt is reached from this host. */

@@ -1,4 +1,5 @@
 import { isIPv4 } from 'node:net'
+import { promisify } from 'node:util'
 import Docker from 'dockerode'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
@@ -53,6 +54,7 @@ export class DockerEngine {
   readonly socketPath: string
   #client: Promise<{ docker: Docker; engine: EngineVersion }> | undefined
   #facts: { readonly of: EngineVersion; readonly told: EngineFacts } | undefined
+  #images: { bytes?: number | undefined; nextAt: number } = { nextAt: 0 }
 
   constructor(socketPath = defaultDockerSocket) {
     this.socketPath = socketPath
@@ -86,6 +88,31 @@ export class DockerEngine {
     })
     this.#facts = { of, told }
     return told
+  }
+
+  /** Returns the last measured size of all images, and starts a new measurement every ten minutes. */
+  imageBytes(): number | undefined {
+    if (performance.now() >= this.#images.nextAt) {
+      this.#images.nextAt = Infinity
+      void this.#measureImages()
+        .catch(() => undefined)
+        .then((bytes) => (this.#images = { bytes, nextAt: performance.now() + 600_000 }))
+    }
+    return this.#images.bytes
+  }
+
+  async #measureImages(): Promise<number | undefined> {
+    const { docker, engine } = await this.#connect()
+    // Before API 1.42, the engine would also read through all of its volumes.
+    if (Number(engine.api.split('.')[1]) < 42) return undefined
+    const request = {
+      path: '/system/df?',
+      method: 'GET',
+      options: { type: 'image' },
+      statusCodes: { 200: true },
+    }
+    const usage = await promisify(docker.modem.dial.bind(docker.modem))(request)
+    return (usage as { LayersSize?: number }).LayersSize
   }
 
   /** Names the limits that the engine accepts for a container, but then discards. */

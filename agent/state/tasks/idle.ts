@@ -8,6 +8,8 @@ import { peersOf, workloadFor } from './gangs.ts'
 import { failGang, tasksOf } from '../workloads/status.ts'
 import { notify } from '../settings/notify.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
+import { settingOf } from '../settings/config.ts'
+import type { State } from '../state.ts'
 
 /** Records that a task is idle or busy again, and stops its gang if the spec has an idle limit. */
 export function idle(tx: Transaction, { task: id, attempt, idle_seconds }: CommandOf<'task.idle'>): void {
@@ -27,12 +29,25 @@ export function idle(tx: Transaction, { task: id, attempt, idle_seconds }: Comma
   const since = new Date(Date.parse(tx.at) - idle_seconds * 1000).toISOString()
   // A new leader counts from zero, so keep the earlier start of the idle period.
   tx.put('tasks', id, { ...task, idle_since: task.idle_since ?? since })
-  const bound = tx.get('workloads', task.workload)?.spec.idle_stop_seconds
+  const bound = idleStopOf(tx.state, task)
   if (bound === undefined || idle_seconds < bound || task.evict) return
   if (!decidersOf([task, ...peersOf(tx, task)]).every((one) => one.id === id || one.idle_since)) return
   const { grace_seconds } = workloadFor(tx, task)
   evictGang(tx, task, { cause: 'idle', reason, grace_seconds, then: 'stop' })
   failGang(tx, task.workload)
+}
+
+/** Returns the idle seconds after which a task is stopped. For a session, that is the admin's limit for unused GPUs. */
+export function idleStopOf(state: State, task: TaskRow): number | undefined {
+  const row = state.workloads.get(task.workload)
+  if (row?.kind !== 'session') return row?.spec.idle_stop_seconds
+  return (task.gpus.length && settingOf(state, 'session-idle-limit')) || undefined
+}
+
+/** Returns when a session with unused GPUs will be stopped, in ms since 1970, once it has been reported as idle. */
+export function idleStopAt(state: State, task: TaskRow): number | undefined {
+  const seconds = idleStopOf(state, task)
+  return seconds && task.idle_since ? Date.parse(task.idle_since) + 1000 * seconds : undefined
 }
 
 /** Only the first task with idle GPUs reports for its workload. */

@@ -26,6 +26,8 @@ import { publicAccessVerb } from './public-access.ts'
 import { recoveryVerbs } from './recovery.ts'
 import { listAll } from '../pages.ts'
 import { checkDataSafety } from '../../output/replication.ts'
+import type { Cluster } from '../../../contract/index.ts'
+import type { Connection } from '../../connection/open.ts'
 
 export function clusterVerbs(program: Command, tool: Tool): void {
   const cluster = program.command('cluster').description('Manage the cluster, queues, quotas and upgrades')
@@ -36,9 +38,10 @@ export function clusterVerbs(program: Command, tool: Tool): void {
         const replication = await connection.client
           .call('cluster.replication', { query: consistencyOf(options) })
           .catch(() => null)
+        const stored = status.leader ? await storedOnFullest(connection, status) : undefined
         await refreshMembers(tool.terminal, connection)
         print(tool.terminal, options.output, { ...status, replication }, () =>
-          clusterDetails(tool.terminal, status, replication),
+          clusterDetails(tool.terminal, status, replication, stored),
         )
       }),
   )
@@ -209,4 +212,16 @@ export function eventVerbs(parent: Command, tool: Tool): void {
           if (matches(item)) show(item)
       }),
     )
+}
+
+/** Returns the bytes of stored data on the node with the fullest disk. Only admins see all data. */
+async function storedOnFullest({ client }: Connection, { summary }: Cluster): Promise<number | undefined> {
+  const name = summary?.fullest_disk?.node
+  try {
+    if (!name || (await client.call('me.get', {})).role !== 'admin') return undefined
+    const { node } = await client.call('storage.disks', { signal: AbortSignal.timeout(3000) })
+    return node.find((one) => one.name === name)?.bytes ?? 0
+  } catch {
+    return undefined
+  }
 }

@@ -9,6 +9,7 @@ import { isActive } from '../../serving/replicas.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool } from '../../tool.ts'
 import { integerOption } from '../options.ts'
 import { collect, listAll } from '../pages.ts'
+import { shortReason } from '../../../contract/messages/waiting.ts'
 
 interface PsOptions extends CommonOptions {
   all?: boolean
@@ -70,7 +71,7 @@ const serverColumns: Column<Server>[] = [
   { title: 'NAME', cell: ({ name }) => name },
   { title: 'STATE', cell: ({ state }) => state },
   { title: 'NODE', cell: ({ nodes }) => [...new Set(nodes.filter(Boolean))].join(',') || '-' },
-  { title: 'DETAILS', cell: ({ reason }) => plain(reason?.message ?? '-') },
+  { title: 'DETAILS', cell: ({ reason }) => plain(reason ? (shortReason(reason) ?? reason.message) : '-') },
 ]
 
 /** Lists the user's notebook sessions and endpoints that hold or wait for resources. */

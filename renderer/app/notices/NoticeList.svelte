@@ -22,7 +22,9 @@
     [
       ...notices.past.map((notice) => ({ at: notice.at, notice })),
       ...ended.map((experiment) => ({ at: Date.parse(experiment.finished_at ?? ''), experiment })),
-    ].toSorted((a, b) => b.at - a.at),
+    ]
+      .toSorted((a, b) => b.at - a.at)
+      .slice(0, 50),
   )
   /** Closes the list when a link is clicked. */
   const followed = (event: MouseEvent) =>

@@ -14,7 +14,7 @@
     close: () => void
   }
   const { showShortcuts, close }: Props = $props()
-  const { cluster, notices, preferences, router, login } = getConsole()
+  const { api, cluster, notices, preferences, router, login } = getConsole()
   const id = $props.id()
   const before = recent()
   let dialog: HTMLDialogElement
@@ -30,19 +30,16 @@
     logOut: () => void login.logOut(),
     showShortcuts: () => showShortcuts(),
   }
-  const first = commandsFor(cluster.nodes, cluster.experiments, handlers)
-  let parts = $state.raw<readonly Command[]>([])
-  const all = $derived([...first, ...parts])
+  let all = $state.raw(commandsFor(cluster.nodes, cluster.experiments, handlers))
   const found = $derived(find(all, text, before))
 
   onMount(async () => {
     dialog.showModal()
-    const { partCommands } = await import('./parts.ts')
+    const { partCommands, resourceCommands, withKeywords } = await import('./parts.ts')
     const { page, params } = router.place ?? {}
-    parts = partCommands(
-      handlers,
-      page === 'experiment' ? cluster.experiment(params?.['id'] ?? '') : undefined,
-    )
+    const here = page === 'experiment' ? cluster.experiment(params?.['id'] ?? '') : undefined
+    all = [...all.map(withKeywords), ...partCommands(handlers, here)]
+    all = [...all, ...(await resourceCommands(api))]
   })
 
   async function copyPage() {

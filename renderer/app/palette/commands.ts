@@ -2,7 +2,7 @@ import type { Node } from '../../../contract/cluster/nodes.ts'
 import type { ExperimentSummary } from '../../../contract/api/objects.ts'
 import type { AccessTarget } from '../../../contract/api/permission.ts'
 import type { RouteId } from '../../../contract/api/routes.ts'
-import { looks, densities, pages } from '../../messages/app.ts'
+import { looks, densities, pages, sectionTitles } from '../../messages/app.ts'
 import { type Language, languages } from '../../messages/language.ts'
 import { t } from '../../messages/palette.ts'
 import { words } from '../../messages/words.ts'
@@ -10,6 +10,7 @@ import { canDelete, canStop } from '../../pages/experiments/actions.ts'
 import { choices, type Choices } from '../../state/choices.ts'
 import { localTime } from '../../ui/format.ts'
 import { href, type PlainPage, plainPages } from '../routes.ts'
+import { needs, sectionOf } from '../sections.ts'
 
 /** An entry in the command palette. */
 export interface Command {
@@ -38,7 +39,7 @@ export function commandsFor(
   handlers: CommandHandlers,
 ): readonly Command[] {
   return [
-    ...plainPages.map(pageCommand),
+    ...plainPages.filter((page) => !needs[page] || handlers.may(needs[page])).map(pageCommand),
     ...nodes.flatMap((node) => nodeCommands(node, handlers)),
     ...titled(experiments).flatMap(([experiment, name]) => experimentCommands(experiment, name, handlers)),
     ...choices.theme.map((theme) =>
@@ -66,7 +67,7 @@ const pageCommand = (page: PlainPage): Command => ({
   key: page,
   title: pages[page],
   kind: t.page,
-  also: page,
+  also: `${page} ${sectionTitles[sectionOf(page) ?? 'account']}`,
   does: { go: href(page) },
 })
 
@@ -127,7 +128,7 @@ function experimentCommands(
     does: { go: href('experiment', { id }) },
   }
   const clone = {
-    ...to(t.clone(name), {}, 'clone'),
+    ...to(t.clone(name), {}, 'clone rerun resume'),
     does: { go: href('newExperiment', undefined, { from: id }) },
   }
   return [

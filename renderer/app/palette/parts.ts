@@ -5,87 +5,104 @@ import { t as experiments } from '../../messages/experiments.ts'
 import { registries, t as images } from '../../messages/images.ts'
 import { t } from '../../messages/palette.ts'
 import { t as users } from '../../messages/users.ts'
-import { t as storage } from '../../messages/storage.ts'
 import { t as queue } from '../../messages/queue.ts'
 import { t as resources } from '../../messages/resources.ts'
-import { kindPageNames } from '../../kinds/index.ts'
-import { t as security } from '../../messages/security.ts'
-import { t as settings } from '../../messages/settings.ts'
+import { kindPageNames, kindPages } from '../../kinds/index.ts'
 import { t as terminal } from '../../messages/terminal.ts'
-import { href, type PlainPage } from '../routes.ts'
+import { href, type PlainPage, type Query } from '../routes.ts'
 import type { Command, CommandHandlers } from './commands.ts'
+import { resourceClient } from '../../../contract/api/resource-client.ts'
+import { kinds } from '../../../contract/kinds/index.ts'
+import type { Api } from '../../api/client.ts'
+import { t as backup } from '../../messages/backup.ts'
+import { t as endpoints } from '../../messages/endpoints.ts'
+import { keywords } from '../../messages/keywords.ts'
+import { typeNames } from '../../messages/new-experiment.ts'
+import { t as notebooks } from '../../messages/notebooks.ts'
 
-interface Part {
+interface Action {
   readonly page: PlainPage
-  /** If absent, the page's default tab opens. */
-  readonly tab?: string
-  /** The title of the tab or action. */
   readonly title: string
-  readonly action?: string
-  readonly needs?: RouteId
+  readonly query: Query
+  readonly needs: RouteId
+  readonly also?: string
 }
 
+const create = (page: PlainPage, title: string, needs: RouteId, also = ''): Action => ({
+  page,
+  title,
+  needs,
+  also,
+  query: { do: 'new' },
+})
+
 // These titles come from the pages' message modules, which are loaded when the palette opens.
-const parts: readonly Part[] = [
-  { page: 'queue', title: queue.pending },
-  { page: 'queue', tab: 'queues', title: queue.queues },
-  { page: 'queue', tab: 'queues', title: queue.newQueue, action: 'new', needs: 'queues.put' },
-  { page: 'queue', tab: 'quotas', title: queue.quotas },
-  { page: 'queue', tab: 'quotas', title: queue.newQuota, action: 'new', needs: 'quotas.put' },
-  { page: 'queue', tab: 'reservations', title: queue.reservations },
+const actions: readonly Action[] = [
+  create('endpoints', endpoints.create, 'endpoints.put', keywords.endpoints),
   {
-    page: 'queue',
-    tab: 'reservations',
-    title: queue.newReservation,
-    action: 'new',
-    needs: 'reservations.create',
+    page: 'notebooks',
+    title: notebooks.start,
+    query: { do: 'start' },
+    needs: 'sessions.create',
+    also: keywords.notebooks,
   },
-  { page: 'usage', tab: 'storage', title: storage.storage },
-  { page: 'usage', tab: 'disks', title: storage.disks },
-  { page: 'images', title: images.importImage, action: 'import', needs: 'images.import' },
-  { page: 'images', title: images.pullImage, action: 'pull', needs: 'images.pull' },
-  { page: 'images', tab: 'registries', title: images.registries },
-  { page: 'images', tab: 'registries', title: registries.add, action: 'new', needs: 'registries.add' },
-  { page: 'images', tab: 'cleanup', title: images.cleanUp, needs: 'config.set' },
-  ...kindPageNames.map((page) => ({
-    page,
-    title: resources.create,
-    action: 'new',
-    needs: `${page}.put` as const,
+  ...(['spark', 'sql'] as const).map((type): Action => ({
+    page: 'newExperiment',
+    title: typeNames[type],
+    query: { type },
+    needs: 'experiments.create',
   })),
-  { page: 'users', title: users.newUser, action: 'new', needs: 'users.create' },
-  { page: 'users', tab: 'teams', title: users.teams },
-  { page: 'users', tab: 'teams', title: users.newTeam, action: 'new', needs: 'teams.delete' },
-  { page: 'users', tab: 'tokens', title: users.yourTokens },
-  { page: 'users', tab: 'tokens', title: users.newToken, action: 'new', needs: 'tokens.create' },
-  { page: 'security', title: security.containers },
-  { page: 'security', tab: 'providers', title: security.providers, needs: 'identityProviders.list' },
-  { page: 'security', tab: 'kerberos', title: security.kerberos },
-  { page: 'security', tab: 'audit', title: security.audit, needs: 'audit.list' },
-  { page: 'settings', tab: 'config', title: settings.config },
-  { page: 'settings', tab: 'versions', title: settings.versions, needs: 'releases.import' },
-  { page: 'settings', tab: 'recovery', title: settings.recovery, needs: 'releases.import' },
+  create('queues', queue.newQueue, 'queues.put'),
+  create('quotas', queue.newQuota, 'quotas.put'),
+  create('reservations', queue.newReservation, 'reservations.create'),
+  { page: 'images', title: images.importImage, query: { do: 'import' }, needs: 'images.import' },
+  { page: 'images', title: images.pullImage, query: { do: 'pull' }, needs: 'images.pull' },
+  create('registries', registries.add, 'registries.add'),
+  ...kindPageNames
+    .filter((page) => page !== 'endpoints')
+    .map((page) => create(page, resources.create, `${page}.put`)),
+  create('users', users.newUser, 'users.create'),
+  create('teams', users.newTeam, 'teams.delete'),
+  create('tokens', users.newToken, 'tokens.create'),
+  create('backups', backup.backUpToStorage, 'backups.start'),
 ]
 
+/** Adds the words by which users look for a page. */
+export const withKeywords = (command: Command): Command =>
+  command.key in keywords
+    ? { ...command, also: `${command.also} ${keywords[command.key as keyof typeof keywords]}` }
+    : command
+
+/** Returns a command for each project, model, dataset and other resource that the user can read. */
+export async function resourceCommands(api: Api): Promise<Command[]> {
+  const lists = kindPageNames.map(async (page) => {
+    const kind = kindPages[page]
+    const { items } = await resourceClient(api, kinds[kind]).list({ page_size: 1000 })
+    return items.map(({ id }) => ({
+      key: `${kind} ${id}`,
+      title: id,
+      kind: pages[page],
+      also: page,
+      does: { go: href(page, undefined, { [kind]: id }) },
+    }))
+  })
+  return (await Promise.all(lists.map((list) => list.catch(() => [])))).flat()
+}
+
 /**
- * Returns commands for the tabs and create actions that the user may access, and for the tabs of the open
+ * Returns commands for the actions that the user may access, and for the tabs of the open
  * experiment (`here`).
  */
 export function partCommands(
   { may }: Pick<CommandHandlers, 'may'>,
   here?: ExperimentSummary,
 ): readonly Command[] {
-  return [...(here ? partsOf(here) : []), ...parts.filter(({ needs }) => !needs || may(needs)).map(commandOf)]
+  return [...(here ? partsOf(here) : []), ...actions.filter(({ needs }) => may(needs)).map(commandOf)]
 }
 
-function commandOf({ page, tab, title, action }: Part): Command {
-  return {
-    key: `${page} ${tab ?? ''} ${action ?? ''}`,
-    title: t.part(pages[page], title),
-    kind: action ? t.action : t.page,
-    also: `${page} ${tab ?? ''}`,
-    does: { go: href(page, undefined, { tab, do: action }) },
-  }
+function commandOf({ page, title, query, also = '' }: Action): Command {
+  const go = href(page, undefined, query)
+  return { key: go, title: t.part(pages[page], title), kind: t.action, also: `${page} ${also}`, does: { go } }
 }
 
 function partsOf({ id, name }: ExperimentSummary): Command[] {

@@ -20,7 +20,7 @@
 </script>
 
 {#if names.size > 1 || value || error}
-  <Field label={t.cluster} at="/cluster" {error}>
+  <Field label={t.cluster} at="/cluster" {error} isSet={!!value}>
     {#snippet children(control)}
       <select {...control} bind:value>
         <option value="">{t.defaultCluster}</option>

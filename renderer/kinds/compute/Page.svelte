@@ -41,14 +41,7 @@
   <Button small label={t.checkOne(name)} onclick={() => (checked = name)}>{t.check}</Button>
 {/snippet}
 
-<ResourcePage
-  kind="compute"
-  {icon}
-  live
-  texts={t}
-  {columns}
-  command="submarine cluster compute add big --kubeconfig ~/.kube/config --namespace ml"
->
+<ResourcePage kind="compute" {icon} live texts={t} {columns}>
   {#snippet children(computes)}
     {@const cluster = usual.value?.cluster ?? 'local'}
     {#if cluster !== 'local' && !computes.some(({ name }) => name === cluster)}

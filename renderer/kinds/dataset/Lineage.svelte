@@ -62,9 +62,6 @@
   <Card title={t.usedBy} flush>
     {#if lineage.experiments.length}
       <Table label={t.usedBy} rows={lineage.experiments} {columns} key={(one) => one.id} />
-    {:else}<EmptyState
-        title={t.unused}
-        command="submarine run --dataset {ref}:/data -- python train.py"
-      />{/if}
+    {:else}<EmptyState title={t.unused} />{/if}
   </Card>
 {:else}<Loading problem={reading.problem} />{/if}

@@ -22,14 +22,7 @@
       most={1}
     />{:else}–{/if}{/snippet}
 
-<ResourcePage
-  kind="dataset"
-  {icon}
-  texts={t}
-  {columns}
-  command="submarine dataset set reviews --upload ./reviews"
-  live
->
+<ResourcePage kind="dataset" {icon} texts={t} {columns} live>
   {#snippet form(dataset, close)}<DatasetDialog {dataset} withData={!dataset} {close} />{/snippet}
   {#snippet detail(dataset, buttons, refresh)}<DatasetDetail
       {dataset}

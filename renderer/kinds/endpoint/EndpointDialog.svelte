@@ -1,7 +1,7 @@
 <script lang="ts">
-  import { untrack } from 'svelte'
+  import { onDestroy, untrack } from 'svelte'
   import { createOnly } from '../../../contract/api/resource-client.ts'
-  import type { Endpoint } from '../../../contract/kinds/endpoint.ts'
+  import { Deployment, type Endpoint } from '../../../contract/kinds/endpoint.ts'
   import { modelTasks } from '../../../contract/serving/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
@@ -18,6 +18,21 @@
   import TeamField from '../TeamField.svelte'
   import CallEndpointsField from './CallEndpointsField.svelte'
   import { bodyOf, formOf, scaleFields } from './form.ts'
+  import {
+    type HubImport,
+    type HubProgress,
+    hubSourceOf,
+    parseHubMount,
+  } from '../../../contract/serving/hub.ts'
+  import { proposedName } from '../../pages/experiments/proposals.ts'
+  import MoreOptions from '../../ui/MoreOptions.svelte'
+  import TextField from '../../ui/TextField.svelte'
+  import GpuField from '../GpuField.svelte'
+  import GpuModelField from '../GpuModelField.svelte'
+  import ImageField from '../ImageField.svelte'
+  import { importFromHub } from '../model/hub-import.ts'
+  import ImportProgress from '../model/ImportProgress.svelte'
+  import ModelFit from './ModelFit.svelte'
 
   /** `endpoint` is the one to edit. Otherwise a new one is created, by default for `model`. */
   const { endpoint, model, close }: { endpoint?: Endpoint; model?: string; close: () => void } = $props()
@@ -29,26 +44,47 @@
   const runtimes = new Reading(() => api.call('servingRuntimes.list', {}))
   void runtimes.refresh()
   const names = $derived(new Set(['', ...(runtimes.value?.items ?? []).map((one) => one.name), form.runtime]))
+  const registered = new Reading(
+    async () => (await api.call('models.list', { query: { page_size: 1000 } })).items,
+  )
+  void registered.refresh()
+  const suggestions = $derived(
+    registered.value?.flatMap(({ id, aliases }) => [
+      id,
+      ...Object.keys(aliases).map((alias) => `${id}@${alias}`),
+    ]) ?? [],
+  )
+  // A registered OWNER/NAME looks like an ID on the hub.
+  const isRegistered = $derived(
+    form.model === before.model || suggestions.includes(form.model.trim().replace(/@.*/, '')),
+  )
+  const hub = $derived(
+    registered.value && !isRegistered ? parseHubMount(hubSourceOf(form.model) ?? '') : undefined,
+  )
+  const proposed = $derived(proposedName(hub?.name ?? form.model.replace(/^.*\/|@.*$/g, '')).toLowerCase())
+  const name = $derived(form.name.trim() || proposed)
+  let progress = $state.raw<HubProgress>()
+  const closed = new AbortController()
+  onDestroy(() => closed.abort())
+
   const fields = $derived({
-    name: !endpoint && { label: words.name, at: '/path/endpoint' },
-    model: { label: models.model, hint: t.modelHint, optional: true },
+    token: !!hub && { label: models.token, hint: models.tokenHint, type: 'password' as const },
+    cpu: { label: words.cpu, at: '/resources/cpu', example: t.automatic },
+    memory: { label: words.memory, at: '/resources/memory', example: t.automatic },
+    otherResources: { label: t.otherResources, at: undefined, example: 'gpu.share=8Gi' },
     runtime: { label: t.runtime, options: [...names].map((one) => [one, one || t.automatic] as const) },
     task: {
       label: t.task,
       options: ['', ...Object.keys(modelTasks)].map((one) => [one, one || t.automatic] as const),
     },
-    resources: {
-      label: t.resources,
-      hint: t.resourcesHint,
-      optional: true,
-      example: 'cpu=2,memory=8Gi,gpu=1',
-    },
-    args: { label: t.args, hint: t.argsHint, optional: true, example: '--ctx-size 8192' },
-    ...scaleFields,
-    canary_percent: endpoint && { label: t.canary, hint: t.canaryHint },
+    args: { label: t.args, hint: t.argsHint },
+    min_replicas: { ...scaleFields.min_replicas, isSet: form.min_replicas !== '1' },
+    max_replicas: { ...scaleFields.max_replicas, isSet: form.max_replicas !== '1' },
+    canary_percent: endpoint && { label: t.canary, hint: t.canaryHint, isSet: form.canary_percent !== '100' },
+    packages: { label: t.packages, at: '/kernel', example: 'sentencepiece', rows: 2 },
   })
   const codeFields = $derived({
-    base_model: !!form.model && { label: t.baseModel, hint: t.baseModelHint, optional: true },
+    base_model: !!form.model && { label: t.baseModel, hint: t.baseModelHint, suggestions },
     trust_remote_code: !!form.model && {
       label: t.remoteCode,
       hint: t.remoteCodeHint,
@@ -57,21 +93,29 @@
         ['yes', t.allowed],
       ] as const,
     },
-    image: !form.environment && {
-      label: models.image,
-      at: '/environment',
-      hint: t.imageHint,
-      optional: true,
-    },
-    script: { label: t.script, hint: t.scriptHint, optional: true, example: 'serve.py' },
-    command: { label: t.command, hint: t.commandHint, optional: true, rows: 2 },
+    script: { label: t.script, hint: t.scriptHint, example: 'serve.py' },
+    command: { label: t.command, hint: t.commandHint, rows: 2 },
   })
 
+  function hubRequest(source: string): HubImport {
+    const deployment = Deployment.strip().safeParse({ ...bodyOf(form, before), model: undefined }).data
+    return { source, token: form.token.trim() || undefined, endpoint: deployment && { ...deployment, name } }
+  }
+
+  async function importModel({ name: model, source }: NonNullable<typeof hub>): Promise<string> {
+    const options = { signal: closed.signal, onProgress: (now: HubProgress) => (progress = now) }
+    const added = await importFromHub(api, model, hubRequest(source), options).finally(
+      () => (progress = undefined),
+    )
+    return `${added.model}@${added.version}`
+  }
+
   async function save(): Promise<undefined> {
+    const imported = hub && { model: await importModel(hub) }
     const code = await codeField?.resolve()
     const { id } = await api.call('endpoints.put', {
-      params: { endpoint: form.name.trim() },
-      body: { ...bodyOf(form, before), ...(code && { code }), ...(team && { team }) },
+      params: { endpoint: name },
+      body: { ...bodyOf(form, before), ...imported, ...(code && { code }), ...(team && { team }) },
       headers: endpoint ? {} : createOnly,
     })
     notices.good(common.saved(id))
@@ -83,18 +127,44 @@
   title={endpoint ? common.editOne(endpoint.id) : t.create}
   {close}
   {save}
-  lacking={!form.name.trim()}
+  verb={endpoint ? words.save : t.serve}
+  lacking={!name}
 >
-  <TextFields bind:form {fields} />
-  <ClusterField bind:value={form.cluster} />
-  {#if !endpoint}<TeamField bind:value={team} />{/if}
-  <EnvironmentField bind:value={form.environment} />
-  <TextFields bind:form fields={codeFields} />
-  <DialogCodeField
-    label={t.code}
-    hint={before.code && t.codeHint}
-    initial={before.code}
-    bind:this={codeField}
-  />
-  <CallEndpointsField bind:value={form.calls} />
+  <div class="form-grid">
+    <TextField
+      label={models.model}
+      hint={t.modelHint}
+      at="/model"
+      wide
+      {suggestions}
+      bind:value={form.model}
+    />
+    <GpuField isRemote={!['', 'local'].includes(form.cluster)} bind:value={form.gpus} />
+    {#if !endpoint}<TextField
+        label={words.name}
+        at="/path/endpoint"
+        example={proposed}
+        bind:value={form.name}
+      />{/if}
+  </div>
+  {#if progress}<ImportProgress {progress} />{:else if hub}<ModelFit
+      model={hub.name}
+      request={hubRequest(hub.source)}
+    />{/if}
+  <MoreOptions>
+    <GpuModelField bind:value={form.gpuModel} />
+    <TextFields bind:form {fields} />
+    <ClusterField bind:value={form.cluster} />
+    {#if !endpoint}<TeamField bind:value={team} />{/if}
+    <ImageField disabled={!!form.environment} bind:value={form.image} />
+    <EnvironmentField bind:value={form.environment} />
+    <TextFields bind:form fields={codeFields} />
+    <DialogCodeField
+      label={t.code}
+      hint={before.code && t.codeHint}
+      initial={before.code}
+      bind:this={codeField}
+    />
+    <CallEndpointsField bind:value={form.calls} />
+  </MoreOptions>
 </FormDialog>

@@ -27,14 +27,7 @@
 {#snippet replicas(one: Endpoint)}{one.ready_replicas}<small>({one.min_replicas}–{one.max_replicas})</small
   >{/snippet}
 
-<ResourcePage
-  kind="endpoint"
-  {icon}
-  texts={t}
-  {columns}
-  live
-  command="submarine serve ./model.gguf --name chat --gpu 1"
->
+<ResourcePage kind="endpoint" {icon} texts={t} {columns} live>
   {#snippet form(endpoint, close)}<EndpointDialog {endpoint} {close} />{/snippet}
   {#snippet detail(endpoint, buttons, refresh)}<EndpointDetail {endpoint} {buttons} {refresh} />{/snippet}
 </ResourcePage>

@@ -9,7 +9,7 @@ export const scaleFields = { min_replicas: { label: t.min, hint: t.minHint }, ma
 export function formOf(endpoint: Partial<Endpoint>) {
   const { cluster = '', environment, command = '', resources = '' } = endpoint
   return {
-    name: endpoint.id ?? endpoint.model?.replace(/^.*\/|@.*$/g, '') ?? '',
+    name: endpoint.id ?? '',
     model: endpoint.model ?? '',
     base_model: endpoint.base_model ?? '',
     task: endpoint.task ?? '',
@@ -21,14 +21,16 @@ export function formOf(endpoint: Partial<Endpoint>) {
     script: endpoint.script ?? '',
     command: typeof command === 'string' ? command : commandText(command),
     args: commandText(endpoint.args ?? []),
-    resources: typeof resources === 'string' ? resources : pairs(resources).join(', '),
+    ...resourceFields(resources),
+    packages: (endpoint.kernel?.with ?? []).join('\n'),
+    token: '',
     calls: endpoint.call_endpoints ? 'yes' : '',
     min_replicas: String(endpoint.min_replicas ?? 1),
     max_replicas: String(endpoint.max_replicas ?? 1),
     canary_percent: String(endpoint.canary_percent ?? 100),
   }
 }
-type Form = ReturnType<typeof formOf>
+export type Form = ReturnType<typeof formOf>
 
 /** Flattens `{gpu: {count: 1, model: 'A100'}}` to `gpu=1` and `gpu.model=A100`. */
 const pairs = (values: object, prefix = ''): string[] =>
@@ -37,6 +39,32 @@ const pairs = (values: object, prefix = ''): string[] =>
       ? pairs(value, `${key}.`)
       : `${`${prefix}${key}`.replace('.count', '')}=${value}`,
   )
+
+/** Splits the resources into those with a field of their own, and the others as `KEY=VALUE`. */
+function resourceFields(resources: NonNullable<Deployment['resources']>) {
+  const all = typeof resources === 'string' ? (resources.match(/[^\s,][^,]*/g) ?? []) : pairs(resources)
+  const keyOf = (pair: string) => pair.split('=')[0]?.trim()
+  const valueOf = (key: string) =>
+    all
+      .find((pair) => keyOf(pair) === key)
+      ?.replace(/^.*?=/, '')
+      .trim() ?? ''
+  const entries = Object.entries(resourceKeys).map(([field, key]) => [field, valueOf(key)])
+  const otherResources = all
+    .filter((pair) => !Object.values<string | undefined>(resourceKeys).includes(keyOf(pair)))
+    .join(', ')
+  return { ...(Object.fromEntries(entries) as Record<keyof typeof resourceKeys, string>), otherResources }
+}
+
+const resourceKeys = { cpu: 'cpu', memory: 'memory', gpus: 'gpu', gpuModel: 'gpu.model' }
+
+function resourcesText(form: Form): string {
+  const own = Object.entries(resourceKeys).flatMap(([field, key]) => {
+    const value = form[field as keyof typeof resourceKeys].trim()
+    return value ? `${key}=${value}` : []
+  })
+  return [...own, form.otherResources.trim()].filter(Boolean).join(', ')
+}
 
 /** Converts text to a number. Empty and invalid text becomes NaN, which the API refuses. */
 const numberOf = (text: string) => (text.trim() ? Number(text) : NaN)
@@ -64,7 +92,12 @@ export function bodyOf(form: Form, before: Partial<Endpoint>): EndpointInput {
     script: text('script'),
     command: text('command'),
     args: typeof args === 'string' ? splitWords(args) : args,
-    resources: text('resources'),
+    resources:
+      resourcesText(form) === resourcesText(initial) ? before.resources : resourcesText(form) || undefined,
+    kernel:
+      form.packages === initial.packages
+        ? before.kernel
+        : { ...before.kernel, with: form.packages.match(/\S(.*\S)?/g) ?? undefined },
     environment: form.environment || (image ? { image } : undefined),
     call_endpoints: form.calls ? true : undefined,
     ...scaleOf(form),

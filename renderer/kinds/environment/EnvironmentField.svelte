@@ -3,6 +3,8 @@
   import { t } from '../../messages/environments.ts'
   import Field from '../../ui/Field.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
+  import { href } from '../../app/routes.ts'
+  import { t as form } from '../../messages/new-experiment.ts'
 
   /** `value` is a reference to an environment, or empty for none. */
   let { value = $bindable() }: { value: string } = $props()
@@ -13,7 +15,7 @@
 </script>
 
 {#if ids.size}
-  <Field label={t.runIn} optional>
+  <Field label={t.runIn} isSet={!!value} link={{ title: form.browse, href: href('environments') }}>
     {#snippet children(control)}
       <select {...control} bind:value>
         <option value="">{t.imageOrDefault}</option>

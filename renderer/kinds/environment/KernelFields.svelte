@@ -13,7 +13,6 @@
     label,
     example,
     at: `/kernel/${at}`,
-    optional: true,
     error: errors[key],
   })
   const options = [
@@ -31,13 +30,5 @@
   const packages = $derived({ ...field('packages', 'with', t.morePackages, 'wandb'), rows: 2 })
 </script>
 
-<div><TextFields bind:form fields={project} /></div>
+<TextFields bind:form fields={project} />
 <TextFields bind:form fields={{ packages, apt: field('apt', 'apt', t.apt, 'libgl1, ffmpeg') }} />
-
-<style>
-  div {
-    display: grid;
-    grid-template-columns: repeat(2, minmax(0, 1fr));
-    gap: 1rem;
-  }
-</style>

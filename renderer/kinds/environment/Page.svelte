@@ -42,13 +42,7 @@
   {:else}{one.kernel?.name ?? unknown}{/if}
 {/snippet}
 
-<ResourcePage
-  kind="environment"
-  {icon}
-  texts={t}
-  command="submarine environment set python --image python:3.12"
-  {columns}
->
+<ResourcePage kind="environment" {icon} texts={t} {columns}>
   {#snippet form(environment, close)}<EnvironmentDialog {environment} {close} />{/snippet}
   {#snippet children(environments)}{#if environments.length}<Defaults {environments} />{/if}{/snippet}
 </ResourcePage>

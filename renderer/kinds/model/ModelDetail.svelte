@@ -58,10 +58,7 @@
   }
 </script>
 
-{#snippet empty()}<EmptyState
-    title={t.noVersions}
-    command="submarine model register {model.id} --from my-run/model.pt"
-  />{/snippet}
+{#snippet empty()}<EmptyState title={t.noVersions} />{/snippet}
 
 <DetailPage list="models" title={model.id} {titles}>
   {#snippet beside()}<Tags tags={Object.entries(model.tags).map(tagText)} most={5} />{/snippet}

@@ -11,7 +11,12 @@
   import ModelDetail from './ModelDetail.svelte'
   import ModelDialog from './ModelDialog.svelte'
   import RegisterDialog from './RegisterDialog.svelte'
+  import { getConsole } from '../../app/context.ts'
+  import { href } from '../../app/routes.ts'
+  import { t as endpoints } from '../../messages/endpoints.ts'
+  import Button from '../../ui/Button.svelte'
 
+  const { login } = getConsole()
   const columns = [
     { key: 'latest', title: common.version, cell: latest },
     { key: 'aliases', title: t.aliases, cell: aliases, wideOnly: true },
@@ -23,15 +28,14 @@
 {#snippet aliases(one: Model)}<Tags tags={Object.keys(one.aliases)} />{/snippet}
 {#snippet size(one: Model)}{one.latest?.missing ? backup.missing : bytes(one.latest?.bytes)}{/snippet}
 
-<ResourcePage
-  kind="model"
-  {icon}
-  texts={t}
-  {columns}
-  command="submarine model register resnet --from my-run/model.pt"
->
+<ResourcePage kind="model" {icon} texts={t} {columns}>
   {#snippet form(model, close)}
     {#if model}<ModelDialog {model} {close} />{:else}<RegisterDialog {close} />{/if}
+  {/snippet}
+  {#snippet more()}
+    {#if login.may('endpoints.put')}<Button href={href('endpoints', undefined, { do: 'new' })}
+        >{endpoints.create}</Button
+      >{/if}
   {/snippet}
   {#snippet detail(model, buttons)}<ModelDetail {model} {buttons} />{/snippet}
 </ResourcePage>

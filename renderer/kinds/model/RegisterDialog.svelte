@@ -1,17 +1,16 @@
 <script lang="ts">
   import { onDestroy, untrack } from 'svelte'
-  import type { HubProgress } from '../../../contract/serving/hub.ts'
-  import { withRetry } from '../../api/retry.ts'
+  import { type HubProgress, hubSourceOf } from '../../../contract/serving/hub.ts'
   import { getConsole } from '../../app/context.ts'
   import { modelHref } from '../../app/routes.ts'
   import { t } from '../../messages/models.ts'
-  import { t as ui } from '../../messages/ui.ts'
   import { words } from '../../messages/words.ts'
   import Choice from '../../ui/Choice.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
-  import Progress from '../../ui/Progress.svelte'
   import TextFields from '../../ui/TextFields.svelte'
   import UploadField from '../UploadField.svelte'
+  import { importFromHub } from './hub-import.ts'
+  import ImportProgress from './ImportProgress.svelte'
 
   interface Props {
     /** `model` and `outputs` (EXPERIMENT[/PATH]) are the initial values. */
@@ -34,7 +33,7 @@
     outputs: { outputs: { label: t.outputs, at: '/from', hint: t.outputsHint, example: 'run/model.pt' } },
     url: { url: { label: t.path, at: '/from', hint: t.hostPathHint, example: '/data/models/qwen.gguf' } },
     source: {
-      source: { label: t.repository, example: 'hf://org/repo' },
+      source: { label: t.repository, example: 'org/repo' },
       token: { label: t.token, hint: t.tokenHint, optional: true, type: 'password' },
     },
   } as const
@@ -50,15 +49,14 @@
     if (from === 'url')
       return api.call('models.register', { params, body: { from: { url: form.url.trim() } } })
     if (from === 'source') {
-      const body = { source: form.source.trim(), token: form.token.trim() || undefined }
-      const { signal } = closed
-      // About a minute, for a restart of the agent or an election.
-      while (!progress?.version)
-        progress = await withRetry(() => api.call('models.import', { params, body, signal }), {
-          attempts: 12,
-          signal,
-        })
-      return progress.version
+      const body = {
+        source: hubSourceOf(form.source) ?? form.source.trim(),
+        token: form.token.trim() || undefined,
+      }
+      return importFromHub(api, params.model, body, {
+        signal: closed.signal,
+        onProgress: (now) => (progress = now),
+      })
     }
     const [experiment = '', path] = form.outputs.trim().split(/\/(.*)/)
     const upload = await files?.upload()
@@ -83,14 +81,5 @@
     {#if from === 'upload'}<UploadField label={t.files} bind:this={files} />
     {:else}<TextFields bind:form fields={fields[from]} />{/if}
   {/if}
-  {#if progress?.replicated_bytes !== undefined}
-    <Progress label={ui.replicating} sent={progress.replicated_bytes} size={progress.total_bytes} />
-  {:else if progress}
-    <Progress
-      label={progress.rate_limited ? t.rateLimited : t.downloaded}
-      sent={progress.bytes}
-      size={progress.total_bytes}
-      rate={progress.bytes_per_second}
-    />
-  {/if}
+  <ImportProgress {progress} />
 </FormDialog>

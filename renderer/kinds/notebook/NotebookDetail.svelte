@@ -20,6 +20,7 @@
   import { openSession } from './open.ts'
   import RunDialog from './RunDialog.svelte'
   import SessionDialog from './SessionDialog.svelte'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
 
   const { notebook, buttons, refresh }: { notebook: Notebook; buttons: Snippet; refresh: () => void } =
     $props()
@@ -33,6 +34,8 @@
   )
   let dialog = $state<'cells' | 'run' | 'start'>()
   const close = () => ((dialog = undefined), refresh())
+
+  onUrlAction({ open: () => mayEdit && notebook.owner === login.user && void open() })
 
   async function open() {
     const { items } = await api.call('sessions.list', {}).catch(() => ({ items: [] }))

@@ -11,10 +11,11 @@
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextFields from '../../ui/TextFields.svelte'
+  import { href } from '../../app/routes.ts'
 
   /** `notebook` is the one to edit, or undefined to create one. */
   const { notebook, close }: { notebook: Notebook | undefined; close: () => void } = $props()
-  const { api, notices } = getConsole()
+  const { api, notices, router } = getConsole()
   const before = untrack(() => notebook)
   let form = $state({
     name: before?.id ?? '',
@@ -40,6 +41,7 @@
       headers: before ? {} : createOnly,
     })
     notices.good(common.saved(id))
+    if (!before) router.go(href('notebooks', undefined, { notebook: id, do: content ? undefined : 'open' }))
   }
 </script>
 

@@ -18,14 +18,7 @@
 {#snippet file(one: Notebook)}{one.path ?? unknown}{/snippet}
 {#snippet size(one: Notebook)}{bytes(one.bytes)}{/snippet}
 
-<ResourcePage
-  kind="notebook"
-  {icon}
-  texts={t}
-  {columns}
-  live
-  command="submarine notebook import analysis.ipynb"
->
+<ResourcePage kind="notebook" {icon} texts={t} {columns} live>
   {#snippet form(notebook, close)}<NotebookDialog {notebook} {close} />{/snippet}
   {#snippet detail(notebook, buttons, refresh)}<NotebookDetail {notebook} {buttons} {refresh} />{/snippet}
   <Sessions />

@@ -8,7 +8,6 @@
   import { t } from '../../messages/notebooks.ts'
   import { words } from '../../messages/words.ts'
   import SharingDialog from '../../pages/sharing/SharingDialog.svelte'
-  import CodeBlock from '../../ui/CodeBlock.svelte'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
@@ -16,12 +15,14 @@
   import ProblemView from '../../ui/ProblemView.svelte'
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import Table from '../../ui/Table.svelte'
-  import { sentence } from '../../ui/sentence.ts'
   import State from '../endpoint/State.svelte'
   import Conflicts from './Conflicts.svelte'
   import { openSession } from './open.ts'
   import PortDialog from './PortDialog.svelte'
   import SessionDialog from './SessionDialog.svelte'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
+  import { reasonText } from '../../ui/reason-text.ts'
+  import { sessionAgain, type SessionForm } from './session-form.ts'
 
   const shell = getConsole()
   const { api, login, notices } = shell
@@ -29,7 +30,13 @@
   $effect(() => poll(reading, 2000))
   const refresh = () => void reading.refresh()
   const all = $derived(reading.value?.items ?? [])
-  const rows = $derived([...all.filter(isActive), ...all.filter((one) => !isActive(one)).slice(0, 3)])
+  /** Only the newest session of a name is of interest. */
+  const isNewest = (one: Session) =>
+    all.find(({ owner, name }) => owner === one.owner && name === one.name) === one
+  const rows = $derived([
+    ...all.filter(isActive),
+    ...all.filter((one) => !isActive(one) && isNewest(one)).slice(0, 5),
+  ])
   const columns = [
     { key: 'name', title: words.name, cell },
     { key: 'state', title: words.state, cell, grow: true },
@@ -37,7 +44,8 @@
     { key: 'node', title: words.node, cell, wideOnly: true },
     { key: 'actions', title: words.actions, cell: actions, quiet: true, end: true },
   ]
-  let starts = $state(false)
+  let starts = $state.raw<{ initial?: SessionForm }>()
+  onUrlAction({ start: () => (starts = {}) })
   let portOf = $state<string>()
   let invited = $state.raw<Session>()
 
@@ -47,6 +55,15 @@
     notices
       .outcome(() => api.call('experiments.stop', { params: { experiment } }), t.stopping, t.notStopped)
       .then(refresh)
+
+  async function startAgain(session: Session) {
+    try {
+      const { spec } = await api.call('experiments.get', { params: { experiment: session.id } })
+      starts = { initial: sessionAgain(session, spec) }
+    } catch (error) {
+      notices.bad(t.notOpened, error)
+    }
+  }
 </script>
 
 {#snippet cell(one: Session, key: string)}
@@ -59,7 +76,7 @@
       >{/if}
   {:else if key === 'state'}
     <State state={one.state} />
-    <small>{one.stops_at ? t.stopsAt(clockTime(one.stops_at)) : one.reason && sentence(one.reason)}</small>
+    <small>{one.stops_at ? t.stopsAt(clockTime(one.stops_at)) : one.reason && reasonText(one.reason)}</small>
   {:else if key === 'node'}{one.cluster ?? one.node ?? unknown}
   {:else}{t.sizeOf(one.resources.cpu, bytes(one.resources.memory), one.resources.gpu)}{/if}
 {/snippet}
@@ -90,6 +107,10 @@
         act={() => stop(one.id)}
       />
     </span>
+  {:else if !isActive(one) && one.editor && one.owner === login.user && login.may('sessions.create')}
+    <Button small label="{t.startAgain} {one.name}" onclick={() => void startAgain(one)}
+      >{t.startAgain}</Button
+    >
   {/if}
 {/snippet}
 
@@ -99,17 +120,15 @@
 <div style:margin-bottom="var(--gap)">
   <Card title={t.sessions} flush={rows.length > 0}>
     {#snippet aside()}
-      {#if login.may('sessions.create')}<Button kind="primary" onclick={() => (starts = true)}
-          >{t.start}</Button
+      {#if login.may('sessions.create')}<Button kind="primary" onclick={() => (starts = {})}>{t.start}</Button
         >{/if}
     {/snippet}
     {#if rows.length}<Table label={t.sessions} {rows} {columns} key={(one) => one.id} />
     {:else if reading.problem}<ProblemView problem={reading.problem} />
-    {:else}<p>{t.noSessions}</p>
-      <CodeBlock code="submarine notebook start --image python:3.12" />{/if}
+    {:else}<p>{t.noSessions}</p>{/if}
   </Card>
 </div>
-{#if starts}<SessionDialog name="notebook" close={() => ((starts = false), refresh())} />{/if}
+{#if starts}<SessionDialog name="notebook" {...starts} close={() => ((starts = undefined), refresh())} />{/if}
 {#if portOf}<PortDialog session={portOf} close={() => (portOf = undefined)} />{/if}
 {#if invited}
   {@const { id, name, sharing } = invited}

@@ -16,11 +16,16 @@
 
   /** `notification` is the one to update, or undefined to create one. */
   const { notification, close }: { notification: Notification | undefined; close: () => void } = $props()
-  const { api, login, notices } = getConsole()
+  const { api, login, notices, router } = getConsole()
   const before = untrack(() => notification)
   const signing_key = newSigningKey()
-  let form = $state({ name: before?.id ?? '', type: before?.type ?? 'webhook', url: '' })
-  let events = $state<Notification['events']>(before?.events ?? ['end'])
+  const isForAlerts = router.query('events') === 'cluster' && login.isAdmin
+  let form = $state({
+    name: before?.id ?? (isForAlerts ? 'alerts' : ''),
+    type: before?.type ?? 'webhook',
+    url: '',
+  })
+  let events = $state<Notification['events']>(before?.events ?? [isForAlerts ? 'cluster' : 'end'])
   // A former admin must be able to remove the event.
   const choices = notificationEvents.filter(
     (event) => event !== 'cluster' || login.isAdmin || before?.events.includes(event),

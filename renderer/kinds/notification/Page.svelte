@@ -58,14 +58,7 @@
     </p>{/if}
 {/snippet}
 
-<ResourcePage
-  kind="notification"
-  {icon}
-  texts={t}
-  {columns}
-  live
-  command="submarine account notification set mail --email --on failure"
->
+<ResourcePage kind="notification" {icon} texts={t} {columns} live>
   {#snippet form(notification, close)}<NotificationDialog {notification} {close} />{/snippet}
   {#if login.may('notificationSettings.set')}<p class="settings">
       <Button onclick={() => void openSettings()}>{t.settings}</Button>

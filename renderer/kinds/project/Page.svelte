@@ -34,14 +34,7 @@
   {counts.value ? runsOf(project) : unknown}{/snippet}
 {#snippet lastRun(project: Project)}<Time at={timeOf(lastRunOf(project))} relative />{/snippet}
 
-<ResourcePage
-  kind="project"
-  {icon}
-  texts={t}
-  {columns}
-  live
-  command="submarine run --project digits -- python train.py"
->
+<ResourcePage kind="project" {icon} texts={t} {columns} live>
   {#snippet children(projects)}{#if router.query('number') || router.query('title')}<LinkRedirect
         {projects}
       />{/if}{/snippet}

@@ -42,13 +42,6 @@
   {/each}
 {/snippet}
 
-<ResourcePage
-  kind="schedule"
-  {icon}
-  texts={t}
-  {columns}
-  live
-  command="submarine schedule set nightly --cron @daily -f train.yaml --code ."
->
+<ResourcePage kind="schedule" {icon} texts={t} {columns} live>
   {#snippet form(schedule, close)}<ScheduleDialog {schedule} {close} />{/snippet}
 </ResourcePage>

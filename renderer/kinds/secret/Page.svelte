@@ -14,7 +14,6 @@
   kind="secret"
   {icon}
   texts={t}
-  command="submarine secret set wandb"
   columns={[{ key: 'kind', title: t.kind, cell: kind, by: (one) => one.kind }]}
 >
   {#snippet form(secret, close)}<SecretDialog {secret} {close} />{/snippet}

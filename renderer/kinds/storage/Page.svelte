@@ -65,13 +65,7 @@
   </span>
 {/snippet}
 
-<ResourcePage
-  kind="storage"
-  {icon}
-  texts={t}
-  {columns}
-  command="submarine storage set lab --type s3 --url https://s3.lab.example"
->
+<ResourcePage kind="storage" {icon} texts={t} {columns}>
   {#snippet form(storage, close)}<StorageDialog {storage} {close} />{/snippet}
   {#snippet children(storages)}
     {#if storages.length && login.may('outputStorage.set')}

@@ -12,7 +12,7 @@
 
   /** `storage` is the one to update, or undefined to create one. */
   const { storage, close }: { storage: Storage | undefined; close: () => void } = $props()
-  const { api, notices } = getConsole()
+  const { api, login, notices } = getConsole()
   const before = untrack(() => storage)
   let form = $state({
     name: before?.id ?? '',
@@ -49,7 +49,12 @@
       example: 'hdfs://namenode:8020',
     },
     ca: type !== 'nfs' && { label: t.ca, hint: t.caHint, optional, rows: 2 },
-    team: !before && { label: words.team, hint: common.teamHint, optional },
+    team: !before && {
+      label: words.team,
+      hint: common.teamHint,
+      optional,
+      suggestions: login.me?.teams?.map(({ team }) => team) ?? [],
+    },
     description: { label: common.description, optional },
   })
 

@@ -31,13 +31,7 @@
   {/if}
 {/snippet}
 
-<ResourcePage
-  kind="template"
-  {icon}
-  texts={t}
-  {columns}
-  command="submarine template set NAME -f template.yaml"
->
+<ResourcePage kind="template" {icon} texts={t} {columns}>
   {#snippet form(template, close)}<TemplateDialog id={template?.id} initial={template} {close} />{/snippet}
   {#if builtin.problem}<ProblemView problem={builtin.problem} />{/if}
   {#if builtin.value?.items.length}

@@ -50,14 +50,7 @@
 {#if id}
   {#key id}<VolumeFiles {id} />{/key}
 {:else}
-  <ResourcePage
-    kind="volume"
-    {icon}
-    texts={t}
-    command="submarine volume set corpus --size 50Gi"
-    {columns}
-    live
-  >
+  <ResourcePage kind="volume" {icon} texts={t} {columns} live>
     {#snippet form(volume, close)}<VolumeDialog {volume} {close} />{/snippet}
   </ResourcePage>
 {/if}

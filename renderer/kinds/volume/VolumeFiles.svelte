@@ -85,12 +85,7 @@
     {:else}
       {#key conflict}
         <FileBrowser source={volumeSource(api, id, conflict)} label={volume.name}>
-          {#snippet empty()}<EmptyState
-              title={t.noFiles}
-              command="submarine run --image python:3.12 --volume {id
-                .split('/')
-                .at(-1)}:/data -- python prepare.py"
-            />{/snippet}
+          {#snippet empty()}<EmptyState title={t.noFiles} />{/snippet}
         </FileBrowser>
       {/key}
     {/if}

@@ -5,9 +5,10 @@
   import { describe, titleOf, valueOf } from '../runs/fields.ts'
   import RunLinks from '../runs/RunLinks.svelte'
   import type { Subject } from '../runs/subjects.ts'
-  import { colorAt, scaleOf, shorten } from './scale.ts'
+  import { scaleOf, shorten } from './scale.ts'
+  import { seriesColor } from '../../ui/series-color.ts'
 
-  /** Draws one axis for each field, such as `params.lr` or `min.loss`. The last axis decides the colors. */
+  /** Draws one axis for each field, such as `params.lr` or `min.loss`. */
   const { subjects, fields }: { subjects: readonly Subject[]; fields: readonly string[] } = $props()
   const height = 310
   let width = $state(600)
@@ -60,7 +61,7 @@
         <path
           d={pathOf(at)}
           opacity={selected.includes(subject) ? 0.65 : 0.07}
-          style:stroke={colorAt(axes.at(-1)?.positions ?? [], at)}
+          style:stroke={seriesColor(subject.color ?? at)}
         />
       </a>
     {/each}

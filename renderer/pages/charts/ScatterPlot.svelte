@@ -2,7 +2,8 @@
   import { t } from '../../messages/charts.ts'
   import { describe, titleOf, valueOf } from '../runs/fields.ts'
   import type { Subject } from '../runs/subjects.ts'
-  import { colorAt, scaleOf } from './scale.ts'
+  import { scaleOf } from './scale.ts'
+  import { seriesColor } from '../../ui/series-color.ts'
 
   /** `x` and `y` are fields, such as `params.lr` and `min.loss`. */
   const { subjects, x, y }: { subjects: readonly Subject[]; x: string; y: string } = $props()
@@ -33,7 +34,7 @@
             cx={left(xs.positions[at])}
             cy={top(ys.positions[at])}
             r="4.5"
-            style:fill={colorAt(ys.positions, at)}
+            style:fill={seriesColor(subject.color ?? at)}
           />
         </a>
       {/if}

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseSpec } from '../../../contract/workload/spec.ts'
 import { experiment, metricSummary, run } from '../../testing/objects.ts'
-import { runSubject, withUniqueNames } from '../runs/subjects.ts'
+import { runSubject, labelled } from '../runs/subjects.ts'
 import { differenceOf, resultsOf } from './results.ts'
 import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
 
@@ -76,10 +76,6 @@ describe('metrics comparison', () => {
 
   test('appends an ID suffix to duplicate run names', () => {
     const runs = [run({ id: '00aaaa' }), run({ id: '00bbbb' }), run({ name: 'y' })]
-    expect(withUniqueNames(runs.map(runSubject)).map(({ name }) => name)).toEqual([
-      'run aaaa',
-      'run bbbb',
-      'y',
-    ])
+    expect(labelled(runs.map(runSubject)).map(({ name }) => name)).toEqual(['run aaaa', 'run bbbb', 'y'])
   })
 })

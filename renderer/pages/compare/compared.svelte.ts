@@ -4,7 +4,7 @@ import { FullExperiments } from '../../state/full-experiments.svelte.ts'
 import { poll, Reading } from '../../ui/read.svelte.ts'
 import { filterOfIds, loadRuns } from '../runs/load-runs.ts'
 import { loadSharedMetrics } from '../runs/shared-metrics.ts'
-import { experimentSubject, runSubject, withUniqueNames } from '../runs/subjects.ts'
+import { experimentSubject, runSubject, labelled } from '../runs/subjects.ts'
 import { listed, maxCompared, maxComparedRuns } from './chosen.ts'
 
 /**
@@ -42,7 +42,7 @@ export function followCompared({ api, cluster, router }: Console) {
   })
   const { asked = [], runs = [], partial = false, shared } = $derived({ ...reading.value })
   const subjects = $derived(
-    withUniqueNames(
+    labelled(
       ofRuns
         ? ids.flatMap((id) => runs.filter((run) => run.id === id).map(runSubject))
         : experiments.map((one) => experimentSubject(one, runs, shared?.get(one.id))),

@@ -10,7 +10,6 @@
   import { t as unsaved } from '../../messages/unsaved.ts'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
-  import CopyButton from '../../ui/CopyButton.svelte'
   import DeleteDialog from '../../ui/DeleteDialog.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
   import FileBrowser from '../../ui/files/FileBrowser.svelte'
@@ -18,8 +17,9 @@
   import RichText from '../../ui/RichText.svelte'
   import Time from '../../ui/Time.svelte'
   import { asked } from './actions.ts'
-  import { artifactSource, inputOption, literalPattern, outputRef } from './artifacts.ts'
+  import { artifactSource, literalPattern, outputRef } from './artifacts.ts'
   import DeleteOutputs from './DeleteOutputs.svelte'
+  import { href } from '../../app/routes.ts'
 
   /** `isInFlow` is set on the page of a sweep or a pipeline, which has its own button to delete by pattern. */
   const { experiment, isInFlow = false }: { experiment: Experiment; isInFlow?: boolean } = $props()
@@ -89,9 +89,12 @@
       </EmptyState>
     {/snippet}
     {#snippet footer(path)}
-      {@const option = inputOption(experiment, task, path)}
       <p>
-        {t.useAsInput} <code>{option}</code><CopyButton text={option} what={t.inputOption} />
+        {#if login.may('experiments.create')}<Button
+            small
+            href={href('newExperiment', undefined, { input: outputRef(experiment, task, path) })}
+            >{t.useAsInput}</Button
+          >{/if}
         {#if login.may('models.register')}<Button
             small
             onclick={() => (outputs = outputRef(experiment, task, path))}>{models.create}</Button

@@ -15,8 +15,7 @@
   let input = $state<HTMLInputElement>()
 
   async function picked() {
-    form.folder = await folderOf([...(input?.files ?? [])])
-    form.touched()
+    form.useFolder(await folderOf([...(input?.files ?? [])]))
   }
 
   function setCode(code: Code | null) {
@@ -28,7 +27,7 @@
 </script>
 
 <CodeSource code={form.values.code} change={setCode} {error}>
-  <Field label={t.code} optional {error} hint={t.codeHint}>
+  <Field label={t.code} {error} hint={form.folder ? undefined : t.codeHint}>
     {#snippet children(control)}
       <div class="row">
         <input

@@ -3,8 +3,8 @@
   import Plus from '@lucide/svelte/icons/plus'
   import X from '@lucide/svelte/icons/x'
   import { t } from '../../messages/new-experiment.ts'
-  import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
+  import Foldable from '../../ui/Foldable.svelte'
 
   interface Props {
     env: { name: string; value: string }[]
@@ -23,44 +23,40 @@
   }
 </script>
 
-<fieldset>
-  <legend>{t.env} <span>{words.optional}</span></legend>
-  {#each env as pair, at (at)}
-    <div class="row">
-      <input
-        class="mono"
-        aria-label={t.variable(at + 1)}
-        placeholder="NAME"
-        bind:value={pair.name}
-        autocomplete="off"
-        spellcheck="false"
-      />
-      <input
-        class="mono"
-        aria-label={t.valueOf(at + 1)}
-        placeholder={t.value}
-        bind:value={pair.value}
-        autocomplete="off"
-        spellcheck="false"
-      />
-      <Button kind="quiet" icon={X} label={t.removeVariable(at + 1)} onclick={() => remove(at)} />
-    </div>
-  {/each}
-  <Button small icon={Plus} onclick={add}>{t.addVariable}</Button>
-  {#if error}<p role="alert"><CircleAlert size={13} />{error}</p>{/if}
-</fieldset>
+<Foldable wide isSet={env.length > 0 || !!error}
+  ><fieldset>
+    <legend>{t.env}</legend>
+    {#each env as pair, at (at)}
+      <div class="row">
+        <input
+          class="mono"
+          aria-label={t.variable(at + 1)}
+          placeholder="NAME"
+          bind:value={pair.name}
+          autocomplete="off"
+          spellcheck="false"
+        />
+        <input
+          class="mono"
+          aria-label={t.valueOf(at + 1)}
+          placeholder={t.value}
+          bind:value={pair.value}
+          autocomplete="off"
+          spellcheck="false"
+        />
+        <Button kind="quiet" icon={X} label={t.removeVariable(at + 1)} onclick={() => remove(at)} />
+      </div>
+    {/each}
+    <Button small icon={Plus} onclick={add}>{t.addVariable}</Button>
+    {#if error}<p role="alert"><CircleAlert size={13} />{error}</p>{/if}
+  </fieldset></Foldable
+>
 
 <style>
   legend {
     margin-bottom: 0.3rem;
     padding: 0;
     font-weight: 550;
-  }
-  legend span {
-    margin-left: 0.2rem;
-    font-size: var(--size-s);
-    font-weight: 400;
-    color: var(--text-3);
   }
   .row {
     display: grid;

@@ -1,12 +1,10 @@
 <script lang="ts">
   import CircleStop from '@lucide/svelte/icons/circle-stop'
   import ClockPlus from '@lucide/svelte/icons/clock-plus'
-  import CopyPlus from '@lucide/svelte/icons/copy-plus'
   import Pencil from '@lucide/svelte/icons/pencil'
   import Pin from '@lucide/svelte/icons/pin'
   import Play from '@lucide/svelte/icons/play'
   import RotateCw from '@lucide/svelte/icons/rotate-cw'
-  import StepForward from '@lucide/svelte/icons/step-forward'
   import Trash2 from '@lucide/svelte/icons/trash-2'
   import type { Experiment } from '../../../contract/api/objects.ts'
   import { isFinal } from '../../../contract/workload/states.ts'
@@ -28,36 +26,37 @@
     canEditRequest,
     canExtend,
     canRetryJob,
+    canRunAgain,
     canStop,
+    isJob,
+    mayPassOnRetry,
     stopAll,
     stopEffect,
   } from './actions.ts'
   import EditRequest from './EditRequest.svelte'
   import ExtendTime from './ExtendTime.svelte'
   import RetryJob from './RetryJob.svelte'
-  import { rerun } from './run-again.ts'
+  import Ellipsis from '@lucide/svelte/icons/ellipsis'
+  import { t as ui } from '../../messages/ui.ts'
+  import Menu from '../../ui/Menu.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
   const shell = getConsole()
-  const isJob = $derived(!/^(ses|bld)-/.test(experiment.id))
-  const hasDocument = $derived(isJob && (experiment.tasks.length > 0 || !!experiment.progress))
+  const { login } = shell
   const editor = $derived(experiment.spec.type === 'pipeline' ? 'newPipeline' : 'newExperiment')
   let asking = $state<'stop' | 'kill' | 'delete'>()
 
   onUrlAction({
-    stop: () => (asking = canStop(shell.login, experiment) ? 'stop' : undefined),
-    delete: () => (asking = canDelete(shell.login, experiment) ? 'delete' : undefined),
+    stop: () => (asking = canStop(login, experiment) ? 'stop' : undefined),
+    delete: () => (asking = canDelete(login, experiment) ? 'delete' : undefined),
   })
 
   let editing = $state(false)
   let extending = $state(false)
   let retrying = $state(false)
-  let again = $state(false)
-  async function repeat() {
-    again = true
-    await rerun(shell, experiment)
-    again = false
-  }
+  const mayRetry = $derived(isJob(experiment) && canRetryJob(login, experiment))
+  const mayEdit = $derived(isJob(experiment) && canEditRequest(login, experiment))
+  const retryLeads = $derived(mayRetry && mayPassOnRetry(experiment) && isFinal(experiment.state))
 
   function pin(pinned: boolean) {
     const request = { params: { experiment: experiment.id }, body: { pinned } }
@@ -66,44 +65,55 @@
   }
 </script>
 
-{#if canStop(shell.login, experiment)}
+{#if canStop(login, experiment)}
   <Button icon={CircleStop} onclick={() => (asking = 'stop')}>{t.stop}</Button>
-{:else if !isFinal(experiment.state) && shell.login.may('experiments.stop', asked(experiment))}
+{:else if !isFinal(experiment.state) && login.may('experiments.stop', asked(experiment))}
   <Button icon={CircleStop} onclick={() => (asking = 'kill')}>{t.forceStop}</Button>
 {/if}
-{#if isJob && canEditRequest(shell.login, experiment)}
-  <Button icon={Pencil} onclick={() => (editing = true)}>{t.editRequest}</Button>
-{/if}
-{#if canExtend(shell.login, experiment)}
-  <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
-{/if}
-{#if isJob && canRetryJob(shell.login, experiment)}
-  <Button kind="primary" icon={Play} onclick={() => (retrying = true)}>{words.retry}</Button>
-{/if}
-{#if hasDocument && isFinal(experiment.state) && !experiment.spec.interactive && shell.login.may('experiments.create')}
-  <Button icon={RotateCw} busy={again} onclick={() => void repeat()}>{t.rerun}</Button>
-{/if}
-{#if hasDocument && shell.login.may('experiments.create')}
-  <Button icon={CopyPlus} href={href(editor, undefined, { from: experiment.id })}>{t.clone}</Button>
-  {#if experiment.tasks.length && !experiment.spec.cluster}
-    <Button icon={StepForward} href={href('newExperiment', undefined, { resume: experiment.id })}
-      >{t.resumeAsNew}</Button
+{#snippet retry(kind: 'primary' | 'plain')}
+  <Button {kind} icon={Play} onclick={() => (retrying = true)}>{words.retry}</Button>
+{/snippet}
+{#snippet runAgain()}
+  {#if canRunAgain(login, experiment)}
+    <Button
+      kind={isFinal(experiment.state) && !retryLeads && !experiment.progress ? 'primary' : 'plain'}
+      icon={RotateCw}
+      href={href(editor, undefined, { from: experiment.id })}>{t.runAgain}</Button
     >
   {/if}
-  <SaveAsTemplate {experiment} />
-{/if}
-{#if isJob && experiment.tasks.length && experiment.started_at}<TensorBoardButton
-    experiments={[experiment.id]}
-  />{/if}
-{#if isJob && shell.login.may('experiments.edit', asked(experiment))}
-  <Button icon={Pin} onclick={() => pin(!experiment.pinned)}>
-    {experiment.pinned ? storage.unpin : storage.pin}
-  </Button>
-{/if}
-{#if isJob}<ShareExperiment {experiment} />{/if}
-{#if canDelete(shell.login, experiment)}
-  <Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}>{words.delete}</Button>
-{/if}
+{/snippet}
+{#snippet remove()}
+  {#if canDelete(login, experiment)}<Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}
+      >{words.delete}</Button
+    >{/if}
+{/snippet}
+{#snippet extend()}
+  {#if canExtend(login, experiment)}<Button icon={ClockPlus} onclick={() => (extending = true)}
+      >{t.extend}</Button
+    >{/if}
+{/snippet}
+
+{#if retryLeads}{@render retry('primary')}{/if}
+{#if mayEdit}<Button icon={Pencil} onclick={() => (editing = true)}>{t.editRequest}</Button>
+{:else}{@render runAgain()}{/if}
+{#if isJob(experiment)}
+  <Menu title={ui.more} icon={Ellipsis}>
+    {#if mayEdit}{@render runAgain()}{/if}
+    {#if mayRetry && !retryLeads}{@render retry('plain')}{/if}
+    {@render extend()}
+    {#if experiment.tasks.length && experiment.started_at}<TensorBoardButton
+        experiments={[experiment.id]}
+      />{/if}
+    <ShareExperiment {experiment} />
+    {#if canRunAgain(login, experiment)}<SaveAsTemplate {experiment} />{/if}
+    {#if login.may('experiments.edit', asked(experiment))}
+      <Button icon={Pin} onclick={() => pin(!experiment.pinned)}
+        >{experiment.pinned ? storage.unpin : storage.pin}</Button
+      >
+    {/if}
+    {@render remove()}
+  </Menu>
+{:else}{@render extend()}{@render remove()}{/if}
 
 {#if editing}<EditRequest {experiment} close={() => (editing = false)} />{/if}
 {#if extending}<ExtendTime {experiment} close={() => (extending = false)} />{/if}

@@ -28,6 +28,9 @@
   import StateReason from './StateReason.svelte'
   import UnsavedTab from './UnsavedTab.svelte'
   import TransferProgress from './TransferProgress.svelte'
+  import { t as steps } from '../../messages/steps.ts'
+  import { isJob } from './actions.ts'
+  import Steps from './Steps.svelte'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router } = getConsole()
@@ -41,6 +44,7 @@
     router.go(href('endpoints', undefined, { endpoint: `${experiment.owner}/${experiment.name}` }), true)
   })
 
+  const isBuild = $derived(!!experiment?.id.startsWith('bld-'))
   const files = $derived(experiment?.tasks.reduce((sum, task) => sum + (task.artifacts?.files ?? 0), 0))
   const unsaved = $derived(
     experiment?.tasks.flatMap((task) => task.unsaved ?? []).reduce((sum, one) => sum + one.files, 0),
@@ -61,6 +65,7 @@
   const tabs = $derived(
     allTabs
       .filter(({ key }) => experiment?.tasks.length || withoutTasks.includes(key))
+      .filter(({ key }) => !isBuild || ['log', 'events', 'spec'].includes(key))
       .filter(({ key }) => key !== 'unsaved' || unsaved)
       .filter(({ key }) => key !== 'terminal' || !experiment?.spec.cluster),
   )
@@ -81,19 +86,23 @@
 </script>
 
 {#if experiment}
-  <PageHead title={experiment.name} parent={{ title: t.experiments, href: href('experiments') }}>
+  <PageHead
+    title={isBuild ? steps.buildOf(experiment.name) : experiment.name}
+    parent={{ title: t.experiments, href: href('experiments') }}
+  >
     {#snippet beside()}
-      <Status
-        state={experiment.saving ? 'Saving' : experiment.state}
-        large
-        {...experiment.stop_requested && !experiment.finished_at ? { note: t.isStopping } : {}}
-      />
+      {#if isBuild && experiment.state === 'Succeeded'}<span class="muted">{steps.built}</span>{:else}<Status
+          state={experiment.saving ? 'Saving' : experiment.state}
+          large
+          {...experiment.stop_requested && !experiment.finished_at ? { note: t.isStopping } : {}}
+        />{/if}
     {/snippet}
     {#snippet below()}<ExperimentLine {experiment} /><TransferProgress of={experiment} /><Notes
         {experiment}
       />{/snippet}
     {#snippet actions()}<ExperimentActions {experiment} />{/snippet}
   </PageHead>
+  {#if isJob(experiment) && experiment.tasks.length}<Steps {experiment} />{/if}
   {#if current !== 'overview' || experiment.progress || !isWaiting(experiment)}<StateReason
       {experiment}
     />{/if}
@@ -101,7 +110,7 @@
     label={t.tabs}
     {tabs}
     {current}
-    select={(key) => router.turnTo({ tab: key === 'overview' ? undefined : key })}
+    select={(key) => router.turnTo({ tab: key === 'overview' ? undefined : key, build: undefined })}
   >
     {#if data && experiment.expired?.[data]}
       <EmptyState title={storage.expired(dataNames[data], experiment.expired[data])}

@@ -13,10 +13,22 @@
   import OomBadge from './OomBadge.svelte'
   import Tags from './Tags.svelte'
   import { lastSafeCopy } from '../../../contract/workload/tasks.ts'
+  import { t as steps } from '../../messages/steps.ts'
+  import { isJob } from './actions.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
   const { cluster } = getConsole()
   const names = $derived(nodesOf(experiment).map((id) => cluster.nodeName(id) ?? id))
+  const earlier = $derived(
+    cluster.experiments
+      .filter(({ name, owner, parent }) => name === experiment.name && owner === experiment.owner && !parent)
+      .filter(
+        ({ created_at, started_at }) => started_at && created_at < experiment.created_at && isJob(experiment),
+      )
+      .slice(0, 4)
+      .map(({ id }) => id)
+      .reverse(),
+  )
   const safeCopy = $derived(lastSafeCopy(experiment.tasks))
   // Tasks can start at different times, so the latest start determines the deadline.
   const endsBy = $derived.by(() => {
@@ -74,6 +86,13 @@
       <RichText text={t.safeCopy}>{#snippet when()}<Time at={safeCopy} relative />{/snippet}</RichText>
     </li>
   {:else if safeCopy === null}<li>{t.noSafeCopy}</li>{/if}
+  {#if earlier.length}
+    <li>
+      <a href={href('compare', undefined, { ids: [...earlier, experiment.id].join() })}
+        >{steps.compareEarlier}</a
+      >
+    </li>
+  {/if}
   {#if experiment.oom_killed}<li><OomBadge of={experiment} /></li>{/if}
   {#if experiment.spec.tags.length}<li><Tags tags={experiment.spec.tags} most={6} /></li>{/if}
 </ul>

@@ -123,9 +123,7 @@
     <EmptyState
       title={login.me && !mayCreate ? t.noneForYou : t.noExperiments}
       icon={FlaskConical}
-      {...mayCreate
-        ? { actions: firstSteps, command: 'submarine run --image python:3.12 -- python train.py' }
-        : {}}
+      {...mayCreate ? { actions: firstSteps } : {}}
     >
       {t.emptyHint}
     </EmptyState>

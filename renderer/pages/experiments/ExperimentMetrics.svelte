@@ -12,13 +12,13 @@
   import { loadRuns } from '../runs/load-runs.ts'
   import RunLinks from '../runs/RunLinks.svelte'
   import RunResults from '../runs/RunResults.svelte'
-  import { experimentSubject, runSubject, withUniqueNames } from '../runs/subjects.ts'
+  import { experimentSubject, runSubject, labelled } from '../runs/subjects.ts'
 
   /** Shows the metrics of the runs that an experiment logged. */
   const { experiment, running }: { experiment: Experiment; running: boolean } = $props()
   const { api, router } = getConsole()
   const reading = new Reading(() => loadRuns(api, { experiment: experiment.id }, router.query('metric')))
-  const subjects = $derived(withUniqueNames(reading.value?.items.toReversed().map(runSubject) ?? []))
+  const subjects = $derived(labelled(reading.value?.items.toReversed().map(runSubject) ?? []))
   const partial = $derived(reading.value?.partial ?? false)
   const search = $derived(partial && router.query('metric'))
   $effect(() => {
@@ -30,7 +30,7 @@
 {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 {#if reading.value}
   {@const { shared } = reading.value}
-  <RunResults subjects={shared ? [experimentSubject(experiment, [], shared)] : subjects} {partial}>
+  <RunResults subjects={shared ? labelled([experimentSubject(experiment, [], shared)]) : subjects} {partial}>
     {#snippet aside()}
       {#if subjects.length > 1}
         <span class="toolbar">

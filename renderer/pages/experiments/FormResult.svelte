@@ -2,8 +2,6 @@
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import Hourglass from '@lucide/svelte/icons/hourglass'
   import TriangleAlert from '@lucide/svelte/icons/triangle-alert'
-  import { t } from '../../messages/new-experiment.ts'
-  import { bytes } from '../../ui/format.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
   import RichText from '../../ui/RichText.svelte'
   import { sentence } from '../../ui/sentence.ts'
@@ -17,14 +15,8 @@
   const answer = $derived(form.plan === undefined ? undefined : dryRunSummary(form.plan))
   const sources = $derived(form.sourceNotes.map(sentence))
   const chosen = $derived(
-    Object.entries(form.plannedRoles).flatMap(
-      ([role, { image = '', resources, defaulted = [], job_script }]) => [
-        ...(job_script?.notes.map((note) => render(note, language)) ?? []),
-        ...(defaulted.includes('image') ? [t.chosenImage(role, image)] : []),
-        ...(resources.gpu && defaulted.length
-          ? [t.chosenResources(role, resources.cpu, bytes(resources.memory))]
-          : []),
-      ],
+    Object.values(form.plannedRoles).flatMap(
+      ({ job_script }) => job_script?.notes.map((note) => render(note, language)) ?? [],
     ),
   )
   const needsSlurm = $derived(

@@ -10,7 +10,7 @@
   import LogRow from '../../ui/LogRow.svelte'
   import { LogFeed } from './log-feed.svelte.ts'
 
-  const { experiment }: { experiment: Experiment } = $props()
+  const { experiment, heading, link }: { experiment: Experiment; heading?: string; link?: string } = $props()
   const { api } = getConsole()
   // After a failure, show more lines, from the task that caused it.
   const failed = untrack(() => experiment.state === 'Failed')
@@ -21,7 +21,7 @@
       ? experiment.tasks.find(({ state }) => state === 'Failed')
       : undefined,
   )
-  const title = $derived(culprit ? t.latestLinesOf(taskName(culprit)) : t.latestLines)
+  const title = $derived(heading ?? (culprit ? t.latestLinesOf(taskName(culprit)) : t.latestLines))
   let hidden = $state(document.hidden)
 
   // Browsers limit the connections per host, so a hidden page must not hold one.
@@ -38,7 +38,7 @@
 <svelte:document onvisibilitychange={() => (hidden = document.hidden)} />
 
 <Card {title}>
-  {#snippet aside()}<a href={href('experiment', { id }, { tab: 'log' })}>{t.fullLog}</a>{/snippet}
+  {#snippet aside()}<a href={link ?? href('experiment', { id }, { tab: 'log' })}>{t.fullLog}</a>{/snippet}
   {#if feed.model.rows.length}
     <div class="lines" role="log" aria-live="off" aria-label={title}>
       {#each feed.model.rows as row (row.seq)}

@@ -9,11 +9,14 @@
   import Button from '../../ui/Button.svelte'
   import LogFilter from './LogFilter.svelte'
   import TaskLog from './TaskLog.svelte'
+  import { t as steps } from '../../messages/steps.ts'
+  import BuildLog from './BuildLog.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
   const { router } = getConsole()
   // The selection is in the URL, so that it can be shared and survives navigation.
   const chosen = $derived(experiment.tasks.find(({ id }) => id === router.query('task')))
+  const build = $derived(/^bld-/.test(router.query('build')) && router.query('build'))
   const task = $derived(chosen?.id ?? '')
   const attempts = $derived((experiment.tasks.length === 1 ? experiment.tasks[0] : chosen)?.attempt ?? 0)
   const attempt = $derived.by(() => {
@@ -30,72 +33,83 @@
     one.rank === undefined ? taskName(one) : t.rankOfTask(one.rank, taskName(one))
 </script>
 
-<div class="log fills-page">
-  <div class="toolbar">
-    {#if experiment.tasks.length > 1}
-      <select
-        aria-label={t.task}
-        bind:value={() => task, (id) => router.turnTo({ task: id, attempt: undefined })}
-        disabled={beside}
+{#if build}
+  <div class="log fills-page">
+    <div class="toolbar">
+      <b>{steps.buildLog}</b><Button small onclick={() => router.turnTo({ build: undefined })}
+        >{steps.taskLog}</Button
       >
-        <option value="">{t.allTasks}</option>
-        {#each experiment.tasks as one (one.id)}<option value={one.id}>{titleOf(one)}</option>{/each}
-      </select>
-      <Button
-        icon={Columns}
-        pressed={beside}
-        onclick={() => router.turnTo({ beside: beside ? undefined : 'yes' })}>{t.sideBySide}</Button
-      >
-    {/if}
-    {#if beside && experiment.tasks.length > most}
-      <Button
-        kind="quiet"
-        icon={ChevronLeft}
-        label={t.tasksBefore}
-        disabled={first === 0}
-        onclick={() => (first -= most)}
-      />
-      <span class="number" role="status"
-        >{t.tasksShown(first + 1, first + shown.length, experiment.tasks.length)}</span
-      >
-      <Button
-        kind="quiet"
-        icon={ChevronRight}
-        label={t.tasksAfter}
-        disabled={first + most >= experiment.tasks.length}
-        onclick={() => (first += most)}
-      />
-    {/if}
-    {#if attempts > 1 && !beside}
-      <select
-        aria-label={t.attemptWord}
-        bind:value={() => String(attempt ?? ''), (number) => router.turnTo({ attempt: number })}
-      >
-        <option value="">{t.newestAttempt}</option>
-        {#each { length: attempts }, at}<option value={String(at + 1)}>{t.attempt(at + 1)}</option>{/each}
-      </select>
-    {/if}
-    <LogFilter />
-  </div>
-  {#if beside}
-    <div class="columns">
-      {#each shown as one (one.id)}
-        <section aria-label={titleOf(one)}>
-          <h3>{titleOf(one)}</h3>
-          <TaskLog {experiment} task={one.id} attempt={undefined} />
-        </section>
-      {/each}
     </div>
-  {:else}
-    <TaskLog
-      {experiment}
-      {task}
-      {attempt}
-      search={router.query('find')}
-      searched={(find) => router.setQuery({ find })}
-    />
-  {/if}
-</div>
+    <BuildLog id={build} />
+  </div>
+{:else}
+  <div class="log fills-page">
+    <div class="toolbar">
+      {#if experiment.tasks.length > 1}
+        <select
+          aria-label={t.task}
+          bind:value={() => task, (id) => router.turnTo({ task: id, attempt: undefined })}
+          disabled={beside}
+        >
+          <option value="">{t.allTasks}</option>
+          {#each experiment.tasks as one (one.id)}<option value={one.id}>{titleOf(one)}</option>{/each}
+        </select>
+        <Button
+          icon={Columns}
+          pressed={beside}
+          onclick={() => router.turnTo({ beside: beside ? undefined : 'yes' })}>{t.sideBySide}</Button
+        >
+      {/if}
+      {#if beside && experiment.tasks.length > most}
+        <Button
+          kind="quiet"
+          icon={ChevronLeft}
+          label={t.tasksBefore}
+          disabled={first === 0}
+          onclick={() => (first -= most)}
+        />
+        <span class="number" role="status"
+          >{t.tasksShown(first + 1, first + shown.length, experiment.tasks.length)}</span
+        >
+        <Button
+          kind="quiet"
+          icon={ChevronRight}
+          label={t.tasksAfter}
+          disabled={first + most >= experiment.tasks.length}
+          onclick={() => (first += most)}
+        />
+      {/if}
+      {#if attempts > 1 && !beside}
+        <select
+          aria-label={t.attemptWord}
+          bind:value={() => String(attempt ?? ''), (number) => router.turnTo({ attempt: number })}
+        >
+          <option value="">{t.newestAttempt}</option>
+          {#each { length: attempts }, at}<option value={String(at + 1)}>{t.attempt(at + 1)}</option>{/each}
+        </select>
+      {/if}
+      <LogFilter />
+    </div>
+    {#if beside}
+      <div class="columns">
+        {#each shown as one (one.id)}
+          <section aria-label={titleOf(one)}>
+            <h3>{titleOf(one)}</h3>
+            <TaskLog {experiment} task={one.id} attempt={undefined} />
+          </section>
+        {/each}
+      </div>
+    {:else}
+      <TaskLog
+        {experiment}
+        {task}
+        {attempt}
+        search={router.query('find')}
+        searched={(find) => router.setQuery({ find })}
+      />
+    {/if}
+  </div>
+{/if}
 
 <style>
   .log {

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { onDestroy, onMount, tick } from 'svelte'
+  import { onDestroy, onMount, tick, untrack } from 'svelte'
   import FilePlus from '@lucide/svelte/icons/file-plus'
   import FlaskConical from '@lucide/svelte/icons/flask-conical'
   import Undo from '@lucide/svelte/icons/undo-2'
@@ -13,20 +13,33 @@
   import DirectoryDrop from './DirectoryDrop.svelte'
   import FormBasics from './FormBasics.svelte'
   import FormFoot from './FormFoot.svelte'
-  import FormResources from './FormResources.svelte'
   import { NewExperiment } from './new-experiment.svelte.ts'
   import SpecCard from './SpecCard.svelte'
   import { templateOf, templates } from './templates.ts'
   import Templates from './Templates.svelte'
+  import ContinueChoice from './ContinueChoice.svelte'
+  import { needsYaml } from './form.ts'
+  import FormMore from './FormMore.svelte'
+  import FormPreview from './FormPreview.svelte'
+  import { applyRemedy } from './remedies.ts'
 
-  const { api, router, notices, login, uploads } = getConsole()
+  const { api, cluster, router, notices, login, uploads } = getConsole()
   const from = router.query('from')
   const node = router.query('node')
   const mig = router.query('mig')
   const template = router.query('template')
   const resume = router.query('resume')
-  const source = from || (resume && `resume:${resume}`) || node + mig || template
-  const form = new NewExperiment(api, uploads, new Drafts(login.user ?? '', source))
+  const type = router.query('type')
+  const earlier = from || resume
+  const form = new NewExperiment(api, uploads, new Drafts(login.user ?? '', router.search.slice(1)))
+  const checkAfterMs = 900
+  let showsYaml = $state(false)
+  const mayContinue = $derived(
+    !!earlier &&
+      !form.values.cluster &&
+      !!cluster.experiment(earlier)?.started_at &&
+      !cluster.experiment(earlier)?.progress,
+  )
   let element: HTMLFormElement | null
 
   onMount(async () => {
@@ -38,14 +51,29 @@
     else if (resume) await form.fillContinuation(resume)
     else if (node) form.fillNode(node, mig)
     else if (begun) form.beginWith(begun)
+    else if (type === 'spark' || type === 'sql') form.values.type = type
+    else if (router.query('input')) form.values.inputs = `${router.query('input')}:/input`
+    if (!earlier) return
+    applyRemedy(form.values, (name) => router.query(name))
+    await tick()
+    element?.querySelector('textarea')?.focus()
   })
   onDestroy(() => form.close())
   $effect(() => form.keep())
+  $effect(() => form.tellText())
+  $effect(() => {
+    void form.text
+    const timer = setTimeout(() => untrack(() => void form.checkQuietly()), checkAfterMs)
+    return () => clearTimeout(timer)
+  })
+  $effect(() => {
+    if (!form.isReadable || needsYaml(form.written.input ?? {}, form.values)) showsYaml = true
+  })
 
   /** Applies a template, and moves the focus to the form because the template buttons disappear. */
   function begin(name: keyof typeof templates) {
     form.beginWith(templates[name])
-    element?.querySelector('input')?.focus()
+    element?.querySelector('textarea')?.focus()
   }
 
   async function submit(event: SubmitEvent) {
@@ -74,26 +102,30 @@
   {#snippet actions()}
     {#if form.canUndo}<Button icon={Undo} onclick={() => form.undo()}>{t.undo}</Button>{/if}
     {#if form.isDraft}<Button icon={FilePlus} onclick={() => form.startAnew()}>{t.discardDraft}</Button>{/if}
+    <Button pressed={showsYaml} onclick={() => (showsYaml = !showsYaml)}>YAML</Button>
     {#if form.hasDemo}
       <Button icon={FlaskConical} onclick={() => form.fillDemo()}>{t.demo}</Button>
     {/if}
   {/snippet}
 </PageHead>
 
-{#if form.isEmpty && !from}
-  <div class="templates"><Templates choose={begin} /></div>
-{/if}
 <form bind:this={element} onsubmit={submit} oninput={() => form.touched()} novalidate>
   <div class="column">
     {#if !form.isReadable}<p class="unreadable" role="status">{t.unreadable}</p>{/if}
     <fieldset disabled={!form.isReadable}>
-      <Card><FormBasics {form} /></Card>
-      <Card title={t.resources}><FormResources {form} /></Card>
+      <Card
+        ><div class="fields">
+          <FormBasics {form} />
+          {#if mayContinue}<ContinueChoice {form} id={earlier} />{/if}
+          <FormMore {form} hasResume={!mayContinue || !['', earlier].includes(form.values.resume)} />
+        </div></Card
+      >
     </fieldset>
     <FormFoot {form} {check} />
   </div>
   <aside>
-    <SpecCard {form} />
+    {#if showsYaml}<SpecCard {form} />{/if}
+    {#if form.isEmpty && !earlier}<Templates choose={begin} />{:else}<FormPreview {form} />{/if}
   </aside>
 </form>
 
@@ -104,14 +136,17 @@
     align-items: start;
     gap: var(--gap);
   }
+  aside,
   .column,
   fieldset {
     display: grid;
     grid-template-columns: minmax(0, 1fr);
     gap: var(--gap);
   }
-  .templates {
-    margin-bottom: 1rem;
+  .fields {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: 0.875rem;
   }
   .draft {
     color: var(--text-3);

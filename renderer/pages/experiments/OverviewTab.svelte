@@ -23,6 +23,9 @@
   import PendingReason from './PendingReason.svelte'
   import QueryResult from './QueryResult.svelte'
   import Warnings from './Warnings.svelte'
+  import { href } from '../../app/routes.ts'
+  import BuildLog from './BuildLog.svelte'
+  import { buildsOf } from './steps.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
   const { api } = getConsole()
@@ -34,6 +37,11 @@
     ...(experiment.spec.datasets ?? []),
     ...(experiment.spec.localize_artifacts ?? []),
   ])
+  const build = $derived.by(() => {
+    const { code = '', text } = experiment.reason ?? {}
+    const named = text?.args?.['build']
+    return code.startsWith('kernel_') && (typeof named === 'string' ? named : buildsOf(experiment).at(-1))
+  })
   const expired = $derived(experiment.expired ?? {})
   const hasStarted = $derived(experiment.tasks.some(({ attempt }) => attempt > 0))
   const running = $derived(!isFinal(experiment.state))
@@ -55,13 +63,14 @@
     {#if expired[kind]}<p>{storage.expired(dataNames[kind], expired[kind])}</p>{/if}
   {/each}
   {#if experiment.spec.query && !expired.outputs}<QueryResult {experiment} />{/if}
-  {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
+  {#if build}<BuildLog id={build} link={href('experiment', { id }, { tab: 'log', build })} />
+  {:else if isWaiting(experiment)}<PendingReason {experiment} />{/if}
   {#if experiment.state === 'Failed' && hasStarted && !expired.logs}<LatestLog {experiment} />{/if}
   {#if hasStarted}<ExperimentMetrics {experiment} {running} />{/if}
   <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#key [id, experiment.state, experiment.spec.resume].join()}<JobLineage {experiment} />{/key}
   <Packages {experiment} />
-  {#if experiment.state !== 'Failed' && !expired.logs}<LatestLog {experiment} />{/if}
+  {#if experiment.state !== 'Failed' && !expired.logs && !build}<LatestLog {experiment} />{/if}
   {#if feed.problem}<ProblemView problem={feed.problem} />{/if}
   <ResourceUsage {experiment} series={feed.series ?? []} />
   <Card title={t.tasks} flush><TaskTable tasks={experiment.tasks} /></Card>

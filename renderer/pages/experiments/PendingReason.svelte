@@ -16,6 +16,8 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import { paired } from '../../messages/localized.ts'
+  import { t as steps } from '../../messages/steps.ts'
+  import CodeText from '../../ui/CodeText.svelte'
 
   type OnNode = Explanation['nodes'][number]
   const { experiment }: { experiment: Experiment } = $props()
@@ -59,34 +61,53 @@
 
 <Card title={t.pendingReason} flush>
   {#if why}
+    {@const main = why.summary ?? why.reason}
     <ul>
-      {#if why.reason && !why.rules.length}<li>{sentence(why.reason)}</li>{/if}
-      {#each why.rules as rule, at (at)}<li>{sentence(rule)}</li>{/each}
-      {#if why.position}<li>
-          {t.position(
-            why.position,
-            why.ahead
-              .slice(0, 3)
-              .map(({ workload, name, owner }) => (workload ? t.ofOwner(name, owner) : t.jobOf(owner)))
-              .join(', '),
-          )}
-        </li>{/if}
+      {#if main}<li class="main"><CodeText text={sentence(main)} /></li>{/if}
       {#if start}<li>
           {(start.confidence === 'low' ? t.guessed : t.expected)(localTime(start.at, clock.now))}
         </li>{/if}
       {#each why.prefetch ?? [] as progress, at (at)}<li>{sentence(progress)}</li>{/each}
-      {#each paired(why.help, why.help_texts) as text, at (at)}<li class="help">
-          {#each sentence(text).split('`') as part, nth (nth)}{#if nth % 2}<code>{part}</code
-              >{:else}{part}{/if}{/each}
-        </li>{/each}
     </ul>
-    {#if why.nodes.length}
-      <Table label={t.nodeReason} rows={why.nodes} {columns} key={(one) => one.node} />
+    {#if why.position}
+      <details>
+        <summary>{steps.details}</summary>
+        <ul>
+          {#each why.rules as rule, at (at)}<li>{sentence(rule)}</li>{/each}
+          <li>
+            {t.position(
+              why.position,
+              why.ahead
+                .slice(0, 3)
+                .map(({ workload, name, owner }) => (workload ? t.ofOwner(name, owner) : t.jobOf(owner)))
+                .join(', '),
+            )}
+          </li>
+          {#each paired(why.help, why.help_texts) as text, at (at)}<li class="help">
+              <CodeText text={sentence(text)} />
+            </li>{/each}
+        </ul>
+        {#if why.nodes.length}<Table
+            label={t.nodeReason}
+            rows={why.nodes}
+            {columns}
+            key={(one) => one.node}
+          />{/if}
+      </details>
     {/if}
   {:else}<Loading problem={reading.problem} />{/if}
 </Card>
 
 <style>
+  .main {
+    font-weight: 550;
+    color: var(--text);
+  }
+  summary {
+    padding: 0 1rem 0.75rem;
+    color: var(--text-2);
+    cursor: pointer;
+  }
   ul {
     display: grid;
     gap: 0.3rem;

@@ -1,5 +1,4 @@
 <script lang="ts">
-  import { untrack } from 'svelte'
   import { t } from '../../messages/editor.ts'
   import Card from '../../ui/Card.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
@@ -8,16 +7,9 @@
   import SpecText from './SpecText.svelte'
 
   const { form }: { form: NewExperiment } = $props()
-  const checkAfterMs = 900
+
   const loading = import('../../ui/yaml/YamlEditor.svelte')
   const faults = $derived(form.marks)
-
-  $effect(() => form.tellText())
-  $effect(() => {
-    void form.text
-    const timer = setTimeout(() => untrack(() => void form.checkQuietly()), checkAfterMs)
-    return () => clearTimeout(timer)
-  })
 </script>
 
 <Card title={t.spec}>

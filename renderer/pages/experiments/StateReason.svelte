@@ -6,10 +6,14 @@
   import { t } from '../../messages/tasks.ts'
   import { stallWarning } from '../../ui/cluster-warnings.ts'
   import { explain } from './explain.ts'
+  import Button from '../../ui/Button.svelte'
+  import CodeText from '../../ui/CodeText.svelte'
+  import { canRunAgain } from './actions.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
   const why = $derived(explain(experiment))
-  const { cluster } = getConsole()
+  const { cluster, login } = getConsole()
+  const mayRunAgain = $derived(canRunAgain(login, experiment) && !experiment.progress)
   const stall = $derived(experiment.state === 'Running' && stallWarning(cluster.info, experiment.id))
 </script>
 
@@ -18,9 +22,15 @@
   <p class={{ bad: experiment.state === 'Failed', warn: why.code === 'time_limit' }}>
     <Info size={15} />
     <span>
-      {why.text}
+      <CodeText text={why.text} />
       {#if why.hint}{why.hint}{/if}
-      {#if why.build}<a href={href('experiment', { id: why.build }, { tab: 'log' })}>{t.viewBuildLog}</a>{/if}
+      {#if why.build}<a href={href('experiment', { id: experiment.id }, { tab: 'log', build: why.build })}
+          >{t.viewBuildLog}</a
+        >{/if}
+      {#if mayRunAgain}{#each why.remedies ?? [] as { title, query } (title)}<Button
+            small
+            href={href('newExperiment', undefined, { from: experiment.id, ...query })}>{title}</Button
+          >{/each}{/if}
     </span>
   </p>
 {/if}

@@ -41,6 +41,23 @@ export function canRetryJob(login: Rights & Pick<Login, 'owns' | 'isAdmin'>, job
     login.may('experiments.retry')
   )
 }
+/** The causes of a failure that lie outside the job, or that a retry from its saved files overcomes. */
+const passingCauses =
+  /^(timeout|evicted|preempted|lease_expired|outputs_lost|container_lost|state_lost|start_deadline|\w+_unavailable|\w*port_taken|(node|host|engine|disk|compute)_\w+)$/
+
+/** Returns whether the same command can succeed when it is retried. */
+export const mayPassOnRetry = ({ state, tasks }: Experiment): boolean =>
+  state === 'Stopped' ||
+  tasks.some((task) => task.state === 'Failed' && passingCauses.test(task.reason?.code ?? ''))
+
+/** Sessions and builds have the page of an experiment too. */
+export const isJob = ({ id }: Pick<Experiment, 'id'>): boolean => !/^(ses|bld)-/.test(id)
+
+export const canRunAgain = (login: Rights, experiment: Experiment): boolean =>
+  isJob(experiment) &&
+  (experiment.tasks.length > 0 || !!experiment.progress) &&
+  login.may('experiments.create')
+
 /** Returns whether the user can raise the experiment's time limit. */
 export const canExtend = (login: Rights, experiment: ExperimentSummary): boolean =>
   typeof experiment.limit_seconds === 'number' &&

@@ -4,7 +4,6 @@ import { routes } from '../../../contract/api/routes.ts'
 import { taskName } from '../../../contract/workload/tasks.ts'
 import type { Api } from '../../api/client.ts'
 import { baseName, type FileSource } from '../../ui/files/source.ts'
-import { commandText } from '../../../contract/workload/command-text.ts'
 
 /** Returns the outputs of one task for the file browser, or the unsaved files of its attempt `unsaved`. */
 export function artifactSource(api: Api, experiment: string, task: string, unsaved?: number): FileSource {
@@ -32,7 +31,3 @@ export const literalPattern = (path: string): string => path.replace(/[*?[{]/g, 
 /** Returns the name of a task's output, `EXPERIMENT[/TASK][/PATH]`. */
 export const outputRef = ({ id, tasks }: Experiment, task: Task, path: string): string =>
   [id, tasks.length > 1 ? taskName(task) : '', path].filter(Boolean).join('/')
-
-/** Returns the `submarine run` option that mounts a path. It is quoted for a shell, because tasks choose file names. */
-export const inputOption = (experiment: Experiment, task: Task, path: string): string =>
-  commandText(['--input', `${outputRef(experiment, task, path)}:/input`])

@@ -14,7 +14,7 @@ interface DryRunSummary {
 export function dryRunSummary(plan: Explanation | null): DryRunSummary {
   if (!plan) return { text: t.startsNow, waits: false, notes: [] }
   if (!plan.placeable) {
-    const why = plan.reason ?? plan.rules[0]
+    const why = plan.summary ?? plan.reason ?? plan.rules[0]
     return { text: t.wouldQueue(why ? sentence(why) : '…'), waits: true, notes: [] }
   }
   if (plan.cluster) return { text: t.submitsTo(plan.cluster), waits: false, notes: [] }

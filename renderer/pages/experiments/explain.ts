@@ -6,6 +6,10 @@ import { exitAdvice, t } from '../../messages/tasks.ts'
 import { localTime } from '../../ui/format.ts'
 import { sentence } from '../../ui/sentence.ts'
 import { hasHint } from '../../../contract/messages/log-quote.ts'
+import { render } from '../../../contract/messages/cluster.ts'
+import { shortReason } from '../../../contract/messages/waiting.ts'
+import { language } from '../../messages/language.ts'
+import { type Remedy, withRemedies } from './remedies.ts'
 
 /** Describes an exit code, with a troubleshooting hint. */
 export function explainExit(code: number): string {
@@ -19,6 +23,7 @@ export interface Explanation {
   readonly hint: string | null
   /** The build whose log has the details. */
   readonly build?: string
+  readonly remedies?: readonly Remedy[]
 }
 
 /** Returns the reason for the experiment's state and a hint, or undefined if there is nothing to explain. */
@@ -52,7 +57,17 @@ export function explain(experiment: Experiment): Explanation | undefined {
     tasks.length > 1 && failed?.reason && cause.message.startsWith(failed.reason.message)
       ? `${taskName(failed)}: `
       : ''
-  return { text: which + sentence(cause), code: cause.code, hint }
+  // A newer agent may send a key that this console cannot put into words.
+  const { text, remedies } =
+    cause.text && render(cause.text) === cause.message
+      ? withRemedies(cause.text)
+      : { text: cause, remedies: [] }
+  return {
+    text: which + (shortReason(cause, language) ?? sentence(text)),
+    code: cause.code,
+    hint,
+    ...(remedies.length && { remedies }),
+  }
 }
 
 const waiting = (tasks: readonly Task[]) =>

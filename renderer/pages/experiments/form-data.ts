@@ -26,7 +26,7 @@ export const fromData = ({
   localize_artifacts = [],
 }: ExperimentSpec): DataValues => ({
   datasets: datasets.map(formatDatasetMount).join('\n'),
-  storages: storages.map(({ storage }) => storage).join(', '),
+  storages: storages.map(({ storage }) => storage).join('\n'),
   downloads: localize_artifacts.map(({ url, target }) => `${url} -> ${target}`).join('\n'),
 })
 

@@ -50,7 +50,7 @@ export interface FormValues extends KernelValues {
   inputs: string
   /** One `NAME[@VERSION|@ALIAS][:TARGET]` per line. */
   models: string
-  /** Names or IDs of experiments, separated by commas. */
+  /** One name or ID of an experiment per line. */
   after: string
   syncInterval: string
   resume: string
@@ -58,7 +58,7 @@ export interface FormValues extends KernelValues {
   volumes: string
   /** One `NAME[@VERSION][:TARGET]` per line. */
   datasets: string
-  /** Names, separated by commas. */
+  /** One name per line. */
   storages: string
   /** One `URL` or `URL -> TARGET` per line. */
   downloads: string
@@ -309,6 +309,12 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   roles: ['replicas', 'roles'],
 }
 
+/** Returns whether a spec has parts that only its YAML shows. */
+export const needsYaml = (input: object, { roles, beside, otherKernel }: FormValues): boolean =>
+  !!roles ||
+  Object.keys({ ...beside, ...otherKernel }).length > 0 ||
+  Object.keys(input).some((part) => !Object.hasOwn(shownIn, part))
+
 /** Converts an invalid spec to form values: valid parts are parsed, and invalid scalars are shown as typed. */
 export function fromPartial(input: unknown): FormValues {
   const values = emptyForm()
@@ -367,7 +373,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     mounts: (spec.mounts ?? []).map(formatMount).join('\n'),
     inputs: (spec.inputs ?? []).map(formatInput).join('\n'),
     models: (spec.models ?? []).map(formatModelMount).join('\n'),
-    after: (spec.after ?? []).join(', '),
+    after: (spec.after ?? []).join('\n'),
     syncInterval: spec.sync_interval_seconds ? secondsText(spec.sync_interval_seconds) : '',
     volumes: (spec.volumes ?? []).map(formatVolumeMount).join('\n'),
     code: spec.code ?? null,

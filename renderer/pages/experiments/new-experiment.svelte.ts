@@ -4,7 +4,7 @@ import type { ProblemError } from '../../../contract/api/problem.ts'
 import type { Document } from '../../../contract/flows/document.ts'
 import { withPendingCode } from '../../../contract/kernels/pending-code.ts'
 import type { Explanation } from '../../../contract/workload/scheduling.ts'
-import { specToInput } from '../../../contract/workload/spec-to-input.ts'
+import { rerunInput } from '../../../contract/workload/spec-to-input.ts'
 import { type ExperimentInput, type ExperimentSpec, parseSpec } from '../../../contract/workload/spec.ts'
 import { type Api, newKey, problemFrom } from '../../api/client.ts'
 import { downloadsOf } from '../../api/downloads.ts'
@@ -17,6 +17,7 @@ import { emptyForm, type FormValues, fromInput, fromPartial, toInput } from './f
 import { type PlacedErrors, placeErrors } from './form-errors.ts'
 import { errorsOf, patched, readSpec, withoutPin } from './spec-text.ts'
 import { uploadCode } from './upload-code.ts'
+import { proposedCommand, proposedName } from './proposals.ts'
 
 /** A placeholder for the digest of a directory that is uploaded at submission. */
 const notYetUploaded = '0'.repeat(64)
@@ -56,6 +57,7 @@ export class NewExperiment {
   /** The previous content, for undo. */
   #replaced = $state.raw<{ readonly text: string; readonly folder: PickedFolder | undefined }>()
   #isDraft = $state(false)
+  #proposed = { name: '', command: '' }
 
   constructor(api: Api, uploads: Uploads, drafts: Drafts) {
     this.#api = api
@@ -138,9 +140,20 @@ export class NewExperiment {
     if (this.found !== undefined) return
     this.found = 0
     const onFile = () => this.found !== undefined && this.found++
-    const dropped = await droppedFolder(directory, onFile).finally(() => (this.found = undefined))
-    this.folder = dropped
+    this.useFolder(await droppedFolder(directory, onFile).finally(() => (this.found = undefined)))
+  }
+
+  /** Uses a directory as the code, and proposes the name and the command unless the user has typed them. */
+  useFolder(folder: PickedFolder | undefined): void {
+    this.folder = folder
     this.values.code = null
+    const proposed = {
+      name: proposedName(folder?.name ?? ''),
+      command: folder ? proposedCommand(folder) : '',
+    }
+    for (const key of ['name', 'command'] as const)
+      if (['', this.#proposed[key]].includes(this.values[key])) this.values[key] = proposed[key]
+    this.#proposed = proposed
     this.touched()
   }
 
@@ -232,7 +245,7 @@ export class NewExperiment {
       const { interactive: _, ...spec } = value.spec
       this.beginWith(
         value.tasks.length
-          ? specToInput(spec)
+          ? rerunInput(spec, value.tasks)
           : await this.#api.call('experiments.document', { params: { experiment } }),
       )
     } catch (error) {

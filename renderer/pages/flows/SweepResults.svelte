@@ -17,7 +17,7 @@
   import ParallelCoordinates from '../charts/ParallelCoordinates.svelte'
   import { maxCompared } from '../compare/chosen.ts'
   import { loadSharedMetrics } from '../runs/shared-metrics.ts'
-  import { metricKeysOf, type Subject } from '../runs/subjects.ts'
+  import { labelled, metricKeysOf, type Subject } from '../runs/subjects.ts'
   import { trialSubject, valueText } from './trials.ts'
 
   /** `trials` has the best one first. */
@@ -26,7 +26,7 @@
   const { objective, parameters } = $derived(experiment.spec.sweep!)
   const best = $derived(trials.find(({ id }) => id === experiment.progress?.result))
   const subjects = $derived(
-    trials.filter((one) => one.started_at).map((one) => trialSubject(experiment, one)),
+    labelled(trials.filter((one) => one.started_at).map((one) => trialSubject(experiment, one))),
   )
   const measured = $derived(subjects.filter(({ metrics }) => metrics.size))
   const fields = $derived([

@@ -29,7 +29,7 @@
   <p>{t.protectedImages}</p>
   <div class="toolbar">
     <Button onclick={() => void collect(true)}>{t.cleanUpNow}</Button>
-    <Button href={href('settings', undefined, { tab: 'config' })}>{t.editRetention}</Button>
+    <Button href={href('config')}>{t.editRetention}</Button>
   </div>
 </Card>
 

@@ -25,7 +25,7 @@
   import PullDialog from './PullDialog.svelte'
   import PushDialog from './PushDialog.svelte'
 
-  const { api, login } = getConsole()
+  const { api } = getConsole()
   const reading = new Reading(() => allImages(api))
   /** More nodes than these are summed up in one column. */
   const mostColumns = 5
@@ -102,11 +102,7 @@
   {#if images.length}
     <Table label={t.images} rows={images} {columns} key={(image) => image.id} />
   {:else if reading.value}
-    <EmptyState
-      title={t.noImages}
-      command="submarine image import image.tar --name {login.user}/tool:v1"
-      icon={Package}
-    />
+    <EmptyState title={t.noImages} icon={Package} />
   {:else if !reading.problem}<Loading />{/if}
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 </Card>

@@ -43,7 +43,6 @@
   key={(row) => row.host}
   hint={registries.hint}
   empty={registries.none}
-  command="submarine image registry set registry.lab:5000"
   icon={KeyRound}
   follows="registry"
   readonly={!login.may('registries.add')}

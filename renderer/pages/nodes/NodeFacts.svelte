@@ -55,9 +55,7 @@
 
 {#snippet agent()}
   {found ? t.agentOn(found.agent_version, found.node_version) : unknown}
-  {#if login.may('upgrade.get')}<br /><a href={href('settings', undefined, { tab: 'versions' })}
-      >{t.versions}</a
-    >{/if}
+  {#if login.may('upgrade.get')}<br /><a href={href('upgrades')}>{t.versions}</a>{/if}
 {/snippet}
 {#snippet address()}<span class="mono">{node.address}</span>{/snippet}
 {#snippet joined()}<Time at={node.joined_at} />{/snippet}

@@ -53,11 +53,7 @@
       href={(row) => row.at}
     />
   {:else}
-    <EmptyState
-      title={t.noWork}
-      icon={FlaskConical}
-      {...mayCreate ? { actions, command: 'submarine run --image python:3.12 -- python train.py' } : {}}
-    >
+    <EmptyState title={t.noWork} icon={FlaskConical} {...mayCreate ? { actions } : {}}>
       {login.me && !mayCreate ? t.readOnly : t.firstExperiment}
     </EmptyState>
   {/if}

@@ -42,6 +42,9 @@
 <PageHead title={t.overview}>
   {#snippet actions()}
     <InstallCli />
+    {#if login.may('sessions.create')}<Button href={href('notebooks', undefined, { do: 'start' })}
+        >{t.startNotebook}</Button
+      >{/if}
     {#if login.may('experiments.create')}
       <Button kind="primary" icon={Plus} href={href('newExperiment')}>{t.newExperiment}</Button>
     {/if}
@@ -52,7 +55,10 @@
 {:else}
   <div class="page">
     {#if servers.problem && !servers.value}<ProblemView problem={servers.problem} />{/if}
-    <Totals {work} reservations={reserved} />
+    {#if login.isAdmin}
+      <!-- Loaded on demand, because the overview is part of the first load. -->
+      {#await import('./AdminHome.svelte') then { default: AdminHome }}<AdminHome />{/await}
+    {:else}<Totals {work} reservations={reserved} />{/if}
     <div class="columns">
       <div class="column">
         {#if work.length}<MyWork {work} />{/if}

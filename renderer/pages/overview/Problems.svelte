@@ -9,8 +9,10 @@
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import RichText from '../../ui/RichText.svelte'
   import { clusterProblems } from './problems.ts'
+  import { accept } from './accept.ts'
 
-  const { api, cluster, login } = getConsole()
+  const shell = getConsole()
+  const { api, cluster, login } = shell
   const replication = new Reading(() => api.call('cluster.replication', { query: { consistency: 'local' } }))
   $effect(() => poll(replication, 5000))
   const icons = { bad: CircleX, warn: TriangleAlert, info: Info }
@@ -30,12 +32,19 @@
 <Card title={t.health}>
   {#if found.length}
     <ul>
-      {#each found as { key, tone, text, verb, at } (key)}
+      {#each found as { key, tone, text, verb, at, risk } (key)}
         {@const Icon = icons[tone]}
         <li>
           <span class={tone}><Icon size={15} /></span>
           <span class="text"><RichText {text} /></span>
-          <a href={at} aria-label="{verb}: {text}">{verb}</a>
+          <span class="verbs">
+            {#if verb}<a href={at} aria-label="{verb}: {text}">{verb}</a>{/if}
+            {#if risk}<button
+                type="button"
+                aria-label="{t.accept}: {text}"
+                onclick={() => void accept(shell, risk).then(() => cluster.refreshInfo())}>{t.accept}</button
+              >{/if}
+          </span>
         </li>
       {/each}
     </ul>
@@ -47,6 +56,17 @@
 </Card>
 
 <style>
+  .verbs {
+    display: grid;
+    flex: none;
+    justify-items: end;
+    align-content: start;
+    gap: 0.25rem;
+  }
+  button {
+    font-size: var(--size-s);
+    color: var(--text-2);
+  }
   ul {
     display: grid;
     gap: 0.5rem;

@@ -8,6 +8,8 @@ import { localized } from '../../messages/localized.ts'
 import { t } from '../../messages/overview.ts'
 import { hourOf } from '../../ui/format.ts'
 import { progressText } from '../flows/progress.ts'
+import { shortReason } from '../../../contract/messages/waiting.ts'
+import { language } from '../../messages/language.ts'
 
 /** A job, a notebook session or an endpoint, as a row of the overview. */
 export interface Work {
@@ -57,7 +59,10 @@ export function myWork({ experiments, sessions, endpoints }: Owned): Work[] {
 function ofJob(job: ExperimentSummary, active: readonly ExperimentSummary[]): Work {
   const { id, name, state, reason, command = '', created_at } = job
   const parts = job.progress ? active.filter((one) => one.parent === id && holdsResources(one.state)) : [job]
-  const why = reason && !holdsResources(state) && (logQuote(reason.text) ?? localized(reason))
+  const why =
+    reason &&
+    !holdsResources(state) &&
+    (logQuote(reason.text) ?? shortReason(reason, language) ?? localized(reason))
   return {
     kind: 'experiment',
     name,
@@ -73,7 +78,9 @@ function ofJob(job: ExperimentSummary, active: readonly ExperimentSummary[]): Wo
 function ofSession(session: Session): Work[] {
   const { name, reason, stops_at, created_at } = session
   const state = states[session.state]
-  const why = stops_at ? t.idleUntil(hourOf(Date.parse(stops_at))) : reason && localized(reason)
+  const why = stops_at
+    ? t.idleUntil(hourOf(Date.parse(stops_at)))
+    : reason && (shortReason(reason, language) ?? localized(reason))
   const details = why ?? session.environment ?? ''
   const gpus = session.resources.gpu
   const nodes = [session.cluster ?? session.node]

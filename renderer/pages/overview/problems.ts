@@ -4,7 +4,7 @@ import type { Replication } from '../../../contract/cluster/data.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/overview.ts'
-import { paired } from '../../messages/localized.ts'
+import { localized, paired } from '../../messages/localized.ts'
 import { warningText } from '../../ui/cluster-warnings.ts'
 
 export interface ClusterProblem {
@@ -13,6 +13,8 @@ export interface ClusterProblem {
   readonly text: string
   readonly verb: string
   readonly at: string
+  /** Its name in the setting accepted-warnings, if an admin can accept it. */
+  readonly risk?: string
 }
 
 const ranks = { bad: 0, warn: 1, info: 2 }
@@ -52,12 +54,29 @@ export function clusterProblems(
       add(key === 'health.unhealthy' ? 'bad' : 'warn', text, text, t.open, href('node', { name: about.name }))
     else if (key === 'warning.stalled' && typeof args?.['id'] === 'string')
       add('warn', args['id'], text, t.open, href('experiment', { id: args['id'] }))
-    else if (key.startsWith('warning.backup'))
-      add('warn', text, text, t.open, href('settings', undefined, { tab: 'recovery' }))
+    else if (key.startsWith('warning.backup')) add('warn', text, text, t.open, href('backups'))
+    else if (['warning.one_node', 'members.one_voter'].includes(key))
+      add('warn', text, text, t.addNode, href('addHosts'))
     else if (key === 'warning.undeliverable') add('warn', text, text, t.open, href('notifications'))
     else if (key.startsWith('members.')) add('warn', text, text, t.members, href('settings'))
     // A demo is meant to run on a host without Docker.
     else add(demo && key === 'warning.no_isolation' ? 'info' : 'warn', text, text, t.nodes, href('nodes'))
+  }
+  for (const risk of info?.summary?.risks ?? []) {
+    const isBackup = risk.code === 'backup'
+    const text = localized(risk)
+    const at = isBackup ? href('backups', undefined, { do: 'new' }) : href('disks')
+    // A member cannot set up a backup, and is only told.
+    if (isAdmin)
+      found.push({
+        tone: 'warn',
+        key: text,
+        text,
+        verb: isBackup ? t.setUpBackup : t.open,
+        at,
+        risk: risk.code,
+      })
+    else add('info', text, text, isBackup ? '' : t.open, at)
   }
   if (isAdmin && info?.leader && info.voters >= 3 && info.may_fail === 0)
     add('warn', 'voters', t.noFurtherVoter, t.members, href('settings'))

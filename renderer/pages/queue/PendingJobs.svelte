@@ -12,13 +12,13 @@
   import EmptyState from '../../ui/EmptyState.svelte'
   import { localTime, unknown } from '../../ui/format.ts'
   import Loading from '../../ui/Loading.svelte'
-  import { sentence } from '../../ui/sentence.ts'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
   import { countTasks } from '../experiments/experiments.ts'
-  import { freeGpus, heldBy, takes, pendingOf } from './queue.ts'
+  import { freeGpus, takes, pendingOf } from './queue.ts'
   import { PendingReasons } from './pending-reasons.svelte.ts'
+  import { reasonText } from '../../ui/reason-text.ts'
 
   const { api, cluster } = getConsole()
   const reasons = new PendingReasons(api)
@@ -42,15 +42,10 @@
     return () => stop.abort()
   })
 
-  /** Returns all blocking rules, including quotas. Until they have loaded, returns the scheduler's last pending reason. */
+  /** Until the explanation has loaded, returns the scheduler's last pending reason. */
   function whyOf({ id, reason }: ExperimentSummary): string {
-    const rules = reasons.known.get(id)?.rules.map(sentence) ?? []
-    return rules.join(' ') || (reason ? sentence(reason) : t.notEvaluated)
-  }
-  function holders({ id }: ExperimentSummary): string {
-    const known = reasons.known.get(id)
-    const all = known ? heldBy(known) : []
-    return all.slice(0, 3).join(', ') + (all.length > 3 ? t.andMore(all.length - 3) : '')
+    const known = reasons.known.get(id)?.summary ?? reason
+    return known ? reasonText(known) : t.notEvaluated
   }
 </script>
 
@@ -71,8 +66,7 @@
     >{/if}
 {/snippet}
 {#snippet why(row: ExperimentSummary)}
-  {@const held = holders(row)}
-  <span class="whole">{whyOf(row)}{held ? ` ${t.heldBy(held)}` : ''}</span>
+  <span class="whole">{whyOf(row)}</span>
 {/snippet}
 
 <Card flush>

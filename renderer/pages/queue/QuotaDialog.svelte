@@ -4,10 +4,12 @@
   import { bytesText } from '../../../contract/workload/spec-to-input.ts'
   import { getConsole } from '../../app/context.ts'
   import { bounds, t } from '../../messages/queue.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
   import { parseLimit, subjectLabel } from './queue.ts'
+  import MoreOptions from '../../ui/MoreOptions.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
+  import { readSubjects } from './subjects.ts'
 
   interface Props {
     /** The quota to edit, or undefined to create one. */
@@ -40,6 +42,19 @@
   const isSize = (kind: Kind) => kind === 'memory' || kind === 'disk' || kind === 'storage'
   const wrong = (typed: string) => (Number.isNaN(parseLimit(typed)) ? t.expectedNumber : undefined)
   const kinds = Object.keys(limits) as Kind[]
+  const usual: readonly Kind[] = ['gpu', 'cpu', 'memory', 'storage']
+  // Saving over an existing quota would remove its other limits.
+  const subjects = new Reading(async () => {
+    const [all, quotas] = await Promise.all([readSubjects(api), api.call('quotas.list', {})])
+    return ['user:*', 'team:*', 'cluster', ...all].filter(
+      (one) => !quotas.items.some((other) => other.subject === one),
+    )
+  })
+  if (!before) void subjects.refresh()
+  const options = $derived([
+    ['', t.chooseSubject] as const,
+    ...(subjects.value ?? []).map((one) => [one, subjectLabel(one)] as const),
+  ])
   const lacking = $derived(
     !subject ||
       [...kinds.filter((kind) => !isSize(kind)).map((kind) => limits[kind]), guaranteed, weight].some(wrong),
@@ -73,65 +88,40 @@
 </script>
 
 <FormDialog title={quota ? t.quotaOf(subjectLabel(quota.subject)) : t.newQuota} {close} {save} {lacking}>
-  {#if !quota}
+  <div class="form-grid">
+    {#if !quota}<TextField label={t.appliesTo} at="/path/subject" wide {options} bind:value={subject} />{/if}
+    {#each usual as kind (kind)}{@render limit(kind)}{/each}
+  </div>
+  <MoreOptions>
+    {#each kinds.filter((kind) => !usual.includes(kind)) as kind (kind)}{@render limit(kind)}{/each}
     <TextField
-      label={t.appliesTo}
-      at="/path/subject"
-      hint={t.appliesToHint}
-      bind:value={subject}
-      example="user:ana"
+      label={t.guaranteedGpus}
+      at="/guaranteed_gpu"
+      error={wrong(guaranteed)}
+      hint={t.guaranteedHint}
+      inputmode="numeric"
+      isSet={guaranteed !== '0'}
+      bind:value={guaranteed}
     />
-  {/if}
-  <fieldset>
-    <legend>{t.limits}</legend>
-    <p>{t.noLimitHint}</p>
-    <div>
-      {#each kinds as kind (kind)}
-        <Field
-          label={bounds[kind]}
-          at="/limits/{kind}"
-          hint={kind === 'storage' ? t.storageHint : undefined}
-          error={isSize(kind) ? undefined : wrong(limits[kind])}
-        >
-          {#snippet children(control)}
-            {#if isSize(kind)}<input {...control} placeholder="512Gi" bind:value={limits[kind]} />
-            {:else}<input {...control} inputmode="decimal" bind:value={limits[kind]} />{/if}
-          {/snippet}
-        </Field>
-      {/each}
-    </div>
-  </fieldset>
-  <TextField
-    label={t.guaranteedGpus}
-    at="/guaranteed_gpu"
-    error={wrong(guaranteed)}
-    hint={t.guaranteedHint}
-    inputmode="numeric"
-    bind:value={guaranteed}
-  />
-  <TextField
-    label={t.weight}
-    at="/weight"
-    error={wrong(weight)}
-    hint={t.weightHint}
-    inputmode="decimal"
-    bind:value={weight}
-  />
+    <TextField
+      label={t.weight}
+      at="/weight"
+      error={wrong(weight)}
+      hint={t.weightHint}
+      inputmode="decimal"
+      isSet={weight !== '1'}
+      bind:value={weight}
+    />
+  </MoreOptions>
 </FormDialog>
 
-<style>
-  legend {
-    padding: 0;
-    font-weight: 550;
-    color: var(--text);
-  }
-  fieldset div {
-    display: grid;
-    grid-template-columns: repeat(2, minmax(0, 1fr));
-    gap: 0.5rem 0.75rem;
-    margin-top: 0.375rem;
-  }
-  p {
-    font-size: var(--size-s);
-  }
-</style>
+{#snippet limit(kind: Kind)}
+  <TextField
+    label={bounds[kind]}
+    at="/limits/{kind}"
+    hint={kind === 'storage' ? t.storageHint : undefined}
+    error={isSize(kind) ? undefined : wrong(limits[kind])}
+    example={isSize(kind) ? t.noSizeLimit : t.noLimit}
+    bind:value={limits[kind]}
+  />
+{/snippet}

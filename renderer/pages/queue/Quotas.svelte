@@ -41,7 +41,6 @@
   key={(quota) => quota.subject}
   hint={t.noQuotasHint}
   empty={t.noQuotas}
-  command="submarine cluster quota set 'user:*' --gpu 4"
   icon={Scale}
   follows="quota"
   rowName={(quota) => t.quotaName(subjectLabel(quota.subject))}

@@ -6,6 +6,9 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
   import { parseLimit } from './queue.ts'
+  import MountList from '../../kinds/MountList.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
+  import { readSubjects } from './subjects.ts'
 
   const { close }: { close: () => void } = $props()
   const { api, cluster, notices } = getConsole()
@@ -15,6 +18,8 @@
   let gpus = $state('')
   let starts = $state('')
   let ends = $state('')
+  const subjects = new Reading(() => readSubjects(api))
+  void subjects.refresh()
   let overRunning = $state(false)
   const most = $derived(parseLimit(gpus))
   const whole = $derived(name && holders.trim() && nodes.length && ends && !Number.isNaN(most))
@@ -40,13 +45,7 @@
 
 <FormDialog title={t.newReservation} {close} {save} lacking={!whole}>
   <TextField label={words.name} at="/name" bind:value={name} example="course-week-1" />
-  <TextField
-    label={t.reservedFor}
-    at="/holders"
-    hint={t.reservedForHint}
-    bind:value={holders}
-    example="team:vision"
-  />
+  <MountList label={t.reservedFor} at="/holders" sources={subjects.value ?? []} bind:value={holders} />
   <Field label={t.nodes} at="/nodes">
     {#snippet children(control)}
       <select {...control} multiple bind:value={nodes} size={Math.min(6, Math.max(2, cluster.nodes.length))}>

@@ -43,7 +43,6 @@
   key={(row) => row.id}
   hint={t.reservationHint}
   empty={t.noReservations}
-  command="submarine cluster reservation create course --for team:vision --node gpu-1 --from +2h --duration 4h"
   icon={CalendarClock}
   follows="reservation"
   rowName={(row) => row.name}

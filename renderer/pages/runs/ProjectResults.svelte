@@ -11,7 +11,7 @@
   import { filterOfIds, loadRuns } from './load-runs.ts'
   import RunList from './RunList.svelte'
   import RunResults from './RunResults.svelte'
-  import { runSubject, withUniqueNames } from './subjects.ts'
+  import { runSubject, labelled } from './subjects.ts'
 
   /** Shows a page of runs beside the results of those that are selected, or else of all. */
   interface Props {
@@ -37,14 +37,10 @@
     return poll(reading, live ? 4000 : 30_000)
   })
 
-  /** A run keeps its color while others start, or are filtered out. */
-  const colors: Record<string, number> = {}
   const subjects = $derived.by(() => {
     const loaded = new Map(reading.value?.items.map((run) => [run.id, run]))
     const all = new Map([...runs, ...selection].map((run) => [run.id, loaded.get(run.id) ?? run]))
-    for (const { id } of [...all.values()].sort((a, b) => a.start_time - b.start_time))
-      colors[id] ??= Object.keys(colors).length
-    return withUniqueNames([...all.values()].map((run) => ({ ...runSubject(run), color: colors[run.id]! })))
+    return labelled([...all.values()].map(runSubject))
   })
   const selected = $derived(new Set(idsOf(selection)))
   const shown = $derived(

@@ -23,7 +23,7 @@
   import RunResults from './RunResults.svelte'
   import RunSummary from './RunSummary.svelte'
   import RunWarnings from './RunWarnings.svelte'
-  import { runSubject } from './subjects.ts'
+  import { labelled, runSubject } from './subjects.ts'
   import { notesTag } from './tags.ts'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
@@ -46,7 +46,7 @@
 </script>
 
 {#if run && reading.problem?.code !== 'not_found'}
-  {@const subject = runSubject(run)}
+  {@const subject = labelled([runSubject(run)])[0]!}
   <PageHead title={subject.name} parent={{ title: run.project, href: projectHref(run.project) }}>
     {#snippet beside()}
       <Status state={subject.state} large />

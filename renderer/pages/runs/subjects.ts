@@ -1,5 +1,5 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
-import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
+import { compareSettings, optionsOf, settingsOf } from '../../../contract/cluster/settings.ts'
 import {
   type MetricSummary,
   parentTag,
@@ -12,6 +12,7 @@ import type { RunState } from '../../../contract/workload/states.ts'
 import { href } from '../../app/routes.ts'
 import { inOrder } from '../../ui/order.ts'
 import { groupTag, xAxesOf } from './tags.ts'
+import { colorsOf } from './run-colors.ts'
 
 export interface SubjectMetric extends Omit<MetricSummary, 'step' | 'time'> {
   /** The ID of the run that has the points. */
@@ -109,13 +110,42 @@ export function experimentSubject(
   }
 }
 
-/** Adds the end of the ID to each name that occurs more than once. */
-export const withUniqueNames = (subjects: readonly Subject[]): Subject[] =>
-  subjects.map((one) =>
-    subjects.some((other) => other !== one && other.name === one.name)
-      ? { ...one, name: `${one.name} ${one.id.slice(-4)}` }
-      : one,
+/** Returns the parameters and the options of the command, without their dashes. A logged parameter wins. */
+function optionValues({ params, settings }: Subject): Map<string, string> {
+  const all = [...optionsOf(settings.get('command') ?? '').options, ...params].filter(
+    ([, value]) => value !== '…',
   )
+  return new Map(all.map(([key, value]) => [key.replace(/^[-$#]+/, ''), value]))
+}
+
+/** Tells subjects of the same name apart by up to two parameters that differ, or else by the end of their IDs. */
+function namesOf(same: readonly Subject[]): string[] {
+  const labels = same.map((): string[] => [])
+  const distinct = () => new Set(labels.map(String)).size
+  for (const { name, values } of compareSettings(same.map(optionValues)).sort((a, b) =>
+    inOrder(a.name, b.name),
+  )) {
+    const tellsMore = new Set(labels.map((label, at) => `${label.join()} ${values[at]}`)).size > distinct()
+    if (tellsMore && labels.every(({ length }) => length < 2))
+      for (const [at, value] of values.entries())
+        if (value !== undefined) labels[at]?.push(`${name}=${value.slice(0, 20)}`)
+  }
+  const names = same.map(({ name }, at) => [name, ...(labels[at] ?? [])].join(' '))
+  return names.map((name, at) =>
+    names.indexOf(name) === names.lastIndexOf(name) ? name : `${name} ${same[at]?.id.slice(-4)}`,
+  )
+}
+
+/** Gives the subjects that are shown together their labels and their colors. */
+export function labelled(subjects: readonly Subject[]): Subject[] {
+  const groups = [...Map.groupBy(subjects, ({ name }) => name).values()]
+  const names = new Map(groups.flatMap((same) => namesOf(same).map((name, at) => [same[at], name] as const)))
+  // An experiment and its only run are the same thing to the user.
+  const isAlone = ({ experiment }: Subject) =>
+    subjects.filter((one) => one.experiment === experiment).length === 1
+  const colors = colorsOf(subjects.map((one) => (isAlone(one) && one.experiment) || one.id))
+  return subjects.map((one, at) => ({ ...one, name: names.get(one) ?? one.name, color: colors[at]! }))
+}
 
 export const metricKeysOf = (subjects: readonly Subject[], search = ''): string[] =>
   [...new Set(subjects.flatMap(({ metrics }) => [...metrics.keys()]))]

@@ -37,7 +37,6 @@
   key={(rule) => JSON.stringify(rule)}
   hint={p.hint}
   empty={p.none}
-  command="submarine admin policy set -f policy.yaml"
   icon={ShieldCheck}
   follows="policy"
   rowName={ruleTitle}

@@ -43,7 +43,6 @@
   key={(one) => one.name}
   hint={p.hint}
   empty={p.none}
-  command="submarine admin identity-provider set campus --file campus.yaml"
   icon={Contact}
   follows="identity_provider"
   create={p.create}

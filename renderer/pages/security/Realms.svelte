@@ -31,7 +31,6 @@
   key={(one) => one.realm}
   hint={k.hint}
   empty={k.none}
-  command="submarine admin kerberos set LAB.EXAMPLE --kdc kdc.lab.example"
   icon={Ticket}
   follows="kerberos"
   readonly={!login.isAdmin}

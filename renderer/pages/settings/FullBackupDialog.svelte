@@ -5,35 +5,90 @@
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
+  import { createOnly } from '../../../contract/api/resource-client.ts'
+  import { isWithin } from '../../../contract/cluster/policy.ts'
+  import { Reading } from '../../ui/read.svelte.ts'
+  import { cronOf, repeats } from './backup-schedule.ts'
 
   const { close }: { close: () => void } = $props()
   const { api } = getConsole()
   const time_zone = Intl.DateTimeFormat().resolvedOptions().timeZone
-  const form = $state({ url: '', cron: '0 2 * * *', retain: 7, passphrase: '' })
+  const form = $state({ url: '', retain: 7, passphrase: '' })
   let again = $state('')
   const differs = $derived(again !== form.passphrase)
 
+  let repeat = $state('*')
+  let time = $state('02:00')
+  let registers = $state(true)
+  const storages = new Reading(
+    async () => (await api.call('storages.list', { query: { page_size: 1000 } })).items,
+  )
+  void storages.refresh()
+  const path = $derived(form.url.trim().replace(/\/+$/, ''))
+  const shareOf = (directory: string) =>
+    storages.value?.find(({ type, url }) => type === 'nfs' && isWithin(directory, url))
+  const isNewShare = $derived(path.startsWith('/') && !shareOf(path))
+  const suggestions = $derived(
+    (storages.value ?? []).flatMap(({ type, url, buckets = [] }) =>
+      type === 'nfs'
+        ? `${url}/backups`
+        : type === 's3'
+          ? buckets.map((bucket) => `s3://${bucket}/backups`)
+          : [],
+    ),
+  )
+  const newName = $derived(
+    ['backups', ...(storages.value ?? []).map((_, at) => `backups-${at + 2}`)].find(
+      (name) => !storages.value?.some((one) => one.name === name),
+    )!,
+  )
+
+  async function start(url: string, storage?: string): Promise<undefined> {
+    await api.call('backups.start', {
+      body: { ...form, url, storage, cron: cronOf(repeat, time), time_zone },
+    })
+  }
+
   async function save(): Promise<undefined> {
-    await api.call('backups.start', { body: { ...form, cron: form.cron.trim() || undefined, time_zone } })
+    if (!path.startsWith('/')) return start(form.url.trim())
+    const known = shareOf(path)
+    if (known) return start(`nfs://${known.name}${path.slice(known.url.replace(/\/$/, '').length)}`, known.id)
+    const params = { storage: newName }
+    await api.call('storages.put', { params, body: { type: 'nfs', url: path }, headers: createOnly })
+    return start(`nfs://${newName}`, newName).catch(async (error: unknown) => {
+      // A storage that failed its checks would match the path at the next try.
+      await api.call('storages.delete', { params }).catch(() => undefined)
+      throw error
+    })
   }
 </script>
 
-<FormDialog title={t.backUpToStorage} {save} {close} lacking={!form.url || !again || differs}>
+<FormDialog
+  title={t.backUpToStorage}
+  {save}
+  {close}
+  lacking={!form.url ||
+    !storages.value ||
+    (isNewShare && !registers) ||
+    (!!repeat && !time) ||
+    !again ||
+    differs}
+>
   <TextField
     label={t.destination}
     at="/url"
     class="mono"
     bind:value={form.url}
-    example="s3://BUCKET/backups"
+    hint={t.destinationHint}
+    {suggestions}
+    example="/mnt/nas/backups"
   />
-  <TextField
-    label={t.schedule}
-    at="/cron"
-    optional
-    hint={t.scheduleHint(time_zone)}
-    class="mono"
-    bind:value={form.cron}
-  />
+  {#if isNewShare}<label><input type="checkbox" bind:checked={registers} />{t.registerShare(newName)}</label
+    >{/if}
+  <div class="form-grid">
+    <TextField label={t.schedule} at="/cron" options={repeats} bind:value={repeat} />
+    {#if repeat}<TextField label={t.startTime} hint={time_zone} type="time" bind:value={time} />{/if}
+  </div>
   <Field label={t.retain} at="/retain">
     {#snippet children(control)}<input
         {...control}

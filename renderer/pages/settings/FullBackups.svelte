@@ -9,11 +9,14 @@
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import Time from '../../ui/Time.svelte'
   import FullBackupDialog from './FullBackupDialog.svelte'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
+  import { scheduleText } from './backup-schedule.ts'
 
   const { api } = getConsole()
   const status = new Reading(() => api.call('backups.get', {}))
   $effect(() => poll(status, 3000))
   let starting = $state(false)
+  onUrlAction({ new: () => (starting = true) })
   let removing = $state<BackupJob['id']>()
 
   async function remove(): Promise<undefined> {
@@ -33,7 +36,7 @@
     {#each status.value?.jobs ?? [] as job (job.id)}
       <div>
         <p>
-          <strong>{job.cron ? t.scheduled(`${job.cron}, ${job.time_zone}`) : t.manual}</strong>
+          <strong>{job.cron ? t.scheduled(`${scheduleText(job.cron)}, ${job.time_zone}`) : t.manual}</strong>
           <code>{job.url}</code>
         </p>
         {#if job.last_success}<p>
@@ -46,7 +49,7 @@
         <Button onclick={() => (removing = job.id)}>{t.removeJob}</Button>
       </div>
     {/each}
-    <div><Button onclick={() => (starting = true)}>{t.backUpToStorage}</Button></div>
+    <div><Button kind="primary" onclick={() => (starting = true)}>{t.backUpToStorage}</Button></div>
   </div>
 </Card>
 {#if starting}<FullBackupDialog {close} />{/if}

@@ -10,10 +10,6 @@
   import Facts, { type Fact } from '../../ui/Facts.svelte'
   import { unknown } from '../../ui/format.ts'
   import { fingerprint } from '../login/fingerprint.ts'
-  import Account from './Account.svelte'
-  import Appearance from './Appearance.svelte'
-  import CommandLine from './CommandLine.svelte'
-  import Installers from './Installers.svelte'
   import Members from './Members.svelte'
   import PublicAccess from './PublicAccess.svelte'
 
@@ -51,14 +47,11 @@
 {#snippet api()}<a href={urlOf(routes['openapi.get'], {})} target="_blank">{t.openApi}</a>{/snippet}
 
 <div class="auto-grid" style:--column="24rem">
-  <Appearance />
-  <Account />
   <Card title={t.aboutCluster}>
     <Facts {facts} />
     <p class="about"><a href={href('about')}>{t.licences}</a></p>
   </Card>
-  <Card title={t.fromTerminal}><CommandLine /></Card>
-  <Installers />
+
   {#if login.may('publicAccess.update')}<PublicAccess />{/if}
   {#if login.isAdmin}<div class="whole"><Members /></div>{/if}
 </div>

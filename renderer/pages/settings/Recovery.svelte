@@ -5,7 +5,7 @@
 </script>
 
 <div class="stack">
-  <Backup />
   <FullBackups />
+  <Backup />
   <KeyRotation />
 </div>

@@ -61,7 +61,6 @@
   key={(release) => release.version}
   hint={t.releasesHint}
   empty={t.noRelease}
-  command="submarine cluster upgrade import submarine-release-VERSION.tar"
   icon={Package}
   follows="release"
   create={t.importRelease}

@@ -30,11 +30,7 @@
 </script>
 
 {#if !task}
-  <EmptyState
-    icon={SquareTerminal}
-    title={t.noRunningTasks}
-    command="submarine run --image python:3.12 -it -- bash">{t.onlyWhileRunning}</EmptyState
-  >
+  <EmptyState icon={SquareTerminal} title={t.noRunningTasks}>{t.onlyWhileRunning}</EmptyState>
 {:else if task.runtime === 'process'}
   <EmptyState icon={SquareTerminal} title={t.noContainer}>{t.noContainerHint}</EmptyState>
 {:else}

@@ -19,7 +19,7 @@ export function titleOf({ bar }: Item): string {
 
 /** A bar opens its job. A bar of several jobs zooms in on them. */
 export function linkOf({ bar }: Item): string | undefined {
-  if ('holders' in bar) return href('queue', undefined, { tab: 'reservations' })
+  if ('holders' in bar) return href('reservations')
   if (bar.job?.id) return href('experiment', { id: bar.job.id })
   const period = { from: String(bar.start), span: String(bar.end - bar.start + 1) }
   return bar.attempts > 1 ? href('timeline', undefined, period) : undefined

@@ -10,6 +10,7 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Retention from './Retention.svelte'
+  import NodeDisks from './NodeDisks.svelte'
 
   const { api, login } = getConsole()
   const reading = new Reading(() => api.call('storage.disks', {}))
@@ -33,6 +34,7 @@
 {/snippet}
 {#snippet disk(row: DiskShare)}{bytes(row.disk_bytes)}{/snippet}
 
+<NodeDisks stored={login.isAdmin ? reading.value?.node : undefined} />
 <p>{login.may('quotas.put') ? t.allData : t.ownData}</p>
 <div class="cards">
   {#if reading.problem || !reading.value}<Loading problem={reading.problem} />

@@ -42,7 +42,7 @@
     { key: 'kind', title: deletion.kind, text: (row) => kindLabels[row.kind] },
     { key: 'size', title: words.size, text: (row) => bytes(row.bytes), end: true },
   ]
-  const directoriesOf = (of: string) => href('usage', undefined, { tab: 'storage', user, of })
+  const directoriesOf = (of: string) => href('storageUsage', undefined, { user, of })
 
   async function prune() {
     await notices.outcome(() => api.call('storage.prune', { params: { user } }), t.pruned, t.notPruned)

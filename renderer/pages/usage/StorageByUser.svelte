@@ -63,7 +63,7 @@
       rows={reading.value}
       {columns}
       key={(row) => row.user}
-      href={({ user }) => href('usage', undefined, { tab: 'storage', user })}
+      href={({ user }) => href('storageUsage', undefined, { user })}
     />
   </Card>
 {/if}

@@ -61,7 +61,6 @@
     figure('wasted_gpu_hours', t.wasted),
     figure('idle_gpu_hours', t.idle),
     figure('cpu_hours', t.cpuHours),
-    figure('money', t.cost),
   ]
   const serving = [
     figure('requests', t.requests),
@@ -76,6 +75,7 @@
       grow: at === 0,
     })),
     ...(reading.value?.by === 'endpoint' ? [] : compute),
+    ...(total?.money && reading.value?.by !== 'endpoint' ? [figure('money', t.cost)] : []),
     ...(total?.gpu_starts ? [figure('mean_wait_seconds', t.meanWait)] : []),
     ...(reading.value?.by === 'endpoint' || total?.requests ? serving : []),
   ])
@@ -112,9 +112,7 @@
     {#each months as one (one)}<option value={one}>{monthName(one)}</option>{/each}
   </select>
   <Button icon={Download} href={urlOf(routes['usage.csv'], { query: { by: 'detail', ...days } })}>CSV</Button>
-  {#if login.may('config.set')}<Button href={href('settings', undefined, { tab: 'config' })}
-      >{t.prices}</Button
-    >{/if}
+  {#if login.may('config.set')}<Button href={href('config')}>{t.prices}</Button>{/if}
 </div>
 <Card flush>
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}

@@ -5,11 +5,19 @@
   import { t } from '../../messages/users.ts'
   import { roles as roleWords, words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
-  import Field from '../../ui/Field.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
+  import TextField from '../../ui/TextField.svelte'
 
   const { team, changed }: { team: Team; changed: () => void } = $props()
   const { api, notices } = getConsole()
   let added = $state('')
+  const users = new Reading(() => api.call('users.list', { query: { page_size: 1000 } }))
+  void users.refresh()
+  const suggestions = $derived(
+    (users.value?.items ?? [])
+      .map(({ name }) => name)
+      .filter((name) => !team.members.some(({ user }) => user === name)),
+  )
 
   /** Enter adds the member instead of submitting the enclosing form. */
   function enter(event: KeyboardEvent) {
@@ -49,14 +57,7 @@
   {/each}
 </ul>
 <div class="add">
-  <Field label={t.addMember} hint={t.addHint}>
-    {#snippet children(control)}<input
-        {...control}
-        bind:value={added}
-        onkeydown={enter}
-        autocapitalize="none"
-      />{/snippet}
-  </Field>
+  <TextField label={t.addMember} hint={t.addHint} {suggestions} onkeydown={enter} bind:value={added} />
   <Button disabled={!added} onclick={() => void set(added.trim(), 'member')}>{words.add}</Button>
 </div>
 

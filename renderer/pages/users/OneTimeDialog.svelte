@@ -3,6 +3,7 @@
   import Button from '../../ui/Button.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
   import Dialog from '../../ui/Dialog.svelte'
+  import type { Snippet } from 'svelte'
 
   interface Props {
     title: string
@@ -12,13 +13,15 @@
     what: string
     note: string
     close: () => void
+    children?: Snippet
   }
-  const { title, secret, what, note, close }: Props = $props()
+  const { title, secret, what, note, close, children }: Props = $props()
 </script>
 
 <Dialog open stays {title} {close}>
   <p>{note} {t.shownOnce}</p>
   <p class="secret mono">{secret} <CopyButton text={secret} {what} /></p>
+  {@render children?.()}
   {#snippet actions()}
     <Button kind="primary" onclick={close}>{t.done}</Button>
   {/snippet}

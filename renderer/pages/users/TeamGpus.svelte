@@ -24,7 +24,7 @@
       {...quota.borrowed_gpu ? { title: t.borrowedGpus(quota.borrowed_gpu) } : {}}
     />
   </div>
-{:else}<a href={href('queue', undefined, { tab: 'quotas' })}>{t.noQuota}</a>{/if}
+{:else}<a href={href('quotas', undefined, { do: 'new' })}>{t.noQuota}</a>{/if}
 
 <style>
   div {

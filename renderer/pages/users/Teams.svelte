@@ -14,6 +14,8 @@
   import DeleteAccountDialog from './DeleteAccountDialog.svelte'
 
   const { api, login } = getConsole()
+  // A team's admin may just have been appointed.
+  void login.readMe()
   type Row = Team & { readonly quota: QuotaUse | undefined }
   const reading = new Reading(async (): Promise<Row[]> => {
     const query = { page_size: 1000 }
@@ -50,7 +52,6 @@
   key={(team) => team.name}
   hint={t.teamsHint}
   empty={t.noTeams}
-  command={login.isAdmin ? 'submarine team set vision' : undefined}
   icon={Users}
   follows="team"
   create={login.isAdmin ? t.newTeam : undefined}

@@ -56,7 +56,6 @@
   key={(token) => token.id}
   hint={t.tokensHint}
   empty={t.noTokens}
-  command="submarine account token create ci --scope '*:read' --days 30"
   icon={KeyRound}
   follows="token"
   create={t.newToken}

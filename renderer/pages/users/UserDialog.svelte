@@ -9,6 +9,9 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
   import HostAccountOffer from './HostAccountOffer.svelte'
+  import { words } from '../../messages/words.ts'
+  import MoreOptions from '../../ui/MoreOptions.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
 
   interface Props {
     /** The user to edit, or undefined to create one. */
@@ -30,6 +33,25 @@
   const groups = $derived((gids.match(/[^\s,，]+/g) ?? []).map(Number))
   const hasBadGid = $derived(!groups.every(Number.isInteger))
 
+  let team = $state('')
+  let gpus = $state('')
+  const teams = new Reading(async () =>
+    (await api.call('teams.list', { query: { page_size: 1000 } })).items.map((one) => one.name),
+  )
+  if (!before) void teams.refresh()
+  const isNewTeam = $derived(!!team.trim() && !!teams.value && !teams.value.includes(team.trim()))
+
+  /** The account exists by now, so a failure must not hide its password. */
+  async function setUp() {
+    const params = { team: team.trim(), user: name }
+    const subject = isNewTeam ? `team:${params.team}` : `user:${name}`
+    if (isNewTeam) await api.call('teams.put', { params, body: {} })
+    if (params.team)
+      await api.call('teams.set_member', { params, body: { role: role === 'viewer' ? role : 'member' } })
+    if (gpus.trim())
+      await api.call('quotas.put', { params: { subject }, body: { limits: { gpu: Number(gpus) } } })
+  }
+
   async function save(): Promise<string | undefined> {
     const profile = {
       ...(display ? { display_name: display } : {}),
@@ -43,6 +65,7 @@
       return undefined
     }
     const { one_time_password } = await api.call('users.create', { body: { name, role, ...profile } })
+    await setUp().catch((error: unknown) => notices.bad(t.notSetUp(name), error))
     close()
     if (one_time_password !== null) made(name, one_time_password)
     return undefined
@@ -53,39 +76,56 @@
   title={before ? t.editUser(before.name) : t.newUser}
   {close}
   {save}
-  lacking={!name || hasBadUid || hasBadGid}
+  lacking={!name || !/^\d*$/.test(gpus.trim()) || hasBadUid || hasBadGid}
 >
-  {#if !before}
-    <TextField label={t.userName} at="/name" hint={t.userNameHint} bind:value={name} />
-  {/if}
-  <TextField label={t.displayName} at="/display_name" optional bind:value={display} />
-  <TextField label={t.email} at="/email" optional bind:value={email} type="email" />
-  <Field label={t.role} hint={t.roleHint}>
-    {#snippet children(control)}
-      <select {...control} bind:value={role}>
-        {#each roles as one (one)}<option value={one}>{roleWords[one]}</option>{/each}
-      </select>
-    {/snippet}
-  </Field>
+  <div class="form-grid">
+    {#if !before}<TextField label={t.userName} at="/name" hint={t.userNameHint} bind:value={name} />{/if}
+    <Field label={t.role} hint={t.roleHint}>
+      {#snippet children(control)}
+        <select {...control} bind:value={role}>
+          {#each roles as one (one)}<option value={one}>{roleWords[one]}</option>{/each}
+        </select>
+      {/snippet}
+    </Field>
+    {#if !before}
+      <TextField
+        label={words.team}
+        optional
+        hint={isNewTeam ? t.createsTeam : undefined}
+        suggestions={teams.value ?? []}
+        bind:value={team}
+      />
+      <TextField
+        label={isNewTeam ? t.teamGpuLimit : t.userGpuLimit}
+        optional
+        inputmode="numeric"
+        bind:value={gpus}
+      />
+    {/if}
+    <TextField label={t.displayName} at="/display_name" optional bind:value={display} />
+    <TextField label={t.email} at="/email" optional bind:value={email} type="email" />
+  </div>
   <HostAccountOffer
     {name}
     accept={(found, its) => ([uid, gids] = [String(found), [...new Set([...groups, ...its])].join(', ')])}
   />
-  <TextField
-    label={t.uid}
-    at="/uid"
-    optional
-    inputmode="numeric"
-    hint={t.uidHint}
-    error={hasBadUid ? t.uidInvalid : undefined}
-    bind:value={uid}
-  />
-  <TextField
-    label={t.gids}
-    at="/groups"
-    optional
-    hint={t.gidsHint}
-    error={hasBadGid ? t.gidsInvalid : undefined}
-    bind:value={gids}
-  />
-</FormDialog>
+  <MoreOptions
+    ><TextField
+      label={t.uid}
+      at="/uid"
+      optional
+      inputmode="numeric"
+      hint={t.uidHint}
+      error={hasBadUid ? t.uidInvalid : undefined}
+      bind:value={uid}
+    />
+    <TextField
+      label={t.gids}
+      at="/groups"
+      optional
+      hint={t.gidsHint}
+      error={hasBadGid ? t.gidsInvalid : undefined}
+      bind:value={gids}
+    />
+  </MoreOptions></FormDialog
+>

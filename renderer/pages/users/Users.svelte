@@ -16,6 +16,7 @@
   import UserActions from './UserActions.svelte'
   import UserDialog from './UserDialog.svelte'
   import DeleteAccountDialog from './DeleteAccountDialog.svelte'
+  import Invitation from './Invitation.svelte'
 
   const { api, login } = getConsole()
   const reading = new Reading(
@@ -79,6 +80,6 @@
     secret={once.password}
     what={t.password}
     note={t.oneTimeNote}
-    close={() => (once = undefined)}
-  />
+    close={() => (once = undefined)}><Invitation {...once} /></OneTimeDialog
+  >
 {/if}

@@ -44,8 +44,8 @@ describe('accessibility of the desktop setup pages', allOf(needs.electron, needs
     const { page } = app
     await page.getByRole('heading', { name: 'Choose a cluster' }).waitFor()
     const faults = await faultsOf('connect')
-    await press(page, 'Enter', page.getByRole('link', { name: 'Choose servers' }))
-    await write(page, page.getByLabel('Servers'), host.target)
+    await press(page, 'Enter', page.getByRole('link', { name: 'Choose nodes' }))
+    await write(page, page.getByLabel('Addresses'), host.target)
     faults.push(...(await faultsOf('create')))
     // Tab focuses the first authentication method, and ArrowLeft wraps around to the last.
     await page.keyboard.press('Tab')

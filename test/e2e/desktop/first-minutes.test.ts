@@ -54,7 +54,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.electron), () 
 
   /** Connects to the hosts and trusts their keys, which starts the host checks. */
   async function logInTo(targets: BareHost[]): Promise<void> {
-    await page.getByLabel('Servers').fill(targets.map(({ target }) => target).join(' '))
+    await page.getByLabel('Addresses').fill(targets.map(({ target }) => target).join(' '))
     await page.getByText('Password', { exact: true }).click()
     await page.getByRole('textbox', { name: 'Password' }).fill(targets[0]?.password ?? '')
     await button('Connect').click()
@@ -68,7 +68,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.electron), () 
     'the desktop app creates a cluster from host addresses, an SSH password and confirmed host keys',
     { timeout: 600_000, retry: 0 },
     async () => {
-      await page.getByRole('link', { name: 'Choose servers' }).click()
+      await page.getByRole('link', { name: 'Choose nodes' }).click()
       await logInTo(hosts.slice(0, 2))
       await button('Install on 2 hosts').click(longWait)
 
@@ -90,7 +90,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.electron), () 
     async () => {
       const nodes = new NodesPage(page)
       await nodes.go('Nodes')
-      await page.getByRole('link', { name: 'Add hosts' }).click()
+      await page.getByRole('link', { name: 'Add nodes' }).click()
       const [, , third] = hosts as [BareHost, BareHost, BareHost]
       await logInTo([third])
       await button('Fix automatically', card(third)).click(longWait)

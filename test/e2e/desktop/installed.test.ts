@@ -103,8 +103,8 @@ describe('the installed desktop app', { ...requirements, timeout: 900_000 }, () 
 
   it('creates a cluster on a bare host', async () => {
     const { page } = app
-    await page.getByRole('link', { name: 'Choose servers' }).click()
-    await page.getByLabel('Servers').fill(host.target)
+    await page.getByRole('link', { name: 'Choose nodes' }).click()
+    await page.getByLabel('Addresses').fill(host.target)
     await page.getByText('Password', { exact: true }).click()
     await page.getByRole('textbox', { name: 'Password' }).fill(host.password)
     await click('Connect')

@@ -75,7 +75,7 @@ export class ExperimentPage extends Shell {
   }
 
   async clone(): Promise<void> {
-    await this.main.getByRole('link', { name: 'Clone' }).click()
+    await this.main.getByRole('link', { name: 'Edit and run again' }).click()
     await this.page.getByRole('heading', { level: 1, name: 'New experiment' }).waitFor()
   }
 }

@@ -33,9 +33,34 @@ export class Shell {
     return this.page.getByRole('dialog')
   }
 
-  async go(title: string): Promise<void> {
-    await this.page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: title }).click()
-    await this.page.getByRole('heading', { level: 1, name: title }).waitFor()
+  /** Follows an entry of the navigation, and then one of its tabs. */
+  async go(entry: string, tab?: string): Promise<void> {
+    const link = this.page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: entry })
+    await link.click()
+    await link.and(this.page.locator('[aria-current]')).waitFor()
+    if (tab)
+      await this.page
+        .getByRole('navigation', { name: entry })
+        .getByRole('link', { name: tab, exact: true })
+        .click()
+    await this.page.getByRole('heading', { level: 1, name: tab ?? entry }).waitFor()
+  }
+
+  /** Opens the account menu, and returns the sidebar that contains it. */
+  async account(): Promise<Locator> {
+    const sidebar = this.page.locator('.sidebar')
+    await sidebar.getByRole('button', { name: /^Logged in as/ }).click()
+    return sidebar
+  }
+
+  /** Opens the menu with the other actions of an experiment. */
+  more(): Promise<void> {
+    return this.main.getByRole('button', { name: 'More', exact: true }).click()
+  }
+
+  /** Shows the folded fields of a form. */
+  unfold(): Promise<void> {
+    return this.main.getByRole('button', { name: 'More options' }).click()
   }
 
   /** Waits until the page has its heading and has finished loading. */
@@ -47,11 +72,12 @@ export class Shell {
   }
 
   async logOut(): Promise<void> {
-    await this.page.locator('.sidebar').getByRole('button', { name: 'Log out' }).click()
+    await (await this.account()).getByRole('button', { name: 'Log out' }).click()
   }
 
   /** Clicks a button on the page, then the button of the same name in the confirmation dialog. */
   protected async confirmed(verb: string): Promise<void> {
+    if (verb === 'Delete') await this.more()
     await this.main.getByRole('button', { name: verb, exact: true }).click()
     await this.dialog.getByRole('button', { name: verb, exact: true }).click()
     await this.dialog.waitFor({ state: 'hidden' })

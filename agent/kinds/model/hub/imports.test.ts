@@ -1,7 +1,4 @@
-import { hash } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { type Actor, ProblemError } from '../../../../contract/index.ts'
 import type { HubImport } from '../../../../contract/serving/hub.ts'
@@ -11,66 +8,12 @@ import { ResumableUploads } from '../../../api/uploads.ts'
 import { storageOf } from '../../../state/storage/storage.ts'
 import { MirrorService } from '../../mirror/service.ts'
 import { HubImports } from './imports.ts'
+import { commit, HubDouble, weights } from '../testing/hub.ts'
 
-const commit = 'c'.repeat(40)
-const weights = `GGUF${'w'.repeat(5000)}`
 const [ana, bob] = ['ana', 'bob'].map((name): Actor => ({ kind: 'user', name, role: 'member' })) as [
   Actor,
   Actor,
 ]
-
-async function listen(listener: RequestListener): Promise<string> {
-  const server = createServer(listener).listen(0, '127.0.0.1')
-  onTestFinished(() => server.close().closeAllConnections())
-  await once(server, 'listening')
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-}
-
-const entryOf = ([path, text]: [string, string]) => ({
-  type: 'file',
-  path,
-  size: text.length,
-  oid: hash('sha1', `blob ${text.length}\0${text}`),
-  lfs: text.length > 1000 ? { oid: hash('sha256', text) } : undefined,
-})
-
-/** Like the real hub, it lists files in pages for everyone, and redirects downloads to another host. */
-class HubDouble {
-  files: Record<string, string> = { 'README.md': '# Tiny', 'tiny.gguf': weights }
-  /** The token that downloads need, except for the model card. */
-  token: string | undefined
-  commit = commit
-  /** The statuses with which the storage answers the next downloads. */
-  failures: number[] = []
-  readonly downloads: IncomingMessage[] = []
-  send = (response: ServerResponse, rest: string) => void response.end(rest)
-
-  async start(): Promise<string> {
-    const storage = await listen((request, response) => {
-      const text = this.files[decodeURIComponent(request.url?.slice(1) ?? '')] ?? ''
-      const start = Number(/\d+/.exec(request.headers.range ?? '')?.[0] ?? 0)
-      if (request.method === 'HEAD' || text.length < 1000) return void response.end(text)
-      const failure = this.failures.shift()
-      if (failure) return void response.writeHead(failure, { ratelimit: '"resolvers";r=0;t=5' }).end()
-      this.downloads.push(request)
-      this.send(response.writeHead(start ? 206 : 200), text.slice(start))
-    })
-    return listen(({ url = '', headers }, response) => {
-      const json = (value: unknown) => void response.end(JSON.stringify(value))
-      const entries = Object.entries(this.files).map(entryOf)
-      const [, file] = url.split(`/resolve/${this.commit}/`)
-      if (/^\/api\/models\/(org\/)?tiny\/revision\/main$/i.test(url))
-        return json({ id: 'org/tiny', sha: this.commit, gated: !!this.token })
-      if (url.endsWith('?cursor=1')) return json(entries.slice(1))
-      if (url.includes('/tree/')) {
-        response.setHeader('link', '<http://elsewhere.invalid/tree?cursor=1>; rel="next"')
-        return json(entries.slice(0, 1))
-      }
-      const isDenied = this.token && file !== 'README.md' && headers.authorization !== `Bearer ${this.token}`
-      response.writeHead(!file ? 404 : isDenied ? 401 : 302, { location: `${storage}/${file}` }).end()
-    })
-  }
-}
 
 describe('importing a model from the hub', () => {
   let world: World
@@ -94,6 +37,7 @@ describe('importing a model from the hub', () => {
     onTestFinished(() => world.close())
     for (const name of ['ana', 'bob']) world.addUser(name)
     hub = new HubDouble()
+    onTestFinished(() => hub.stop())
     await start()
   })
 
@@ -103,6 +47,22 @@ describe('importing a model from the hub', () => {
       if (version) return version
     }
   }
+
+  it('checks in a dry run whether an endpoint could serve a model, and stores nothing', async () => {
+    const dryRun = (memory: string) =>
+      imports.import(ana, 'tiny', {
+        source: 'hf://org/tiny',
+        dry_run: true,
+        endpoint: { name: 'chat', resources: { memory } },
+      })
+    expect(await dryRun('1Gi')).toMatchObject({
+      version: null,
+      total_bytes: 5010,
+      fit: { runtime: 'llama.cpp' },
+    })
+    await expect(dryRun('9000Gi')).rejects.toMatchObject({ code: 'never_fits' })
+    expect([world.log.state.resources.size, world.log.state.blobs.size]).toEqual([0, 0])
+  })
 
   it('downloads a Hugging Face model once for all users, and records its commit', async () => {
     const [first, second] = await Promise.all([imported(ana, { aliases: ['best'] }), imported(bob)])
@@ -171,6 +131,7 @@ describe('importing a model from the hub', () => {
     hub.send = (response, rest) => void response.end(rest === weights ? rest.slice(0, 600) : '')
     await expect(imported(ana)).rejects.toThrow('was interrupted')
     hub = new HubDouble()
+    onTestFinished(() => hub.stop())
     await start()
     await imported(ana)
     expect(hub.downloads.map(({ headers }) => headers.range)).toEqual(['bytes=600-'])

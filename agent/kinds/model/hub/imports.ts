@@ -26,12 +26,14 @@ import { PolledJobs } from '../../../api/polled-jobs.ts'
 import type { HubVersion } from '../../../state/resources/hub-models.ts'
 import { importsOf, preferringStored } from './earlier-imports.ts'
 import { ImportProgress } from './progress.ts'
+import { ModelVersionFields } from '../../../../contract/kinds/model.ts'
 
 type HubOrigin = Extract<ModelSource, { kind: 'hub' }>
 
 const defaults = { url: process.env['HF_ENDPOINT'] || defaultHub, retryMs: 1000, leaseMs: 120_000 }
 /** A download without data for this long continues on a new connection. */
 const stalledMs = 60_000
+const dryRunMs = 45_000
 const withoutSlash = (url: string) => url.replace(/\/$/, '')
 
 /**
@@ -65,6 +67,7 @@ export class HubImports {
   /** Starts an import, or waits up to a second for the same one. `version` is null until it has finished. */
   async import(actor: Actor, model: string, request: HubImport): Promise<HubProgress> {
     await authorizePut(this.#deps.cluster, actor, 'model', model, request.team ?? null)
+    if (request.dry_run) return this.#dryRun(actor, request)
     const key = hash('sha256', JSON.stringify([actorName(actor), model, request]))
     const initial = new ImportProgress()
     const [progress, version] = await this.#jobs.poll(key, initial, (signal) => {
@@ -78,18 +81,17 @@ export class HubImports {
     this.#jobs.close()
   }
 
-  async #run(actor: Actor, model: string, request: HubImport, progress: ImportProgress, signal: AbortSignal) {
-    const { source: text, token, hub: expected, endpoint: _, ...fields } = request
+  /** A site with a hub of its own keeps using it. */
+  get #usesMirror(): boolean {
+    return !!environmentSettingsOf(this.#deps.cluster.state()).offline && this.#options.url === defaultHub
+  }
+
+  #open(
+    { source, token, hub: expected }: HubImport,
+    signal: AbortSignal,
+    onRateLimit: ImportProgress['onRateLimit'],
+  ): HubRepository {
     const { url, retryMs } = this.#options
-    // A site with a hub of its own keeps using it.
-    if (environmentSettingsOf(this.#deps.cluster.state()).offline && url === defaultHub)
-      return addVersion(
-        this.#deps,
-        actor,
-        model,
-        await contentFromMirror(this.#deps, this.#mirror, actor, request),
-        fields,
-      )
     if (expected !== undefined && withoutSlash(expected) !== url)
       throw new ProblemError(
         'conflict',
@@ -98,15 +100,47 @@ export class HubImports {
           hint: `Unset HF_ENDPOINT, or ask an admin to set it for the agent. ${offlineHint}`,
         },
       )
-    const { repository, revision, pattern } = parseHubSource(text)
+    const { repository } = parseHubSource(source)
     const dispatcher = new EnvHttpProxyAgent({ connect: guarded({}), bodyTimeout: stalledMs })
     signal.addEventListener('abort', () => void dispatcher.destroy())
-    const hub = new HubRepository(
-      { url, dispatcher, retryMs, onRateLimit: progress.onRateLimit },
-      repository,
-      token,
-      signal,
-    )
+    return new HubRepository({ url, dispatcher, retryMs, onRateLimit }, repository, token, signal)
+  }
+
+  async #dryRun(actor: Actor, request: HubImport): Promise<HubProgress> {
+    if (this.#usesMirror) return { bytes: 0, total_bytes: 0, version: null }
+    const release = this.#slots.take(actor)
+    const ended = new AbortController()
+    try {
+      const hub = this.#open(
+        request,
+        AbortSignal.any([ended.signal, AbortSignal.timeout(dryRunMs)]),
+        () => undefined,
+      )
+      const { repository, revision, pattern } = parseHubSource(request.source)
+      const { commit, files: all, private: isGated } = await hub.list(revision)
+      const { files, prefix } = selectFiles(all, repository, pattern)
+      if (isGated) await checkAccess(hub, commit, files, false)
+      const small = hubFiles(files, prefix, (file) => hub.download(commit, file))
+      const fit = await checkBeforeDownload(this.#deps.cluster, actor, request, small)
+      return { bytes: 0, total_bytes: sizeOf(files), version: null, ...(fit && { fit }) }
+    } finally {
+      ended.abort()
+      release()
+    }
+  }
+
+  async #run(actor: Actor, model: string, request: HubImport, progress: ImportProgress, signal: AbortSignal) {
+    const fields = ModelVersionFields.strip().parse(request)
+    if (this.#usesMirror)
+      return addVersion(
+        this.#deps,
+        actor,
+        model,
+        await contentFromMirror(this.#deps, this.#mirror, actor, request),
+        fields,
+      )
+    const { repository, revision, pattern } = parseHubSource(request.source)
+    const hub = this.#open(request, signal, progress.onRateLimit)
     const { commit, files: all, private: isGated } = await hub.list(revision)
     const { files, prefix } = selectFiles(all, repository, pattern)
     progress.totalBytes = sizeOf(files)

@@ -62,7 +62,7 @@ export class LoadHistory {
   }
 
   /** Adds a measurement. Never waits for the disk. */
-  note(usage: Usage, disks: readonly DiskSample[] = []): void {
+  note(usage: Usage, disks: readonly Omit<DiskSample, 'used'>[] = []): void {
     const ended = this.#minutes.means.add(rowOf(usage, disks))
     if (ended && this.#ended.push(ended) === 1) void this.#inTurn(() => this.#save())
   }
@@ -183,7 +183,7 @@ function merged(rows: readonly LoadRow[], every: number): LoadRow[] {
 }
 
 /** An unknown value is NaN, which `Means` skips. */
-function rowOf(usage: Usage, disks: readonly DiskSample[]): LoadRow {
+function rowOf(usage: Usage, disks: readonly Omit<DiskSample, 'used'>[]): LoadRow {
   const busy = usage.gpus.flatMap(({ utilization_percent }) => utilization_percent ?? [])
   const values: Record<string, number> = {
     cpu: usage.cpu_percent,

@@ -5,8 +5,12 @@ export interface DiskSample {
   readonly path: string
   readonly free: number
   readonly total: number
+  /** As in df. Blocks that are reserved for root are neither used nor free. */
+  readonly used: number
   /** The size of the caches that are deleted when space runs out. */
   readonly evictable?: number
+  /** The size of Docker's images. */
+  readonly images?: number
 }
 
 const intervalMs = 30_000
@@ -18,10 +22,29 @@ export async function sampleDisks(directories: readonly (string | undefined)[]):
     const [directory, disk] = await Promise.allSettled([stat(path), statfs(path)])
     if (directory.status === 'rejected' || disk.status === 'rejected' || byDevice.has(directory.value.dev))
       continue
-    const { bavail, blocks, bsize } = disk.value
-    byDevice.set(directory.value.dev, { path, free: bavail * bsize, total: blocks * bsize })
+    const { bavail, bfree, blocks, bsize } = disk.value
+    byDevice.set(directory.value.dev, {
+      path,
+      free: bavail * bsize,
+      total: blocks * bsize,
+      used: (blocks - bfree) * bsize,
+    })
   }
   return [...byDevice.values()]
+}
+
+/** Adds the size of Docker's images to the sample of the file system that has `directory`. */
+export async function withImages(
+  samples: DiskSample[],
+  directory: string | undefined,
+  images: number | undefined,
+): Promise<DiskSample[]> {
+  if (directory === undefined || images === undefined) return samples
+  const deviceOf = async (path: string) => (await stat(path).catch(() => undefined))?.dev
+  const [wanted, ...devices] = await Promise.all(
+    [directory, ...samples.map(({ path }) => path)].map(deviceOf),
+  )
+  return samples.map((one, at) => (devices[at] === wanted ? { ...one, images } : one))
 }
 
 /**

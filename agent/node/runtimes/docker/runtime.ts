@@ -325,6 +325,10 @@ export class DockerRuntime implements Runtime {
     return layersDirectory(await this.#options.engine.facts())
   }
 
+  imageBytes(): number | undefined {
+    return this.#options.engine.imageBytes()
+  }
+
   async pause(found: Found): Promise<void> {
     await pauseContainer(this.#options.engine.socketPath, found.handle)
   }
