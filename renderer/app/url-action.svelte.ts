@@ -7,7 +7,10 @@ import { getConsole } from './context.ts'
  */
 export function onUrlAction(actions: Readonly<Record<string, () => void>>): void {
   const { router } = getConsole()
+  const page = untrack(() => router.place?.page)
   $effect(() => {
+    // The previous page is still mounted while the next one loads.
+    if (router.place?.page !== page) return
     const does = actions[router.query('do')]
     if (!does) return
     untrack(() => {

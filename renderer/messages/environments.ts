@@ -30,7 +30,7 @@ export const t = texts({
   usingPython: [(python: string) => `Using Python ${python}.`, (python) => `使用 Python ${python}。`],
   usingDate: [(date: string) => `Using the packages as of ${date}.`, (date) => `使用截至 ${date} 的软件包。`],
   usingCommit: ["Using the packages as of the code's commit.", '使用截至代码提交时的软件包。'],
-  morePackages: ['More pip packages, one on each line', '其他 pip 软件包（每行一个）'],
+  morePackages: ['Additional packages', '额外的软件包'],
   buildLog: ['Build log', '构建日志'],
   presets: ['Presets', '预设'],
   cuda: ['Minimum CUDA version', '最低 CUDA 版本'],
@@ -68,4 +68,5 @@ export const t = texts({
   defaultNotSaved: ['Could not save the default environment', '无法保存默认环境'],
   runIn: ['Environment', '环境'],
   imageOrDefault: ['None: use the image below, or the default', '无：使用下方的镜像或默认环境'],
+  onePerLine: ['One pip package per line.', '每行一个 pip 软件包。'],
 })

@@ -96,7 +96,7 @@ export const t = texts({
     (cpu: number, memory: string, gpu: number) => `${cpu} CPU, ${memory}${gpu ? `, ${gpu} GPU` : ''}`,
     (cpu, memory, gpu) => `${cpu} 个 CPU，${memory}${gpu ? `，${gpu} 个 GPU` : ''}`,
   ],
-  defaultSize: ["Default: S, or the GPUs' share of a node", '默认：S，或按 GPU 占节点的比例分配'],
+  defaultSize: ['Default', '默认'],
   custom: ['Custom', '自定义'],
   reuse: ["Reuse the workspace's last resources and mounts", '沿用工作区上次的资源和挂载'],
   noReuse: ['Use the defaults', '使用默认值'],
@@ -114,4 +114,5 @@ export const t = texts({
     (names: string) => `It gets the same secrets as before: ${names}`,
     (names) => `将使用与上次相同的机密：${names}`,
   ],
+  sizeHint: ["Default: S, or the GPUs' share of a node", '默认：S，或按 GPU 占节点的比例分配'],
 })

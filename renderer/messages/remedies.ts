@@ -7,3 +7,19 @@ export const t = texts({
   requestGpu: ['Request a GPU…', '申请 GPU…'],
   doubleMemory: ['Double the memory…', '内存加倍…'],
 })
+
+/** The field that does what each option of the CLI does. */
+export const fieldNames = texts({
+  image: ['Image', '镜像'],
+  environment: ['Environment', '环境'],
+  with: ['Additional packages', '额外的软件包'],
+  code: ['Code source', '代码来源'],
+  cpu: ['CPU', 'CPU'],
+  memory: ['Memory', '内存'],
+  gpu: ['GPUs', 'GPU'],
+  runtime: ['Runtime', '运行时'],
+  task: ['Task', '任务类型'],
+  team: ['Team', '团队'],
+  'base-model': ['Base model', '基础模型'],
+  'trust-remote-code': ['Remote code', '远程代码'],
+})

@@ -23,6 +23,8 @@
     more?: Snippet
     /** For long texts: the dialog is wide, and Escape does not discard them. */
     isEditor?: boolean
+    /** Changes the text of an error. */
+    reword?: (text: string) => string
   }
   const {
     title,
@@ -34,6 +36,7 @@
     lacking = false,
     more,
     isEditor = false,
+    reword = String,
   }: Props = $props()
   const id = $props.id()
   const refused = provideErrors()
@@ -69,7 +72,7 @@
 <Dialog open {title} {close} stays={isEditor} wide={isEditor}>
   <form bind:this={form} {id} novalidate onsubmit={(event) => void send(event)}>
     {@render children()}
-    {#if problem}<p role="alert"><CodeText text={problem} /></p>{/if}
+    {#if problem}<p role="alert"><CodeText text={reword(problem) || problem} /></p>{/if}
   </form>
   {#snippet actions()}
     {@render more?.()}

@@ -1,9 +1,9 @@
 // The first hour of an admin and a member, without a terminal. Each story has a budget of clicks. The tests build on each other.
-import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Browser, Locator } from 'playwright'
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { HubDouble } from '../../agent/kinds/model/testing/hub.ts'
 import { Lab, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
@@ -12,6 +12,9 @@ import { launch, notLoggedIn, Visit } from './browser.ts'
 import { Shell } from './pages/shell.ts'
 import { doubleGpus } from './screens-lab.ts'
 import { serverScript } from './serving-lab.ts'
+import { loadBaseImage } from '../../agent/api/images/base-image.ts'
+import { startEngine } from '../docker/engine.ts'
+import { gpuHost } from '../docker/gpu-host.ts'
 
 const trainScript = `import sys
 open("result.txt", "w").write("lr " + (sys.argv[2] if sys.argv[1:] else "default"))
@@ -98,6 +101,21 @@ class User extends Shell {
   }
 }
 
+/** Starts a node with Docker and a simulated GPU, for the current test. */
+async function startDockerLab(): Promise<Lab> {
+  const root = await mkdtemp('/tmp/f-')
+  onTestFinished(() => rm(root, { recursive: true, force: true, maxRetries: 10 }))
+  const { bin } = await gpuHost(root, [{ uuid: 'GPU-6f1c2a90-0000-4000-8000-000000000001', minor: 0 }])
+  vi.stubEnv('PATH', `${bin}:${process.env['PATH']}`)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const engine = await startEngine({ root, version: 'installed' })
+  onTestFinished(() => engine.stop())
+  const { tag: image } = await loadBaseImage(engine.docker)
+  const lab = await Lab.start({ agents: 1, memory: 8 * 1024 ** 3, docker: { socket: engine.socket, image } })
+  onTestFinished(() => lab.stop())
+  return lab
+}
+
 describe('the first hour in the console', needs.chromium, () => {
   const hub = new HubDouble()
   let lab: Lab
@@ -123,12 +141,10 @@ describe('the first hour in the console', needs.chromium, () => {
     ])
     // The test has no llama.cpp, and no real GPU.
     const command = [process.execPath, path.join(folder, 'server.cjs'), '{host}', '{port}', '{model}']
-    await lab
-      .client()
-      .call('servingRuntimes.put', {
-        params: { runtime: 'llama.cpp' },
-        body: { command, image: null, gpu_image: null },
-      })
+    await lab.client().call('servingRuntimes.put', {
+      params: { runtime: 'llama.cpp' },
+      body: { command, image: null, gpu_image: null },
+    })
     admin = new User(
       await Visit.open(browser, lab.agents[0]!, {
         token: lab.token,
@@ -195,7 +211,7 @@ describe('the first hour in the console', needs.chromium, () => {
     const chooser = page.waitForEvent('filechooser')
     await ana.click('Choose directory')
     await (await chooser).setFiles(project)
-    await expect.poll(() => page.getByLabel('Command').inputValue()).toBe('python train.py')
+    await expect.poll(() => ana.main.getByLabel('Command').inputValue()).toBe('python train.py')
     expect(await page.getByLabel('Name', { exact: true }).inputValue()).toBe('My-digits')
     await ana.main.getByText('Only those of the image').waitFor()
     await ana.expectShortForm(ana.main.locator('form'), 'Submit')
@@ -283,24 +299,26 @@ describe('the first hour in the console', needs.chromium, () => {
     await expect.poll(state, { timeout: 60_000 }).toBe('ready')
   })
 
-  it('starts a notebook with a GPU, and starts it again after a stop', async () => {
-    const sessions = async () => (await lab.client().call('sessions.list', {})).items
-    await ana.begin()
-    await ana.click('Start notebook')
-    await ana.chooseGpus(1)
-    await ana.expectShortForm(ana.dialog, 'Start session')
-    // The notebooks suite installs JupyterLab, and uses this tab.
-    ana.visit.expect(/status of 503|request to elsewhere/)
-    const tab = ana.visit.page.context().waitForEvent('page')
-    await ana.click('Start session', ana.dialog)
+  it('starts a notebook with a GPU, and starts it again after a stop', needs.engine, async () => {
+    const docker = await startDockerLab()
+    const user = new User(await Visit.open(browser, docker.agents[0]!, { token: docker.token }))
+    onTestFinished(() => user.visit.close())
+    const sessions = async () => (await docker.client().call('sessions.list', {})).items
+    await user.begin()
+    await user.click('Start notebook')
+    await user.chooseGpus(1)
+    await user.expectShortForm(user.dialog, 'Start session')
+    // The notebooks suite installs JupyterLab, and works in this tab.
+    const tab = user.visit.page.context().waitForEvent('page')
+    await user.click('Start session', user.dialog)
     await (await tab).close()
-    expect(ana.clicks).toBeLessThanOrEqual(3)
+    expect(user.clicks).toBeLessThanOrEqual(3)
     const [first] = await sessions()
-    expect(first).toMatchObject({ owner: 'ana', resources: { gpu: 1 } })
+    expect(first).toMatchObject({ name: 'notebook', resources: { gpu: 1 } })
 
-    await lab.client().call('experiments.stop', { params: { experiment: first!.id } })
-    await ana.click('Start notebook')
-    await ana.click('Start session', ana.dialog)
+    await docker.client().call('experiments.stop', { params: { experiment: first!.id } })
+    await user.click('Start notebook')
+    await user.click('Start session', user.dialog)
     await expect
       .poll(sessions)
       .toMatchObject([{ name: 'notebook', resources: first!.resources }, { id: first!.id }])

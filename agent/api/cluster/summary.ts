@@ -44,7 +44,9 @@ export function summaryOf(cluster: Cluster, version: string, now: number): Clust
       used: new Set(held).size,
       total: nodes.reduce((sum, { row }) => sum + (row.allocatable?.gpu ?? 0), 0),
     },
-    pending: state.workloads.count((row) => row.state === 'Queued' && row.tasks.length > 0),
+    pending: state.workloads.count(
+      (row) => ['Accepted', 'Queued'].includes(row.state) && row.tasks.length > 0,
+    ),
     fullest_disk: disks[0] ?? null,
     last_backup,
     release: { version, date: releaseDate },

@@ -85,6 +85,29 @@ describe('idle detection', () => {
     expect(await after(60, { 'GPU-a': 0 })).toEqual([])
   })
 
+  it("stops a session with unused GPUs only under the admin's limit, after a warning", async () => {
+    const lab = {
+      replicas: 1,
+      resources: { cpu: 1, memory: GiB, gpu: 1, disk: 0 },
+      command: ['true'],
+      env: {},
+    }
+    const spec: WorkloadSpec = { name: 'lab', type: 'script', tags: [], roles: { lab } }
+    world.log.propose({ type: 'session.create', id: 'ses-lab', owner: 'admin', spec, shared: false }, system)
+    world.run('ses-lab')
+    const session = () => world.log.state.tasks.get('ses-lab-lab-0')
+    await after(0, { 'GPU-a': 0 })
+    expect(await after(600, { 'GPU-a': 0 })).toEqual([])
+
+    world.log.propose({ type: 'cluster.configure', name: 'session-idle-limit', value: 7200 }, admin)
+    await after(0, { 'GPU-a': 0 })
+    expect(await after(99, { 'GPU-a': 0 })).toEqual([])
+    expect(await after(1, { 'GPU-a': 0 })).toHaveLength(1)
+    expect(session()?.evict).toBeFalsy()
+    await after(20, { 'GPU-a': 0 })
+    expect(session()?.evict).toMatchObject({ cause: 'idle', then: 'stop' })
+  })
+
   it('reports idle GPUs after ten minutes, once for each idle period', async () => {
     run(['GPU-a', 'GPU-b'])
     expect(await after(0, { 'GPU-a': 0, 'GPU-b': 2 })).toEqual([])

@@ -33,6 +33,16 @@ function runLab(): void {
   world.run('ses-lab')
 }
 
+test("refuses an idle timeout above the admin's limit, and lowers the default to it", async () => {
+  world.log.propose(
+    { type: 'cluster.configure', name: 'session-idle-limit', value: 1800 },
+    { kind: 'system' },
+  )
+  await expect(start(ana, { idle_seconds: 1801 })).rejects.toThrow('limited the idle timeout to 30m')
+  const { id } = await start(ana)
+  expect(world.log.state.workloads.get(id)?.spec.roles['lab']?.command).toContain('1800')
+})
+
 test("serves each user's notebooks and each shared notebook session from a separate web origin", async () => {
   const origins = []
   for (const [actor, name, shared] of [

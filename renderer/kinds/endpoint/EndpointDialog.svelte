@@ -33,6 +33,7 @@
   import { importFromHub } from '../model/hub-import.ts'
   import ImportProgress from '../model/ImportProgress.svelte'
   import ModelFit from './ModelFit.svelte'
+  import { inFormWords } from '../../ui/without-commands.ts'
 
   /** `endpoint` is the one to edit. Otherwise a new one is created, by default for `model`. */
   const { endpoint, model, close }: { endpoint?: Endpoint; model?: string; close: () => void } = $props()
@@ -129,6 +130,7 @@
   {save}
   verb={endpoint ? words.save : t.serve}
   lacking={!name}
+  reword={inFormWords}
 >
   <div class="form-grid">
     <TextField

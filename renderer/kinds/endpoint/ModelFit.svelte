@@ -6,7 +6,7 @@
   import { bytes } from '../../ui/format.ts'
   import { Reading } from '../../ui/read.svelte.ts'
   import { sentence } from '../../ui/sentence.ts'
-  import { withoutCommands } from '../../ui/without-commands.ts'
+  import { inFormWords } from '../../ui/without-commands.ts'
 
   /** Says whether a model on the hub fits, without downloading its weights. `model` is the name that it would get. */
   const { model, request }: { model: string; request: HubImport } = $props()
@@ -28,12 +28,12 @@
 <div role="status" class={{ bad: problem, good: value?.fit }}>
   {#if problem}
     {problem.errors?.map(({ message }) => sentence(message)).join(' ') ?? problem.message}
-    {withoutCommands(problem.hint)}
+    {inFormWords(problem.hint)}
   {:else if value?.fit}
     {@const { runtime, memory, notes } = value.fit}
     {t.fits(bytes(totalBytes(memory.gpu ?? memory.host)), !!memory.gpu, runtime)}
     {t.downloadSize(bytes(value.total_bytes))}
-    {#each notes as note (note.message)}<p>{withoutCommands(sentence(note))}</p>{/each}
+    {#each notes as note (note.message)}<p>{inFormWords(sentence(note))}</p>{/each}
   {:else if value}{t.fitUnknown} {value.total_bytes ? t.downloadSize(bytes(value.total_bytes)) : ''}
   {:else}{t.checkingFit(request.source.slice('hf://'.length))}{/if}
 </div>

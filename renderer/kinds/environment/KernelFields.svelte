@@ -27,7 +27,11 @@
     python: field('python', 'python', t.python, t.detected),
     asOf: field('asOf', 'asOf', t.asOf, t.asOfExample),
   })
-  const packages = $derived({ ...field('packages', 'with', t.morePackages, 'wandb'), rows: 2 })
+  const packages = $derived({
+    ...field('packages', 'with', t.morePackages, 'wandb'),
+    hint: t.onePerLine,
+    rows: 2,
+  })
 </script>
 
 <TextFields bind:form fields={project} />

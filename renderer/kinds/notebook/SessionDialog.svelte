@@ -25,6 +25,7 @@
   import ImageField from '../ImageField.svelte'
   import { openSession } from './open.ts'
   import { blankSession, sessionBody, type SessionForm } from './session-form.ts'
+  import { inFormWords } from '../../ui/without-commands.ts'
 
   /** `initial` has the values of an earlier start. */
   const { name, initial, close }: { name: string; initial?: SessionForm; close: () => void } = $props()
@@ -49,6 +50,7 @@
     name: { label: words.name },
     size: {
       label: words.size,
+      hint: t.sizeHint,
       options: [['default', t.defaultSize] as const, ...sizes, ['custom', t.custom] as const],
     },
   }
@@ -79,7 +81,7 @@
   }
 </script>
 
-<FormDialog title={t.start} verb={t.start} {close} {save} lacking={!form.name.trim()}>
+<FormDialog title={t.start} verb={t.start} {close} {save} reword={inFormWords} lacking={!form.name.trim()}>
   <div class="form-grid">
     <GpuField isRemote={!['', 'local'].includes(form.cluster)} bind:value={form.gpus} />
     <TextFields bind:form fields={{ ...basics, ...custom }} />

@@ -79,3 +79,21 @@ describe('metrics comparison', () => {
     expect(labelled(runs.map(runSubject)).map(({ name }) => name)).toEqual(['run aaaa', 'run bbbb', 'y'])
   })
 })
+
+test('labels runs by what differs, and gives a run the same color in every view', () => {
+  const subject = (id: string, params: Record<string, string>) =>
+    runSubject(run({ id, name: 'train', params }))
+  const all = [
+    subject('r1', { lr: '0.1', seed: '1', depth: '4' }),
+    subject('r2', { lr: '0.01', seed: '1', depth: '4' }),
+    subject('r3', { lr: '0.01', seed: '2', depth: '4' }),
+  ]
+  const shown = labelled(all)
+  expect(shown.map(({ name }) => name)).toEqual([
+    'train lr=0.1 seed=1',
+    'train lr=0.01 seed=1',
+    'train lr=0.01 seed=2',
+  ])
+  expect(new Set(shown.map(({ color }) => color)).size).toBe(3)
+  expect(labelled([all[2]!, all[0]!]).map(({ color }) => color)).toEqual([shown[2]?.color, shown[0]?.color])
+})

@@ -9,6 +9,7 @@
   import type { NewExperiment } from './new-experiment.svelte.ts'
   import { render } from '../../../contract/messages/cluster.ts'
   import { language } from '../../messages/language.ts'
+  import { inFormWords } from '../../ui/without-commands.ts'
 
   const { form }: { form: NewExperiment } = $props()
   const rest = $derived(form.errors.rest)
@@ -26,7 +27,9 @@
   )
 </script>
 
-{#if form.problem}<ProblemView problem={form.problem} />{/if}
+{#if form.problem}<ProblemView
+    problem={{ code: form.problem.code, message: form.problem.message, hint: inFormWords(form.problem.hint) }}
+  />{/if}
 {#if rest.length}
   <ul role="alert">
     {#each rest as { pointer, message }, at (at)}<li>

@@ -43,7 +43,7 @@
   let element: HTMLFormElement | null
 
   onMount(async () => {
-    void form.findDemo()
+    if (login.version?.demo) void form.findDemo()
     void form.findHelp()
     if (form.resume()) return
     const begun = templateOf(template)

@@ -36,15 +36,18 @@
         {@const Icon = icons[tone]}
         <li>
           <span class={tone}><Icon size={15} /></span>
-          <span class="text"><RichText {text} /></span>
-          <span class="verbs">
-            {#if verb}<a href={at} aria-label="{verb}: {text}">{verb}</a>{/if}
-            {#if risk}<button
-                type="button"
-                aria-label="{t.accept}: {text}"
-                onclick={() => void accept(shell, risk).then(() => cluster.refreshInfo())}>{t.accept}</button
-              >{/if}
-          </span>
+          <span class="text"
+            ><RichText {text} />
+            <span class="verbs">
+              {#if verb}<a href={at} aria-label="{verb}: {text}">{verb}</a>{/if}
+              {#if risk}<button
+                  type="button"
+                  aria-label="{t.accept}: {text}"
+                  onclick={() => void accept(shell, risk).then(() => cluster.refreshInfo())}
+                  >{t.accept}</button
+                >{/if}
+            </span></span
+          >
         </li>
       {/each}
     </ul>
@@ -57,14 +60,10 @@
 
 <style>
   .verbs {
-    display: grid;
-    flex: none;
-    justify-items: end;
-    align-content: start;
-    gap: 0.25rem;
+    display: flex;
+    gap: 1rem;
   }
   button {
-    font-size: var(--size-s);
     color: var(--text-2);
   }
   ul {
