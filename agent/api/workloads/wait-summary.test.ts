@@ -4,6 +4,7 @@ import { render } from '../../../contract/messages/cluster.ts'
 import { shortReason } from '../../../contract/messages/waiting.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { admin, World } from '../testing/world.ts'
+import { userActorOf } from '../../state/users/user-ids.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const query = { consistency: 'strong' } as const
@@ -13,6 +14,8 @@ beforeEach(async () => {
   world = await World.create(3)
   for (const name of ['ana', 'bo']) world.addUser(name)
   world.report('node-2', { gpuIds: ['GPU-a'] })
+  for (const node of world.log.state.nodes.keys())
+    world.log.liveness.set(node, { liveness: 'ready', silent_ms: 0, usage: null })
   services = createServices(world.deps())
 })
 afterEach(async () => {
@@ -47,7 +50,8 @@ test("names another user's job only for those who can read it", async () => {
 test('says who holds the team volume that ties a job to a busy node', async () => {
   world.report('node-3', { gpuIds: ['GPU-b'] })
   world.addTeam('vision', { ana: 'member', bo: 'member' })
-  await services.resources('volume').put(ana, 'shared', { team: 'vision', team_writable: true })
+  const member = (name: string) => userActorOf(world.log.state, name)!
+  await services.resources('volume').put(member('ana'), 'shared', { team: 'vision', team_writable: true })
   const submit = (name: string, actor: Actor) =>
     services.experiments.create(
       actor,
@@ -60,7 +64,7 @@ test('says who holds the team volume that ties a job to a busy node', async () =
       },
       {},
     )
-  world.run((await submit('reader', { kind: 'user', name: 'bo', role: 'member' })).id, 'node-2')
-  const text = await summary((await submit('mine', ana)).id)
+  world.run((await submit('reader', member('bo'))).id, 'node-2')
+  const text = await summary((await submit('mine', member('ana'))).id)
   expect(text).toContain(`because a job of bo mounted the volume ana/shared on ${nameOf('node-2')}`)
 })

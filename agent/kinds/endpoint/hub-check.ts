@@ -1,4 +1,4 @@
-import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { type Actor, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import type { HubImport, HubProgress } from '../../../contract/serving/hub.ts'
 import { authorizePut } from '../../api/resources.ts'
 import type { Cluster } from '../../cluster-interface/cluster.ts'
@@ -10,6 +10,8 @@ import { type ServedModel, ggufProfile, mayBeDirectory, usesRuntime, withProfile
 import { planOf } from './template.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
+import { checkRunnable } from '../../api/workloads/compute.ts'
+import type { State } from '../../state/state.ts'
 
 /**
  * Reads a model's small files on the hub, and throws the ProblemError that its deployment would throw after the download.
@@ -18,7 +20,7 @@ import { reasonView } from '../../../contract/messages/cluster.ts'
 export async function checkBeforeDownload(
   cluster: Cluster,
   actor: Actor,
-  { source: title, endpoint }: HubImport,
+  { source: title, endpoint, dry_run }: HubImport,
   files: ModelFiles,
 ): Promise<HubProgress['fit']> {
   if (!endpoint || !usesRuntime(endpoint)) return undefined
@@ -40,7 +42,14 @@ export async function checkBeforeDownload(
   if (directory && directory.adapter) return undefined
   if (directory) model = withProfile({ ...model, format: 'transformers' }, profileOf(directory))
   try {
-    const { runtime, estimate } = planOf(cluster.state(), actor, { id, owner, team: null, source, model })
+    const { runtime, spec, estimate } = planOf(cluster.state(), actor, {
+      id,
+      owner,
+      team: null,
+      source,
+      model,
+    })
+    if (dry_run) checkSize(cluster.state(), spec, owner)
     const notes = estimate?.notes.map((text) => reasonView({ code: text.key, text })) ?? []
     return estimate && { runtime: runtime.name, memory: estimate.memory, notes }
   } catch (error) {
@@ -50,5 +59,15 @@ export async function checkBeforeDownload(
       ...(errors && { errors }),
       hint: `${hint} No weights were downloaded.`,
     })
+  }
+}
+
+/** Throws ProblemError `never_fits` if no node or quota has the requested resources. The image is chosen only later. */
+function checkSize(state: State, spec: WorkloadSpec, owner: string): void {
+  try {
+    checkRunnable(state, spec, owner, 'server')
+  } catch (error) {
+    if (!(error instanceof ProblemError) || error.errors?.[0]?.pointer !== '/roles/server/environment')
+      throw error
   }
 }

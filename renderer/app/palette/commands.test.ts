@@ -42,8 +42,8 @@ test('the command palette offers only applicable actions and opens their confirm
 test('the command palette finds tabs and their actions by name', () => {
   const parts = partCommands(handlers, experiment({ id: 'exp-1', name: 'resnet-41' }))
   const among = (text: string) => find([...all, ...parts], text, [])[0]?.does
-  expect(among('quotas')).toEqual({ go: '/queue?tab=quotas' })
-  expect(among('new quota')).toEqual({ go: '/queue?tab=quotas&do=new' })
+  expect(among('quotas')).toEqual({ go: '/quotas' })
+  expect(among('new quota')).toEqual({ go: '/quotas?do=new' })
   expect(among('resnet spec')).toEqual({ go: '/experiments/exp-1?tab=spec' })
   expect(among('clone digits')).toEqual({ go: '/experiments/new?from=exp-2' })
 })

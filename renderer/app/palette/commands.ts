@@ -128,7 +128,7 @@ function experimentCommands(
     does: { go: href('experiment', { id }) },
   }
   const clone = {
-    ...to(t.clone(name), {}, 'clone rerun resume'),
+    ...to(t.clone(name), {}, 'clone/rerun/resume'),
     does: { go: href('newExperiment', undefined, { from: id }) },
   }
   return [

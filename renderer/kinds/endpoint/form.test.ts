@@ -22,7 +22,8 @@ test('preserves hidden and unchanged fields when a serving endpoint is edited', 
 
 test('the serving endpoint form shows the command and resources as text, and omits cleared fields', () => {
   const form = formOf(before)
-  expect(form).toMatchObject({ command: "serve 'two words'", resources: 'cpu=2, gpu=1, gpu.model=A100' })
+  expect(form).toMatchObject({ command: "serve 'two words'", cpu: '2', gpus: '1', gpuModel: 'A100' })
+  expect(bodyOf({ ...form, gpus: '2' }, before).resources).toBe('cpu=2, gpu=2, gpu.model=A100')
   expect(bodyOf({ ...form, command: ' ', image: '' }, before)).toMatchObject({
     command: undefined,
     environment: undefined,

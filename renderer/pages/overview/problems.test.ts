@@ -37,7 +37,7 @@ test('a warning links to a page that shows the problem', () => {
   ]
   const info = { warnings: texts.map((text) => render(text)), warning_texts: texts } as unknown as Cluster
   expect(clusterProblems([node()], info).map(({ at }) => at)).toEqual([
-    '/settings?tab=recovery',
+    '/backups',
     '/experiments/exp-1',
     '/experiments/exp-2',
     '/nodes/gpu-01',
