@@ -94,7 +94,7 @@ export function shortReason({ text }: Pick<Reason, 'text'>, language: Language =
   const cause = text && causeOf(text)
   if (cause?.key !== 'pending.no_room') return undefined
   const found = scarcityOf(
-    (cause.args?.['nodes'] as Message[]).map(({ args }) => args as unknown as NodeCauses),
+    ((cause.args?.['nodes'] ?? []) as Message[]).map(({ args }) => args as unknown as NodeCauses),
   )
   if (!found) return undefined
   const nodes = found.nodes.map(({ name }) => name)

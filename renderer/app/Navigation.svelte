@@ -25,7 +25,7 @@
     models: Box,
     gpus: Gpu,
     nodes: Server,
-    people: Users,
+    users: Users,
     settings: Settings,
   }
   const entries = $derived(

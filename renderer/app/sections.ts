@@ -12,7 +12,7 @@ export const sections = {
   models: ['models', 'endpoints'],
   gpus: ['queue', 'timeline', 'usage', 'queues', 'reservations'],
   nodes: ['nodes', 'disks', 'doctor', 'computes'],
-  people: ['users', 'teams', 'quotas', 'providers', 'kerberos', 'audit'],
+  users: ['users', 'teams', 'quotas', 'providers', 'kerberos', 'audit'],
   settings: [
     'settings',
     'config',
@@ -30,7 +30,7 @@ export const sections = {
 export type Section = keyof typeof sections
 
 /** Members reach the pages of these entries through links and the search. */
-export const adminSections: readonly Section[] = ['nodes', 'people', 'settings']
+export const adminSections: readonly Section[] = ['nodes', 'users', 'settings']
 
 /** The tab of each page that has none of its own. */
 const parents: Partial<Record<PageName, PlainPage>> = {

@@ -27,11 +27,9 @@
 
 {#if isListed}
   <Field label={t.gpus} at="/resources/gpu" {error} isSet={!!value}>
-    {#snippet children()}
-      <div>
-        <Choice label={t.gpus} {options} current={value || '0'} select={(count) => (value = count)} />
-      </div>
-    {/snippet}
+    <div>
+      <Choice label={t.gpus} {options} current={value || '0'} select={(count) => (value = count)} />
+    </div>
   </Field>
 {:else}<TextField
     label={t.gpus}

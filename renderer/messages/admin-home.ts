@@ -21,7 +21,7 @@ export const t = texts({
   setUp: ['Set up your cluster', '设置您的集群'],
   hide: ['Hide', '隐藏'],
   runDoctor: ['Check the nodes', '检查节点'],
-  addPeople: ['Add people', '添加人员'],
+  addUsers: ['Add users', '添加用户'],
   scheduleBackup: ['Schedule a backup', '设置定时备份'],
   getAlerts: ['Get alerts', '接收告警'],
 

@@ -144,7 +144,7 @@ export const sectionTitles = texts({
   models: ['Models', '模型'],
   gpus: ['GPUs', 'GPU'],
   nodes: ['Nodes', '节点'],
-  people: ['People', '人员'],
+  users: ['Users', '用户'],
   settings: ['Settings', '设置'],
   account: ['Account', '账户'],
 })

@@ -164,7 +164,7 @@ describe('the first hour in the console', needs.chromium, () => {
   it('creates a member in a team with a quota, and a text to send to them', async () => {
     await admin.begin()
     expect(await admin.entries).toHaveLength(10)
-    await admin.click('People')
+    await admin.click('Users')
     await admin.click('New user')
     await admin.type('User name', 'ana')
     await admin.type('Team', 'vision')

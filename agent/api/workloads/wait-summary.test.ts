@@ -5,6 +5,7 @@ import { shortReason } from '../../../contract/messages/waiting.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { admin, World } from '../testing/world.ts'
 import { userActorOf } from '../../state/users/user-ids.ts'
+import { QuotaInput } from '../../../contract/cluster/queues.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const query = { consistency: 'strong' } as const
@@ -50,6 +51,7 @@ test("names another user's job only for those who can read it", async () => {
 test('says who holds the team volume that ties a job to a busy node', async () => {
   world.report('node-3', { gpuIds: ['GPU-b'] })
   world.addTeam('vision', { ana: 'member', bo: 'member' })
+  await services.queues.putQuota(admin, 'team:vision', QuotaInput.parse({ limits: { storage: '100Gi' } }))
   const member = (name: string) => userActorOf(world.log.state, name)!
   await services.resources('volume').put(member('ana'), 'shared', { team: 'vision', team_writable: true })
   const submit = (name: string, actor: Actor) =>

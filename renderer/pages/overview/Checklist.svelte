@@ -36,7 +36,7 @@
     return [
       { title: t.runDoctor, at: href('doctor'), isDone: doctor },
       {
-        title: t.addPeople,
+        title: t.addUsers,
         at: href('users', undefined, create),
         isDone: users.items.length > 1 || providers.items.length > 0,
       },
