@@ -19,7 +19,7 @@ export default defineConfig({
     routeTable(),
     markdownModules(),
     llmsTxt(`${root}../docs`),
-    firstLoad(200_000),
+    firstLoad(120_000),
     dependencyList(`${root}..`),
   ],
   resolve: { alias: [{ find: /^zod$/, replacement: `${root}zod.ts` }] },

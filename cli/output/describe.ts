@@ -26,7 +26,7 @@ import { replicationText } from './replication.ts'
 import { categoryLabel, formatAmount } from '../../contract/cluster/data.ts'
 import { unsavedIn, unsavedSummary } from './unsaved.ts'
 import { message, render } from '../../contract/messages/cluster.ts'
-import { nodeState } from '../../contract/cluster/nodes.ts'
+import { nodeState } from '../../contract/cluster/node-state.ts'
 import { riskTexts, summaryRows } from './cluster-summary.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */

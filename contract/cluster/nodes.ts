@@ -319,10 +319,6 @@ export const Node = z
   .meta({ id: 'Node' })
 export type Node = z.infer<typeof Node>
 
-/** Returns the state to show for a node. A node that responds but cannot start containers is not ready. */
-export const nodeState = (node: Pick<Node, 'liveness' | 'unhealthy_since'>): Liveness | 'unhealthy' =>
-  node.liveness === 'ready' && node.unhealthy_since ? 'unhealthy' : node.liveness
-
 export const LoadSpan = z.enum(['1h', '24h', '7d', '30d', '1y', '10y'])
 export type LoadSpan = z.infer<typeof LoadSpan>
 

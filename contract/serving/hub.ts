@@ -37,9 +37,10 @@ export function parseHubMount(text: string): { source: string; name: string; suf
  * in llama.cpp and Ollama. Returns undefined for any other text.
  */
 export function hubSourceOf(text: string): string | undefined {
+  const prefix = /^hf:\/\/|^(https?:\/\/)?(www\.)?(huggingface|hf)\.co\/(models\/)?/
   const rest = text
     .trim()
-    .replace(/^hf:\/\/|^(https?:\/\/)?(www\.)?(huggingface|hf)\.co\/(models\/)?/, '')
+    .replace(prefix, '')
     .replace(/[?#].*/, '')
     .replace(/\/$/, '')
   const found = `hf://${rest}`
@@ -48,9 +49,9 @@ export function hubSourceOf(text: string): string | undefined {
       (_, model: string, revision: string) => `${model}@${revision.replaceAll('%2F', '/')}`,
     )
     .replace(/^(hf:\/\/[^/]+\/[^/]+):(\w[\w-]*)$/, '$1/*$2*')
-  const isAddress = rest !== text.trim()
+  const isAddress = prefix.test(text.trim())
   // A bare name is a registered model, and a host of another site has a dot.
-  const isId = /^[\w-]+\/[^/]+$/.test(rest)
+  const isId = /^[\w-]+\/./.test(rest)
   return (isAddress || isId) && HubSource.safeParse(found).success ? found : undefined
 }
 

@@ -9,7 +9,7 @@
   import { getConsole } from './context.ts'
   import { href } from './routes.ts'
   import ProgressItem from './ProgressItem.svelte'
-  import { nodeState } from '../../contract/cluster/nodes.ts'
+  import { nodeState } from '../../contract/cluster/node-state.ts'
 
   const { batches, cluster, login, uploads } = getConsole()
   const ready = $derived(cluster.nodes.filter((node) => nodeState(node) === 'ready').length)

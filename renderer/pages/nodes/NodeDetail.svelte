@@ -22,7 +22,7 @@
   import GpuProcesses from './GpuProcesses.svelte'
   import NodeActions from './NodeActions.svelte'
   import NodeNotices from './NodeNotices.svelte'
-  import { nodeState } from '../../../contract/cluster/nodes.ts'
+  import { nodeState } from '../../../contract/cluster/node-state.ts'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router, login } = getConsole()

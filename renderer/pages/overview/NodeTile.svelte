@@ -1,7 +1,8 @@
 <script lang="ts">
   import Crown from '@lucide/svelte/icons/crown'
   import { gpuGroups } from '../../../contract/cluster/gpu-use.ts'
-  import { type Node, nodeState } from '../../../contract/cluster/nodes.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
+  import { nodeState } from '../../../contract/cluster/node-state.ts'
   import type { Reservation } from '../../../contract/workload/scheduling.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
