@@ -30,5 +30,5 @@ export function summaryRows(summary: ClusterSummary, stored: number | undefined)
 export const riskTexts = ({ risks }: ClusterSummary): string[] =>
   risks.map(
     ({ code, message }) =>
-      `${message} See \`submarine ${code === 'backup' ? 'cluster backup create --help' : 'storage disks'}\`.`,
+      `${message} See \`submarine ${!code.startsWith('disk') ? 'cluster backup --help' : 'storage disks'}\`.`,
   )

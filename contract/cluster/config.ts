@@ -125,8 +125,8 @@ export const settings = {
     permission: 'policy:admin',
     level: 4,
     text: [
-      'Longest idle timeout of a session, such as 4h. A session with GPUs also stops when they have been unused for this long, whatever runs in it.',
-      '会话空闲超时的上限，例如 4h。带 GPU 的会话在其 GPU 未被使用达到此时长后也会停止，无论其中运行着什么。',
+      'Longest idle timeout of a session, such as 4h. A session with GPUs also stops when they have been unused for this long.',
+      '会话空闲超时的上限，例如 4h。带 GPU 的会话在其 GPU 未被使用达到此时长后也会停止。',
     ],
   }),
   'accepted-warnings': setting({
@@ -136,7 +136,12 @@ export const settings = {
       .pipe(
         z
           .array(
-            z.string().regex(/^(backup|setup|disk:[\w.-]{1,63})$/, 'expected backup, setup or disk:NODE'),
+            z
+              .string()
+              .regex(
+                /^(backup|old-backup|setup|disk:[\w.-]{1,63})$/,
+                'expected backup, old-backup, setup or disk:NODE',
+              ),
           )
           .max(200),
       ),
@@ -145,8 +150,8 @@ export const settings = {
     permission: 'cluster:admin',
     level: 4,
     text: [
-      'Warnings that the overview and the status leave out, separated by commas: backup, disk:NODE, and setup for the checklist.',
-      '概览和状态中不再显示的警告，以逗号分隔：backup、disk:节点名，以及 setup（初始设置清单）。',
+      'Warnings that the overview and the status leave out, separated by commas: backup, old-backup, disk:NODE, and setup for the checklist.',
+      '概览和状态中不再显示的警告，以逗号分隔：backup、old-backup、disk:节点名，以及 setup（初始设置清单）。',
     ],
   }),
   currency: setting({

@@ -19,6 +19,10 @@ export const waiting = templates({
     (a) =>
       `正在等待 ${oneOfZh(a.nodes)}上的${a.resource}${a.holders.length ? `，目前由${listedZh(a.holders)}占用` : ''}。`,
   ],
+  'wait.gang': [
+    ({ tasks }: { tasks: number }) => `${tasks} tasks must start together.`,
+    ({ tasks }) => `${tasks} 个任务须同时启动。`,
+  ],
   'wait.volume': [
     ({ name, node, holders }: Args<'name' | 'node'> & { holders: List }) =>
       `It must run there, because ${listed(holders, 3)} mounted the volume ${name} on ${node}.`,

@@ -11,17 +11,10 @@
   import AccountMenu from './AccountMenu.svelte'
 
   const { openPalette }: { openPalette: () => void } = $props()
-  const { login, router } = getConsole()
-
-  let bar: HTMLElement
-  // In a narrow window, the navigation scrolls horizontally. Keep the current entry visible.
-  $effect(() => {
-    if (router.place)
-      bar.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
-  })
+  const { login } = getConsole()
 </script>
 
-<header class="sidebar" bind:this={bar}>
+<header class="sidebar">
   <a class="brand" href={href('overview')} aria-label={t.home}>
     <Logo size={26} />
     <span><b>Submarine</b><small>{login.version?.cluster.name ?? ''}</small></span>

@@ -6,6 +6,7 @@
   import { t as storages } from '../messages/storages.ts'
   import { Reading } from '../ui/read.svelte.ts'
   import MountList from './MountList.svelte'
+  import { localTime } from '../ui/format.ts'
 
   type Values = Record<'datasets' | 'volumes' | 'mounts' | 'models' | 'inputs' | 'storages', string>
 
@@ -44,11 +45,20 @@
     sources: known[key].value ?? [],
   })
   const outputs = $derived(
-    cluster.experiments
-      .filter((one) => one.started_at && login.owns(one))
-      .slice(0, 100)
-      .map(({ name }) => name),
+    cluster.experiments.filter((one) => one.started_at && login.owns(one)).slice(0, 100),
   )
+  /** A name means the newest experiment that has it, so older ones need their ID. */
+  const outputRefs = $derived(
+    outputs.map(({ id, name }) =>
+      cluster.experiments.find((one) => one.name === name)?.id === id ? name : id,
+    ),
+  )
+  function outputTitle(ref: string): string {
+    const one = outputs[outputRefs.indexOf(ref)]
+    return one
+      ? `${one.name} (${localTime(one.created_at, Date.now())}) ${one.command?.slice(0, 50) ?? ''}`
+      : ref
+  }
 </script>
 
 <MountList
@@ -77,7 +87,8 @@
 <MountList
   at="/inputs"
   error={errors.inputs}
-  sources={outputs}
+  sources={outputRefs}
+  titleOf={outputTitle}
   label={t.inputs}
   hint={t.inputsHint}
   targetOf={(name) => `/inputs/${name}`}

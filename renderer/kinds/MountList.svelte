@@ -11,6 +11,8 @@
     label: string
     at: string
     sources: readonly string[]
+    /** Returns how the list shows a source. */
+    titleOf?: (source: string) => string
     hint?: string
     error?: string | undefined
     /** Returns the first target of a source, where '' is the cluster's default. Without it, there are no targets. */
@@ -18,7 +20,7 @@
     /** The mode that differs from the default. */
     mode?: 'ro' | 'rw'
   }
-  let { value = $bindable(), label, sources, targetOf, mode, ...field }: Props = $props()
+  let { value = $bindable(), label, sources, titleOf = String, targetOf, mode, ...field }: Props = $props()
   const rows = $derived(value ? value.split('\n').map((line) => (targetOf ? line.split(':') : [line])) : [])
   const write = (next: string[][]) => (value = next.map((row) => row.join(':').replace(/:+$/, '')).join('\n'))
   const set = (row: number, part: number, text: string) =>
@@ -68,7 +70,10 @@
       {/each}
       <select {...control} onchange={add}>
         <option value="">{t.pick}</option>
-        {#each new Set(sources) as source (source)}<option>{source}</option>{/each}
+        {#each new Set(sources) as source (source)}<option
+            value={source}
+            disabled={rows.some(([given]) => given === source)}>{titleOf(source)}</option
+          >{/each}
       </select>
     {/snippet}
   </Field>

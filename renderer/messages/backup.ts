@@ -28,8 +28,8 @@ export const t = texts({
 
   fullBackups: ['Full backups', '完整备份'],
   fullDescription: [
-    'A full backup also contains logs, outputs, code, images, models, volumes, datasets and notebooks. It is encrypted, and copies only new files.',
-    '完整备份还包含日志、输出、代码、镜像、模型、卷、数据集和笔记本。备份经过加密，且只复制新文件。',
+    'A full backup contains the cluster’s state, logs, outputs, code, images, models, volumes, datasets and notebooks. It is encrypted, and copies only new files.',
+    '完整备份包含集群状态、日志、输出、代码、镜像、模型、卷、数据集和笔记本。备份经过加密，且只复制新文件。',
   ],
   backUpToStorage: ['Back up to a storage', '备份到存储'],
   scheduled: [(cron: string) => `Scheduled (${cron})`, (cron) => `定时（${cron}）`],
@@ -97,8 +97,8 @@ export const t = texts({
   once: ['Only once', '仅一次'],
   startTime: ['Time', '时间'],
   destinationHint: [
-    'A directory on an NFS share that all nodes mount, or an S3 URL.',
-    '所有节点都挂载的 NFS 共享上的目录，或 S3 URL。',
+    'An existing directory on an NFS share that all nodes mount, or an S3 URL.',
+    '所有节点都挂载的 NFS 共享上的现有目录，或 S3 URL。',
   ],
   registerShare: [
     (name: string) => `Register this directory as the storage “${name}”`,

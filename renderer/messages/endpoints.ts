@@ -51,10 +51,7 @@ export const t = texts({
   ],
   resources: ['Resources per replica', '每个副本的资源'],
   args: ['Arguments', '参数'],
-  argsHint: [
-    'Options for the runtime, which follow `--` in the CLI.',
-    '传给运行时的选项，即 CLI 中 `--` 之后的部分。',
-  ],
+  argsHint: ['Options for the runtime’s command.', '传给运行时命令的选项。'],
   min: ['Minimum replicas', '最小副本数'],
   minHint: [
     'With 0, an idle endpoint releases its GPUs, and a request wakes it.',

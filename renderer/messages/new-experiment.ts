@@ -80,8 +80,8 @@ export const t = texts({
   notRead: ['Could not read the directory', '无法读取目录'],
   dropOne: ['Drop a single directory.', '请拖放单个目录。'],
   outerRules: [
-    'Ignore files outside this directory do not apply. List private files in .submarineignore.',
-    '此目录之外的忽略文件不生效。请将私密文件列入 .submarineignore。',
+    'Only the ignore files inside this directory apply. List private files in .submarineignore.',
+    '仅此目录内的忽略文件生效。请将私密文件列入 .submarineignore。',
   ],
   notUploaded: [(names: string) => `Excluded: ${names}`, (names) => `已排除：${names}`],
   ignoredData: [
@@ -188,6 +188,12 @@ export const t = texts({
   noPackages: ['Only those of the image', '仅镜像自带的软件包'],
   imageOfNode: ['The default of the node', '节点的默认镜像'],
   continueFrom: [(name: string) => `Continue from the files of ${name}`, (name) => `从 ${name} 的文件继续`],
+  otherAuthor: [
+    (name: string) =>
+      `${name} wrote this experiment, and it will run as you. Read it first. Its secrets, volumes, host paths and storages were not copied.`,
+    (name) =>
+      `此实验由 ${name} 编写，将以您的身份运行，请先检查。其机密、存储卷、宿主机路径和外部存储未被复制。`,
+  ],
 })
 
 /** The types of experiment that the form offers. */

@@ -107,12 +107,12 @@ export const t = texts({
   access: ['Access', '访问权限'],
   private: ['Private, with your home volume', '私有，挂载您的主目录存储卷'],
   shared: ['Shared: invited users get a shell in it', '共享：受邀用户可在其中执行命令'],
-  emptyFields: ['Empty fields of a workspace', '工作区中未填写的字段'],
+  emptyFields: ['Settings that you leave empty', '未填写的设置'],
   idleTimeout: ['Idle timeout', '空闲超时'],
   startAgain: ['Start', '启动'],
-  sameSecrets: [
-    (names: string) => `It gets the same secrets as before: ${names}`,
-    (names) => `将使用与上次相同的机密：${names}`,
-  ],
   sizeHint: ["Default: S, or the GPUs' share of a node", '默认：S，或按 GPU 占节点的比例分配'],
+  carried: [
+    (names: string) => `Also from the last start: ${names}`,
+    (names) => `沿用上次启动的设置：${names}`,
+  ],
 })

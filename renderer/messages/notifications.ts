@@ -43,6 +43,10 @@ export const t = texts({
   from: ['Sender address', '发件人地址'],
   user: ['SMTP user', 'SMTP 用户'],
   password: ['SMTP password', 'SMTP 密码'],
+  allowHost: [
+    (host: string) => `Allow webhooks to ${host} for all users`,
+    (host) => `允许所有用户向 ${host} 发送 Webhook`,
+  ],
 })
 
 export const typeNames = texts({ webhook: ['Webhook', 'Webhook 回调'], email: ['Email', '邮件'] })

@@ -90,11 +90,8 @@ export const t = texts({
   addNode: ['Add nodes', '添加节点'],
   setUpBackup: ['Set up backup', '设置备份'],
   accept: ['Accept', '接受'],
-  accepted: [
-    'Hidden for all admins. To undo this, edit accepted-warnings in the configuration.',
-    '已对所有管理员隐藏。如需恢复，请在配置中编辑 accepted-warnings。',
-  ],
-  notAccepted: ['Could not hide it', '未能隐藏'],
+  accepted: ['Hidden for everyone', '已对所有人隐藏'],
+  notAccepted: ['Could not change the accepted warnings', '未能修改已接受的警告'],
   oneNode: [
     (node: string) =>
       `${node} is the only node, so all data has only one copy. Three nodes tolerate a failure.`,

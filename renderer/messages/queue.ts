@@ -196,7 +196,8 @@ export const t = texts({
   prices: ['Edit prices', '编辑价格'],
   chooseSubject: ['Choose…', '请选择…'],
   noLimit: ['No limit', '不限'],
-  noSizeLimit: ['No limit, or such as 512Gi', '不限，或如 512Gi'],
+  usualLimit: ['Default', '默认'],
+  sizeExample: [', or such as 512Gi', '，或如 512Gi'],
 })
 
 /** Column titles for the grouping keys of the usage report. */

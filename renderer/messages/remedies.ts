@@ -6,6 +6,10 @@ export const t = texts({
   useDate: [(date: string) => `Use the packages of ${date}…`, (date) => `使用 ${date} 的软件包…`],
   requestGpu: ['Request a GPU…', '申请 GPU…'],
   doubleMemory: ['Double the memory…', '内存加倍…'],
+  enterToken: [
+    'and enter your token under “More options”. Also check the spelling',
+    '并在“更多选项”中填写您的令牌，同时检查拼写',
+  ],
 })
 
 /** The field that does what each option of the CLI does. */
@@ -17,6 +21,8 @@ export const fieldNames = texts({
   cpu: ['CPU', 'CPU'],
   memory: ['Memory', '内存'],
   gpu: ['GPUs', 'GPU'],
+  'gpu-memory': ['GPU memory', '显存'],
+  'as-of': ['Package date', '软件包日期'],
   runtime: ['Runtime', '运行时'],
   task: ['Task', '任务类型'],
   team: ['Team', '团队'],

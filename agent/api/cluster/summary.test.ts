@@ -51,6 +51,10 @@ test('finds the fullest disk, and warns from 90% as df counts it', async () => {
   const { name } = world.log.state.nodes.get('node-2')!
   expect((await summary()).fullest_disk).toMatchObject({ node: name, has_store: true })
   expect(await risks()).toEqual([`The disk of /data on ${name} is 92% full (8 GiB free).`])
+  await services.config.set(admin, 'accepted-warnings', `disk:${name}`)
+  expect(await risks()).toEqual([])
+  report('node-2', 98)
+  expect(await risks()).toHaveLength(1)
 })
 
 test('has the date of the release from the changelog', async () => {

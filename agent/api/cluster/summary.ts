@@ -9,6 +9,8 @@ import type { State } from '../../state/state.ts'
 import { livenessOf } from '../views.ts'
 
 const nearlyFullPercent = 90
+/** An admin cannot accept a disk that is this full. */
+const criticalPercent = 98
 const oldBackupDays = 30
 
 /** Returns the figures of the admin's overview and of `submarine cluster status`. `now` is in ms since 1970. */
@@ -28,7 +30,7 @@ export function summaryOf(cluster: Cluster, version: string, now: number): Clust
     ...disks
       .filter((disk) => percentUsed(disk) >= nearlyFullPercent)
       .map((disk) => ({
-        code: `disk:${disk.node}`,
+        code: percentUsed(disk) < criticalPercent ? `disk:${disk.node}` : 'disk-full',
         text: message('risk.disk', {
           name: disk.node,
           path: disk.path,
@@ -60,6 +62,6 @@ function backupRisk({ workloads, resources }: State, last: string | null, now: n
     workloads.some(({ kind, started_at }) => kind !== 'check' && !!started_at) ||
     resources.some(({ kind }) => ['project', 'model', 'dataset', 'volume', 'notebook'].includes(kind))
   return hasResults && (days ?? Infinity) > oldBackupDays
-    ? [{ code: 'backup', text: message('risk.backup', { days }) }]
+    ? [{ code: last ? 'old-backup' : 'backup', text: message('risk.backup', { days }) }]
     : []
 }

@@ -24,8 +24,8 @@ afterEach(async () => {
   await world.close()
 })
 
-const explain = (id: string, actor = ana) => services.explanations.get(actor, id, query)
-const summary = async (id: string, actor = ana) => (await explain(id, actor)).summary?.message
+const explain = (id: string, actor: Actor = ana) => services.explanations.get(actor, id, query)
+const summary = async (id: string, actor: Actor = ana) => (await explain(id, actor)).summary?.message
 const nameOf = (node: string) => world.log.state.nodes.get(node)?.name
 
 test('names the scarce GPU, its holder and the place in the queue, but no node without GPUs', async () => {
@@ -37,6 +37,16 @@ test('names the scarce GPU, its holder and the place in the queue, but no node w
   const { reason, summary: full } = await explain('B')
   expect(shortReason(reason!)).toBe(`Waiting for a GPU on ${node}.`)
   expect(render(full!.text!, 'zh')).toMatch(/^正在等待.*您的作业 A.*下一个就轮到您。$/)
+})
+
+test('says who keeps the tasks of a gang from starting together', async () => {
+  world.report('node-3', { gpuIds: ['GPU-b'] })
+  world.submit('A', { owner: 'ana', gpu: 1 })
+  world.run('A', 'node-2')
+  world.submit('gang', { owner: 'ana', gpu: 1, replicas: 2 })
+  expect(await summary('gang')).toMatch(
+    /^2 tasks must start together. Waiting for the GPU on .* your job A is using. You are next.$/,
+  )
 })
 
 test("names another user's job only for those who can read it", async () => {
@@ -64,7 +74,7 @@ test('says who holds the team volume that ties a job to a busy node', async () =
         resources: { gpu: 1 },
         volumes: ['ana/shared:/data:ro'],
       },
-      {},
+      { dryRun: false },
     )
   world.run((await submit('reader', member('bo'))).id, 'node-2')
   const text = await summary((await submit('mine', member('ana'))).id)

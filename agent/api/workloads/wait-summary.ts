@@ -7,7 +7,7 @@ import type { State, WorkloadRow } from '../../state/state.ts'
 import { volumesOf } from '../../state/volumes/queries.ts'
 import { mayRead } from '../access/authorize.ts'
 
-const shortages = ['pending.no_room', 'volume.pending', 'volume.team.pending']
+const shortages = ['pending.no_room', 'pending.gang', 'volume.pending', 'volume.team.pending']
 const nouns: Partial<Record<WorkloadRow['kind'], string>> = {
   session: 'session',
   replica: 'endpoint',
@@ -24,7 +24,7 @@ export function waitSummary(actor: Actor, state: State, why: Explanation): Reaso
   const cause = causeOf(reason.text)
   const shortage = shortages.includes(cause.key) ? shortageText(actor, state, why, cause) : undefined
   // Under a quota or on nodes that are down, the place in the queue promises nothing.
-  const isInLine = shortage ?? ['behind', 'reserved'].includes(reason.code)
+  const isInLine = shortage ?? (cause.key === 'pending.gang' || ['behind', 'reserved'].includes(reason.code))
   const all = [
     ...(shortage ?? [cause]),
     ...(isInLine ? [message('wait.place', { ahead: position - 1 })] : []),
@@ -33,10 +33,11 @@ export function waitSummary(actor: Actor, state: State, why: Explanation): Reaso
 }
 
 function shortageText(actor: Actor, state: State, why: Explanation, cause: Message): Message[] | undefined {
-  const found = scarcityOf(
-    why.nodes.map((node) => ({ ...node, causes: node.reasons.flatMap(({ text }) => text ?? []) })),
-    ({ node }) => state.nodes.get(node)?.allocatable?.gpu === 1,
-  )
+  const all = why.nodes.map((node) => ({ ...node, causes: node.reasons.flatMap(({ text }) => text ?? []) }))
+  // An empty node can hold too few tasks of a gang, but nobody is using it.
+  const occupied = all.filter(({ node }) => occupantsOf(state, node).length)
+  const isOnlyGpu = ({ node }: { node: string }) => state.nodes.get(node)?.allocatable?.gpu === 1
+  const found = scarcityOf(occupied, isOnlyGpu) ?? scarcityOf(all, isOnlyGpu)
   if (!found) return undefined
   const { kind, resource, nodes } = found
   const tasks = nodes.flatMap(({ node }) => occupantsOf(state, node)).filter((task) => task.resources[kind])
@@ -49,8 +50,9 @@ function shortageText(actor: Actor, state: State, why: Explanation, cause: Messa
   const holders = holderTexts(actor, rows)
   const names = nodes.map(({ name }) => name)
   return [
+    ...(cause.key === 'pending.gang' ? [message('wait.gang', { tasks: Number(cause.args?.['tasks']) })] : []),
     message('wait.for', { resource, nodes: names, holders, several: rows.length > 1 }),
-    ...(cause.key === 'pending.no_room' ? [] : [volumeText(actor, state, why, cause, nodes[0]!.node)]),
+    ...(cause.key.startsWith('pending.') ? [] : [volumeText(actor, state, why, cause, nodes[0]!.node)]),
   ]
 }
 

@@ -34,6 +34,12 @@ export class IdleWatch {
     for (const key of this.#since.keys()) if (!keys.has(key)) this.#since.delete(key)
     const busy = running.filter((task) => this.#measure(task, liveness.get(task.node ?? ''), now) === false)
     return [
+      // An admin may have removed the limit of a session that was reported as idle.
+      ...held.flatMap((task) =>
+        task.idle_since && task.state === 'Running' && !task.saving && !isWatched(task)
+          ? [idleEntry(task, 0)]
+          : [],
+      ),
       ...busy.flatMap((task) => (task.idle_since ? [idleEntry(task, 0)] : [])),
       ...running.flatMap((task) =>
         this.#isDue(state, task, now) ? [idleEntry(task, this.#seconds(task, now))] : [],

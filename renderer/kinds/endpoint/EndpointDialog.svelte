@@ -23,6 +23,7 @@
     type HubProgress,
     hubSourceOf,
     parseHubMount,
+    parseHubSource,
   } from '../../../contract/serving/hub.ts'
   import { proposedName } from '../../pages/experiments/proposals.ts'
   import MoreOptions from '../../ui/MoreOptions.svelte'
@@ -37,7 +38,7 @@
 
   /** `endpoint` is the one to edit. Otherwise a new one is created, by default for `model`. */
   const { endpoint, model, close }: { endpoint?: Endpoint; model?: string; close: () => void } = $props()
-  const { api, notices, router } = getConsole()
+  const { api, login, notices, router } = getConsole()
   const before = untrack((): Partial<Endpoint> => endpoint ?? { model })
   let form = $state(formOf(before))
   let team = $state('')
@@ -64,6 +65,15 @@
   )
   const proposed = $derived(proposedName(hub?.name ?? form.model.replace(/^.*\/|@.*$/g, '')).toLowerCase())
   const name = $derived(form.name.trim() || proposed)
+  /** An import must not become the newest version of another model that happens to have the same name. */
+  const importName = $derived.by(() => {
+    const { repository } = parseHubSource(hub?.source ?? '')
+    const same = registered.value?.find((one) => one.name === hub?.name && login.owns(one))
+    const source = same?.latest?.source
+    return same && !(source?.kind === 'hub' && source.repository === repository)
+      ? proposedName(`hf-${repository}`)
+      : (hub?.name ?? '')
+  })
   let progress = $state.raw<HubProgress>()
   const closed = new AbortController()
   onDestroy(() => closed.abort())
@@ -103,9 +113,9 @@
     return { source, token: form.token.trim() || undefined, endpoint: deployment && { ...deployment, name } }
   }
 
-  async function importModel({ name: model, source }: NonNullable<typeof hub>): Promise<string> {
+  async function importModel({ source }: NonNullable<typeof hub>): Promise<string> {
     const options = { signal: closed.signal, onProgress: (now: HubProgress) => (progress = now) }
-    const added = await importFromHub(api, model, hubRequest(source), options).finally(
+    const added = await importFromHub(api, importName, hubRequest(source), options).finally(
       () => (progress = undefined),
     )
     return `${added.model}@${added.version}`
@@ -150,7 +160,7 @@
       />{/if}
   </div>
   {#if progress}<ImportProgress {progress} />{:else if hub}<ModelFit
-      model={hub.name}
+      model={importName}
       request={hubRequest(hub.source)}
     />{/if}
   <MoreOptions>

@@ -24,8 +24,11 @@
   import GpuModelField from '../GpuModelField.svelte'
   import ImageField from '../ImageField.svelte'
   import { openSession } from './open.ts'
-  import { blankSession, sessionBody, type SessionForm } from './session-form.ts'
+  import { blankSession, carriedSettings, sessionBody, type SessionForm } from './session-form.ts'
   import { inFormWords } from '../../ui/without-commands.ts'
+  import Button from '../../ui/Button.svelte'
+  import { settings } from '../../../contract/cluster/config.ts'
+  import { Reading } from '../../ui/read.svelte.ts'
 
   /** `initial` has the values of an earlier start. */
   const { name, initial, close }: { name: string; initial?: SessionForm; close: () => void } = $props()
@@ -35,12 +38,24 @@
   const sizes = Object.entries(sessionSizes).map(
     ([size, { cpu, memory }]) => [size, `${size}: ${t.sizeOf(cpu, bytes(memory), 0)}`] as const,
   )
-  const idleTimes = [
-    ...new Set([1800, 4 * 3600, 12 * 3600, 86_400, Number(untrack(() => form.idle))]),
-  ].filter(Boolean)
-  const secrets = $derived(
-    form.carried.secrets?.map((one) => (typeof one === 'string' ? one : one['name'])).join(', '),
+  const config = new Reading(() => shell.api.call('config.get', {}))
+  void config.refresh()
+  const idleLimit = $derived(
+    settings['session-idle-limit'].schema.safeParse(
+      config.value?.items.find(({ name }) => name === 'session-idle-limit')?.value,
+    ).data ?? Infinity,
   )
+  const idleTimes = $derived(
+    [
+      ...new Set([
+        ...[1800, 4 * 3600, 12 * 3600, 86_400].filter((time) => time <= idleLimit),
+        Number(initial?.idle),
+      ]),
+    ].filter(Boolean),
+  )
+  const carried = $derived(carriedSettings(form).join(', '))
+  const dropCarried = () =>
+    Object.assign(form, { carried: { code: form.carried.code }, gpuMemory: '', beside: {} })
 
   const basics = {
     editor: {
@@ -58,7 +73,7 @@
     cpu: form.size === 'custom' && { label: words.cpu, at: '/resources/cpu', example: '2' },
     memory: form.size === 'custom' && { label: words.memory, at: '/resources/memory', example: '8Gi' },
   })
-  const more = {
+  const more = $derived({
     idle: {
       label: t.idleTimeout,
       at: '/idle_seconds',
@@ -69,12 +84,15 @@
     },
     shared: { label: t.access, options: Object.entries({ '': t.private, yes: t.shared }) },
     reuse: { label: t.emptyFields, options: Object.entries({ yes: t.reuse, '': t.noReuse }), isSet: false },
-  }
+  })
 
   async function save(): Promise<undefined> {
     const body = sessionBody(form)
     const code = await codeField?.resolve(body.storages, (folder) => sessionRecords(folder, body.shared))
-    const { id } = await shell.api.call('sessions.create', { body: { ...body, code } })
+    const { id, reused = {} } = await shell.api.call('sessions.create', {
+      body: { ...body, code: code ?? body.code },
+    })
+    if (Object.keys(reused).length) shell.notices.good(t.carried(Object.keys(reused).join(', ')))
     shell.router.go(href('notebooks'))
     // The new tab reloads by itself until the editor is ready.
     void openSession(shell, id)
@@ -88,7 +106,7 @@
     <ImageField disabled={!!form.environment} bind:value={form.image} />
     <EnvironmentField bind:value={form.environment} />
   </div>
-  {#if secrets}<p>{t.sameSecrets(secrets)}</p>{/if}
+  {#if carried}<p>{t.carried(carried)} <Button small onclick={dropCarried}>{words.remove}</Button></p>{/if}
   <MoreOptions>
     <DialogCodeField label={t.code} bind:this={codeField} />
     <GpuModelField bind:value={form.gpuModel} />

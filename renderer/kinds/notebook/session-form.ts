@@ -8,7 +8,7 @@ import { emptyForm, fromSpec } from '../../pages/experiments/form.ts'
 import { kernelOf } from '../environment/kernel-form.ts'
 
 /** Fields of the last start that the form does not show. */
-type Carried = Partial<Pick<SessionInput, 'env' | 'secrets' | 'queue' | 'priority' | 'constraints'>>
+type Carried = Partial<Pick<SessionInput, 'env' | 'secrets' | 'queue' | 'priority' | 'constraints' | 'code'>>
 
 export const blankSession = (name: string) => ({
   ...emptyForm(),
@@ -21,6 +21,8 @@ export const blankSession = (name: string) => ({
   /** Whether empty fields get the values of a workspace's last start. */
   reuse: 'yes',
   carried: {} as Carried,
+  /** The cluster if none is chosen. */
+  usualCluster: undefined as string | undefined,
 })
 export type SessionForm = ReturnType<typeof blankSession>
 
@@ -49,8 +51,25 @@ export function sessionAgain(session: Session, spec: Experiment['spec']): Sessio
     shared: session.shared ? 'yes' : '',
     idle: idle === 3600 ? '' : String(idle ?? ''),
     reuse: '',
-    carried: { env, secrets, queue, priority, constraints },
+    // A workspace remembers its code, but a compute cluster has none.
+    carried: { env, secrets, queue, priority, constraints, code: spec.cluster ? spec.code : undefined },
+    usualCluster: spec.cluster ? undefined : 'local',
   }
+}
+
+/** Lists the settings of the last start that have no field. */
+export function carriedSettings({
+  carried: { env = {}, secrets = [], queue, priority, constraints = [] },
+  gpuMemory,
+  beside,
+}: SessionForm): string[] {
+  const named = { queue, priority, 'gpu.memory': gpuMemory, ...beside.gpu, ...beside.resources }
+  return [
+    ...Object.keys(env).map((name) => `$${name}`),
+    ...secrets.map((one) => (typeof one === 'string' ? one : String(one['name']))),
+    ...constraints,
+    ...Object.entries(named).flatMap(([key, value]) => (value ? `${key}=${value}` : [])),
+  ]
 }
 
 const lines = (text: string) => text.match(/\S(.*\S)?/g) ?? []
@@ -62,7 +81,11 @@ export function sessionBody(form: SessionForm) {
     ([key, value]) => [`gpu.${key}`, value] as const,
   )
   const resources = [
-    ...Object.entries({ ...(size === 'custom' && { cpu, memory }), gpu: gpus.trim(), ...beside.resources }),
+    ...Object.entries({
+      ...(size === 'custom' && { cpu, memory }),
+      gpu: gpus.trim() || '0',
+      ...beside.resources,
+    }),
     ...(Number(gpus) ? kind : []),
   ]
   const image = form.image.trim()
@@ -75,7 +98,7 @@ export function sessionBody(form: SessionForm) {
     ...(!form.reuse && { reuse: false }),
     idle_seconds: Number(form.idle) || undefined,
     environment: form.environment || (image ? { image } : undefined),
-    cluster: form.cluster || undefined,
+    cluster: form.cluster || form.usualCluster,
     team: form.team || undefined,
     shared: !!form.shared,
     call_endpoints: !!form.calls,

@@ -13,6 +13,9 @@
     notificationEvents,
   } from '../../../contract/kinds/notification.ts'
   import CodeBlock from '../../ui/CodeBlock.svelte'
+  import Button from '../../ui/Button.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
+  import SettingsDialog from './SettingsDialog.svelte'
 
   /** `notification` is the one to update, or undefined to create one. */
   const { notification, close }: { notification: Notification | undefined; close: () => void } = $props()
@@ -37,7 +40,22 @@
     url: form.type === 'webhook' && { label: t.url, hint: before ? t.unchanged : t.urlHint },
   })
 
+  const settings = new Reading(() => api.call('notificationSettings.get', {}))
+  if (login.may('notificationSettings.set')) void settings.refresh()
+  let setsServer = $state(false)
+  let allows = $state(true)
+  const host = $derived(URL.parse(url)?.host ?? '')
+  const covers = (allowed: string) =>
+    allowed === host || (allowed.startsWith('*.') && host.endsWith(allowed.slice(1)))
+  const isNewHost = $derived(!!host && !!settings.value && !settings.value.webhook_hosts.some(covers))
+
   async function save(): Promise<undefined> {
+    if (isNewHost && allows) {
+      const now = await api.call('notificationSettings.get', {})
+      await api.call('notificationSettings.set', {
+        body: { ...now, webhook_hosts: [...new Set([...now.webhook_hosts, host])] },
+      })
+    }
     const { id } = await api.call('notifications.put', {
       params: { notification: form.name.trim() },
       body: { type: form.type, events, ...(url && { url, signing_key }) },
@@ -55,6 +73,10 @@
 >
   <TextFields bind:form {fields} />
   {#if form.type === 'email'}<p>{t.emailHint}</p>{/if}
+  {#if form.type === 'email' && settings.value && !settings.value.smtp}<div>
+      <Button onclick={() => (setsServer = true)}>{t.settings}</Button>
+    </div>{/if}
+  {#if isNewHost}<label><input type="checkbox" bind:checked={allows} />{t.allowHost(host)}</label>{/if}
   {#if url}<p>{t.keyHint}</p>
     <CodeBlock code={signing_key} />{/if}
   <fieldset>
@@ -64,6 +86,10 @@
     {/each}
   </fieldset>
 </FormDialog>
+{#if setsServer && settings.value}<SettingsDialog
+    settings={settings.value}
+    close={() => ((setsServer = false), void settings.refresh())}
+  />{/if}
 
 <style>
   fieldset {

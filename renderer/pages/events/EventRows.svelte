@@ -13,6 +13,9 @@
   }
   const { events, brief = false }: Props = $props()
   const { cluster } = getConsole()
+
+  /** The experiment's own page has the advice, as a button where it can. */
+  const withoutHint = (event: Event) => localized(event).replace(/ Hint: .*|提示：.*/s, '')
 </script>
 
 <ol class={{ brief }}>
@@ -26,7 +29,7 @@
           {#if said}{said.before}<a href={said.at}>{said.name}</a>{withLocalTimes(
               said.after,
               clock.now,
-            )}{:else}{withLocalTimes(localized(event), clock.now)}{/if}
+            )}{:else}{withLocalTimes(brief ? withoutHint(event) : localized(event), clock.now)}{/if}
         </p>
         {#if event.reason && !event.message.includes(event.reason.message)}<p class="reason">
             {sentence(event.reason)}

@@ -5,14 +5,10 @@
 
   /** Lets a copy of the experiment `id` start with that experiment's files. */
   const { form, id }: { form: NewExperiment; id: string } = $props()
-  const { cluster, login } = getConsole()
+  const { cluster } = getConsole()
   const earlier = $derived(cluster.experiment(id))
 
-  function choose(continues: boolean) {
-    // The cluster decides which settings of another user's job are safe to take over.
-    if (continues && !(earlier && login.owns(earlier))) void form.fillContinuation(id)
-    else form.values.resume = continues ? id : ''
-  }
+  const choose = (continues: boolean) => (form.values.resume = continues ? id : '')
 </script>
 
 <label

@@ -21,7 +21,6 @@
   import { needsYaml } from './form.ts'
   import FormMore from './FormMore.svelte'
   import FormPreview from './FormPreview.svelte'
-  import { applyRemedy } from './remedies.ts'
 
   const { api, cluster, router, notices, login, uploads } = getConsole()
   const from = router.query('from')
@@ -45,16 +44,20 @@
   onMount(async () => {
     if (login.version?.demo) void form.findDemo()
     void form.findHelp()
-    if (form.resume()) return
+    // The form cannot show an invalid part of a draft.
+    if (form.resume()) {
+      showsYaml = form.written.faults.length > 0
+      return
+    }
     const begun = templateOf(template)
-    if (from) await form.fillFrom(from)
+    if (from) await form.fillFrom(from, login.user, Number.parseInt(router.query('fix')))
     else if (resume) await form.fillContinuation(resume)
     else if (node) form.fillNode(node, mig)
     else if (begun) form.beginWith(begun)
     else if (type === 'spark' || type === 'sql') form.values.type = type
     else if (router.query('input')) form.values.inputs = `${router.query('input')}:/input`
-    if (!earlier) return
-    applyRemedy(form.values, (name) => router.query(name))
+    if (form.author) showsYaml = true
+    if (!earlier || form.author) return
     await tick()
     element?.querySelector('textarea')?.focus()
   })
@@ -111,6 +114,7 @@
 
 <form bind:this={element} onsubmit={submit} oninput={() => form.touched()} novalidate>
   <div class="column">
+    {#if form.author}<p class="unreadable" role="note">{t.otherAuthor(form.author)}</p>{/if}
     {#if !form.isReadable}<p class="unreadable" role="status">{t.unreadable}</p>{/if}
     <fieldset disabled={!form.isReadable}>
       <Card

@@ -25,6 +25,7 @@
   const id = $derived(experiment.id)
   const reading = new Reading(() => api.call('experiments.explanation', { params: { experiment: id } }))
   const why = $derived(reading.value)
+  const help = $derived(paired(why?.help, why?.help_texts).map(sentence))
   const start = $derived(why?.expected_start)
   const columns = $derived<Column<OnNode>[]>([
     { key: 'node', title: words.node, cell: node },
@@ -67,6 +68,7 @@
       {#if start}<li>
           {(start.confidence === 'low' ? t.guessed : t.expected)(localTime(start.at, clock.now))}
         </li>{/if}
+      {#each help.filter((text) => !text.includes('`')) as text, at (at)}<li class="help">{text}</li>{/each}
       {#each why.prefetch ?? [] as progress, at (at)}<li>{sentence(progress)}</li>{/each}
     </ul>
     {#if why.position}
@@ -83,8 +85,8 @@
                 .join(', '),
             )}
           </li>
-          {#each paired(why.help, why.help_texts) as text, at (at)}<li class="help">
-              <CodeText text={sentence(text)} />
+          {#each help.filter((text) => text.includes('`')) as text, at (at)}<li class="help">
+              <CodeText {text} />
             </li>{/each}
         </ul>
         {#if why.nodes.length}<Table

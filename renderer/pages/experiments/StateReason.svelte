@@ -27,9 +27,9 @@
       {#if why.build}<a href={href('experiment', { id: experiment.id }, { tab: 'log', build: why.build })}
           >{t.viewBuildLog}</a
         >{/if}
-      {#if mayRunAgain}{#each why.remedies ?? [] as { title, query } (title)}<Button
+      {#if mayRunAgain}{#each why.remedies ?? [] as { title }, at (at)}<Button
             small
-            href={href('newExperiment', undefined, { from: experiment.id, ...query })}>{title}</Button
+            href={href('newExperiment', undefined, { from: experiment.id, fix: String(at) })}>{title}</Button
           >{/each}{/if}
     </span>
   </p>

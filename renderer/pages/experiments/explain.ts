@@ -9,7 +9,7 @@ import { hasHint } from '../../../contract/messages/log-quote.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import { shortReason } from '../../../contract/messages/waiting.ts'
 import { language } from '../../messages/language.ts'
-import { type Remedy, withRemedies } from './remedies.ts'
+import { changesResources, type Remedy, withRemedies } from './remedies.ts'
 
 /** Describes an exit code, with a troubleshooting hint. */
 export function explainExit(code: number): string {
@@ -58,10 +58,13 @@ export function explain(experiment: Experiment): Explanation | undefined {
       ? `${taskName(failed)}: `
       : ''
   // A newer agent may send a key that this console cannot put into words.
-  const { text, remedies } =
+  const { text, remedies: all } =
     cause.text && render(cause.text) === cause.message
       ? withRemedies(cause.text)
       : { text: cause, remedies: [] }
+  const remedies = all.filter(
+    (one) => !changesResources(one) || Object.keys(experiment.spec.roles).join() === 'worker',
+  )
   return {
     text: which + (shortReason(cause, language) ?? sentence(text)),
     code: cause.code,

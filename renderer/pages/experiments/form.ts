@@ -310,8 +310,8 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
 }
 
 /** Returns whether a spec has parts that only its YAML shows. */
-export const needsYaml = (input: object, { roles, beside, otherKernel }: FormValues): boolean =>
-  !!roles ||
+export const needsYaml = (input: object, { roles, beside, otherKernel, code }: FormValues): boolean =>
+  !!(roles ?? code?.secret) ||
   Object.keys({ ...beside, ...otherKernel }).length > 0 ||
   Object.keys(input).some((part) => !Object.hasOwn(shownIn, part))
 

@@ -18,6 +18,9 @@ import { type PlacedErrors, placeErrors } from './form-errors.ts'
 import { errorsOf, patched, readSpec, withoutPin } from './spec-text.ts'
 import { uploadCode } from './upload-code.ts'
 import { proposedCommand, proposedName } from './proposals.ts'
+import { explain } from './explain.ts'
+import { applyRemedy } from './remedies.ts'
+import { withoutAccess } from './without-access.ts'
 
 /** A placeholder for the digest of a directory that is uploaded at submission. */
 const notYetUploaded = '0'.repeat(64)
@@ -57,6 +60,8 @@ export class NewExperiment {
   /** The previous content, for undo. */
   #replaced = $state.raw<{ readonly text: string; readonly folder: PickedFolder | undefined }>()
   #isDraft = $state(false)
+  /** Set if the form is a copy of another user's experiment. */
+  author = $state<string>()
   #proposed = { name: '', command: '' }
 
   constructor(api: Api, uploads: Uploads, drafts: Drafts) {
@@ -238,16 +243,18 @@ export class NewExperiment {
     this.#drafts.keep(text)
   }
 
-  async fillFrom(experiment: string): Promise<void> {
+  /** Prefills a copy of an experiment for `user`. `fix` is the index of one of its remedies. */
+  async fillFrom(experiment: string, user: string | undefined, fix?: number): Promise<void> {
     try {
       const value = await this.#api.call('experiments.get', { params: { experiment } })
       // Only the CLI can attach to an interactive experiment.
       const { interactive: _, ...spec } = value.spec
-      this.beginWith(
-        value.tasks.length
-          ? rerunInput(spec, value.tasks)
-          : await this.#api.call('experiments.document', { params: { experiment } }),
-      )
+      const input = value.tasks.length
+        ? rerunInput(spec, value.tasks)
+        : await this.#api.call('experiments.document', { params: { experiment } })
+      this.author = [value.owner, value.handed_over_from].find((name) => name && name !== user)
+      this.beginWith(this.author ? withoutAccess(input) : input)
+      applyRemedy(this.values, explain(value)?.remedies?.[fix ?? -1])
     } catch (error) {
       this.#problem = problemFrom(error)
     }

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { message } from '../../../contract/messages/cluster.ts'
-import { emptyForm } from './form.ts'
-import { applyRemedy, withRemedies } from './remedies.ts'
+import { withRemedies } from './remedies.ts'
 
 const failure = (line: string, hint?: ReturnType<typeof message>) =>
   message('server.last_line', { cause: 'Exited with code 1', line, hint })
@@ -12,7 +11,7 @@ test('turns the advice for a missing package into a button, and leaves the quote
     withRemedies(message('end.retry_hint', { cause: reason, command: 'submarine experiment retry x' })),
   ).toEqual({
     text: 'Exited with code 1. From its log: unrecognized: --lr',
-    remedies: [{ title: 'Add PyYAML…', query: { packages: 'PyYAML' } }],
+    remedies: [{ title: 'Add PyYAML…', change: { packages: 'PyYAML' } }],
   })
 })
 
@@ -22,8 +21,5 @@ test('makes no button from the text of a log, or from a name that is a URL or an
   ).toEqual([])
   for (const name of ['git+https://example.com/x', '--index-url', 'x\n-e .']) {
     expect(withRemedies(failure('', message('hint.package', { name }))).remedies).toEqual([])
-    const values = emptyForm()
-    applyRemedy(values, () => name)
-    expect(values).toEqual(emptyForm())
   }
 })

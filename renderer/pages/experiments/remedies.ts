@@ -2,19 +2,17 @@
 import type { Message, MessageArg } from '../../../contract/messages/catalog.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import { bytesText } from '../../../contract/workload/spec-to-input.ts'
-import type { Query } from '../../app/routes.ts'
 import { language } from '../../messages/language.ts'
 import { t } from '../../messages/remedies.ts'
-import { withoutCommands } from '../../ui/without-commands.ts'
+import { withFieldNames, withoutCommands } from '../../ui/without-commands.ts'
 import type { FormValues } from './form.ts'
 
 export interface Remedy {
   readonly title: string
-  /** The parameters for `applyRemedy`. */
-  readonly query: Query
+  readonly change: Change
 }
 
-/** The values come from a log or an address, so they may only be names and numbers, and never a URL or an option. */
+/** The values come from a log, so they may only be names and numbers, and never a URL or an option. */
 const fields = {
   packages: /^[A-Za-z0-9][\w.-]{0,99}( [A-Za-z0-9][\w.-]{0,99}){0,29}$/,
   apt: /^[a-z0-9][a-z0-9.+-]{0,99}$/,
@@ -54,27 +52,28 @@ export function withRemedies(reason: Message): { text: string; remedies: Remedy[
       ([name, arg]) => [name, isMessage(arg) ? rewrite(arg) : arg] as const,
     )
     const rewritten = { key, args: Object.fromEntries(parts) }
-    const [title, query] = remedyOf(message) ?? []
+    if (['hint.gpu_memory', 'hint.shared_memory'].includes(key))
+      return withFieldNames(render(message, language))
+    const [title, change] = remedyOf(message) ?? []
     if (
       !title ||
-      !query ||
-      !Object.entries(query).every(([name, value]) => fields[name as keyof Change].test(value))
+      !change ||
+      !Object.entries(change).every(([name, value]) => fields[name as keyof Change].test(value))
     )
       return rewritten
-    remedies.push({ title, query })
+    remedies.push({ title, change })
     return withoutCommands(render(rewritten, language))
   }
   const result = rewrite(reason)
   return { text: isMessage(result) ? render(result, language) : (result as string), remedies }
 }
 
-/** Applies the parameters of a remedy's link to the form. Invalid ones are ignored. */
-export function applyRemedy(values: FormValues, parameter: (name: string) => string): void {
-  for (const name of Object.keys(fields) as (keyof Change)[]) {
-    const value = parameter(name)
-    if (!fields[name].test(value)) continue
-    if (name === 'packages')
-      values.packages = [values.packages, ...value.split(' ')].filter(Boolean).join('\n')
-    else values[name] = name === 'apt' && values.apt ? `${values.apt}, ${value}` : value
-  }
+/** The form has no fields for the resources of several roles. */
+export const changesResources = ({ change }: Remedy): boolean => !!(change.memory ?? change.gpus)
+
+export function applyRemedy(values: FormValues, remedy: Remedy | undefined): void {
+  const { packages, apt, ...replaced } = remedy?.change ?? {}
+  Object.assign(values, replaced)
+  if (packages) values.packages = [values.packages, ...packages.split(' ')].filter(Boolean).join('\n')
+  if (apt) values.apt = [values.apt, apt].filter(Boolean).join(', ')
 }

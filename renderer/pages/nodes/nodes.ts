@@ -50,12 +50,14 @@ export function memoryLevel(node: Node): Level {
 
 export function diskLevel(node: Node): Level {
   const usage = live(node)
-  const used = usage ? usage.disk_total - usage.disk_free : null
+  // As in df, reserved blocks do not count. An agent of 0.4 does not report them.
+  const used = usage ? (usage.disks?.[0]?.used ?? usage.disk_total - usage.disk_free) : null
+  const total = usage && (used ?? 0) + usage.disk_free
   return {
-    value: share(used, usage?.disk_total),
+    value: share(used, total ?? undefined),
     text: usage ? t.free(bytes(usage.disk_free)) : noFigure(node),
     reserved: null,
-    title: t.diskInUse(bytes(used), bytes(usage?.disk_total)) + (usage?.disk_low ? t.diskNearlyFull : ''),
+    title: t.diskInUse(bytes(used), bytes(total)) + (usage?.disk_low ? t.diskNearlyFull : ''),
     scarce: true,
   }
 }

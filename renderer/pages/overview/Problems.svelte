@@ -43,8 +43,7 @@
               {#if risk}<button
                   type="button"
                   aria-label="{t.accept}: {text}"
-                  onclick={() => void accept(shell, risk).then(() => cluster.refreshInfo())}
-                  >{t.accept}</button
+                  onclick={() => void accept(shell, risk)}>{t.accept}</button
                 >{/if}
             </span></span
           >

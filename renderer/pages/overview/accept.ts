@@ -1,13 +1,16 @@
 import type { Console } from '../../app/context.ts'
 import { t } from '../../messages/overview.ts'
 
-/** Adds a name to the setting accepted-warnings. Resolves to whether that worked. */
-export function accept({ api, notices }: Console, name: string): Promise<boolean> {
-  const add = async () => {
-    const value = [...(await acceptedWarnings(api)), name].join()
+/** Adds a name to the setting accepted-warnings. */
+export async function accept({ api, cluster, notices }: Console, name: string): Promise<void> {
+  const change = async (edit: (names: string[]) => string[]) => {
+    const value = edit(await acceptedWarnings(api)).join() || null
     await api.call('config.set', { params: { setting: 'accepted-warnings' }, body: { value } })
+    cluster.refreshInfo()
   }
-  return notices.outcome(add, t.accepted, t.notAccepted)
+  const failed = (error: unknown) => notices.bad(t.notAccepted, error)
+  const undo = () => change((names) => names.filter((one) => one !== name)).catch(failed)
+  await change((names) => [...names, name]).then(() => notices.good(t.accepted, undo), failed)
 }
 
 export async function acceptedWarnings(api: Console['api']): Promise<string[]> {

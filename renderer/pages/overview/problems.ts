@@ -63,7 +63,7 @@ export function clusterProblems(
     else add(demo && key === 'warning.no_isolation' ? 'info' : 'warn', text, text, t.nodes, href('nodes'))
   }
   for (const risk of info?.summary?.risks ?? []) {
-    const isBackup = risk.code === 'backup'
+    const isBackup = !risk.code.startsWith('disk')
     const text = localized(risk)
     const at = isBackup ? href('backups', undefined, { do: 'new' }) : href('disks')
     // A member cannot set up a backup, and is only told.
@@ -74,7 +74,7 @@ export function clusterProblems(
         text,
         verb: isBackup ? t.setUpBackup : t.open,
         at,
-        risk: risk.code,
+        ...(risk.code !== 'disk-full' && { risk: risk.code }),
       })
     else add('info', text, text, isBackup ? '' : t.open, at)
   }

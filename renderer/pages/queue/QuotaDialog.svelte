@@ -59,8 +59,10 @@
     !subject ||
       [...kinds.filter((kind) => !isSize(kind)).map((kind) => limits[kind]), guaranteed, weight].some(wrong),
   )
-  const bound = (kind: Kind) => parseLimit(limits[kind])
-  const sized = (kind: Kind) => limits[kind].trim() || null
+  // A new quota starts with the default quota's limits, and null would remove them.
+  const empty = before ? null : undefined
+  const bound = (kind: Kind) => parseLimit(limits[kind]) ?? empty
+  const sized = (kind: Kind) => limits[kind].trim() || empty
 
   async function save(): Promise<string | undefined> {
     await api.call('quotas.put', {
@@ -121,7 +123,7 @@
     at="/limits/{kind}"
     hint={kind === 'storage' ? t.storageHint : undefined}
     error={isSize(kind) ? undefined : wrong(limits[kind])}
-    example={isSize(kind) ? t.noSizeLimit : t.noLimit}
+    example={(quota ? t.noLimit : t.usualLimit) + (isSize(kind) ? t.sizeExample : '')}
     bind:value={limits[kind]}
   />
 {/snippet}

@@ -12,7 +12,7 @@
   import Time from '../../ui/Time.svelte'
   import BackupDialog from './BackupDialog.svelte'
 
-  const { api } = getConsole()
+  const { api, cluster } = getConsole()
   let taking = $state(false)
 
   /** A page of the audit log may hold nothing and yet have a next one. */
@@ -51,7 +51,7 @@
           >{#snippet when()}<Time at={last.value?.at ?? null} relative />{/snippet}</RichText
         >
       </p>
-    {:else if last.value === null}<p class="warn">{t.noBackup}</p>{/if}
+    {:else if last.value === null && !cluster.info?.summary?.last_backup}<p class="warn">{t.noBackup}</p>{/if}
     <div><Button icon={Download} onclick={() => (taking = true)}>{t.downloadBackup}</Button></div>
   </div>
 </Card>

@@ -9,6 +9,7 @@
   import { isWithin } from '../../../contract/cluster/policy.ts'
   import { Reading } from '../../ui/read.svelte.ts'
   import { cronOf, repeats } from './backup-schedule.ts'
+  import { problemFrom } from '../../api/client.ts'
 
   const { close }: { close: () => void } = $props()
   const { api } = getConsole()
@@ -57,7 +58,8 @@
     await api.call('storages.put', { params, body: { type: 'nfs', url: path }, headers: createOnly })
     return start(`nfs://${newName}`, newName).catch(async (error: unknown) => {
       // A storage that failed its checks would match the path at the next try.
-      await api.call('storages.delete', { params }).catch(() => undefined)
+      if (problemFrom(error).code !== 'outcome_unknown')
+        await api.call('storages.delete', { params }).catch(() => undefined)
       throw error
     })
   }

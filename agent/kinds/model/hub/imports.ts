@@ -52,6 +52,11 @@ export class HubImports {
   readonly #mirror: MirrorService
   readonly #options: typeof defaults
   readonly #slots = new UserSlots(limits.hubImportsPerUser, 'model imports in progress on one agent')
+  /** A form checks while its user types, which must not block the import itself. */
+  readonly #dryRuns = new UserSlots(
+    2 * limits.hubImportsPerUser,
+    'checks of a model in progress on one agent',
+  )
   readonly #jobs: PolledJobs<ImportProgress, ModelVersion>
   /** The last import of each selection of files. The next one waits for it, and then finds its files. */
   readonly #latest = new Map<string, { turn: Promise<unknown>; progress: ImportProgress }>()
@@ -108,7 +113,7 @@ export class HubImports {
 
   async #dryRun(actor: Actor, request: HubImport): Promise<HubProgress> {
     if (this.#usesMirror) return { bytes: 0, total_bytes: 0, version: null }
-    const release = this.#slots.take(actor)
+    const release = this.#dryRuns.take(actor)
     const ended = new AbortController()
     try {
       const hub = this.#open(
