@@ -32,10 +32,10 @@
   nav {
     display: flex;
     flex: none;
-    gap: 1.375rem;
+    flex-wrap: wrap;
+    column-gap: 1.125rem;
     padding: 0 1.75rem;
     border-bottom: 1px solid var(--line);
-    overflow-x: auto;
   }
   a {
     padding: 0.7rem 0 0.6rem;

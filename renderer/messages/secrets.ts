@@ -4,8 +4,8 @@ export const t = texts({
   create: ['New secret', '新建机密'],
   empty: ['No secrets', '没有机密'],
   hint: [
-    'Store credentials for S3, Git and registries, and Kerberos keytabs. To use one, add --secret NAME to submarine run, or list it under secrets in a spec.',
-    '保存 S3、Git 和镜像仓库的凭据，以及 Kerberos keytab。使用时，在 submarine run 中添加 --secret NAME，或在实验定义的 secrets 中列出。',
+    'Store credentials for S3, Git and registries, and Kerberos keytabs. To use one, list it under secrets in an experiment’s YAML.',
+    '保存 S3、Git、镜像仓库的凭据以及 Kerberos keytab。使用时，请在实验 YAML 的 secrets 下列出。',
   ],
   deleteEffect: [
     'Running tasks keep their copy. Tasks that need this secret and start later will fail.',

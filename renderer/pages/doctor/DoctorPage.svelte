@@ -5,7 +5,6 @@
   import { problemText } from '../../api/client.ts'
   import { askDesktop, inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
-  import { href } from '../../app/routes.ts'
   import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { pages } from '../../messages/app.ts'
   import { t } from '../../messages/doctor.ts'
@@ -86,7 +85,7 @@
   }
 </script>
 
-<PageHead title={pages.doctor} parent={{ title: pages.nodes, href: href('nodes') }}>
+<PageHead title={pages.doctor}>
   {#snippet below()}<p class="muted">{t.intro}</p>{/snippet}
   {#snippet actions()}<Button icon={Download} busy={isSaving} onclick={saveReport}>{t.report}</Button
     >{/snippet}
