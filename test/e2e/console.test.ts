@@ -93,7 +93,7 @@ describe('the console', needs.chromium, () => {
     await page.getByRole('searchbox').fill('write submitter')
     await article.getByRole('link', { name: /Write a submitter/ }).click()
     await article.getByText('(contract/submitter.ts in the source repository)').waitFor()
-    await page.getByRole('link', { name: 'Documentation', exact: true }).click()
+    await (await new Shell(page).account()).getByRole('link', { name: 'Documentation' }).click()
     await article.getByRole('link', { name: 'known limitations' }).click()
     await article.locator('a[href="/docs/reference/limits"]').waitFor()
     await page.goBack()
@@ -200,6 +200,7 @@ describe('the console', needs.chromium, () => {
           (request) => void (blobs += Number(/\/blobs\?|\/uploads\/\w+\?/.test(request.url()))),
         )
         const form = new NewExperimentPage(page)
+        await form.unfold()
         await form.fill({ Name: name, Command: 'cat empty lib/*%0A.txt', CPU: '0.5', Memory: '64Mi' })
         await page.locator('input[webkitdirectory]').setInputFiles(project)
         await page.locator('main b').getByText('project').waitFor()
@@ -301,9 +302,13 @@ describe('the console', needs.chromium, () => {
       await expect.poll(() => experiment.state(), later).toBe('Stopped')
 
       const main = page.getByRole('main')
-      await main.getByRole('button', { name: 'Rerun' }).click()
-      await expect.poll(() => experiment.id, soon).not.toBe(id)
+      const form = new NewExperimentPage(page)
+      await experiment.editAndRunAgain()
+      await expect.poll(() => form.field('Name').inputValue(), soon).toBe('sleeper')
+      await form.submit()
       const second = experiment.id
+      expect(second).not.toBe(id)
+      await experiment.more()
       await main.getByRole('button', { name: 'Extend time limit' }).click()
       await page.getByRole('dialog').getByLabel('Additional time').fill('30 mins')
       await page.getByRole('dialog').getByRole('button', { name: 'Extend time limit' }).click()
@@ -311,19 +316,20 @@ describe('the console', needs.chromium, () => {
       await lab.client().call('experiments.stop', { params: { experiment: second } })
       await expect.poll(() => experiment.state(), later).toBe('Stopped')
 
-      await experiment.clone()
-      const form = new NewExperimentPage(page)
+      await experiment.editAndRunAgain()
       await expect.poll(() => form.field('Name').inputValue(), soon).toBe('sleeper')
       expect(await form.field('Command').inputValue()).toBe('sleep 600')
       expect(await form.field('Memory').inputValue()).toBe('64Mi')
       expect(await form.field('Retries').inputValue()).toBe('2')
+      await form.unfold()
       await form.fill({
         Name: 'sleeper-2',
         Command: 'echo cloned',
-        'Job array': '1-2%1',
+        'Task array': '1-2%1',
         'Time limit': '10 mins',
       })
       await form.field('Priority').selectOption('high')
+      // The YAML is open, because the form has no field for the grace period.
       await form.main.getByText('array: 1-2%1').waitFor()
       await form.submit()
       await experiment.settled('sleeper-2')
@@ -349,7 +355,7 @@ describe('the console', needs.chromium, () => {
       await expect(lab.get(copy)).rejects.toMatchObject({ code: 'not_found' })
       expect((await lab.get(id)).state).toBe('Stopped')
 
-      await experiment.go('Trash')
+      await experiment.goToOwn('Trash')
       const restore = main.getByRole('button', { name: 'Restore sleeper-2' })
       await restore.click()
       await restore.waitFor({ state: 'detached' })
@@ -506,6 +512,7 @@ describe('the console', needs.chromium, () => {
     const opened = await at('/experiments/new', 'New experiment')
     const { page } = opened
     const form = new NewExperimentPage(page)
+    await form.unfold()
     await form.fill({ Name: 'a b', CPU: '-1', Command: 'true' })
     await form.submitButton.click()
     await expect.poll(() => form.errorAt('Name'), soon).toMatch(/letters, digits/)
@@ -521,7 +528,7 @@ describe('the console', needs.chromium, () => {
     await form.submitButton.click()
     await expect
       .poll(() => form.main.getByRole('alert').allInnerTexts(), soon)
-      .toMatchObject([expect.stringMatching(/never_fits/)])
+      .toMatchObject([expect.stringMatching(/^Unschedulable: .*CPU/)])
     expect(await form.main.getByRole('alert').innerText()).not.toContain('`')
     expect(page.url()).toMatch(/\/experiments\/new$/)
   })
@@ -538,6 +545,7 @@ describe('the console', needs.chromium, () => {
       await form.main.locator('header').getByRole('link', { name: 'New experiment' }).click()
       await expect.poll(() => name.inputValue(), soon).toBe('half-done')
 
+      await form.main.getByRole('button', { name: 'YAML', exact: true }).click()
       const write = async (text: string) => {
         await form.main.getByRole('textbox', { name: 'Spec as YAML' }).click()
         await page.keyboard.press('Control+A')
@@ -597,7 +605,7 @@ describe('the console', needs.chromium, () => {
     await lab
       .client()
       .call('storages.put', { params: { storage: 'share' }, body: { type: 'nfs', url: lab.folder } })
-    const { page } = await at('/settings?tab=recovery', 'Settings')
+    const { page } = await at('/backups', 'Backups')
     const dialog = page.getByRole('dialog')
     await page.getByRole('button', { name: 'Back up to a storage' }).click()
     await dialog.getByLabel('Destination').fill('nfs://share/backups')
@@ -615,7 +623,7 @@ describe('the console', needs.chromium, () => {
     'the web console downloads a valid backup, and explains why it rejects an upgrade package',
     needs.fullRun,
     async () => {
-      const opened = await at('/settings?tab=recovery', 'Settings')
+      const opened = await at('/backups', 'Backups')
       const { page } = opened
       const dialog = page.getByRole('dialog')
       await page.getByRole('button', { name: 'Download backup' }).click()
@@ -631,7 +639,7 @@ describe('the console', needs.chromium, () => {
 
       // The agents in these tests have no release signing key.
       opened.expect(/status of 4\d\d/)
-      await page.getByRole('tab', { name: 'Versions' }).click()
+      await new Shell(page).go('Settings', 'Upgrades')
       await page.getByRole('button', { name: 'Import release' }).click()
       const upload = { mimeType: 'application/x-tar', buffer: releaseBundle() }
       await dialog.getByLabel('File').setInputFiles({ name: 'release.tar', ...upload })
@@ -713,15 +721,15 @@ describe('the console', needs.chromium, () => {
         resources: 'cpu=1, memory=64Mi',
         queue: 'default',
       })
-      const opened = await at('/queue', 'Queue')
+      const opened = await at('/queue', 'Pending')
       const { page } = opened
       opened.expect(/status of 400.*\/queues\/night$/)
       const main = page.getByRole('main')
-      const tab = (name: string) => main.getByRole('tab', { name }).click()
+      const shell = new Shell(page)
       const api = lab.client()
       await api.call('experiments.stop', { params: { experiment: id } })
 
-      await tab('Queues')
+      await shell.go('GPUs', 'Queues')
       await main.getByRole('button', { name: 'Close queue default' }).click()
       await page.getByRole('dialog').getByRole('button', { name: 'Close queue' }).click()
       await main.getByText('closed', { exact: true }).waitFor()
@@ -748,39 +756,41 @@ describe('the console', needs.chromium, () => {
       await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
       await night.waitFor({ state: 'detached' })
 
-      await tab('Quotas')
+      await shell.go('People', 'Quotas')
       await main.getByRole('button', { name: 'New quota' }).click()
       const dialog = page.getByRole('dialog')
-      await dialog.getByLabel('Applies to').fill('user:admin')
+      await dialog.getByLabel('Applies to').selectOption('user:admin')
+      await shell.unfold()
       await dialog.getByLabel('Concurrent experiments').fill('1')
       await dialog.getByLabel('Memory').fill('64Gi')
       await dialog.getByRole('button', { name: 'Save' }).click()
       await main.getByRole('row').getByText('admin', { exact: true }).waitFor()
       const first = await lab.submit(long('within-quota'))
       const held = await lab.submit(long('over-quota'))
-      await tab('Pending')
+      await shell.go('GPUs', 'Pending')
       const row = main.getByRole('row').filter({ hasText: 'over-quota' })
       await row.waitFor()
       await expect.poll(() => row.innerText(), soon).toMatch(/quota/i)
       await row.getByRole('link').click()
       const reasons = main.getByRole('region', { name: 'Pending reason' })
+      await reasons.getByText('Details').click()
       await reasons
         .getByText(/Quota exceeded: user admin/)
         .first()
         .waitFor()
       await main.getByText(/Queue position: 1\b/).waitFor()
       await page.goBack()
-      await tab('Quotas')
+      await shell.go('People', 'Quotas')
       await main.getByRole('button', { name: 'Delete' }).click()
       await dialog.getByRole('button', { name: 'Delete' }).click()
       await main.getByText('No quotas').waitFor()
       await lab.until(held.id, ({ state }) => state === 'Running')
       for (const one of [first, held]) await api.call('experiments.stop', { params: { experiment: one.id } })
 
-      await tab('Reservations')
+      await shell.go('GPUs', 'Reservations')
       await main.getByRole('button', { name: 'New reservation' }).click()
       await dialog.getByLabel('Name').fill('course')
-      await dialog.getByLabel('Reserved for').fill('user:admin')
+      await dialog.getByLabel('Reserved for').selectOption('user:admin')
       await dialog.getByLabel('Nodes').selectOption({ label: 'host-3' })
       await dialog.getByLabel('Start time').fill('2090-01-01T08:00')
       await dialog.getByLabel('End time').fill('2090-01-02T08:00')
@@ -790,7 +800,7 @@ describe('the console', needs.chromium, () => {
       await dialog.getByRole('button', { name: 'Delete' }).click()
       await main.getByText('No reservations').waitFor()
 
-      await page.getByRole('link', { name: 'Usage' }).click()
+      await shell.go('GPUs', 'Usage')
       await main.getByRole('row').filter({ hasText: 'admin' }).waitFor()
     },
   )

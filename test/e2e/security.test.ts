@@ -1,10 +1,11 @@
-// Tests the Security page: container policy, identity providers, Kerberos and the audit log.
+// Tests the pages for the container policy, identity providers, Kerberos and the audit log.
 import type { Browser, Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { Lab } from '../cluster/lab.ts'
 import { client, startIssuer } from '../setup/issuer.ts'
 import { needs } from '../setup/needs.ts'
 import { launch, Visit } from './browser.ts'
+import { Shell } from './pages/shell.ts'
 
 describe('the security page', needs.chromium, () => {
   let lab: Lab
@@ -69,7 +70,7 @@ describe('the security page', needs.chromium, () => {
   })
 
   it('adds and deletes a Kerberos realm', needs.fullRun, async () => {
-    const page = await at('/security?tab=kerberos')
+    const page = await at('/kerberos')
     await press(page, 'New realm')
     await page.getByRole('textbox', { name: 'Realm' }).fill('lab.example')
     await page.getByRole('textbox', { name: 'KDC servers' }).fill('kdc1.lab.example kdc2.lab.example')
@@ -86,7 +87,7 @@ describe('the security page', needs.chromium, () => {
   it('adds, tests, edits and deletes an identity provider', needs.fullRun, async () => {
     const issuer = await startIssuer({ people: {}, redirectUris: ['http://127.0.0.1/none'] })
     try {
-      const page = await at('/security?tab=providers')
+      const page = await at('/identity-providers')
       await press(page, 'New identity provider')
       await page.getByRole('dialog').getByText('OpenID Connect').click()
       await page.getByLabel('Name').fill('campus')
@@ -127,7 +128,7 @@ describe('the security page', needs.chromium, () => {
     const request = { method: 'DELETE', headers: { authorization: `Bearer ${token}` } }
     expect((await fetch(`${lab.agents[0]?.url}/api/v2/users/admin`, request)).status).toBe(403)
 
-    const page = await at('/security?tab=audit')
+    const page = await at('/audit')
     await row(page, 'user.create').first().waitFor()
     await page.getByText('Refused', { exact: true }).first().click()
     await row(page, 'ana').first().waitFor()
@@ -143,11 +144,19 @@ describe('the security page', needs.chromium, () => {
     ])
     expect(file.suggestedFilename()).toBe('audit.jsonl')
 
-    // A member can view the container policy, but cannot change it.
     await visit?.close()
-    const memberPage = await at('/security?tab=audit', token)
-    await memberPage.getByRole('tab', { name: 'Kerberos' }).waitFor()
-    expect(await memberPage.getByRole('tab').allInnerTexts()).toEqual(['Container policy', 'Kerberos'])
+    const memberPage = await at('/audit', token)
+    const shell = new Shell(memberPage)
+    await shell.settled('Permission denied')
+    expect(await memberPage.getByRole('row').count()).toBe(0)
+    await visit?.goto('/kerberos')
+    await shell.settled('Kerberos')
+    const tabs = memberPage.getByRole('navigation', { name: 'People' }).getByRole('link')
+    expect(await tabs.allInnerTexts()).toEqual(['Users', 'Teams', 'Quotas', 'Kerberos'])
+
+    // A member can view the container policy, but cannot change it.
+    await visit?.goto('/security')
+    await memberPage.getByText('Install system packages').waitFor()
     expect(await memberPage.getByRole('button', { name: 'New rule' }).count()).toBe(0)
   })
 })

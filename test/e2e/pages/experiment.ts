@@ -74,7 +74,7 @@ export class ExperimentPage extends Shell {
     return this.confirmed('Delete')
   }
 
-  async clone(): Promise<void> {
+  async editAndRunAgain(): Promise<void> {
     await this.main.getByRole('link', { name: 'Edit and run again' }).click()
     await this.page.getByRole('heading', { level: 1, name: 'New experiment' }).waitFor()
   }

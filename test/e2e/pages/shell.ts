@@ -53,6 +53,12 @@ export class Shell {
     return sidebar
   }
 
+  /** Follows a link of the account menu. */
+  async goToOwn(name: string): Promise<void> {
+    await (await this.account()).getByRole('link', { name, exact: true }).click()
+    await this.page.getByRole('heading', { level: 1, name }).waitFor()
+  }
+
   /** Opens the menu with the other actions of an experiment. */
   more(): Promise<void> {
     return this.main.getByRole('button', { name: 'More', exact: true }).click()
