@@ -61,7 +61,6 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
   })
   beforeEach(async () => {
     visit = await Visit.open(browser, lab.agents[0]?.url ?? '', { token: lab.token, reducedMotion: 'reduce' })
-    visit.expect(/status of 404.*demo\.json$/)
     ui = new NewExperimentPage(visit.page)
   })
   afterEach(async () => {
@@ -163,9 +162,12 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
 
     await visit.goto('/experiments/new')
     await choose('Git', ui.main)
+    await ui.unfold()
     await ui.fill({ Name: 'train', Command: 'cat version.txt; cp /data/a.csv /output', ...small })
     await ui.fill({ 'Repository URL': `${git.https}/vision.git`, 'Branch, tag or commit': 'v1' })
-    await ui.fill({ Datasets: 'clicks:/data', Storages: 'lab' })
+    await ui.field('Datasets').selectOption('clicks')
+    await ui.fill({ 'Mount path of clicks': '/data' })
+    await ui.field('Storages').selectOption('lab')
     await accessible()
     await ui.submit()
     const { id, spec, log } = await ended()
@@ -174,8 +176,9 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await ui.main.getByText(first.slice(0, 12)).waitFor()
     await accessible()
     git.git('vision.git', 'tag', '--force', 'v1')
-    await click('Rerun')
-    await visit.page.waitForURL((url) => !url.pathname.endsWith(id))
+    await follow('Edit and run again')
+    await ui.main.getByText(/^Pinned to/).waitFor()
+    await ui.submit()
     expect((await ended()).spec).toEqual(spec)
 
     await visit.goto(`/experiments/new?from=${id}`)
@@ -212,6 +215,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     execFileSync('tar', ['-czf', 'files/tool.tgz', '-C', 'tool.git', 'rank.sh'], { cwd: git.root })
     await lab.client().call('policy.set', { body: { host_network: ['*'] } })
     await visit.goto('/experiments/new')
+    await ui.unfold()
     await ui.field('Type').selectOption('PyTorch')
     await choose('Archive', ui.main)
     await ui.fill({ Name: 'gang', Nodes: '2', Command: 'sh rank.sh', ...small })

@@ -151,11 +151,11 @@ describe('files in the console', needs.chromium, () => {
 
   it('the web console submits an experiment with input files, and links to those files', async () => {
     const form = new NewExperimentPage(visit.page)
-    visit.expect(/status of 404.*demo\.json$/)
     await visit.goto('/experiments/new')
+    await form.unfold()
     await form.fill({ Name: 'evaluate', Command: 'true', Memory: '64Mi' })
-    await form.main.locator('summary').click()
-    await form.main.getByLabel(/^Inputs/).fill('train/checkpoints:model')
+    await form.field('Inputs').selectOption('train')
+    await form.fill({ 'Mount path of train': 'model', 'Inputs 1': 'train/checkpoints' })
     await form.main.getByLabel(/^Sync interval/).fill('2 mins')
     await form.submit()
     expect((await lab.get(experiment.id)).spec.sync_interval_seconds).toBe(120)
@@ -166,7 +166,7 @@ describe('files in the console', needs.chromium, () => {
   it('shows storage usage, deletes unused uploads, and leads to the largest directories', async () => {
     const { main, dialog } = experiment
     await lab.client().raw('blobs.create', {}, Buffer.alloc(3 * 1024 ** 2, 1))
-    await visit.goto('/usage?tab=storage')
+    await visit.goto('/storage-usage')
     await main
       .getByRole('table', { name: 'Largest experiments' })
       .getByRole('link', { name: 'train' })
@@ -199,7 +199,7 @@ describe('files in the console', needs.chromium, () => {
     await main.getByText('No datasets').waitFor()
 
     await create('https://data.example/3.csv')
-    await experiment.go('Trash')
+    await experiment.goToOwn('Trash')
     await main.getByRole('button', { name: 'Restore iris' }).click()
     await dialog.getByLabel('New name').fill('old')
     await dialog.getByRole('button', { name: 'Restore' }).click()

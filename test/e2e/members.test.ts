@@ -35,10 +35,10 @@ describe('the console of a member', needs.chromium, () => {
 
   it("the web console shows a failed job's details and does not count it as a cluster warning", async () => {
     const { visit, page, shell } = await open(memberToken)
-    visit.expect(/status of 404.*demo\.json/)
     await visit.goto('/experiments')
-    await shell.main.getByText('submarine run --image').waitFor()
+    await shell.main.getByText('No experiments').waitFor()
     await visit.goto('/experiments/new')
+    await shell.unfold()
     for (const [name, text] of Object.entries({
       Name: 'typo',
       Project: 'vision',
@@ -46,7 +46,7 @@ describe('the console of a member', needs.chromium, () => {
       CPU: '0.1',
       Memory: '64Mi',
     }))
-      await page.getByRole('textbox', { name: new RegExp(`^${name}`) }).fill(text)
+      await shell.main.getByLabel(name, { exact: true }).fill(text)
     await shell.main.getByRole('button', { name: /^Submit/ }).click()
     const summary = page.getByRole('region', { name: 'Summary' })
     expect(await summary.innerText()).toMatch(/pyhton train\.py.*vision.*64(\.0)? MiB/s)
@@ -59,9 +59,9 @@ describe('the console of a member', needs.chromium, () => {
     expect(await page.getByRole('region', { name: 'Cluster health' }).innerText()).not.toContain('typo')
     // The only warning is that tasks run without isolation.
     await shell.foot.getByRole('link', { name: '1 warning' }).waitFor()
-    await page.getByRole('group', { name: 'Work' }).getByRole('link', { name: 'Projects' }).waitFor()
+    await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Results' }).waitFor()
     expect(await page.getByRole('link', { name: 'Secrets' }).count()).toBe(0)
-    await page.getByRole('button', { name: 'Job setup' }).click()
+    await shell.account()
     await page.getByRole('link', { name: 'Secrets' }).waitFor()
     expect(visit.faults).toEqual([])
   })

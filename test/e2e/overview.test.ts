@@ -48,10 +48,10 @@ describe('the overview', needs.chromium, () => {
     await expect
       .poll(totals)
       .toMatch(
-        /running work\s+3\s+1 job, 1 notebook, 1 endpoint\s+My pending work\s+1\s+1 job\s+Free GPUs\s+1/,
+        /running work\s+3\s+1 experiment, 1 notebook, 1 endpoint\s+My pending work\s+1\s+1 experiment\s+Free GPUs\s+1/,
       )
     expect(await page.getByRole('article', { name: 'host-1' }).innerText()).toMatch(
-      /GPU 3\s+1 free\s+GPU 0-1\s+bo · job\s+until .*09:30\s+GPU 2\s+ana · job unet\s+no time limit/,
+      /GPU 3\s+1 free\s+GPU 0-1\s+bo · experiment\s+until .*09:30\s+GPU 2\s+ana · experiment unet\s+no time limit/,
     )
     const main = await page.locator('main').innerText()
     expect(main).toContain('lab (notebook) is running')

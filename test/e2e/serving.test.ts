@@ -87,7 +87,7 @@ describe('serving in the console', needs.chromium, () => {
 
   it('adds a serving runtime in the console and deploys a model with that runtime', async () => {
     await visit.goto('/endpoints')
-    await shows('submarine serve')
+    await shows('No endpoints')
     await click('Edit container')
     await field('Name').fill('tiny')
     await field('Settings (JSON)').fill('{"protocols": ["openai"], "health_path": "/", "partial_load": true}')
@@ -95,12 +95,14 @@ describe('serving in the console', needs.chromium, () => {
 
     await visit.goto('/models?model=admin/iris')
     await click('Serve admin/iris@1')
+    await shell.unfold()
     await field('Runtime').selectOption('tiny')
-    await field('Resources per replica').fill(resources)
+    await field('CPU').fill('0.1')
+    await field('Memory').fill('256Mi')
     await field('Code').setInputFiles(file('server.cjs', serverScript))
     await field('Command').fill(serverCommand)
     await expectAccessible()
-    await submit()
+    await submit('Serve')
     await rows('Replicas').filter({ hasText: 'Ready' }).waitFor()
     await expectAccessible()
   })
@@ -195,6 +197,7 @@ describe('serving in the console', needs.chromium, () => {
     await visit.goto(`/experiments/${(await endpoint()).replicas[0]?.id}`)
     await click('Edit admin/iris')
     await field('Model').fill('iris@champion')
+    await shell.unfold()
     await field('Canary percentage').fill('10')
     await submit()
     expect(await endpoint()).toMatchObject({ ...unchanged, model: 'admin/iris@champion', idle_seconds: 77 })

@@ -28,13 +28,13 @@ describe('users and their resources in the console', needs.chromium, () => {
     expect(faults).toEqual([])
   })
 
-  async function at(path: string, token?: string): Promise<Page> {
+  async function at(path: string, token?: string, heading = 'Users'): Promise<Page> {
     const opened = await Visit.open(browser, lab.agents[0]?.url ?? '', token === undefined ? {} : { token })
     visits.push(opened)
     // Disabling a user ends the login, so an open watch request gets a 401.
     if (token === undefined) opened.expect(notLoggedIn, /status of 401.*\/watch/)
     await opened.goto(path)
-    if (token !== undefined) await new Shell(opened.page).settled('Users')
+    if (token !== undefined) await new Shell(opened.page).settled(heading)
     return opened.page
   }
   const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click()
@@ -64,7 +64,7 @@ describe('users and their resources in the console', needs.chromium, () => {
     await new Shell(memberPage).settled('Users')
     expect(await memberPage.getByRole('button', { name: /Edit|New user|Delete/ }).count()).toBe(0)
     visits.at(-1)?.expect(/status of 401.*\/me\/password/)
-    await memberPage.goto(new URL('/settings', memberPage.url()).href)
+    await memberPage.goto(new URL('/account', memberPage.url()).href)
     await press(memberPage, 'Change password')
     await memberPage.getByLabel('Current password').fill('not the present one')
     await memberPage.getByLabel('New password').fill('another of her own')
@@ -97,7 +97,7 @@ describe('users and their resources in the console', needs.chromium, () => {
 
   it('creates a team, adds and removes a member with a role, hands over its work and deletes it', async () => {
     await lab.client().call('users.create', { body: { name: 'mia' } })
-    const page = await at('/users?tab=teams', lab.token)
+    const page = await at('/teams', lab.token, 'Teams')
     await page.getByText('No teams').waitFor()
     await press(page, 'New team')
     await page.getByLabel('Name').fill('bio')
@@ -135,7 +135,7 @@ describe('users and their resources in the console', needs.chromium, () => {
     const memberPage = await at('/users', token)
     for (const [path, heading, action] of [
       ['/nodes/host-1', 'host-1', 'Drain'],
-      ['/queue?tab=quotas', 'Queue', 'New quota'],
+      ['/quotas', 'Quotas', 'New quota'],
     ] as const) {
       for (const page of [adminPage, memberPage]) {
         await page.goto(new URL(path, page.url()).href)
@@ -176,7 +176,7 @@ describe('users and their resources in the console', needs.chromium, () => {
       const dana = await logInNewBrowser('dana')
       await dana.page.getByText('dana', { exact: true }).first().waitFor()
       // Logout also ends the provider's login, so the next user must authenticate again.
-      await press(dana.page, 'Log out')
+      await new Shell(dana.page).logOut()
       await press(dana.page, 'Yes, sign me out')
       await dana.page.waitForURL(`${url}/**`)
       // Login still works after the provider rotates its signing keys.
@@ -198,7 +198,7 @@ describe('users and their resources in the console', needs.chromium, () => {
   })
 
   it('creates a scoped API token and revokes it', async () => {
-    const page = await at('/users?tab=tokens', lab.token)
+    const page = await at('/tokens', lab.token, 'Tokens')
     await press(page, 'New token')
     await page.getByLabel('Name').fill('dashboard')
     await page.getByLabel('Scopes').fill('node:read token:create')
@@ -287,11 +287,9 @@ describe('users and their resources in the console', needs.chromium, () => {
     await expect.poll(defaults, { timeout: 20_000 }).toEqual({ user: 'admin/torch', cluster: null })
     await lab.client().call('environmentDefaults.set_user', { body: { environment: null } })
 
-    // This cluster offers no demo.
-    visits[0]?.expect(/status of 404.*\/demo\.json$/)
     await visits[0]?.goto('/experiments/new')
     await page.getByRole('combobox', { name: /^Environment/ }).selectOption('admin/torch')
-    await expect.poll(() => page.getByRole('textbox', { name: /image/i }).isDisabled()).toBe(true)
+    await expect.poll(() => page.getByLabel('Image', { exact: true }).isDisabled()).toBe(true)
   })
 
   it('creates a volume and browses the files that a task wrote to it', async () => {
@@ -324,6 +322,7 @@ describe('users and their resources in the console', needs.chromium, () => {
     visits.push(await Visit.open(browser, lab.agents[0]?.url ?? '', { token: lab.token }))
     const { page } = visits[0] as Visit
     await visits[0]?.goto(`/experiments/${id}`)
+    await press(page, 'More')
     await press(page, 'Share')
     const dialog = page.getByRole('dialog', { name: 'Share shared' })
     await dialog.getByLabel('Visibility').selectOption('everyone')
