@@ -65,7 +65,9 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     expect(text).toMatch(/trust store of your browser or system/)
     const downloadEvent = permissive.page.waitForEvent('download')
     await download.click()
-    expect(await readFile(await (await downloadEvent).path(), 'utf8')).toBe(pem.toString())
+    const downloaded = await readFile(await (await downloadEvent).path(), 'utf8')
+    // A renewal rewrites the node's file with a final line break.
+    expect(downloaded.trim()).toBe(pem.toString().trim())
     expect(permissive.faults).toEqual([])
   })
 

@@ -120,6 +120,8 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await button('Cancel').click()
     await button('Delete from cluster').click()
     await button(/^Delete$/).click()
+    // The dialog has a row with the same name.
+    await dialog().waitFor({ state: 'hidden' })
     await row.waitFor({ state: 'detached' })
     await expect(lab.client().call('images.get', { params: { image: name } })).rejects.toMatchObject({
       code: 'not_found',
@@ -138,7 +140,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await dialog().getByLabel('Name').fill(name)
     await button('Import').click()
     await button('Close').first().click()
-    await page.getByRole('link', { name: 'Queue' }).click()
+    await new Shell(page).go('GPUs', 'Pending')
     const bar = page.getByRole('contentinfo')
     const progress = bar.getByRole('progressbar', { name: `Uploading ${path.basename(file)}` })
     await expect.poll(() => progress.getAttribute('value').then(Number), soon).toBeGreaterThan(MB)
@@ -202,7 +204,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
   })
 
   it('adds a container registry in the web console with only the keyboard, and deletes it', async () => {
-    const main = await open('/images?tab=registries')
+    const main = await open('/registries', 'Registries')
     await main.getByText('No registries').waitFor()
     await button('New registry', main).focus()
     await page.keyboard.press('Enter')
@@ -228,7 +230,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
   })
 
   it('validates, saves and resets a cluster setting, starting from the image cleanup', async () => {
-    const main = await open('/images?tab=cleanup')
+    const main = await open('/image-cleanup', 'Image cleanup')
     await button('Clean up now', main).click()
     await dialog()
       .getByText(/Nothing to remove/)
