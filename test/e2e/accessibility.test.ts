@@ -22,8 +22,10 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/add-hosts', 'Add nodes', ''],
   ['/doctor', 'Doctor', 'Test PyTorch'],
   ['/experiments', 'Experiments', 'gone-wrong'],
-  // This text is in the editor, which is loaded lazily.
-  ['/experiments/new', 'New experiment', 'resources:'],
+  ['/disks', 'Disks', 'Disks of the nodes'],
+  ['/experiments/new', 'New experiment', 'More options'],
+  ['/experiments/new?from={failed}', 'New experiment', 'What will be used'],
+  ['/experiments/new-pipeline', 'New pipeline', 'Add step'],
   ['/experiments/{ended}', 'penguins', 'accuracy'],
   ['/experiments/{ended}?tab=log', 'penguins', 'epoch'],
   ['/experiments/{ended}?tab=artifacts', 'penguins', 'model.json'],
@@ -32,13 +34,16 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/experiments/{ended}?tab=spec', 'penguins', 'name: penguins'],
   ['/experiments/{ended}?tab=terminal', 'penguins', 'No running tasks'],
   ['/experiments/{failed}', 'gone-wrong', 'Exited with code 3'],
-  ['/queue', 'Queue', 'No pending experiments'],
-  ['/queue?tab=queues', 'Queue', 'Maximum priority'],
-  ['/queue?tab=quotas', 'Queue', 'No quotas'],
-  ['/queue?tab=reservations', 'Queue', 'No reservations'],
+  ['/experiments/compare?ids={ended},{failed}', 'Compare experiments', 'accuracy'],
+  ['/queue', 'Pending', 'No pending experiments'],
+  ['/queues', 'Queues', 'Maximum priority'],
+  ['/quotas', 'Quotas', 'No quotas'],
+  ['/reservations', 'Reservations', 'No reservations'],
+  ['/timeline', 'GPU timeline', ''],
   ['/usage', 'Usage', 'GPU-hours'],
-  ['/usage?tab=storage', 'Usage', 'Largest experiments'],
+  ['/storage-usage', 'Storage usage', 'Largest experiments'],
   ['/trash', 'Trash', 'The trash is empty'],
+  ['/projects', 'Projects', ''],
   ['/models', 'Models', 'No models'],
   ['/endpoints', 'Endpoints', 'vllm'],
   ['/templates', 'Templates', 'No saved templates'],
@@ -52,24 +57,26 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/storages', 'Storages', 'No storages'],
   ['/secrets', 'Secrets', 'No secrets'],
   ['/users', 'Users', 'New user'],
-  ['/users?tab=teams', 'Users', 'No teams'],
-  ['/users?tab=tokens', 'Users', 'New token'],
-  ['/security', 'Security', 'Install system packages'],
-  ['/security?tab=providers', 'Security', 'New identity provider'],
-  ['/security?tab=kerberos', 'Security', 'No Kerberos realms'],
-  ['/security?tab=audit', 'Security', 'Verify integrity'],
+  ['/teams', 'Teams', 'No teams'],
+  ['/account', 'Account', 'Change password'],
+  ['/tokens', 'Tokens', 'New token'],
+  ['/security', 'Container policy', 'Install system packages'],
+  ['/identity-providers', 'Identity providers', 'New identity provider'],
+  ['/kerberos', 'Kerberos', 'No Kerberos realms'],
+  ['/audit', 'Audit log', 'Verify integrity'],
   ['/images', 'Images', 'No images'],
-  ['/images?tab=registries', 'Images', 'No registries'],
-  ['/images?tab=cleanup', 'Images', 'Cleanup never removes'],
+  ['/registries', 'Registries', 'No registries'],
+  ['/image-cleanup', 'Image cleanup', 'Cleanup never removes'],
   ['/mirror', 'Mirror', 'No content'],
   ['/mirror?tab=misses', 'Mirror', 'No misses'],
   ['/mirror?tab=imports', 'Mirror', 'No imports'],
   ['/events', 'Events', 'gone-wrong'],
   ['/settings', 'Settings', 'CA fingerprint'],
-  ['/settings?tab=config', 'Settings', 'max-voters'],
-  ['/settings?tab=versions', 'Settings', 'All agents run'],
-  ['/settings?tab=recovery', 'Settings', 'Fingerprint'],
+  ['/config', 'Configuration', 'max-voters'],
+  ['/upgrades', 'Upgrades', 'All agents run'],
+  ['/backups', 'Backups', 'Fingerprint'],
   ['/about', 'About', 'fastify'],
+  ['/docs/guide/concepts', 'Concepts', ''],
   ['/no/such/page', 'Page not found', ''],
 ]
 
@@ -122,6 +129,15 @@ describe('the console', needs.chromium, () => {
     if (text) await visit.page.getByRole('main').getByText(text).filter({ visible: true }).first().waitFor()
   }
 
+  /** Shows the folded fields of the experiment form, and its YAML editor, which is loaded lazily. */
+  async function showWholeForm(): Promise<void> {
+    await show(['/experiments/new', 'New experiment', 'More options'])
+    const form = new NewExperimentPage(visit.page)
+    await form.unfold()
+    await form.main.getByRole('button', { name: 'YAML', exact: true }).click()
+    await form.main.getByText('resources:').first().waitFor()
+  }
+
   it(
     'the web console has no serious axe accessibility violations on any page in any theme',
     { timeout: 600_000 },
@@ -136,6 +152,14 @@ describe('the console', needs.chromium, () => {
         await show(one)
         faults.push(...(await axeInThemes(page, one[0])))
       }
+      await showWholeForm()
+      faults.push(...(await axeInThemes(page, 'whole form')))
+      const shell = new Shell(page)
+      await show(['/experiments/{failed}', 'gone-wrong', 'Exited with code 3'])
+      await shell.more()
+      faults.push(...(await axeInThemes(page, 'actions menu')))
+      await shell.account()
+      faults.push(...(await axeInThemes(page, 'account menu')))
       expect(faults).toEqual([])
       // As a control, check that low contrast is detected.
       await page.evaluate(`document.querySelector('h1').style.color = 'light-dark(black, #333)'`)
@@ -145,16 +169,27 @@ describe('the console', needs.chromium, () => {
     },
   )
 
-  it('fits every web console page on a 1024x768 screen without horizontal scrolling', async () => {
-    const page = await open({ viewport: { width: 1024, height: 768 }, token: lab.token })
-    for (const one of pages) {
-      await show(one)
-      expect(await tooWide(page), one[0]).toEqual([])
-    }
-    // As a control, check that an element that is too wide is detected.
-    await page.evaluate(`document.querySelector('main').firstElementChild.style.width = '2000px'`)
-    expect(await tooWide(page)).toEqual(['main'])
-  })
+  it.for([
+    [1024, 768],
+    [390, 844],
+  ] as const)(
+    'fits every web console page on a %ix%i screen without horizontal scrolling',
+    { timeout: 360_000 },
+    async ([width, height]) => {
+      const page = await open({ viewport: { width, height }, token: lab.token })
+      const wide: string[] = []
+      for (const one of pages) {
+        await show(one)
+        wide.push(...(await tooWide(page)).map((what) => `${one[0]}: ${what}`))
+      }
+      expect(wide).toEqual([])
+      await showWholeForm()
+      expect(await tooWide(page)).toEqual([])
+      // As a control, check that an element that is too wide is detected.
+      await page.evaluate(`document.querySelector('main').firstElementChild.style.width = '2000px'`)
+      expect(await tooWide(page)).toEqual(['main'])
+    },
+  )
 
   it('the web console in Chinese fits on a small screen and at 200 percent zoom', async () => {
     for (const [width, height] of [
@@ -173,7 +208,7 @@ describe('the console', needs.chromium, () => {
       expect(wide).toEqual([])
       expect(await page.locator('html').getAttribute('lang')).toBe('zh-CN')
       await visit.goto('/settings')
-      const { x, right, lineHeight } = await measure(page.locator('nav [aria-current="page"]'))
+      const { x, right, lineHeight } = await measure(page.locator('.sidebar nav [aria-current="page"]'))
       expect([x > 0, right <= width, lineHeight < 25]).toEqual([true, true, true])
       if (width === 1024) await visit.close()
     }
@@ -181,12 +216,12 @@ describe('the console', needs.chromium, () => {
 
   it('the web console retains its language and display density settings after a reload', async () => {
     const page = await open({ token: lab.token })
-    await show(['/settings', 'Settings', 'CA fingerprint'])
+    await show(['/account', 'Account', 'Density'])
     await page.getByRole('radiogroup', { name: 'Density' }).getByText('Compact').click()
     await page.getByRole('radiogroup', { name: 'Language' }).getByText('简体中文').click()
-    await page.getByRole('heading', { level: 1, name: '设置' }).waitFor()
+    await page.getByRole('heading', { level: 1, name: '账户' }).waitFor()
     await page.reload()
-    await page.getByRole('heading', { level: 1, name: '设置' }).waitFor()
+    await page.getByRole('heading', { level: 1, name: '账户' }).waitFor()
     expect(await page.locator('html').getAttribute('data-density')).toBe('compact')
   })
 
@@ -259,8 +294,9 @@ describe('the console', needs.chromium, () => {
     await shell.settled('New experiment')
 
     const form = new NewExperimentPage(page)
-    await write(page, form.field('Name'), 'by-keyboard')
     await write(page, form.field('Command'), 'echo typed; sleep 600')
+    await write(page, form.field('Name'), 'by-keyboard')
+    await press(page, 'Enter', form.main.getByRole('button', { name: 'More options' }))
     await write(page, form.field('CPU'), '0.5')
     await write(page, form.field('Memory'), '64Mi')
     await press(page, 'Enter', form.submitButton)

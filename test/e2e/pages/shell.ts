@@ -71,7 +71,9 @@ export class Shell {
 
   /** Waits until the page has its heading and has finished loading. */
   async settled(heading?: string): Promise<void> {
-    await this.page.getByRole('heading', heading ? { name: heading, exact: true } : { level: 1 }).waitFor()
+    await this.page
+      .getByRole('heading', { level: 1, ...(heading && { name: heading, exact: true }) })
+      .waitFor()
     await this.page.getByRole('contentinfo').getByText('Live', { exact: true }).waitFor()
     const loading = this.page.locator('main [role="status"]', { hasText: /^Loading/ })
     await loading.first().waitFor({ state: 'detached' })
