@@ -56,7 +56,7 @@ describe('compute clusters in the console', needs.chromium, () => {
     const browser = await launch()
     onTestFinished(() => browser.close())
     const visit = await Visit.open(browser, url(), { token: lab.token, reducedMotion: 'reduce' })
-    visit.expect(/status of 404.*demo\.json$|status of 400.*computes\/big$/)
+    visit.expect(/status of 400.*computes\/big$/)
     const { page } = visit
     const dialog = page.getByRole('dialog')
     const click = (name: string) => page.getByRole('button', { name, exact: true }).first().click()

@@ -44,7 +44,9 @@ it(
     const { page } = visit
     const button = (name: string) => page.getByRole('button', { name, exact: true })
     await visit.goto(`/experiments/${best.id}`)
+    await button('More').click()
     await button('Pin').click()
+    await button('More').click()
     await button('Unpin').waitFor()
     expect(await cli('storage retention set logs --max-age 1s --dry-run')).toMatch(/train.*\nDry run: 1 item/)
     expect(await cli('storage retention get')).toMatch(/logs +unlimited/)
@@ -52,7 +54,7 @@ it(
     await cli('storage retention set logs --max-age 1s')
     await lab.until(train.id, ({ expired }) => !!expired?.logs)
 
-    await visit.goto('/usage?tab=disks')
+    await visit.goto('/disks')
     await page.getByRole('table', { name: 'By team' }).getByText('vision').waitFor()
     await page.getByRole('row', { name: 'Outputs' }).getByRole('button').click()
     await page.getByLabel('Maximum age').fill('1s')

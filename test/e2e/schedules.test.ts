@@ -13,7 +13,6 @@ describe('schedules and notifications in the console', needs.chromium, () => {
       token: lab.token,
       reducedMotion: 'reduce',
     })
-    visit.expect(/status of 404.*demo\.json$/)
     const { page } = visit
     const click = (name: string) => page.getByRole('button', { name, exact: true }).first().click()
     const save = async (fields: Record<string, string>) => {

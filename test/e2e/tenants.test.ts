@@ -56,7 +56,8 @@ describe('attack: console isolation between users', needs.chromium, () => {
       '/events',
       '/queue',
       '/usage',
-      '/usage?tab=storage',
+      '/storage-usage',
+      '/disks',
       '/nodes/host-1',
     ]) {
       await ben.goto(path)

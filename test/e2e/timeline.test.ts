@@ -76,7 +76,7 @@ describe('the GPU timeline of 20 nodes with 8 GPUs', needs.chromium, () => {
     const tip = () => page.locator('main [role=status]').innerText()
     await press(page, 'ArrowDown', page.getByRole('application', { name: 'GPU timeline' }))
     await page.keyboard.press('End')
-    await expect.poll(tip).toMatch(/chen · pretrain\s+host-1 · GPU 0 · job\s+Announced start/)
+    await expect.poll(tip).toMatch(/chen · pretrain\s+host-1 · GPU 0 · experiment\s+Announced start/)
     expect(await axeInThemes(page, 'timeline')).toEqual([])
     await page.keyboard.press('PageDown')
     await expect.poll(tip).toMatch(/Reservation · course\s+host-2 · Whole node/)

@@ -183,7 +183,7 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     const command = ['python3', '{host}', '{port}', '0']
     const body = { command, resources: { cpu: 0.1, memory: '256Mi' } }
     await lab.client().call('endpoints.put', { params: { endpoint: 'echo' }, body })
-    await shell.go('Endpoints')
+    await shell.go('Models', 'Endpoints')
     await shell.main.getByRole('link', { name: 'echo' }).click()
     localUrl = await shell.main.locator('p', { hasText: 'Local URL' }).locator('code').innerText()
     expect(localUrl).toMatch(/^http:\/\/127\.0\.0\.1:/)

@@ -317,7 +317,7 @@ describe('submarine doctor', { ...requirements, timeout: 240_000 }, () => {
       const { page } = visit
       await page.setExtraHTTPHeaders({ authorization: `Bearer ${config.contexts[0]?.token}` })
       await visit.goto('/nodes')
-      await page.getByRole('link', { name: doctorLink }).click()
+      await page.getByRole('main').getByRole('link', { name: doctorLink }).click()
       await page.getByRole('button', { name: run }).click()
       await page.getByRole('region', { name: 'gpu-2' }).getByText(fix).waitFor()
       await page.getByText('PyTorch', { exact: true }).waitFor()

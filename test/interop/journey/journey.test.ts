@@ -162,15 +162,16 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     await page.getByLabel('Password', { exact: true }).fill(cluster.password ?? '')
     await page.getByRole('button', { name: 'Log in' }).click()
     await page.locator('main canvas').first().waitFor()
-    const sidebar = page.getByRole('navigation', { name: 'Main' })
-    await sidebar.getByRole('button', { expanded: false }).click()
-    const links = await sidebar.getByRole('link').all()
-    expect(links.length).toBeGreaterThan(15)
-    for (const href of await Promise.all(links.map((link) => link.getAttribute('href')))) {
-      await visit.goto(href ?? '')
+    // The links of the sidebar, of its account menu, and of the tabs above each page.
+    const links = page.locator('.sidebar a[href^="/"], .main > nav a')
+    const paths = new Set(['/'])
+    for (const href of paths) {
+      await visit.goto(href)
       await page.locator('main h1').first().waitFor()
       await expect.poll(() => page.getByRole('status').filter({ hasText: 'Loading' }).count()).toBe(0)
+      for (const link of await links.all()) paths.add((await link.getAttribute('href')) ?? '/')
     }
+    expect(paths.size).toBeGreaterThan(35)
     expect(visit.faults).toEqual([])
     await visit.close()
   })

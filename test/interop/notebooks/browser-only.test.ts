@@ -57,19 +57,33 @@ describe('a member with only a browser', { ...programs, timeout: 900_000 }, () =
   const row = (text: string) =>
     site.consolePage.getByRole('row').filter({ hasText: 'ana/study' }).filter({ hasText: text })
 
-  async function start(node: string, { inputs = '', code = '' }): Promise<void> {
+  async function showForm(): Promise<void> {
     await button('Start session').click()
+    await button('More options', dialog()).click()
+  }
+
+  async function addInput(source: string, target: string): Promise<void> {
+    await dialog().getByLabel('Inputs', { exact: true }).selectOption('fit')
+    await dialog().getByLabel('Mount path of fit').fill(target)
+    await dialog().getByLabel('Inputs 1').fill(source)
+  }
+
+  /** Closes the tab that opens at once. The tests open the session when its row shows the node. */
+  const submit = async () => (await newTab(button('Start session', dialog()))).close()
+
+  async function start(node: string, { inputPath = '', code = '' }): Promise<void> {
+    await showForm()
     await dialog().getByLabel('Name', { exact: true }).fill('study')
-    await dialog().getByLabel('Mounts').fill(appPackages)
-    await dialog().getByLabel('Inputs').fill(inputs)
-    await dialog().getByLabel('Unset fields').selectOption('Use the defaults')
+    await dialog().getByLabel('Host paths', { exact: true }).selectOption(appPackages)
+    if (inputPath) await addInput('fit', inputPath)
+    await dialog().getByLabel('Empty fields of a workspace').selectOption('Use the defaults')
     if (code) {
       await dialog()
         .getByRole('checkbox', { name: /directory/ })
         .check()
       await dialog().locator('input[webkitdirectory]').setInputFiles(code)
     }
-    await button('Start session', dialog()).click()
+    await submit()
     await open(button('Open study', row(node)))
   }
 
@@ -152,7 +166,7 @@ loss = numpy.loadtxt("results/loss.txt"); plt.plot(loss); print("total", loss.su
     await stop()
     await site.hosts.cli(['node', 'uncordon', 'gpu-1'])
     await site.hosts.cli(['node', 'cordon', 'gpu-2'])
-    await start('gpu-1', { inputs: 'fit:inputs/fit' })
+    await start('gpu-1', { inputPath: 'inputs/fit' })
     expect(await lab.shell('git log --format="%an: %s" longer | cat')).toContain('Ana: Train longer')
     await lab.shell('git diff --quiet && grep "2 1" train.py && cmp results/loss.txt inputs/fit/loss.txt')
     await lab.shell('! touch inputs/fit/loss.txt && submarine logs fit')
@@ -168,9 +182,9 @@ loss = numpy.loadtxt("results/loss.txt"); plt.plot(loss); print("total", loss.su
   })
 
   it('says where a relative input is in a session that shows the home volume', async () => {
-    await button('Start session').click()
-    await dialog().getByLabel('Inputs').fill('fit/loss.txt:loss.txt')
-    await button('Start session', dialog()).click()
+    await showForm()
+    await addInput('fit/loss.txt', 'loss.txt')
+    await submit()
     await open(button('Open notebook'))
     await lab.notice('/code/loss.txt')
     expect(await lab.shell('cat /code/loss.txt')).toContain('8 4 2 1')

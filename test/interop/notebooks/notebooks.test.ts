@@ -82,13 +82,14 @@ describe(
     it("starts JupyterLab from the console, runs a cell and saves, all under the session's URL", async () => {
       const page = await ana.tab('/notebooks')
       await page.getByRole('button', { name: 'Start session' }).click()
-      await page.getByRole('dialog').getByRole('button', { name: 'Start session' }).click()
       const [opened] = await Promise.all([
         ana.context.waitForEvent('page', slow),
-        page.getByRole('button', { name: 'Open notebook' }).click(slow),
+        page.getByRole('dialog').getByRole('button', { name: 'Start session' }).click(),
       ])
       const requested: string[] = []
       lab = new LabPage(opened.on('request', (request) => requested.push(request.url())))
+      // The new tab reloads by itself until the session is ready.
+      await opened.locator('.jp-FileBrowser').waitFor(slow)
       await page.close()
       await lab.newNotebook()
       await lab.run(

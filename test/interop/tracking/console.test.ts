@@ -10,6 +10,7 @@ import { Lab, password } from '../../cluster/lab.ts'
 import { axe, tooWide } from '../../e2e/accessible.ts'
 import { launch, notLoggedIn, Visit } from '../../e2e/browser.ts'
 import { LoginPage } from '../../e2e/pages/login.ts'
+import { Shell } from '../../e2e/pages/shell.ts'
 import { needs } from '../../setup/needs.ts'
 import { mlflowBin } from './programs.ts'
 
@@ -259,7 +260,7 @@ describe('tracking in the console', needs.chromium, () => {
     await page.getByRole('dialog').getByLabel('Delete anyway').check()
     await button('Delete', page.getByRole('dialog')).click()
     await expect.poll(names).toHaveLength(99)
-    await page.getByRole('link', { name: 'Trash', exact: true }).click()
+    await new Shell(page).goToOwn('Trash')
     await button('Restore trial-99').click()
     await page.getByText('Restored trial-99').waitFor()
     await page.goBack()

@@ -73,10 +73,11 @@ describe(
       await expect.poll(() => pointsOf('live'), slow).toBeGreaterThan(0)
     })
 
-    it('starts TensorBoard with an experiment, and opens it with one click', async () => {
+    it("starts TensorBoard with an experiment, and opens it from the experiment's page", async () => {
       await expect.poll(sessions, slow).toMatchObject([{ tensorboard: [live], state: 'ready' }])
       const page = await context.newPage()
       await page.goto(`/experiments/${live}`)
+      await page.getByRole('button', { name: 'More', exact: true }).click()
       const [board] = await Promise.all([
         context.waitForEvent('page'),
         page.getByRole('button', { name: 'Open TensorBoard' }).click(),
