@@ -44,19 +44,17 @@
     error: errors[key],
     sources: known[key].value ?? [],
   })
-  const outputs = $derived(
-    cluster.experiments.filter((one) => one.started_at && login.owns(one)).slice(0, 100),
-  )
-  /** A name means the newest experiment that has it, so older ones need their ID. */
+  const outputs = $derived(cluster.experiments.filter((one) => one.started_at).slice(0, 200))
+  /** A name means the user's newest experiment that has it, so all others need their ID. */
   const outputRefs = $derived(
     outputs.map(({ id, name }) =>
-      cluster.experiments.find((one) => one.name === name)?.id === id ? name : id,
+      cluster.experiments.find((one) => one.name === name && login.owns(one))?.id === id ? name : id,
     ),
   )
   function outputTitle(ref: string): string {
     const one = outputs[outputRefs.indexOf(ref)]
     return one
-      ? `${one.name} (${localTime(one.created_at, Date.now())}) ${one.command?.slice(0, 50) ?? ''}`
+      ? `${one.name} (${one.owner}, ${localTime(one.created_at, Date.now())}) ${one.command?.slice(0, 50) ?? ''}`
       : ref
   }
 </script>

@@ -756,7 +756,7 @@ describe('the console', needs.chromium, () => {
       await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
       await night.waitFor({ state: 'detached' })
 
-      await shell.go('People', 'Quotas')
+      await shell.go('Users', 'Quotas')
       await main.getByRole('button', { name: 'New quota' }).click()
       const dialog = page.getByRole('dialog')
       await dialog.getByLabel('Applies to').selectOption('user:admin')
@@ -780,7 +780,7 @@ describe('the console', needs.chromium, () => {
         .waitFor()
       await main.getByText(/Queue position: 1\b/).waitFor()
       await page.goBack()
-      await shell.go('People', 'Quotas')
+      await shell.go('Users', 'Quotas')
       await main.getByRole('button', { name: 'Delete' }).click()
       await dialog.getByRole('button', { name: 'Delete' }).click()
       await main.getByText('No quotas').waitFor()

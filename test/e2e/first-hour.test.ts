@@ -354,6 +354,7 @@ describe('the first hour in the console', needs.chromium, () => {
       await admin.visit.page.getByRole('combobox', { name: /search|find/i }).fill(words)
       await admin.dialog.getByRole('option', { name: title }).first().waitFor()
       await admin.visit.page.keyboard.press('Escape')
+      await admin.visit.page.locator('dialog.palette').waitFor({ state: 'detached' })
     }
     await admin.visit.goto('/queue?tab=quotas')
     await admin.settled('Quotas')

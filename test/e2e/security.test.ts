@@ -151,7 +151,7 @@ describe('the security page', needs.chromium, () => {
     expect(await memberPage.getByRole('row').count()).toBe(0)
     await visit?.goto('/kerberos')
     await shell.settled('Kerberos')
-    const tabs = memberPage.getByRole('navigation', { name: 'People' }).getByRole('link')
+    const tabs = memberPage.getByRole('navigation', { name: 'Users' }).getByRole('link')
     expect(await tabs.allInnerTexts()).toEqual(['Users', 'Teams', 'Quotas', 'Kerberos'])
 
     // A member can view the container policy, but cannot change it.

@@ -76,7 +76,7 @@ describe('a member with only a browser', { ...programs, timeout: 900_000 }, () =
     await dialog().getByLabel('Name', { exact: true }).fill('study')
     await dialog().getByLabel('Host paths', { exact: true }).selectOption(appPackages)
     if (inputPath) await addInput('fit', inputPath)
-    await dialog().getByLabel('Empty fields of a workspace').selectOption('Use the defaults')
+    await dialog().getByLabel('Settings that you leave empty').selectOption('Use the defaults')
     if (code) {
       await dialog()
         .getByRole('checkbox', { name: /directory/ })
