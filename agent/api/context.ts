@@ -31,6 +31,7 @@ import type { Sandboxes } from './data/sandboxes.ts'
 import type { ProbedHost } from './doctor/probes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
 import type { ReplicationStatus } from '../store/upkeep/replication-status.ts'
+import type { Scrubber } from '../store/upkeep/scrubber.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { DigestNow } from '../node/runtimes/docker/images/digest-now.ts'
 import type { Upstream } from '../node/runtimes/docker/images/upstream.ts'
@@ -70,6 +71,7 @@ export interface ServiceDeps {
   readonly streams: Streams
   readonly tracking: TrackingStore
   readonly replication: ReplicationStatus
+  readonly scrubber: Pick<Scrubber, 'verify'>
   readonly space: Space
   readonly submitters: Pick<Submitters, 'validate' | 'check' | 'sweep'>
   readonly sandboxes: Sandboxes

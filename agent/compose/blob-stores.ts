@@ -9,6 +9,7 @@ import type { Wire } from './peers.ts'
 import { OutputStorage } from '../store/output-storage.ts'
 import type { Core } from './cluster.ts'
 import { ReplicationStatus } from '../store/upkeep/replication-status.ts'
+import { Scrubber } from '../store/upkeep/scrubber.ts'
 import { serversOf } from '../state/tasks/servers.ts'
 import { settingOf } from '../state/settings/config.ts'
 
@@ -35,7 +36,9 @@ export async function openBlobStores(
   started.add(streams, (it) => it.close())
   await blobs.downloads.sweep()
   const incoming = new Incoming({ ...group, blobs })
-  return { blobs, streams, incoming, outputStorage, replication: new ReplicationStatus(cluster, tracking) }
+  const replication = new ReplicationStatus(cluster, tracking)
+  const scrubber = new Scrubber({ cluster, blobs, streams, tracking, log })
+  return { blobs, streams, incoming, outputStorage, replication, scrubber }
 }
 
 export type BlobStores = Awaited<ReturnType<typeof openBlobStores>>

@@ -9,6 +9,7 @@ import { drainController } from '../controllers/drains.ts'
 import { remoteController } from '../controllers/remote.ts'
 import { endpointController } from '../kinds/endpoint/controller.ts'
 import { startYielder } from '../kinds/endpoint/yielder.ts'
+import { mayExpire } from '../cluster-interface/clock-check.ts'
 import { buildController } from '../kinds/environment/controller.ts'
 import { volumeController } from '../kinds/volume/controller.ts'
 import { ControllerRunner } from '../controllers/runner.ts'
@@ -33,7 +34,6 @@ import { startForecaster } from '../plan-loop/forecaster.ts'
 import { Planner } from '../plan-loop/planner.ts'
 import { surroundingsOf } from '../scheduler/surroundings.ts'
 import { Replicator } from '../store/upkeep/replicator.ts'
-import { Scrubber } from '../store/upkeep/scrubber.ts'
 import { RepairAndGc } from '../store/upkeep/repair-and-gc.ts'
 import { formatAddress } from '../net/host-port.ts'
 import { taskHost } from '../node/runtimes/docker/spec.ts'
@@ -162,7 +162,7 @@ function startServerWork(
     services.flowController,
     services.backups.controller,
     volumeController,
-    buildController,
+    buildController(() => mayExpire(cluster)),
     endpointController(loads, services.endpoints.follow),
     scheduleController(cluster, services.experiments),
     notificationController(services.notifications),
@@ -181,7 +181,7 @@ function startServerWork(
   started.add(startWarningWatch({ cluster, log, historyOf }), (it) => it.stop())
   started.add(startForecaster(cluster, log), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...blobStores, tracking, log }), (it) => it.stop()).start()
-  const scrubber = new Scrubber({ cluster, ...blobStores, tracking, log })
+  const { scrubber } = blobStores
   started.add(new Replicator({ cluster, tracking, scrubber, log }), (it) => it.stop()).start()
   started.add(scrubber, (it) => it.stop()).start()
   started.add(new OutputMover({ cluster, ...blobStores, log }), (it) => it.stop())

@@ -1,4 +1,5 @@
 import { isFinal, limits } from '../../contract/index.ts'
+import { mayExpire } from '../cluster-interface/clock-check.ts'
 import type { Cluster } from '../cluster-interface/cluster.ts'
 import { type Chore, startChore } from '../cluster-interface/leader-chore.ts'
 import type { Log } from '../daemon/log.ts'
@@ -47,10 +48,12 @@ export function startArchivist({
     failure: 'archiving failed; retrying later',
     expectsRefusals: true,
     async work() {
-      if (isNextDay(cluster.state(), now())) await cluster.propose({ type: 'events.day' }, system)
+      const isClockTrusted = mayExpire(cluster, now())
+      if (isClockTrusted && isNextDay(cluster.state(), now()))
+        await cluster.propose({ type: 'events.day' }, system)
       for (const ids of inBatches(cluster.state(), surplus(cluster.state(), keep)))
         await cluster.propose({ type: 'workloads.archive', ids }, system)
-      if (performance.now() - uploadsCheckedAt < uploadsEveryMs) return
+      if (!isClockTrusted || performance.now() - uploadsCheckedAt < uploadsEveryMs) return
       await forgetUploads(cluster, now())
       uploadsCheckedAt = performance.now()
     },

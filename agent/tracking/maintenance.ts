@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import { isFinal } from '../../contract/index.ts'
 import { crashedTag, heartbeatAttribute } from '../../contract/tracking/run.ts'
+import { mayExpire } from '../cluster-interface/clock-check.ts'
 import type { Cluster } from '../cluster-interface/cluster.ts'
 import { type Chore, startChore } from '../cluster-interface/leader-chore.ts'
 import { system } from '../state/commands.ts'
@@ -30,7 +31,8 @@ export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Lo
     () => performance.now(),
   )
   // A clock that was set ahead makes every deleted run look expired.
-  const purgeExpired = () => purgeRuns(cluster, store, jumps.sinceLast() >= 24 * 3600_000 ? Date.now() : 0)
+  const isClockTrusted = () => jumps.sinceLast() >= 24 * 3600_000 && mayExpire(cluster)
+  const purgeExpired = () => purgeRuns(cluster, store, isClockTrusted() ? Date.now() : 0)
   return [
     repeat(1000, trimBatches),
     repeat(1000, endRuns),

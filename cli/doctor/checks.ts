@@ -13,6 +13,7 @@ import { checkThisComputer } from '../../client/this-computer.ts'
 interface CheckOptions {
   readonly pytorch?: boolean | undefined
   readonly image?: string | undefined
+  readonly data?: boolean | undefined
   readonly signal?: AbortSignal
   readonly onResult?: (result: DoctorCheck) => void
 }
@@ -21,7 +22,7 @@ interface CheckOptions {
 export async function runChecks(
   terminal: Terminal,
   { client, transport }: Connection,
-  { pytorch, image, signal, onResult }: CheckOptions,
+  { signal, onResult, ...body }: CheckOptions,
 ): Promise<DoctorCheck[]> {
   const results: DoctorCheck[] = []
   const add = (result: DoctorCheck) => {
@@ -33,7 +34,7 @@ export async function runChecks(
     // A read finds a responding agent sooner than a write, which waits for a minute.
     await transport.findAgent(signal)
     for await (const { data } of client.events('doctor.run', {
-      body: { pytorch, image },
+      body,
       ...(signal && { signal }),
     }))
       if (data.type === 'check') add(data.result)

@@ -21,6 +21,7 @@ const checkNames = [
   'cuda',
   'pytorch',
   'all-reduce',
+  'data',
 ] as const
 
 export const maxDetailLength = 240
@@ -38,7 +39,7 @@ export const DoctorCheck = z
       .max(100)
       .optional()
       .describe(
-        'The versions of PyTorch, CUDA and NCCL. After a failure, also the end of the test job’s log.',
+        'The versions of PyTorch, CUDA and NCCL. After a failure, also the end of the test job’s log. For `data`, the affected items.',
       ),
     text: MessageSchema.optional(),
     fix_text: MessageSchema.optional(),
@@ -77,6 +78,10 @@ export const DoctorRequest = z
         'Install PyTorch as a job would, compute on each free GPU, and run all-reduces in and between the nodes.',
       ),
     image: ImageInput.optional().describe('Run the same tests with the PyTorch of this image instead.'),
+    data: z
+      .boolean()
+      .optional()
+      .describe('Read all stored data, repair bad copies, and list what has too few copies.'),
   })
   .meta({ id: 'DoctorRequest' })
 export type DoctorRequest = z.infer<typeof DoctorRequest>

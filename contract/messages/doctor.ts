@@ -1,4 +1,5 @@
 import { formatBytes } from '../grammar/bytes.ts'
+import { counted } from '../grammar/counted.ts'
 import { templates } from './catalog.ts'
 import { type Args, detail, detailZh, ended, listed, listedZh, lookup } from './format.ts'
 
@@ -21,6 +22,12 @@ const purposeZh = lookup({
   frameworks: 'NCCL、Gloo 和 MPI',
 })
 
+type Items = Args<'owner'> & Names<'names'> & { count: number }
+const itemsEn = ({ owner, count, names }: Items) =>
+  `${counted(count, 'item')} of ${owner || 'the cluster'}: ${names.join(', ')}${count > names.length ? ', …' : '.'}`
+const itemsZh = ({ owner, count, names }: Items) =>
+  `${owner || '集群'} 的 ${count} 项：${names.join('、')}${count > names.length ? '…' : '。'}`
+
 /** The findings of `submarine doctor`, and their fixes. Only `doctor.started` is stored, in the audit log. */
 export const doctor = templates({
   'doctor.started': [
@@ -29,6 +36,45 @@ export const doctor = templates({
   ],
   'doctor.checking': ['Checking the nodes and their ports', '正在检查节点及其端口'],
   'doctor.running_jobs': ['Running test jobs', '正在运行测试作业'],
+  'doctor.reading_data': [
+    ({ bytes }: { bytes: number }) => `Verifying stored data (${formatBytes(bytes)} read)`,
+    ({ bytes }) => `正在校验存储的数据（已读取 ${formatBytes(bytes)}）`,
+  ],
+  'doctor.no_data': ['No data is stored yet.', '尚未存储任何数据。'],
+  'doctor.data_unread': [
+    ({ cause }: Cause) => `The node's data was not verified, so its copies do not count${detail(cause)}`,
+    ({ cause }) => `未能校验该节点的数据，其副本不计入${detailZh(cause)}`,
+  ],
+  'doctor.data_intact': [
+    ({ count, copies }: { count: number; copies: number }) =>
+      `Verified ${counted(count, 'item')}. Each has ${copies > 1 ? `${copies} intact copies` : 'an intact copy'}.`,
+    ({ count, copies }) => `已校验 ${count} 项，每项都有 ${copies} 个完好的副本。`,
+  ],
+  'doctor.data_lost': [
+    (items: Items) => `No complete copy is available of ${itemsEn(items)}`,
+    (items) => `没有可用的完整副本。${itemsZh(items)}`,
+  ],
+  'doctor.data_under_replicated': [
+    (items: Items) => `Only one intact copy is available of ${itemsEn(items)}`,
+    (items) => `只有一个完好的副本可用。${itemsZh(items)}`,
+  ],
+  'doctor.data_repaired': [
+    (items: Items) => `Repaired a missing or corrupt copy of ${itemsEn(items)}`,
+    (items) => `已修复丢失或损坏的副本。${itemsZh(items)}`,
+  ],
+  'doctor.fix.data_lost': [
+    'Start the nodes that are off. If the data is still missing, tell its owner, and restore it from a backup.',
+    '请启动已关闭的节点。如果数据仍然缺失，请通知其所有者，并从备份恢复。',
+  ],
+  'doctor.fix.data_under_replicated': [
+    'The cluster makes a second copy as soon as another node is up and has space. Check again later.',
+    '一旦另一个节点在线且有空间，集群就会创建第二个副本。请稍后再检查。',
+  ],
+  'doctor.fix.data_repaired': [
+    ({ nodes }: Names<'nodes'>) =>
+      `Check the disk of ${listed(nodes)}, and that no other program changes the store directory.`,
+    ({ nodes }) => `请检查 ${listedZh(nodes)} 的磁盘，并确认没有其他程序修改存储目录。`,
+  ],
   'doctor.running_image': [
     ({ image }: Args<'image'>) => `Pulling and testing ${image}`,
     ({ image }) => `正在拉取并测试 ${image}`,

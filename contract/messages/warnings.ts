@@ -132,6 +132,12 @@ export const warnings = templates({
       `${verb(nodes, 'is', 'are')} low on disk space or inodes. No new tasks are placed there.`,
     ({ nodes }) => `${nodes.join('、')} 磁盘空间或 inode 不足，不会再向其调度新任务。`,
   ],
+  'warning.clock_ahead': [
+    ({ name }: Args<'name'>) =>
+      `The clock of ${name} is over an hour ahead of most other nodes. No data expires until the clocks agree. Synchronize them with a time server.`,
+    ({ name }) =>
+      `${name} 的时钟比多数其他节点快一个多小时。时钟一致之前，任何数据都不会过期。请通过时间服务器同步时钟。`,
+  ],
   'warning.disk_filling': [
     ({ name, path, days, bytes }: Args<'name' | 'path', 'days' | 'bytes'>) =>
       `The disk of ${path} on ${name} will be full ${days > 1 ? `in about ${days} days` : days ? 'within about a day' : 'within hours'}, at ${formatBytes(bytes)} per day. Run \`submarine storage disks\` to see the stored data. Then delete some, set retention rules, or enlarge the disk.`,

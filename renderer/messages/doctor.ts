@@ -11,6 +11,7 @@ export const t = texts({
   ],
   pytorch: ['Test PyTorch on and between the free GPUs', '在空闲 GPU 上及 GPU 之间测试 PyTorch'],
   image: ['PyTorch image', 'PyTorch 镜像'],
+  verifyData: ['Also read and repair all stored data', '同时读取并修复所有存储的数据'],
   imageHint: [
     'Without an image, PyTorch is installed as for a job. That downloads several GB.',
     '未指定镜像时，会像作业一样安装 PyTorch，需要下载数 GB。',
@@ -51,4 +52,5 @@ export const checkNames = texts({
   cuda: ['CUDA', 'CUDA'],
   pytorch: ['PyTorch', 'PyTorch'],
   'all-reduce': ['All-reduce', 'All-reduce'],
+  data: ['Stored data', '存储的数据'],
 })

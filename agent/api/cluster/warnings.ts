@@ -1,5 +1,6 @@
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
+import { isClockAhead } from '../../cluster-interface/clock-check.ts'
 import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { withoutCertificate } from '../../state/nodes/ca.ts'
 import { type NodeRow, type State, theCluster } from '../../state/state.ts'
@@ -25,6 +26,7 @@ export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
     ...aboutSize(cluster, nodes),
     ...aboutNodes(cluster, nodes),
     ...(isAdmin ? aboutUnsaved(cluster.state()) : []),
+    ...(isAdmin ? aboutLeaderClock(cluster, nodes) : []),
     ...caWarnings(cluster),
     ...(isAdmin ? aboutDisksAndBackups(cluster.state()) : []),
     ...aboutCertificate(cluster),
@@ -98,6 +100,14 @@ function aboutLeader(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
   const spare = voters.length - unreachable.length - need
   if (!unreachable.length || spare > 0) return []
   return [message('members.no_spare', { nodes: names(unreachable), need, voters: voters.length })]
+}
+
+/** Warns while nothing expires, because the disks would fill without an explanation. */
+function aboutLeaderClock(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
+  const leader = nodes.find(({ id }) => id === cluster.status().leader)
+  const at = leader && livenessOf(cluster, leader.id).usage?.at
+  const isAhead = at && isClockAhead(cluster, leader.id, Date.parse(at))
+  return isAhead ? [message('warning.clock_ahead', { name: leader.name })] : []
 }
 
 /** Warns if the cluster has a single voter, whose failure would stop it. */

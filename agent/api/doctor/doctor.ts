@@ -38,10 +38,10 @@ export function createDoctor(deps: ServiceDeps, audit: Pick<ReturnType<typeof cr
       authorize(actor, 'cluster:admin')
       if (request.image ?? request.pytorch) authorize(actor, 'experiment:create')
       const events = new Readable({ objectMode: true, read: () => undefined }).on('error', () => undefined)
-      const run = new DoctorRun(cluster, ask, new TestJobs(deps, actor, signal), (data) => {
+      const run = new DoctorRun(deps, ask, new TestJobs(deps, actor, signal), (data) => {
         if (!signal.aborted) events.push({ data })
       })
-      limited(() => run.run(request, deps.features.servingCode)).then(
+      limited(() => run.run(request, signal)).then(
         () => events.push(null),
         (error: Error) => (signal.aborted ? events.push(null) : events.destroy(error)),
       )

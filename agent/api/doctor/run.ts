@@ -2,7 +2,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { DoctorEvent, DoctorPort, DoctorRequest } from '../../../contract/cluster/doctor.ts'
 import { type Dialed, failed, judgePorts, passed, skipped } from '../../../contract/cluster/doctor-results.ts'
-import type { CudaCode } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster-interface/cluster.ts'
@@ -13,8 +12,10 @@ import { deviceFaults } from '../../state/nodes/devices.ts'
 import type { NodeRow } from '../../state/state.ts'
 import { missingStoreOf } from '../../store/data-directory/missing-stores.ts'
 import { aboutCertificate } from '../cluster/warnings.ts'
+import type { ServiceDeps } from '../context.ts'
 import { livenessOf } from '../views.ts'
 import { checkContainers } from './container-checks.ts'
+import { checkData } from './data-checks.ts'
 import { checkHost, hostOf, hostPathsOf, judgeClock, judgeCuda, type Tell } from './host-checks.ts'
 import type { TestJobs } from './jobs.ts'
 import type { Ask, HostFacts } from './probes.ts'
@@ -29,30 +30,34 @@ interface Inspected {
 }
 
 export class DoctorRun {
+  readonly #deps: ServiceDeps
   readonly #cluster: Cluster
   readonly #ask: Ask
   readonly #jobs: TestJobs
   readonly #emit: (event: DoctorEvent) => void
 
-  constructor(cluster: Cluster, ask: Ask, jobs: TestJobs, emit: (event: DoctorEvent) => void) {
-    this.#cluster = cluster
+  constructor(deps: ServiceDeps, ask: Ask, jobs: TestJobs, emit: (event: DoctorEvent) => void) {
+    this.#deps = deps
+    this.#cluster = deps.cluster
     this.#ask = ask
     this.#jobs = jobs
     this.#emit = emit
   }
 
   /** Emits all results. Rejects if the jobs are aborted. */
-  async run({ image, pytorch }: DoctorRequest, servingCode: readonly CudaCode[]): Promise<void> {
+  async run({ image, pytorch, data }: DoctorRequest, signal: AbortSignal): Promise<void> {
     this.#progress(message('doctor.checking'))
     const obstacle = await this.#checkCluster()
     const nodes = [...this.#cluster.state().nodes.values()].toSorted((a, b) => a.member - b.member)
     const all = await Promise.all(nodes.map((node) => this.#inspect(node)))
     await this.#checkPorts(all, this.#checkClocks(all))
-    for (const node of nodes) this.#tell(node, 'cuda', ...judgeCuda(node, servingCode))
+    for (const node of nodes) this.#tell(node, 'cuda', ...judgeCuda(node, this.#deps.features.servingCode))
     this.#progress(message('doctor.running_jobs'))
     const working = (await Promise.all(all.map((one) => this.#checkJobs(one, obstacle)))).flat()
     if (image ?? pytorch) await this.#checkPytorch(image, working)
     else this.#tell(null, 'pytorch', skipped(message('doctor.no_pytorch')))
+    if (data && obstacle) this.#tell(null, 'data', skipped(obstacle))
+    else if (data) await checkData(this.#deps, this.#tell, (text) => this.#progress(text), signal)
     this.#emit({ type: 'done' })
   }
 

@@ -120,6 +120,7 @@ export class World {
       streams: this.streams,
       tracking,
       replication: new ReplicationStatus(agent, tracking),
+      scrubber: { verify: () => Readable.from([]) },
       space: this.space,
       submitters: { validate: async () => undefined, check: async () => [], sweep: async () => undefined },
       hostModels: new HostModels(agent, new PathResolver()),

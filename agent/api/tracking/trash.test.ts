@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import type { Usage } from '../../../contract/cluster/nodes.ts'
 import { pino } from 'pino'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { ProjectService } from '../../kinds/project/service.ts'
@@ -65,6 +66,22 @@ describe('a deleted run', () => {
     clock.mockReturnValue(world.now + 31 * day)
     for (const chore of chores) await chore.reconcile()
     expect(await trashOf(ana)).toEqual(['a'])
+  })
+
+  it('does not expire on a leader that started with its clock ahead of the other nodes', async () => {
+    await remove(ana, 'run', await finished(ana, 'a'))
+    const later = world.now + 31 * day
+    using _clock = vi.spyOn(Date, 'now').mockReturnValue(later)
+    const chores = startMaintenance(world.cluster, store, pino({ level: 'silent' }))
+    for (const chore of chores) chore.stop()
+    async function trashIfOthersSay(time: number) {
+      const usage = { at: new Date(time).toISOString() } as Usage
+      world.log.liveness.set('node-2', { liveness: 'ready', silent_ms: 0, usage })
+      for (const chore of chores) await chore.reconcile()
+      return trashOf(ana)
+    }
+    expect(await trashIfOthersSay(world.now)).toEqual(['a'])
+    expect(await trashIfOthersSay(later)).toEqual([])
   })
 
   it('is hidden from other users with its logged models, until it is restored', async () => {

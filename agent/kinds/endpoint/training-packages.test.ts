@@ -38,7 +38,7 @@ async function train(
   if (isBuilt) {
     world.run(build)
     world.finish(`${build}-build-0`, { artifacts: world.keep({ 'kernel.lock.yml': lock }) })
-    for (const command of buildController.reconcile(world.log.state, build, world.now).commands ?? [])
+    for (const command of buildController().reconcile(world.log.state, build, world.now).commands ?? [])
       world.log.propose(command, { kind: 'system' })
   }
   const { tree } = await contentOf(world.deps(), admin, { upload: world.uploadTree({ [file]: 'x' }) })

@@ -33,7 +33,7 @@ async function submit(actor: Actor, fields: object = { kernel }) {
 }
 function reconcile(build: string, days = 0): void {
   const now = Date.parse(row(build)?.created_at ?? '') + days * 86_400_000
-  for (const command of buildController.reconcile(world.log.state, build, now).commands ?? [])
+  for (const command of buildController().reconcile(world.log.state, build, now).commands ?? [])
     world.log.propose(command, { kind: 'system' })
 }
 function succeed(build: string): void {

@@ -54,7 +54,7 @@ async function submit(gpu_code: CudaCode, fields: object = {}) {
   if (world.log.state.workloads.get(id)?.awaits) {
     world.run(build)
     world.finish(`${build}-build-0`, { artifacts: { ...world.keep({ 'kernel.lock.yml': '' }), gpu_code } })
-    for (const command of buildController.reconcile(world.log.state, build, 0).commands ?? [])
+    for (const command of buildController().reconcile(world.log.state, build, 0).commands ?? [])
       world.log.propose(command, { kind: 'system' })
   }
   const { constraints = [] } = workloadOf(world.log.state, id) ?? {}

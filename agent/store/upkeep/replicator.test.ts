@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { pino } from 'pino'
@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { checkDataSafety } from '../../../cli/output/replication.ts'
 import type { Client, Usage } from '../../../contract/index.ts'
 import { createNodes } from '../../api/cluster/nodes.ts'
+import { checkData } from '../../api/doctor/data-checks.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import type { Command } from '../../state/commands.ts'
 import { replicaCount } from '../../state/storage/replication.ts'
@@ -261,4 +262,50 @@ test('keeps a corrupt replica marked as damaged when an attempt to replace it fa
   await expect(scrubber.ensureOn(a, other, new AbortController().signal)).rejects.toThrow()
   expect(world.log.state.nodes.get(a)?.damaged).toEqual([sha256])
   expect(await status.read()).toMatchObject({ total: { items: 1 }, unavailable: { items: 1 } })
+})
+
+async function doctorLines(): Promise<string[]> {
+  const lines: string[] = []
+  await checkData(
+    { ...world.deps(), scrubber },
+    (node, _, ...findings) =>
+      lines.push(
+        ...findings.map((one) => `${node?.id ?? '-'} ${one.status} ${one.message} ${one.fix ?? ''}`),
+      ),
+    () => undefined,
+    new AbortController().signal,
+  )
+  return lines
+}
+
+test('the doctor repairs a corrupt copy on another node, and names its owner', async () => {
+  await finished(a, b)
+  propose({ type: 'workloads.archive', ids: ['exp'] })
+  const { sha256 } = await put('weights', [b])
+  await writeFile(fileOf(b, sha256), 'WEIGHTS')
+  expect(await doctorLines()).toEqual([
+    expect.stringMatching(
+      /^- warning Repaired .* 1 item of admin: outputs \(exp, exp\)\. Check the disk of \S+2,/,
+    ),
+  ])
+  expect(await readFile(fileOf(b, sha256), 'utf8')).toBe('weights')
+  expect(await doctorLines()).toEqual(['- passed Verified 2 items. Each has 2 intact copies. '])
+})
+
+test('the doctor fails if every node has lost a file that a row names', async () => {
+  await finished(a, b)
+  const { sha256 } = await put('weights', [a, b])
+  for (const node of [a, b]) await rm(fileOf(node, sha256))
+  expect(await doctorLines()).toEqual([
+    expect.stringMatching(/^- failed No complete copy .* outputs \(exp, exp\)/),
+  ])
+})
+
+test('the doctor does not count the copies of a node that it cannot verify', async () => {
+  await finished(a, b)
+  world.agents[1]!.peers.unreachable = true
+  expect(await doctorLines()).toEqual([
+    expect.stringMatching(/^node-2 failed .* not verified/),
+    expect.stringMatching(/^- warning Only one intact copy .* 2 items of admin/),
+  ])
 })

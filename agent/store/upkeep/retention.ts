@@ -8,6 +8,7 @@ import {
   type RetentionKind,
   type WorkloadDataKind,
 } from '../../../contract/cluster/retention.ts'
+import { mayExpire } from '../../cluster-interface/clock-check.ts'
 import { type Chore, startChore } from '../../cluster-interface/leader-chore.ts'
 import { recall } from '../../cluster-interface/recall.ts'
 import { system } from '../../state/commands.ts'
@@ -43,6 +44,8 @@ export function startRetention(
   log: Logger,
 ): Chore[] {
   const jumps = new ClockJumps(Date.now, () => performance.now())
+  // A clock that was set ahead makes everything look old.
+  const isClockTrusted = () => jumps.sinceLast() >= dayMs && mayExpire(sources.cluster)
   // However much is stored, the scans take a fiftieth of the time.
   const spacingMs = (tookMs: number) => Math.min(3600_000, 50 * tookMs)
   const repeat = (failure: string, work: () => Promise<void>) =>
@@ -58,13 +61,12 @@ export function startRetention(
     }),
     repeat('failed to measure the storage of teams; retrying', () => publishTeamUsage(sources)),
     repeat('failed to apply the retention rules; retrying', async () => {
-      // A clock that was set ahead makes everything look old.
-      if (jumps.sinceLast() >= dayMs) await applyRetention(sources, Date.now())
+      if (isClockTrusted()) await applyRetention(sources, Date.now())
     }),
     repeat('failed to purge expired entries of the trash; retrying', async () => {
       // A host can boot with its clock far ahead, so entries that look long overdue wait until it may have been corrected.
       const since = performance.now() < dayMs / 2 ? Date.now() - 3600_000 : 0
-      if (jumps.sinceLast() >= dayMs) await trash.expire(Date.now(), since)
+      if (isClockTrusted()) await trash.expire(Date.now(), since)
     }),
   ]
 }

@@ -1,11 +1,15 @@
 import { randomInt } from 'node:crypto'
+import { createInterface } from 'node:readline'
+import { PassThrough, type Readable } from 'node:stream'
 import { json } from 'node:stream/consumers'
+import { pipeline } from 'node:stream/promises'
 import pMap from 'p-map'
 import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { StoredItem } from '../../state/storage/replicated-content.ts'
 import { needsReplicas } from '../../state/storage/replication.ts'
 import { archiveOf } from '../../state/workloads/archive.ts'
+import { every } from '../../time/every.ts'
 import { period } from '../../time/time-scale.ts'
 import { proven } from '../blobs/local-blobs.ts'
 import { archivedByDigest, blobsOfItem, type InventorySources, unarchivedItems } from './inventory.ts'
@@ -25,7 +29,15 @@ type Throttle = (bytes: number) => Promise<void>
 /** Reads a replica, and throws unless it is intact. */
 type Check = (onRead: Throttle) => Promise<unknown>
 
+/** A step of a verification. `bytes` is the total read so far, and `sha256` is the digest of an item. */
+export type VerifyEvent =
+  | { readonly type: 'progress'; readonly bytes: number }
+  | { readonly type: 'repaired' | 'damaged'; readonly sha256: string }
+
 const path = '/ensure-replica'
+const verifyPath = '/verify-replicas'
+/** A verification reads a blob that several items share only once, if it is at least this large. */
+const rememberedBytes = 1024 ** 2
 const scrubBytesPerMs = (16 * 1024 ** 2) / 1000
 /** Opening a file counts as reading this much. */
 const seekBytes = 64 * 1024
@@ -49,6 +61,9 @@ export class Scrubber {
       await this.#ensure((await json(request)) as StoredItem)
       response.end()
     })
+    options.cluster.peers.serve(verifyPath, (_from, _request, response) =>
+      pipeline(this.#verifyHere(), response),
+    )
   }
 
   start(): void {
@@ -66,7 +81,7 @@ export class Scrubber {
   /** Resolves when a node has a complete and verified replica of the item. */
   async ensureOn(node: string, { workload: _, ...item }: StoredItem, stopped: AbortSignal): Promise<void> {
     const { self, peers } = this.#options.cluster
-    if (node === self.node) return this.#ensure(item)
+    if (node === self.node) return void (await this.#ensure(item))
     const lost = new AbortController()
     const unsubscribe = peers.onLiveness(() => {
       if ((peers.liveness().get(node)?.liveness ?? 'unreachable') === 'unreachable') lost.abort()
@@ -75,6 +90,54 @@ export class Scrubber {
     const timeoutMs = Math.min(dayMs, 120_000 + Math.ceil(item.bytes / 1024))
     const request = { method: 'POST', path, body: JSON.stringify(item), signal, timeoutMs } as const
     discard(await peers.request(node, request).finally(unsubscribe))
+  }
+
+  /** Has a node read all its replicas at full speed, and fetch the bad ones again. Throws if it does not finish. */
+  async *verify(node: string, signal: AbortSignal): AsyncIterable<VerifyEvent> {
+    const { self, peers } = this.#options.cluster
+    const input =
+      node === self.node
+        ? this.#verifyHere()
+        : (await peers.request(node, { method: 'POST', path: verifyPath, signal })).body
+    try {
+      for await (const line of createInterface({ input, signal })) {
+        if (line === 'done') return
+        yield JSON.parse(line) as VerifyEvent
+      }
+      throw new Error('The verification was interrupted.')
+    } finally {
+      input.destroy()
+    }
+  }
+
+  /** Returns one line of JSON for each event, and then `done`. Destroying the stream ends the work after the current item. */
+  #verifyHere(): Readable {
+    const lines = new PassThrough()
+    const emit = (event: VerifyEvent) => void lines.write(`${JSON.stringify(event)}\n`)
+    let bytes = 0
+    const report = () => emit({ type: 'progress', bytes })
+    const count = async (more: number) => void (bytes += more)
+    const intact = new Set<string>()
+    const work = async () => {
+      await this.#options.cluster.barrier()
+      for (const prefix of '0123456789abcdef')
+        for (const item of await this.#held([prefix])) {
+          if (lines.destroyed) return
+          await this.#ensure(item, count, intact).then(
+            (isRepaired) => isRepaired && emit({ type: 'repaired', sha256: item.sha256 }),
+            () => emit({ type: 'damaged', sha256: item.sha256 }),
+          )
+          this.#stopped.signal.throwIfAborted()
+        }
+    }
+    report()
+    work()
+      .finally(every(1000, report))
+      .then(
+        () => lines.end('done\n'),
+        (error: Error) => lines.destroy(error),
+      )
+    return lines
   }
 
   /**
@@ -152,25 +215,30 @@ export class Scrubber {
     return total
   }
 
-  async #ensure(item: StoredItem, throttle?: Throttle): Promise<void> {
+  /** Returns whether a file had to be fetched. `intact` has the blobs that need not be read again, and is extended. */
+  async #ensure(item: StoredItem, throttle?: Throttle, intact?: Set<string>): Promise<boolean> {
     const { cluster, blobs, streams, log } = this.#options
     const isHolder = item.holders.includes(cluster.self.node)
     const failures: unknown[] = []
+    let hasFetched = false
     const repair = async (sha256: string, check: Check | undefined, fetch: () => Promise<void>) => {
       if (check && (await this.#isIntact(check, throttle))) return
       this.#stopped.signal.throwIfAborted()
       if (isHolder)
         log.warn({ sha256, id: item.id }, 'a stored file is missing or corrupt; fetching it again')
+      hasFetched = true
       await fetch().catch((error: unknown) => failures.push(error))
     }
     const repairBlob = (sha256: string) => {
       // Garbage collection must spare a new replica until it is recorded.
       if (!isHolder) blobs.local.touch(sha256)
-      return repair(
-        sha256,
-        (onProgress) => blobs.local.scan(sha256, { onProgress }),
-        () => blobs.replace(sha256, item.holders),
-      )
+      const check: Check = async (onRead) => {
+        if (intact?.has(sha256)) return
+        let size = 0
+        await blobs.local.scan(sha256, { onProgress: (bytes) => ((size += bytes), onRead(bytes)) })
+        if (size >= rememberedBytes) intact?.add(sha256)
+      }
+      return repair(sha256, check, () => blobs.replace(sha256, item.holders))
     }
     try {
       if (item.form === 'stream') {
@@ -192,6 +260,7 @@ export class Scrubber {
     this.#stopped.signal.throwIfAborted()
     if (isHolder || !failures.length) await this.#mark(item.sha256, failures.length > 0)
     if (failures.length) throw failures[0]
+    return hasFetched
   }
 
   async #isIntact(check: Check, throttle?: Throttle): Promise<boolean> {

@@ -14,6 +14,7 @@ import { orInterrupt } from '../experiments/follow.ts'
 interface DoctorOptions extends CommonOptions {
   pytorch?: boolean
   image?: string
+  data?: boolean
   report?: string
 }
 
@@ -28,6 +29,7 @@ export function doctorVerb(program: Command, tool: Tool): void {
       'Also install PyTorch as a job would (several GB), and compute on and between the free GPUs',
     )
     .option('--image <image>', 'Test the PyTorch of this image, instead of installing it')
+    .option('--data', 'Also read all stored data, repair bad copies, and list what has too few copies')
     .option(
       '--report <file>',
       'Save versions, status and agent logs for a bug report, without secrets or user data',
@@ -46,12 +48,12 @@ export function doctorVerb(program: Command, tool: Tool): void {
 async function diagnose(
   terminal: Terminal,
   connection: Connection,
-  { pytorch, image, report, output }: DoctorOptions,
+  { pytorch, image, data, report, output }: DoctorOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const onResult = (result: DoctorCheck) =>
     void (output === 'table' && terminal.out(resultLine(terminal, result)))
-  const items = await runChecks(terminal, connection, { pytorch, image, signal, onResult })
+  const items = await runChecks(terminal, connection, { pytorch, image, data, signal, onResult })
   print(terminal, output, { items }, () => summary(terminal, items))
   if (report !== undefined) {
     const content = JSON.stringify(await collectReport(connection, items, signal), null, 2)

@@ -21,6 +21,7 @@
   const saved = new Drafts(login.user ?? '', ':doctor')
   const last = JSON.parse(saved.read() ?? '{}') as { results?: DoctorCheck[]; error?: string }
   let pytorch = $state(false)
+  let verifiesData = $state(false)
   let image = $state('')
   let results = $state.raw<DoctorCheck[]>(last.results ?? [])
   let step = $state('')
@@ -50,7 +51,8 @@
     results = []
     error = ''
     try {
-      const body = !pytorch ? {} : image.trim() ? { image: image.trim() } : { pytorch }
+      const tests = !pytorch ? {} : image.trim() ? { image: image.trim() } : { pytorch }
+      const body = { ...tests, ...(verifiesData && { data: true }) }
       for await (const { data } of api.events('doctor.run', { body, signal }))
         if (data.type === 'progress') step = localized(data)
         else if (data.type === 'done') outcome = ''
@@ -95,6 +97,7 @@
     <form onsubmit={submit}>
       <label><input type="checkbox" bind:checked={pytorch} /> {t.pytorch}</label>
       {#if pytorch}<TextField label={t.image} hint={t.imageHint} optional bind:value={image} />{/if}
+      <label><input type="checkbox" bind:checked={verifiesData} /> {t.verifyData}</label>
       <div class="toolbar">
         <Button kind="primary" type="submit" busy={!!running}>{t.run}</Button>
         {#if running}<Button onclick={() => running?.abort()}>{t.stop}</Button>{/if}
