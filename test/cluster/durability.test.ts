@@ -90,6 +90,18 @@ it('the background integrity check repairs a flipped bit in a stored file', need
   await verifyData(lab.client(), seeded)
 })
 
+it('the doctor verifies the data of all nodes, and repairs a flipped bit', needs.fullRun, async () => {
+  const content = `plot ${seeded[1]?.text}`
+  const [file = ''] = await replicaFiles(lab, 'blobs', hash('sha256', content))
+  await writeFile(file, content.replace('p', 'q'))
+  const { stdout } = await cli('doctor', '--data')
+  // The background check may be first.
+  expect(stdout).toMatch(/WARN +- +data +Repaired .* of admin: |PASS +- +data +Verified/)
+  expect(stdout).not.toMatch(/(No complete|Only one intact) copy/)
+  expect(await readFile(file, 'utf8')).toBe(content)
+  console.log(stdout)
+})
+
 const passphrase = ['--passphrase-file', 'passphrase']
 
 /** Destroys all hosts, and starts a new one from a backup. Returns the number of missing items by category. */
