@@ -14,6 +14,8 @@ export default defineConfig({
   root,
   base: '/',
   plugins: [
+    // Vite follows the caller's NODE_ENV, which would ship Svelte's debug code and exceed the limit below.
+    { name: 'production', apply: 'build', config: () => void (process.env['NODE_ENV'] = 'production') },
     plainIcons(),
     svelte({ configFile: false, preprocess: vitePreprocess() }),
     routeTable(),

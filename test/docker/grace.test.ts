@@ -115,7 +115,9 @@ function testRuntime(names: string[], ...options: string[]): void {
   })
 
   it('names a background program that was killed when the command ended', async () => {
-    const id = await submit(...options, '--', 'bash', '-c', 'python3 train.py >log 2>&1 &')
+    // The shell must not end before its child has become Python.
+    const script = 'python3 train.py >log 2>&1 & until [[ -s log ]]; do :; done'
+    const id = await submit(...options, '--', 'bash', '-c', script)
     expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded' })
     const notes = (await lab.logOf(id)).filter((line) => line.includes('killed'))
     expect(notes).toEqual([expect.stringMatching(/^\[submarine\] .*: python3 train\.py\. .*`wait`/)])

@@ -273,6 +273,8 @@ describe('the first hour in the console', needs.chromium, () => {
     await lab.client().call('experiments.stop', { params: { experiment: id } })
     await ana.expectState('Succeeded')
 
+    // The page's last refresh of the finished experiment can arrive after the deletion.
+    ana.visit.expect(/404 .*\/experiments\/exp-/)
     await ana.delete()
     await ana.click('Undo', ana.toasts)
     await ana.main.getByRole('link', { name: 'waits' }).waitFor()
