@@ -101,7 +101,17 @@ export class OutputsCopy {
     if (sources.length > 1 && intactHolders(state, { ...tree, holders }).length < targetReplicas(state))
       return this.#collect(sha256)
     await copied(this.#deps, sha256, bytes)
-    await blobs.copyTo?.(sha256, holders)
+    const reached = (await blobs.copyTo?.(sha256, holders, { belowFloor: true })) ?? holders
+    const nodes = holders.filter((node) => state.nodes.has(node))
+    // Copies on other nodes are surplus, so they would be collected within a minute.
+    if (nodes.length && !reached.length && !nodes.includes(cluster.self.node))
+      throw new ProblemError(
+        'node_unreachable',
+        'Could not store the list of files on a node that has the files.',
+        {
+          hint: 'Try again when one of them responds, and its disk is not completely full.',
+        },
+      )
     const storage = holders.find(isStorageHolder)
     if (storage) await outputStorage.put(storage, sha256, blobs.read(sha256))
     return holders

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { pino } from 'pino'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { DeletionRequest, type DeletionTarget } from '../../../../contract/data/deletion.ts'
-import { type Actor, ProblemError } from '../../../../contract/index.ts'
+import { type Actor, ProblemError, type Usage } from '../../../../contract/index.ts'
 import { createServices, type Services } from '../../../compose/services.ts'
 import { ControllerRunner } from '../../../controllers/runner.ts'
 import type { Command } from '../../../state/commands.ts'
@@ -373,6 +373,28 @@ describe('on the disks of three nodes', () => {
     await rig.agent(b).peers.kill()
     await restore(done)
     expect(await read('checkpoint-1/model.pt')).toBe('model 1')
+  })
+
+  it('registers a model on low disks, but not if no holder stores its manifest', async () => {
+    const register = () => services.models.register(ana, 'model', { from: { experiment: 'job' } })
+    for (const node of [b, c]) {
+      const usage = { disk_low: true } as Usage
+      world.log.liveness.set(node, { liveness: 'ready', silent_ms: 0, usage })
+      rig.agent(node).space.full = true
+    }
+    await expect(register()).rejects.toThrow('Could not store the list of files')
+    for (const node of [b, c])
+      rig.agent(node).space.check = (share = 1) => {
+        if (share > 0.25) throw new ProblemError('disk_low')
+      }
+    await register()
+    await collect()
+    const download = await services.models.download(
+      ana,
+      { model: 'model', version: '1' },
+      'checkpoint-1/model.pt',
+    )
+    expect(await text(await download.open())).toBe('model 1')
   })
 
   it('restores files that a repair has moved to other nodes', async () => {
