@@ -9,7 +9,7 @@ const root = path.join(import.meta.dirname, '../..')
 const files = globSync(
   [
     '{raft,contract,agent,client,onboarding,cli,main,renderer,resources,bench}/**/*.test.ts',
-    'test/{unit,raft-simulation,raft-model-check,scheduler-simulation,history}/**/*.test.ts',
+    'test/{unit,raft-simulation,raft-model-check,scheduler-simulation,store-simulation,history}/**/*.test.ts',
   ],
   { cwd: root, exclude: ['**/*.system.test.ts'] },
 ).map((file) => file.replaceAll(path.sep, '/'))

@@ -1,0 +1,74 @@
+// Independent random steps rarely hit the short time between the first blob of a writer and its commit. A race aims at it.
+import { dayMs, type Operation } from './scheduler.ts'
+import type { Simulation } from './simulation.ts'
+
+/** Stalls a random writer at a random point, lets other work and faults overtake it, and then lets it go on. */
+export async function race(simulation: Simulation): Promise<void> {
+  const { cluster, jobs, rng, scheduler, work, stallsAt } = simulation
+  const agent = rng.pick(cluster.agents)
+  const { node } = agent
+  const perform = async (start: () => unknown) => {
+    await start()
+    await scheduler.run()
+  }
+  const publishAndPurge = async () => {
+    const job = jobs.submit(node)
+    await perform(() => work.save(job, work.contents))
+    await perform(() => work.delete({ kind: 'experiment', ref: job.task.workload }, true))
+  }
+  const writers = [
+    () => work.save(jobs.submit(node)),
+    () => work.save(jobs.submit(node), work.contents),
+    () => work.sync(jobs.submit(node)),
+    () => work.resume(agent),
+    () => work.resume(agent),
+    () => work.upload(agent),
+    () => work.register(undefined, agent),
+    () => work.repair(),
+    () => work.cache(agent),
+  ]
+  const disturbances = [
+    publishAndPurge,
+    publishAndPurge,
+    () => work.delete(),
+    () => work.evict(agent),
+    () => work.cache(),
+    () => cluster.setClockError(node, node.clockErrorMs + 2 * dayMs),
+  ]
+  if (!cluster.log.leader) return
+  cluster.heartbeat()
+  simulation.stallsAt = () => () => false
+  await perform(() => work.sync())
+  // Blobs that are garbage already can be collected as soon as the writer stalls.
+  if (rng.chance(0.3)) await publishAndPurge().then(() => simulation.wait(40_000))
+  const isAlone = rng.chance(0.4)
+  if (isAlone) for (const one of cluster.nodes) cluster.setDiskFull(one, one !== node)
+  cluster.heartbeat()
+
+  const before = new Set(scheduler.running)
+  if (rng.chance(0.2)) {
+    simulation.stallsAt = () => once(rng.int(6))
+    await simulation.collect([agent])
+  }
+  simulation.stallsAt = () => once(rng.chance(0.3) ? Infinity : rng.int(isAlone ? 25 : 60))
+  await perform(rng.pick(writers))
+  const racing = scheduler.running.difference(before)
+  simulation.stallsAt = () => () => false
+  for (let count = rng.int(3); count > 0; count--) await perform(rng.pick(disturbances))
+  await simulation.wait(rng.pick([1000, 1000, 40_000, 40_000, 40_000, 1.1 * dayMs]))
+  await simulation.collect()
+  for (const operation of racing) await perform(() => simulation.continue(operation))
+  await perform(() => work.evict(agent))
+  if (isAlone) for (const one of cluster.nodes) cluster.setDiskFull(one, false)
+  simulation.stallsAt = stallsAt
+}
+
+/** Stalls an operation once: after this many pause points, or before its first commit. */
+function once(points: number): Operation['stallsAt'] {
+  let hasStalled = false
+  return (point) => {
+    if (hasStalled) return false
+    hasStalled = points-- <= 0 || point.startsWith('propose')
+    return hasStalled
+  }
+}
