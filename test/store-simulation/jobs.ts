@@ -109,8 +109,8 @@ export class Jobs {
       const file = path.join(output, name)
       writeFileSync(file, text, { mode: 0o644 })
       truncateSync(file, bytes.length)
-      // Equal times give equal manifests, and different times give different manifests of the same blobs.
-      utimesSync(file, 1, 1 + this.#cluster.scheduler.rng.int(3))
+      // Change times are not virtual, so this time must show new content. It also varies, to give other manifests of the same blobs.
+      utimesSync(file, 1, parseInt(sha256.slice(0, 7), 16) + this.#cluster.scheduler.rng.int(3))
       job.written.set(name, sha256)
     }
     for (const directory of [code, output]) utimesSync(directory, 1, 1)

@@ -1,4 +1,5 @@
 // Independent random steps rarely hit the short time between the first blob of a writer and its commit. A race aims at it.
+import { contentsOf } from './contents.ts'
 import { dayMs, type Operation } from './scheduler.ts'
 import type { Simulation } from './simulation.ts'
 
@@ -20,8 +21,8 @@ export async function race(simulation: Simulation): Promise<void> {
     () => work.save(jobs.submit(node)),
     () => work.save(jobs.submit(node), work.contents),
     () => work.sync(jobs.submit(node)),
-    () => work.resume(agent),
-    () => work.resume(agent),
+    () => work.resume(agent, synced),
+    () => work.resume(agent, synced),
     () => work.upload(agent),
     () => work.register(undefined, agent),
     () => work.repair(),
@@ -38,7 +39,9 @@ export async function race(simulation: Simulation): Promise<void> {
   if (!cluster.log.leader) return
   cluster.heartbeat()
   simulation.stallsAt = () => () => false
-  await perform(() => work.sync())
+  // The shared files are soon on every node, so a resume or a cache needs new ones to have something to fetch.
+  const synced = jobs.submit(rng.pick(cluster.agents).node)
+  await perform(() => work.sync(synced, contentsOf(rng.int(2 ** 32), 1)))
   // Blobs that are garbage already can be collected as soon as the writer stalls.
   if (rng.chance(0.3)) await publishAndPurge().then(() => simulation.wait(40_000))
   const isAlone = rng.chance(0.4)

@@ -47,13 +47,8 @@ export const runSeed = (seed: number): Promise<Outcome> =>
       ...faultsOf(simulation).map(vary(0.4)),
     ].flatMap(([weight, act]) => Array<() => unknown>(weight).fill(act))
     simulation.stallsAt = () => {
-      const [usual, beforeCommit] = rng.pick([
-        [0, 0],
-        [0, 0],
-        [0.01, 0.7],
-        [0.05, 0.3],
-        [0.15, 0.15],
-      ] as const)
+      const usual = rng.pick([0, 0, 0.01, 0.05, 0.15])
+      const beforeCommit = usual && rng.pick([0.15, 0.3, 0.7])
       return (point) => rng.chance(point.startsWith('propose') ? beforeCommit : usual)
     }
     const hasRaces = seed % 2 === 0
@@ -71,11 +66,8 @@ function basicsOf(simulation: Simulation, work: Work): Action[] {
     cluster.heartbeat()
     return simulation.wait(rng.pick([5000, 40_000, 40_000, 40_000, 2 * 3600_000, 1.1 * dayMs]))
   }
-  const collect = () =>
-    simulation.collect(
-      cluster.agents.filter(() => rng.chance(0.8)),
-      rng.chance(0.3),
-    )
+  const someAgents = () => cluster.agents.filter(() => rng.chance(0.8))
+  const collect = () => simulation.collect(someAgents(), rng.chance(0.3))
   const continueOne = () => {
     const stalled = [...scheduler.running].filter(({ isStalled }) => isStalled)
     if (stalled.length) simulation.continue(rng.pick(stalled))

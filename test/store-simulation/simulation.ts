@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { GiB, World } from '../../agent/api/testing/world.ts'
+import { StartFailure } from '../../agent/node/attempt/runtime.ts'
 import { ProblemError } from '../../contract/index.ts'
 import { Rng } from '../../raft/testing/rng.ts'
 import { type Agent, SimulatedCluster } from './cluster.ts'
@@ -53,12 +54,9 @@ export class Simulation {
       { kind, name, agent: agent.process, stallsAt: this.stallsAt(kind) },
       () => work().then(() => this.successes.push(kind)),
       (error) => {
-        if (
-          error instanceof ProblemError ||
-          ['AbortError', 'TimeoutError', 'StartFailure'].includes(error.name)
-        )
-          return
-        this.invariants.fail(`Unexpected error in ${name}: ${error.stack}`)
+        const isExpected = error instanceof ProblemError || error instanceof StartFailure
+        const isCancelled = ['AbortError', 'TimeoutError'].includes(error.name)
+        if (!isExpected && !isCancelled) this.invariants.fail(`Unexpected error in ${name}: ${error.stack}`)
       },
     )
   }
@@ -103,19 +101,21 @@ export class Simulation {
     cluster.heartbeat()
     cluster.removeLostNodes()
     for (const agent of cluster.agents) cluster.setLagging(agent, false)
-    for (const operation of [
-      ...scheduler.running,
-      ...scheduler.pauses.map(({ context }) => context.operation),
-    ]) {
+    // A request can still be on its way after its operation has timed out.
+    const waiting = scheduler.pauses.map(({ context }) => context.operation)
+    for (const operation of [...scheduler.running, ...waiting]) {
       operation.stallsAt = never
       this.continue(operation)
     }
     await this.#finishOperations()
     jobs.cleanUpAbandoned()
-    for (const job of jobs.active) {
-      if (job.hasExited) this.work.save(job)
+    // The first try fails if a blob was collected meanwhile.
+    for (const job of [...jobs.active, ...jobs.active]) {
+      if (job.hasExited && jobs.active.has(job)) this.work.save(job)
       await this.#finishOperations()
     }
+    for (const { task, node, hasExited } of jobs.active)
+      if (hasExited && !node.isLost) this.invariants.fail(`The outputs of ${task.id} are never saved.`)
     for (let round = 0; round < 2; round++) {
       this.work.repair(leader)
       for (const agent of cluster.agents) this.start('scrub', '', agent, () => agent.scrubber.retryDamaged())

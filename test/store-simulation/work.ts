@@ -19,8 +19,8 @@ const namesOf = (files: readonly Content[]) => files.map(({ name }) => name).joi
 
 /** Each method starts one operation, or does nothing if there is nothing to work on. */
 export class Work {
-  readonly #simulation: Simulation
   readonly contents: readonly Content[]
+  readonly #simulation: Simulation
   #count = 0
 
   constructor(simulation: Simulation, contents: readonly Content[]) {
@@ -35,15 +35,11 @@ export class Work {
     if (!agent) return
     if (job.hasExited) return this.save(job)
     const removed = this.contents.filter(() => rng.chance(0.3))
-    job.operation = this.#simulation.start(
-      'sync',
-      `${job.task.workload} (${namesOf(files)})`,
-      agent,
-      async () => {
-        await jobs.write(job, agent, files, removed)
-        await jobs.sync(job, agent)
-      },
-    )
+    const detail = `${job.task.workload} (${namesOf(files)})`
+    job.operation = this.#simulation.start('sync', detail, agent, async () => {
+      await jobs.write(job, agent, files, removed)
+      await jobs.sync(job, agent)
+    })
   }
 
   /** A task writes its last files and exits, and its node saves them. */
@@ -51,17 +47,15 @@ export class Work {
     const { jobs } = this.#simulation
     const agent = job?.node.agent
     if (!agent) return
-    const added = job.hasExited || (job.task.attempt > 1 && this.#simulation.rng.chance(0.7)) ? [] : files
+    // A resumed task usually keeps its large files, whose blobs the save then reuses.
+    const keepsLargeFiles = job.task.attempt > 1 && this.#simulation.rng.chance(0.7)
+    const added = job.hasExited ? [] : keepsLargeFiles ? this.contents.slice(-1) : files
     const firstTry = job.report && job.operation
-    job.operation = this.#simulation.start(
-      'save',
-      `${job.task.workload} (${namesOf(added)})`,
-      agent,
-      async () => {
-        if (!job.hasExited) await jobs.write(job, agent, added)
-        await jobs.finish(job, agent)
-      },
-    )
+    const detail = `${job.task.workload} (${namesOf(added)})`
+    job.operation = this.#simulation.start('save', detail, agent, async () => {
+      if (!job.hasExited) await jobs.write(job, agent, added)
+      await jobs.finish(job, agent)
+    })
     if (firstTry) job.operation.startedAt = firstTry.startedAt
   }
 
@@ -78,11 +72,8 @@ export class Work {
   }
 
   /** A job continues on some node, from its last sync. */
-  resume(agent = this.#agent()): void {
+  resume(agent = this.#agent(), job = this.#pick([...this.#simulation.jobs.active])): void {
     const { jobs, cluster } = this.#simulation
-    const job = this.#pick(
-      [...jobs.active].filter(({ task }) => cluster.log.state.tasks.get(task.id)?.artifacts),
-    )
     const next = job && cluster.log.leader && !this.#isUnreachable(agent) && jobs.move(job, agent.node)
     if (next) this.save(next)
   }
