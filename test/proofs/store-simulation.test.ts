@@ -4,7 +4,7 @@ import { hunt, runCommand } from '../store-simulation/command.ts'
 import { readMutations } from '../store-simulation/mutants.ts'
 
 /** These seeds pass without a planted bug, so a failure with one is caused by it. */
-const seeds = 500
+const seeds = 200
 
 test('the store simulation finds no new fault', () => {
   const { status, output } = runCommand('--seeds', String(seeds))

@@ -121,6 +121,10 @@ export class SimulatedCluster {
     return node
   }
 
+  peersOf(node: string): Replica['peers'] | undefined {
+    return this.node(node).agent?.replica.peers
+  }
+
   losesReply(request: string): boolean {
     const isLost = this.scheduler.rng.chance(this.replyLoss)
     if (isLost) this.scheduler.note(`the reply to ${request} is lost`)

@@ -2,12 +2,19 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { Readable, Writable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { PeersDouble } from '../../agent/api/testing/cluster-double.ts'
+import { type LogDouble, PeersDouble } from '../../agent/api/testing/cluster-double.ts'
 import type { PeerHandler, PeerRequest, PeerResponse } from '../../agent/cluster-interface/cluster.ts'
 import { unlessAborted } from '../../agent/store/peer-io.ts'
 import { ProblemError } from '../../contract/index.ts'
-import type { SimulatedCluster } from './cluster.ts'
 import { type AgentProcess, contexts, pausePoint } from './scheduler.ts'
+
+/** The part of the cluster that connects its agents. */
+export interface Network {
+  readonly log: LogDouble
+  /** Returns undefined if the node's agent is down. */
+  peersOf(node: string): SimulatedPeers | undefined
+  losesReply(request: string): boolean
+}
 
 const streamOf = (content: Buffer) => Readable.from(content.length ? [content] : [], { objectMode: false })
 
@@ -33,11 +40,11 @@ class RecordedResponse extends Writable {
 
 /** One agent's connection to the others. */
 export class SimulatedPeers extends PeersDouble {
-  readonly #cluster: SimulatedCluster
+  readonly #cluster: Network
   readonly #agent: AgentProcess
   readonly #handlers = new Map<string, PeerHandler>()
 
-  constructor(cluster: SimulatedCluster, agent: AgentProcess) {
+  constructor(cluster: Network, agent: AgentProcess) {
     super(cluster.log, agent.node)
     this.#cluster = cluster
     this.#agent = agent
@@ -53,7 +60,7 @@ export class SimulatedPeers extends PeersDouble {
     const exchange = async () => {
       const name = `${method} ${path.replace(/([0-9a-f]{6})[0-9a-f]{58}/, '$1')}`
       await pausePoint(`send ${name} to ${node}`)
-      const target = this.#cluster.node(node).agent?.replica.peers
+      const target = this.#cluster.peersOf(node)
       if (!target) return undefined
       const answer = target.#answer(this.#agent.node, request, content)
       await answer.catch(() => undefined)

@@ -5,9 +5,8 @@ import type { Applied, Command, ResultOf } from '../../agent/state/commands.ts'
 import type { Archived, State } from '../../agent/state/state.ts'
 import type { Archive } from '../../agent/store/metadata/archive.ts'
 import { type Actor, ProblemError } from '../../contract/index.ts'
-import type { SimulatedCluster } from './cluster.ts'
-import { SimulatedPeers } from './network.ts'
-import { type AgentProcess, type Operation, pausePoint } from './scheduler.ts'
+import { type Network, SimulatedPeers } from './network.ts'
+import { type AgentProcess, type Operation, pausePoint, type Scheduler } from './scheduler.ts'
 
 /** The state after one entry of the log. */
 export interface Version {
@@ -18,17 +17,19 @@ export interface Version {
   readonly by: Operation | undefined
 }
 
+type SharedLog = Network & { readonly history: readonly Version[]; readonly scheduler: Scheduler }
+
 /** A replica that can lag behind the log, and then catches up by entries or by a snapshot. */
 export class Replica extends ClusterDouble {
   override readonly peers: SimulatedPeers
   /** A lagging replica catches up only for a barrier or a proposal. */
   isLagging = false
-  readonly #cluster: SimulatedCluster
+  readonly #cluster: SharedLog
   readonly #agent: AgentProcess
   #at: number
 
   /** `at` is the position in the cluster's history at which the replica starts. */
-  constructor(cluster: SimulatedCluster, agent: AgentProcess, at: number) {
+  constructor(cluster: SharedLog, agent: AgentProcess, at: number) {
     super(cluster.log, agent.node)
     this.peers = new SimulatedPeers(cluster, agent)
     this.#cluster = cluster

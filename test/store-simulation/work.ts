@@ -7,11 +7,24 @@ import { unusedUploads } from '../../agent/state/storage/blobs.ts'
 import { TreeView } from '../../agent/store/trees/view.ts'
 import { DeletionRequest, type DeletionTarget } from '../../contract/data/deletion.ts'
 import { isFinal } from '../../contract/index.ts'
-import type { Agent } from './cluster.ts'
+import type { Rng } from '../../raft/testing/rng.ts'
+import type { Agent, SimulatedCluster } from './cluster.ts'
 import type { Content } from './contents.ts'
-import type { Job } from './jobs.ts'
-import { dayMs } from './scheduler.ts'
-import type { Simulation } from './simulation.ts'
+import type { Invariants } from './invariants.ts'
+import type { Job, Jobs } from './jobs.ts'
+import { dayMs, type Operation, type Scheduler } from './scheduler.ts'
+
+/** The part of `Simulation` that work needs. */
+interface Workplace {
+  readonly rng: Rng
+  readonly scheduler: Scheduler
+  readonly cluster: SimulatedCluster
+  readonly invariants: Invariants
+  readonly jobs: Jobs
+  start(kind: string, detail: string, agent: Agent, work: () => Promise<unknown>): Operation
+  continue(operation: Operation): void
+  isBusy(kind: string, agent: Agent): boolean
+}
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const never = new AbortController().signal
@@ -20,10 +33,10 @@ const namesOf = (files: readonly Content[]) => files.map(({ name }) => name).joi
 /** Each method starts one operation, or does nothing if there is nothing to work on. */
 export class Work {
   readonly contents: readonly Content[]
-  readonly #simulation: Simulation
+  readonly #simulation: Workplace
   #count = 0
 
-  constructor(simulation: Simulation, contents: readonly Content[]) {
+  constructor(simulation: Workplace, contents: readonly Content[]) {
     this.#simulation = simulation
     this.contents = contents
   }
