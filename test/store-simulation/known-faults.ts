@@ -1,6 +1,5 @@
 // Faults that the store has today. A seed that meets one ends there and is counted, but does not fail. Each fault has a
 // shortest scenario, which fails the simulation once the fault is fixed, so that its entry must then be deleted.
-import type { Agent } from './cluster.ts'
 import type { Deletion, MissingCopy, Violation } from './invariants.ts'
 import { dayMs, type Operation } from './scheduler.ts'
 import type { Simulation } from './simulation.ts'
@@ -108,7 +107,7 @@ export const knownFaults: readonly KnownFault[] = [
       const job = await savedJob(simulation)
       for (const node of cluster.nodes.slice(1)) cluster.setDiskFull(node, true)
       cluster.heartbeat()
-      work.register(job, cluster.agents[0] as Agent)
+      work.register(job, cluster.agents[0])
       await scheduler.run()
     },
   },

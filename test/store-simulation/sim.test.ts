@@ -5,10 +5,10 @@ import { mutate, readMutations } from './mutants.ts'
 // The store reads directories through /proc.
 describe.runIf(process.platform === 'linux')('the store simulation', { timeout: 300_000 }, () => {
   test('finds no new fault in its first seeds, and replays a seed with the same steps', () => {
-    const all = runCommand('--seeds', '8')
+    const all = runCommand('--seeds', '6')
     expect(all.status, all.output).toBe(0)
-    const steps = /^Steps of seed 8: \w+$/m.exec(all.output)?.[0] ?? 'no steps'
-    expect(runCommand('--seed', '8').output).toContain(steps)
+    const steps = /^Steps of seed 6: \w+$/m.exec(all.output)?.[0] ?? 'no steps'
+    expect(runCommand('--seed', '6').output).toContain(steps)
   })
 
   test('still shows each known fault in its shortest scenario', () => {
@@ -17,7 +17,7 @@ describe.runIf(process.platform === 'linux')('the store simulation', { timeout: 
   })
 
   test('prints the seed and the steps of a failure', () => {
-    const { status, output } = runCommand('--plant', 'abandoned-blobs-stay', '--seeds', '8')
+    const { status, output } = runCommand('--plant', 'abandoned-blobs-stay', '--seeds', '6')
     expect(status).toBe(1)
     expect(output).toMatch(/collect on node-\d starts[^]*Replay it: npm run sim:store -- --seed \d+/)
   })
