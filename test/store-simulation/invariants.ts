@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { liveItems, type StoredItem } from '../../agent/state/storage/replicated-content.ts'
+import { itemsOfTrash, liveItems, type StoredItem } from '../../agent/state/storage/replicated-content.ts'
 import type { StoredTree } from '../../agent/state/state.ts'
 import { itemsOfRecord } from '../../agent/store/metadata/archive-indexes.ts'
 import { partsOf, type TreeEntry } from '../../contract/trees/entry.ts'
@@ -147,7 +147,10 @@ export class Invariants {
 
   #items(): StoredItem[] {
     const { state, archived } = this.#cluster.log
-    return [...liveItems(state), ...archived.values().flatMap(itemsOfRecord)]
+    // The trash is listed by itself, because the collector reads the same table as `liveItems`.
+    const trash = state.trash.valueSeq().flatMap(itemsOfTrash)
+    const live = [...liveItems(state)].filter(({ source }) => source !== 'trash')
+    return [...live, ...trash, ...archived.values().flatMap(itemsOfRecord)]
   }
 
   #blobsOf({ form, sha256 }: StoredItem): Set<string> {
