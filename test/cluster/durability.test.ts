@@ -99,7 +99,6 @@ it('the doctor verifies the data of all nodes, and repairs a flipped bit', needs
   expect(stdout).toMatch(/WARN +- +data +Repaired .* of admin: |PASS +- +data +Verified/)
   expect(stdout).not.toMatch(/(No complete|Only one intact) copy/)
   expect(await readFile(file, 'utf8')).toBe(content)
-  console.log(stdout)
 })
 
 const passphrase = ['--passphrase-file', 'passphrase']

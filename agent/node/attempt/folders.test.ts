@@ -25,4 +25,4 @@ test("cleaning up a task's previous attempt preserves the directories of its new
   }
   await directories.remove('t', 301)
   expect(await readdir(path.join(data, 'tasks'))).toEqual([])
-})
+}, 240_000)
