@@ -1,4 +1,4 @@
-// What users rely on. The checks look only at the rows and the disks, and know nothing of how blobs are protected.
+// The invariants of the store. They are checked on the rows and the disks, independently of garbage collection.
 import { hash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'

@@ -6,7 +6,7 @@ import { dayMs } from './scheduler.ts'
 import { Simulation } from './simulation.ts'
 import type { Work } from './work.ts'
 
-/** What happened in one run. */
+/** The record of one simulation run. */
 export interface Outcome {
   /** The invariants that were broken first. A run ends there. */
   readonly violations: readonly Violation[]

@@ -11,7 +11,7 @@ describe.runIf(process.platform === 'linux')('the store simulation', { timeout: 
     expect(runCommand('--seed', '6').output).toContain(steps)
   })
 
-  test('still shows each known fault in its shortest scenario', () => {
+  test('reproduces each fault in known-faults.ts, so a fixed one must be removed there', () => {
     const { status, output } = runCommand('--known-faults')
     expect(status, output).toBe(0)
   })

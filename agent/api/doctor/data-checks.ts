@@ -14,7 +14,7 @@ import type { Tell } from './host-checks.ts'
 
 export type DataDeps = Pick<ServiceDeps, 'cluster' | 'tracking' | 'scrubber'>
 
-/** What one node found, by the digest of each item. */
+/** The items that one node repaired or found damaged, by digest. */
 type Findings = Map<string, 'repaired' | 'damaged'>
 /** An owner's items that have the same fault. `names` has the first ones, and `nodes` the names of the nodes that repaired any. */
 type Group = { count: number; readonly names: Set<string>; readonly nodes: Set<string> }
