@@ -17,11 +17,16 @@ export function condaEnvironment(...packages: string[]): string | undefined {
   if (existsSync(marker)) return prefix
   rmSync(prefix, { recursive: true, force: true })
   const args = ['create', '--yes', '--prefix', prefix, '--channel', 'conda-forge', ...packages]
+  // A killed micromamba leaves a truncated index in its shared cache, and later reads wrong checksums from it.
+  const downloads = `${prefix}-downloads`
+  rmSync(downloads, { recursive: true, force: true })
   const { status, stderr, error } = spawnSync('micromamba', args, {
     encoding: 'utf8',
+    env: { ...process.env, CONDA_PKGS_DIRS: downloads },
     stdio: ['ignore', 'ignore', 'pipe'],
     timeout: 20 * 60_000,
   })
+  rmSync(downloads, { recursive: true, force: true })
   if (status !== 0) {
     console.error(`micromamba ${args.join(' ')} failed: ${error?.message ?? stderr}`)
     return undefined

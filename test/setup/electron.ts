@@ -34,11 +34,12 @@ export function testElectron(): string {
   return installed
 }
 
-const micromamba = (args: string[], env = {}) =>
-  execFileSync('micromamba', args, { encoding: 'utf8', env: { ...process.env, ...env }, timeout: 600_000 })
-
 /** Installs the package without its dependencies, which the solver cannot find. Returns pgAdmin's directory. */
 function download(scratch: string): string {
+  // The shared package cache may have a truncated index, from a micromamba that was killed.
+  const env = { ...process.env, CONDA_PKGS_DIRS: scratch }
+  const micromamba = (args: string[]) =>
+    execFileSync('micromamba', args, { encoding: 'utf8', env, timeout: 600_000 })
   const found = JSON.parse(micromamba(['search', '--channel', 'conda-forge', '--json', source.spec])) as {
     result: { pkgs: { url: string; sha256: string }[] }
   }
@@ -48,7 +49,7 @@ function download(scratch: string): string {
   // Given this list, micromamba checks the download's SHA-256 before it unpacks it.
   const list = path.join(scratch, 'packages.txt')
   writeFileSync(list, `@EXPLICIT\n${file.url}#${source.sha256}\n`)
-  micromamba(['create', '--yes', '--prefix', prefix, '--file', list], { CONDA_PKGS_DIRS: scratch })
+  micromamba(['create', '--yes', '--prefix', prefix, '--file', list])
   return path.join(prefix, 'usr/pgadmin4/bin')
 }
 
