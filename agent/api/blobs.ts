@@ -3,6 +3,7 @@ import {
   type Actor,
   actorName,
   type Blob,
+  failedWith,
   formatBytes,
   limits,
   ProblemError,
@@ -10,7 +11,7 @@ import {
 } from '../../contract/index.ts'
 import { checkTreeSize } from '../../contract/trees/upload.ts'
 import { checkStorage, storageOf } from '../state/storage/storage.ts'
-import { Provisional } from '../store/blobs/provisional.ts'
+import type { Lease, Stored } from '../store/store.ts'
 import { waitForSpace } from '../store/space.ts'
 import { validateManifest } from '../store/trees/validate.ts'
 import { authorize, hasUploaded } from './access/authorize.ts'
@@ -26,6 +27,9 @@ export interface Upload {
   readonly bytes?: number | undefined
 }
 
+/** What an operation needs to write blobs. It releases the lease after its commit. */
+export type Writer = Pick<ServiceDeps, 'cluster'> & { readonly lease: Lease }
+
 export type BlobService = ReturnType<typeof createBlobs>
 
 /** An upload that sends nothing for this long is ended, so that a lost connection frees its slot. */
@@ -38,11 +42,12 @@ export function createBlobs(deps: ServiceDeps) {
   const slots = new UserSlots(limits.uploadsPerUser, 'uploads in progress on one agent')
 
   async function store(actor: Actor, body: Readable, { sha256: promised }: Upload): Promise<Blob> {
-    const { sha256, bytes } = await blobs.put(
+    using lease = blobs.lease()
+    const { sha256, bytes } = await lease.put(
       limited(body, maxUpload, (bytes) => checkQuota(deps, actor, { sha256: promised, bytes })),
       promised === undefined ? {} : { sha256: promised },
     )
-    const holders = await copied(deps, sha256, bytes, uploadKey(deps, actor))
+    const holders = await copied({ cluster, lease }, sha256, bytes, uploadKey(deps, actor))
     await cluster.propose({ type: 'blob.create', sha256, bytes, holders, by: actorName(actor) }, actor)
     return { sha256, bytes, copies: holders.length }
   }
@@ -81,9 +86,9 @@ export function createBlobs(deps: ServiceDeps) {
 
 async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): Promise<Tree> {
   const { cluster, blobs } = deps
-  const added = new Provisional(blobs)
+  using lease = blobs.lease()
   try {
-    const { sha256, bytes } = await added.put(manifest)
+    const { sha256, bytes } = await lease.put(manifest)
     const tree = await validateManifest(blobs.read(sha256))
     await cluster.barrier()
     checkQuota(deps, actor, { sha256, bytes })
@@ -99,7 +104,7 @@ async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): P
           `The manifest refers to bytes past the end of blob ${blob}.`,
         )
     }
-    const holders = await copied(deps, sha256, bytes, uploadKey(deps, actor))
+    const holders = await copied({ cluster, lease }, sha256, bytes, uploadKey(deps, actor))
     const parts = { bytes: tree.bytes, blobs: [...tree.blobs.keys()] }
     await cluster.propose(
       { type: 'blob.create', sha256, bytes, holders, by: actorName(actor), tree: parts },
@@ -107,7 +112,7 @@ async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): P
     )
     return { sha256, files: tree.files, bytes: tree.bytes }
   } catch (error) {
-    added.undo()
+    if (!failedWith(error, 'outcome_unknown')) lease.discard()
     throw error
   }
 }
@@ -157,7 +162,7 @@ export function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, acto
  * the blob gets its second replica later. Throws if a reachable node does not take it.
  */
 export function copied(
-  deps: ServiceDeps,
+  deps: Writer,
   sha256: string,
   bytes: number,
   together?: string,
@@ -180,7 +185,7 @@ function uploadKey({ cluster, now = Date.now }: ServiceDeps, actor: Actor): stri
  * files to another node, a further round copies the missing ones.
  */
 export async function copiedTogether(
-  deps: ServiceDeps,
+  deps: Writer,
   files: readonly { readonly sha256: string; readonly bytes: number }[],
   together: string,
 ): Promise<string[]> {
@@ -196,6 +201,29 @@ export async function copiedTogether(
   }
 }
 
+/**
+ * Sends a new manifest for stored blobs to their holders, and returns the holders that have it. The others must not be
+ * recorded, or the manifest would seem to have more replicas than it has. Throws ProblemError `node_unreachable`.
+ */
+export async function placeManifest(
+  { cluster, lease }: Writer,
+  { sha256, bytes }: Stored,
+  holders: readonly string[],
+): Promise<string[]> {
+  await copied({ cluster, lease }, sha256, bytes)
+  const reached = [cluster.self.node, ...(await lease.copyTo(sha256, holders, { belowFloor: true }))]
+  const nodes = holders.filter((node) => cluster.state().nodes.has(node))
+  if (nodes.length && !nodes.some((node) => reached.includes(node)))
+    throw new ProblemError(
+      'node_unreachable',
+      'Could not store the list of files on a node that has the files.',
+      {
+        hint: 'Try again when one of them responds, and its disk is not completely full.',
+      },
+    )
+  return holders.filter((node) => reached.includes(node) || !nodes.includes(node))
+}
+
 /** Whether no other node can take a replica. A node that is low on disk may still accept a small file, so it gets one try. */
 export const isAlone = (cluster: ServiceDeps['cluster'], { hasTried = true } = {}): boolean =>
   serversOf(cluster.state()).every(({ id }) => {
@@ -204,7 +232,7 @@ export const isAlone = (cluster: ServiceDeps['cluster'], { hasTried = true } = {
   })
 
 async function replicated(
-  { cluster, blobs }: ServiceDeps,
+  { cluster, lease }: Writer,
   sha256: string,
   signal: AbortSignal,
   together?: string,
@@ -214,7 +242,7 @@ async function replicated(
   const check = () => void (isAlone(cluster, { hasTried: false }) && alone.abort())
   check()
   // A user is waiting, and a frozen node, such as a former leader, counts as reachable for several seconds.
-  const holders = await blobs
+  const holders = await lease
     .replicate(sha256, AbortSignal.any([signal, alone.signal]), together, { onProgress, hedgeMs: 1000 })
     .finally(cluster.onApplied(check))
     .catch((cause: unknown) => {

@@ -39,6 +39,7 @@ export class ResumableUploads {
   constructor(deps: ServiceDeps) {
     this.#deps = deps
     this.#loaded = this.#load()
+    deps.blobs.addLeaseSource(() => this.#uncommittedBlobs())
   }
 
   async close(): Promise<void> {
@@ -181,7 +182,8 @@ export class ResumableUploads {
     if (this.#completions.get(upload) === completion) this.#completions.delete(upload)
     const sha256 = await completion.result
     // Another request may have started the work, for another version of the file.
-    if (!(await upload.seal(this.#deps.blobs, request))) throw await this.#mismatch(upload)
+    using lease = this.#deps.blobs.lease()
+    if (!(await upload.seal(lease, request))) throw await this.#mismatch(upload)
     await this.#remove(upload)
     return { state: 'stored', done: upload.bytes, sha256 }
   }
@@ -194,13 +196,14 @@ export class ResumableUploads {
   ) {
     const { cluster, blobs } = this.#deps
     const { bytes, fingerprint } = request
-    // Other data may have used up the quota. A refused blob would stay on two nodes for a day, uncharged.
-    if (actor.kind === 'user' && !upload.isSealed) checkStorage(cluster.state(), actor.name, bytes)
-    const sha256 = await upload.seal(blobs, request)
+    // Other data may have used up the quota. A refused blob would stay as long as its upload, uncharged.
+    if (actor.kind === 'user' && !upload.sha256) checkStorage(cluster.state(), actor.name, bytes)
+    using lease = blobs.lease()
+    const sha256 = await upload.seal(lease, request)
     if (!sha256) throw await this.#mismatch(upload)
     let replicated = (progress.replicated = 0)
     const holders = await copied(
-      this.#deps,
+      { cluster, lease },
       sha256,
       bytes,
       undefined,
@@ -213,6 +216,15 @@ export class ResumableUploads {
     )
     progress.isStored = true
     return sha256
+  }
+
+  /** An upload that was interrupted after its last byte is a blob already, and its client can still come back. */
+  async #uncommittedBlobs(): Promise<string[]> {
+    await this.#loaded
+    const uploads = [...this.#uploads.values()].filter(
+      (one) => !this.#completions.get(one)?.progress.isStored,
+    )
+    return uploads.flatMap(({ sha256 }) => sha256 ?? [])
   }
 
   async #mismatch(upload: PartialUpload): Promise<ProblemError> {

@@ -34,6 +34,7 @@ export async function openBlobStores(
     outputStorage,
   })
   started.add(streams, (it) => it.close())
+  blobs.addLeaseSource(() => tracking.spool.blobs())
   await blobs.downloads.sweep()
   const incoming = new Incoming({ ...group, blobs })
   const replication = new ReplicationStatus(cluster, tracking)

@@ -181,8 +181,8 @@ function startServerWork(
   started.add(startWarningWatch({ cluster, log, historyOf }), (it) => it.stop())
   started.add(startForecaster(cluster, log), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...blobStores, tracking, log }), (it) => it.stop()).start()
-  const { scrubber } = blobStores
-  started.add(new Replicator({ cluster, tracking, scrubber, log }), (it) => it.stop()).start()
+  const { blobs, scrubber } = blobStores
+  started.add(new Replicator({ cluster, blobs, tracking, scrubber, log }), (it) => it.stop()).start()
   started.add(scrubber, (it) => it.stop()).start()
   started.add(new OutputMover({ cluster, ...blobStores, log }), (it) => it.stop())
 }

@@ -145,7 +145,9 @@ describe('logging', () => {
     expect(found.text).toContain('"versionIndex":0')
     const { models } = await run()
     expect(models.map(({ labels }) => labels)).toEqual([['v0', 'best'], ['v1']])
-    expect((await served.services.runFiles.asVersion(ana, id, 'net:best')).source).toMatchObject({
+    expect(
+      (await served.services.runFiles.asVersion(served.world.blobs.lease(), ana, id, 'net:best')).source,
+    ).toMatchObject({
       logged_model: models[0]?.id,
     })
   })

@@ -41,6 +41,7 @@ import { Volumes } from './volumes/volumes.ts'
 import { UnsavedDirectories } from './attempt/unsaved-directories.ts'
 import { type UnsavedOptions, UnsavedReconciler } from './outputs/unsaved/reconcile.ts'
 import { hostUserOf } from '../state/users/user-ids.ts'
+import { unreportedBlobs } from './outputs/unreported.ts'
 
 export interface ReconcilerOptions extends NodeServices, Pick<PrefetcherOptions, 'images' | 'prefetches'> {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'> &
@@ -116,6 +117,8 @@ export class NodeReconciler {
     this.#options = options
     this.#records = new AttemptRecords(path.join(dataDir, 'node'))
     this.#directories = new AttemptFolders(storeDir)
+    const saves = { blobs: options.blobs, folders: this.#directories, records: this.#records }
+    options.blobs.addLeaseSource(() => unreportedBlobs(saves))
     this.#trees = new TreeCache(storeDir, this.#records, options.space, options.blobs.files)
     this.#trees.retained = () => servedTrees(cluster.state())
     this.#prefetcher = new Prefetcher({

@@ -26,7 +26,6 @@ import { consoleAddress, withConsoleLinks } from './environment/tracking.ts'
 import { LogCollector } from './watch/log-collector.ts'
 import { noteOom, watchOom } from './watch/oom.ts'
 import { LeasePause } from './watch/pause.ts'
-import { attemptKey } from './attempt/key.ts'
 import { bootOf } from './attempt/records.ts'
 import { type StopOrder, signalBeforeLimit, stopWhenDue } from './watch/stopper.ts'
 import { keepSynced } from './outputs/sync.ts'
@@ -108,13 +107,10 @@ export class TaskRunner {
 
   /** Returns when the attempt is over and cleaned up, or when it was left. Never throws. */
   async run(): Promise<void> {
-    const { transfers, blobs } = this.#context
-    const { task, transfer, record } = this.#attempt
-    const key = attemptKey(task.id, task.attempt)
-    if (record.report?.artifacts) blobs.unreported?.set(key, record.report.artifacts.sha256)
+    const { transfers } = this.#context
+    const { task, transfer } = this.#attempt
     transfers?.set(task.id, transfer)
     await this.#run()
-    blobs.unreported?.delete(key)
     transfer.end()
     await this.#watchingSave
     if (transfers?.get(task.id) === transfer) transfers.delete(task.id)
@@ -293,7 +289,13 @@ export class TaskRunner {
       ? this.#eventFiles?.finish(AbortSignal.any([signal, this.#killed.signal]))
       : undefined
     const killed = this.#killed.signal
-    const finished = await finish(attempt, this.#context, { isUrgent, killed, notes, pending }, signal)
+    using lease = this.#context.blobs.lease()
+    const finished = await finish(
+      attempt,
+      { ...this.#context, lease },
+      { isUrgent, killed, notes, pending },
+      signal,
+    )
     attempt.transfer.end()
     await confirmInputs(attempt, this.#context, signal)
     const hasUnsavedFiles = !!finished.unsaved || record.exit?.failure?.code === 'outputs_lost'

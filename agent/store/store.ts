@@ -1,13 +1,10 @@
 import type { FileHandle } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
+import type { LeaseSource } from './leases/local-leases.ts'
 
 export interface Stored {
   readonly sha256: string
   readonly bytes: number
-  /** Whether the file was not stored before. */
-  readonly isNew: boolean
-  /** The time of the file's last use, in wall-clock ms. */
-  readonly touched: number
 }
 
 /** A transfer yields to those that come before it here. A job or a user waits for a `foreground` transfer. */
@@ -58,7 +55,7 @@ export interface BlobFiles {
     options: TransferOptions,
     holders?: readonly string[],
   ): Promise<boolean>
-  /** Moves a hard link to a synced file into the store, and keeps its mtime. The link never replaces a stored file. */
+  /** Moves a hard link to a synced file into the store, and keeps its mtime. The caller must lease it. */
   adoptLink(file: string, sha256: string, signal: AbortSignal): Promise<void>
   /** Reads a file that `link` or `copy` has created. Damage to the stored file starts its repair. */
   isIntact(file: FileHandle, sha256: string, signal: AbortSignal): Promise<boolean>
@@ -78,32 +75,54 @@ export interface BlobFiles {
     | undefined
 }
 
-/** A content-addressed file store on this agent's disk. */
+/** A content-addressed file store on this agent's disk. Only a lease can write to it. */
 export interface Blobs {
+  /** Opens a lease. The caller must dispose of it after the commit that names its blobs. */
+  lease(): Lease
+  /** Makes a durable record lease its blobs, also after a restart. It must be called before garbage collection starts. */
+  addLeaseSource(source: LeaseSource): void
+  readonly files?: BlobFiles | undefined
+  /** The device number of the store's file system, if files on it can be adopted. */
+  readonly device?: number | undefined
+  /** Returns the size in bytes, or undefined if the file is not stored here. */
+  size(sha256: string): Promise<number | undefined>
+  read(sha256: string, range?: { readonly start: number; readonly end: number }): Readable
+  /** `abandon` deletes the partial file of an interrupted fetch, unless another caller is waiting for it. */
+  readonly downloads?: { abandon(sha256: string): Promise<void> }
+  /** Checks a local file against its block sums. If they differ, it starts a repair and throws ProblemError `data_damaged`. */
+  verify(sha256: string, signal?: AbortSignal): Promise<void>
+  /**
+   * Reads a file locally or from a replica, with failover. `range` is inclusive, and `bytes` is the size of the whole
+   * file. Throws ProblemError `node_unreachable`, `not_found` or `data_damaged`.
+   */
+  open(
+    sha256: string,
+    holders: readonly string[],
+    range?: {
+      readonly start: number
+      readonly end: number
+      readonly unverified?: boolean
+      readonly priority?: Priority
+    },
+  ): Promise<{ bytes: number; body: Readable }>
+}
+
+/**
+ * Writes blobs, and protects them from garbage collection on every node that it gives them to, until it is disposed of.
+ * See docs/design/garbage-collection.md.
+ */
+export interface Lease extends Disposable, Pick<Blobs, 'open' | 'read' | 'size' | 'device' | 'files'> {
+  /** Adds a blob to the lease. A caller that reuses a stored blob must call this before it checks that the blob exists. */
+  retain(sha256: string): void
+  /** Deletes at once the local blobs that this lease has added and nothing else has used. No row may name them. */
+  discard(): void
   /** Stores a stream durably. Throws ProblemError `invalid_request` on a digest mismatch, or `disk_low`. */
   put(source: Readable, options?: PutOptions): Promise<Stored>
   /** Like `put`, for content that `write` copies into an empty file. */
   readonly putFile?:
     ((write: (file: FileHandle) => Promise<void>, options: TransferOptions) => Promise<Stored>) | undefined
-  readonly files?: BlobFiles | undefined
-  /** The device number of the store's file system, if files on it can be adopted. */
-  readonly device?: number | undefined
   /** Moves a complete and synced file with this digest from the same file system into the store. */
-  adopt?(file: string, sha256: string): Promise<void>
-  /** Returns the size in bytes, or undefined if the file is not stored here. */
-  size(sha256: string): Promise<number | undefined>
-  read(sha256: string, range?: { readonly start: number; readonly end: number }): Readable
-  /** Returns the time of a file's last write or use, in wall-clock ms. */
-  touchedAt?(sha256: string): number | undefined
-  /** Turns a file that was fetched only for the cache into a replica, which an eviction does not delete. */
-  retain?(sha256: string): void
-  /**
-   * The manifest that each attempt has saved and not reported yet. Garbage collection spares these trees, whose blobs may
-   * also belong to data that is deleted meanwhile.
-   */
-  readonly unreported?: Map<string, string>
-  /** Deletes the file unless it was written or used after the given time. */
-  sweep(sha256: string, untouchedSince: number): boolean
+  readonly adopt?: ((file: string, sha256: string) => Promise<void>) | undefined
   /**
    * Replicates a file to another live node and returns all known replicas, this node first. It retries until `signal`
    * aborts or no other node exists. Files with the same `together` key, such as those of one attempt, go to the same
@@ -120,30 +139,12 @@ export interface Blobs {
    * continues where it was. Throws like `open`, or ProblemError `disk_low`.
    */
   fetch(sha256: string, holders: readonly string[], options?: TransferOptions): Promise<void>
-  /** `abandon` deletes the partial file of an interrupted `fetch`, unless another caller is waiting for it. */
-  readonly downloads?: { abandon(sha256: string): Promise<void> }
-  /** Checks a local file against its block sums. If they differ, it starts a repair and throws ProblemError `data_damaged`. */
-  verify(sha256: string, signal?: AbortSignal): Promise<void>
   /** Sends a small file to those of the given nodes that respond, and returns those that have stored it. */
-  copyTo?(
+  copyTo(
     sha256: string,
     nodes: readonly string[],
     options?: Pick<PutOptions, 'belowFloor'>,
   ): Promise<string[]>
-  /**
-   * Reads a file locally or from a replica, with failover. `range` is inclusive, and `bytes` is the size of the whole
-   * file. Throws ProblemError `node_unreachable`, `not_found` or `data_damaged`.
-   */
-  open(
-    sha256: string,
-    holders: readonly string[],
-    range?: {
-      readonly start: number
-      readonly end: number
-      readonly unverified?: boolean
-      readonly priority?: Priority
-    },
-  ): Promise<{ bytes: number; body: Readable }>
 }
 
 /** An attempt's append-only streams: its log and its metric points, one JSON record per line. */

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { ReadEntry } from 'tar'
 import type { ReleaseManifest } from '../../contract/index.ts'
-import type { Blobs } from '../store/store.ts'
+import type { Lease } from '../store/store.ts'
 import { isUnreadable, readTar } from '../store/tar.ts'
 import { notARelease, readManifest } from './verify.ts'
 
@@ -23,7 +23,7 @@ export interface ReadBundle {
  */
 export async function readBundle(
   source: Readable,
-  blobs: Pick<Blobs, 'put'>,
+  blobs: Pick<Lease, 'put'>,
   key: string | undefined,
 ): Promise<ReadBundle> {
   const reader = new Reader(blobs, key)
@@ -37,13 +37,13 @@ export async function readBundle(
 
 /** Reads the entries of a bundle and enforces their order. */
 class Reader {
-  readonly #blobs: Pick<Blobs, 'put'>
+  readonly #blobs: Pick<Lease, 'put'>
   readonly #key: string | undefined
   readonly #stored = new Set<string>()
   #text: string | undefined
   #read: ReadBundle | undefined
 
-  constructor(blobs: Pick<Blobs, 'put'>, key: string | undefined) {
+  constructor(blobs: Pick<Lease, 'put'>, key: string | undefined) {
     this.#blobs = blobs
     this.#key = key
   }

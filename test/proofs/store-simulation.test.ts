@@ -6,7 +6,7 @@ import { readMutations } from '../store-simulation/mutants.ts'
 /** These seeds pass without a planted bug, so a failure with one is caused by it. */
 const seeds = 200
 
-test('the store simulation finds no new fault', () => {
+test('the store simulation finds no fault', () => {
   const { status, output } = runCommand('--seeds', String(seeds))
   expect(status, output).toBe(0)
 })

@@ -19,7 +19,7 @@ import { Replicator } from '../../agent/store/upkeep/replicator.ts'
 import { Scrubber } from '../../agent/store/upkeep/scrubber.ts'
 import type { Usage } from '../../contract/index.ts'
 import { Replica, type Version } from './replica.ts'
-import { type AgentProcess, contexts, type Scheduler } from './scheduler.ts'
+import { type AgentProcess, type Scheduler } from './scheduler.ts'
 
 /** Virtual time starts long after any real file time, so that those never decide anything. */
 const epoch = Date.UTC(2100, 0)
@@ -40,8 +40,6 @@ export interface Node {
   readonly directory: string
   readonly space: FakeSpace
   clockErrorMs: number
-  /** The scheduler's time at the last jump of the clock, in ms. */
-  jumpedAt: number
   /** Whether the host and its disk are gone for good. */
   isLost: boolean
   agent: Agent | undefined
@@ -100,7 +98,6 @@ export class SimulatedCluster {
         directory,
         space: new FakeSpace(),
         clockErrorMs: 0,
-        jumpedAt: -Infinity,
         isLost: false,
         agent: undefined,
       }
@@ -175,7 +172,6 @@ export class SimulatedCluster {
   setClockError(node: Node, ms: number): void {
     this.scheduler.note(`the clock of ${node.id} jumps by ${(ms - node.clockErrorMs) / 3600_000} hours`)
     node.clockErrorMs = ms
-    node.jumpedAt = this.scheduler.now
   }
 
   setDiskFull(node: Node, isFull: boolean): void {
@@ -218,7 +214,6 @@ export class SimulatedCluster {
       applied,
       state,
       archived: [...archived.values()],
-      by: contexts.getStore()?.operation,
     })
     for (const { replica } of this.agents) if (!replica.isLagging) replica.catchUp()
   }

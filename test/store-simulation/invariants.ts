@@ -7,36 +7,6 @@ import type { StoredTree } from '../../agent/state/state.ts'
 import { itemsOfRecord } from '../../agent/store/metadata/archive-indexes.ts'
 import { partsOf, type TreeEntry } from '../../contract/trees/entry.ts'
 import type { Node, SimulatedCluster } from './cluster.ts'
-import type { Operation } from './scheduler.ts'
-
-/** A broken invariant. */
-export interface Violation {
-  readonly message: string
-  readonly missing?: MissingCopy
-}
-
-/** A holder lacks a blob that a row names. */
-export interface MissingCopy {
-  readonly node: string
-  readonly item: StoredItem
-  readonly blob: string
-  /** Whether any holder has had the blob. */
-  readonly wasOnHolder: boolean
-  /** The last deletion of this copy. It is undefined if the node never had one. */
-  readonly deletion: Deletion | undefined
-  /** The operation that has just committed the row. It is undefined if the row was there before the copy went missing. */
-  readonly writer: Operation | undefined
-}
-
-/** The circumstances in which a copy was deleted. All times are the scheduler's, in ms. */
-export interface Deletion {
-  readonly by: Operation
-  readonly at: number
-  /** The last time before that at which any row named the blob. */
-  readonly namedAt: number
-  /** The last time before that at which the node's clock jumped. */
-  readonly jumpedAt: number
-}
 
 const fileOf = ({ directory }: Node, sha256: string) =>
   path.join(directory, 'blobs', sha256.slice(0, 2), sha256)
@@ -45,12 +15,9 @@ const describe = ({ source, id, sha256, holders }: StoredItem) =>
 
 /** Checks the invariants, and collects their violations. */
 export class Invariants {
-  readonly violations: Violation[] = []
+  readonly violations: string[] = []
   readonly #cluster: SimulatedCluster
   readonly #manifests = new Map<string, TreeEntry[]>()
-  readonly #deletions = new Map<string, Deletion>()
-  /** The time until which a row has named each blob. It is Infinity while one does. */
-  readonly #namedUntil = new Map<string, number>()
   /** The length of the history at the last check. */
   #checked = 0
   #hasDeleted = false
@@ -58,12 +25,8 @@ export class Invariants {
   constructor(cluster: SimulatedCluster) {
     const { scheduler } = (this.#cluster = cluster)
     scheduler.onRest = () => this.#checkHolders()
-    scheduler.onBlobDeleted = (sha256, { agent, operation }) => {
+    scheduler.onBlobDeleted = (sha256, { operation }) => {
       scheduler.note(`${operation.name} deletes ${sha256.slice(0, 6)}`)
-      const at = scheduler.now
-      const namedAt = Math.min(at, this.#namedUntil.get(sha256) ?? -Infinity)
-      const { jumpedAt } = cluster.node(agent.node)
-      this.#deletions.set(`${agent.node} ${sha256}`, { by: operation, at, namedAt, jumpedAt })
       this.#hasDeleted = true
     }
   }
@@ -112,37 +75,29 @@ export class Invariants {
 
   /** After every commit and every deletion: each holder has all blobs of its rows, so that any one of them is enough. */
   #checkHolders(): void {
-    const { history, nodes, scheduler } = this.#cluster
+    const { history, nodes } = this.#cluster
     if (this.violations.length || (this.#checked === history.length && !this.#hasDeleted)) return
-    const writer = history.slice(this.#checked).find(({ by }) => by)?.by
     this.#checked = history.length
     this.#hasDeleted = false
-    for (const [blob, until] of this.#namedUntil) this.#namedUntil.set(blob, Math.min(until, scheduler.now))
     for (const item of this.#items())
       for (const blob of this.#blobsOf(item)) {
-        this.#namedUntil.set(blob, Infinity)
         const found = nodes.filter((node) => existsSync(fileOf(node, blob)))
-        const wasOnHolder = item.holders.some(
-          (id) => found.some((node) => node.id === id) || this.#deletions.has(`${id} ${blob}`),
-        )
         // A new manifest for stored files can wait on another node for a holder that is down or full.
         const mayBeElsewhere = item.form === 'tree' && blob === item.sha256
         const lost = nodes.filter(({ isLost }) => isLost).length
         if (mayBeElsewhere && found.length + lost >= Math.min(2, item.holders.length)) continue
         for (const node of nodes) {
           if (node.isLost || !item.holders.includes(node.id) || found.includes(node)) continue
-          const deletion = this.#deletions.get(`${node.id} ${blob}`)
-          const missing = { node: node.id, item, blob, wasOnHolder, writer, deletion }
           const rest = `Copies left: ${found.length}.`
-          this.fail(`${node.id} lacks ${blob.slice(0, 6)} of ${describe(item)}. ${rest}`, missing)
+          this.fail(`${node.id} lacks ${blob.slice(0, 6)} of ${describe(item)}. ${rest}`)
         }
       }
   }
 
   /** Records a violation. The steps after it are of no interest. */
-  fail(message: string, missing?: MissingCopy): void {
+  fail(message: string): void {
     this.#cluster.scheduler.isNoting = false
-    this.violations.push({ message, ...(missing && { missing }) })
+    this.violations.push(message)
   }
 
   #items(): StoredItem[] {

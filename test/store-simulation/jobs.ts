@@ -2,13 +2,16 @@
 import { mkdirSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { Attempt } from '../../agent/node/attempt/attempt.ts'
-import type { RunnerContext } from '../../agent/node/attempt/context.ts'
 import { AttemptFolders } from '../../agent/node/attempt/folders.ts'
-import { attemptKey } from '../../agent/node/attempt/key.ts'
 import { bootId } from '../../agent/node/host/proc.ts'
 import { TransferMeter } from '../../agent/node/host/transfer-meter.ts'
 import { inheritanceOf, restoreOutputs } from '../../agent/node/inputs/restore.ts'
-import { collectOutputs, type SavedOutputs, syncOutputs } from '../../agent/node/outputs/outputs.ts'
+import {
+  collectOutputs,
+  type SaveContext,
+  type SavedOutputs,
+  syncOutputs,
+} from '../../agent/node/outputs/outputs.ts'
 import { system } from '../../agent/state/commands.ts'
 import type { StoredTree, TaskRow } from '../../agent/state/state.ts'
 import { syncTiming } from '../../agent/store/trees/live/timing.ts'
@@ -17,6 +20,9 @@ import type { Agent, Node, SimulatedCluster } from './cluster.ts'
 import type { Content } from './contents.ts'
 import type { Invariants } from './invariants.ts'
 import type { Operation } from './scheduler.ts'
+import type { AttemptRecord, AttemptRecords } from '../../agent/node/attempt/records.ts'
+import { unreportedBlobs } from '../../agent/node/outputs/unreported.ts'
+import type { Lease } from '../../agent/store/store.ts'
 
 /** A running attempt, with all that its node remembers across a restart. */
 export interface Job {
@@ -26,6 +32,7 @@ export interface Job {
   readonly written: Map<string, string>
   isPrepared: boolean
   hasExited: boolean
+  isCleanedUp?: true
   restored?: StoredTree | undefined
   /** The final outputs, once they are saved. */
   report?: StoredTree
@@ -36,7 +43,6 @@ export interface Job {
 
 const never = new AbortController().signal
 const foldersOf = ({ node, task }: Job) => new AttemptFolders(node.directory).of(task.id, task.attempt)
-const keyOf = ({ task }: Job) => attemptKey(task.id, task.attempt)
 
 /** Starts, syncs, ends and moves jobs. */
 export class Jobs {
@@ -50,8 +56,10 @@ export class Jobs {
     this.#invariants = invariants
     this.#cluster = cluster
     cluster.onStart = ({ node, blobs }) => {
-      for (const job of this.active)
-        if (job.node === node && job.report) blobs.unreported.set(keyOf(job), job.report.sha256)
+      const records = { all: async () => this.#recordsOn(node) } as AttemptRecords
+      blobs.addLeaseSource(() =>
+        unreportedBlobs({ blobs, records, folders: new AttemptFolders(node.directory) }),
+      )
     }
   }
 
@@ -123,7 +131,8 @@ export class Jobs {
     const cancelled = new AbortController()
     job.cancelSync = () => this.#cluster.scheduler.inBackground(agent.process, () => cancelled.abort())
     const options = { ...syncTiming(600_000), fillMs: 0, mayWatch: false, signal: cancelled.signal }
-    const outputs = this.#checked(job, await syncOutputs(...this.#attemptOf(job, agent), options))
+    using lease = agent.blobs.lease()
+    const outputs = this.#checked(job, await syncOutputs(...this.#attemptOf(job, agent, lease), options))
     const known = agent.replica.state().tasks.get(task)?.artifacts
     if (known?.sha256 === outputs.sha256 && known.holders.length >= outputs.holders.length) return
     const command = {
@@ -142,7 +151,13 @@ export class Jobs {
     const { id: task, attempt } = job.task
     const node = job.node.id
     job.hasExited = true
-    job.report ??= this.#checked(job, await collectOutputs(...this.#attemptOf(job, agent), never, () => true))
+    if (!job.report) {
+      using lease = agent.blobs.lease()
+      job.report = this.#checked(
+        job,
+        await collectOutputs(...this.#attemptOf(job, agent, lease), never, () => true),
+      )
+    }
     const report = { type: 'task.report', task, attempt, node, state: 'Succeeded', exit_code: 0 } as const
     const isRunning = () => agent.replica.state().tasks.get(task)?.state === 'Running'
     if (isRunning()) await agent.replica.propose({ ...report, artifacts: job.report }, { kind: 'node', node })
@@ -157,7 +172,17 @@ export class Jobs {
 
   #cleanUp(job: Job): void {
     rmSync(foldersOf(job).root, { recursive: true, force: true })
-    job.node.agent?.blobs.unreported.delete(keyOf(job))
+    job.isCleanedUp = true
+  }
+
+  #recordsOn(node: Node): AttemptRecord[] {
+    const ended = [...this.active, ...this.#abandoned].filter(
+      (job) => job.node === node && job.hasExited && !job.isCleanedUp,
+    )
+    return ended.map(({ task: { id: task, attempt }, report }) => {
+      const saved = report ? { phase: 'collected', report: { artifacts: report } } : { phase: 'ended' }
+      return { task, attempt, ...saved } as unknown as AttemptRecord
+    })
   }
 
   #checked(job: Job, { tree, firstMissing, unstable }: SavedOutputs): StoredTree {
@@ -166,7 +191,7 @@ export class Jobs {
   }
 
   /** Returns the parts of an attempt and of its runner that saves use. */
-  #attemptOf({ task, node, restored }: Job, { blobs, replica }: Agent): [Attempt, RunnerContext] {
+  #attemptOf({ task, node, restored }: Job, { blobs, replica }: Agent, lease: Lease): [Attempt, SaveContext] {
     const workload = this.#cluster.history.findLast(({ state }) => state.workloads.has(task.workload))
     const record = { exposure: 'none', runtime: 'docker', startedAt: '2099-01-01T00:00:00.000Z', restored }
     const attempt = {
@@ -177,6 +202,7 @@ export class Jobs {
     }
     const context = {
       blobs,
+      lease,
       cluster: replica,
       space: node.space,
       folders: new AttemptFolders(node.directory),
@@ -184,6 +210,6 @@ export class Jobs {
       records: { all: async () => [] },
       timing: { copyPatience: 30_000 },
     }
-    return [attempt as unknown as Attempt, context as unknown as RunnerContext]
+    return [attempt as unknown as Attempt, context as unknown as SaveContext]
   }
 }

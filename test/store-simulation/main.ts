@@ -2,26 +2,24 @@ import { hash } from 'node:crypto'
 import { misused, readArguments } from '../setup/arguments.ts'
 import { hunt } from './command.ts'
 import { replaceHost } from './host.ts'
-import { knownFaultOf, knownFaults } from './known-faults.ts'
 import { plant, readMutations } from './mutants.ts'
+import { scenarios } from './scenarios.ts'
 
 const usage = `Usage:
   npm run sim:store -- --seeds N [--from S]             Simulate N seeds, and stop at the first failure
   npm run sim:store -- --seed S                         Replay one seed, and print its steps
-  npm run sim:store -- --known-faults                   Print the shortest scenario of each known fault
+  npm run sim:store -- --scenarios                      Replay the faults that were found earlier
   npm run sim:store -- --mutations [NAME…] [--seeds N]  Plant each bug, and simulate until a seed detects it
 
 Options:
-  --strict      Fail on known faults too
   --plant NAME  Simulate with one planted bug`
 
 const { values, positionals } = readArguments(usage, {
   seeds: { type: 'string' },
   from: { type: 'string', default: '1' },
   seed: { type: 'string' },
-  strict: { type: 'boolean', default: false },
   plant: { type: 'string' },
-  'known-faults': { type: 'boolean', default: false },
+  scenarios: { type: 'boolean', default: false },
   mutations: { type: 'boolean', default: false },
 })
 
@@ -45,47 +43,36 @@ async function simulateSeeds(from: number, count: number): Promise<boolean> {
   const { runSeed } = await load()
   const began = performance.now()
   const successes = new Map<string, number>()
-  const known = new Map(knownFaults.map((fault) => [fault, new Set<number>()]))
   for (let seed = from; seed < from + count; seed++) {
     const { violations, steps, ...outcome } = await runSeed(seed)
-    const failure = violations.find((one) => values.strict || !knownFaultOf(one))
-    if (failure || values.seed)
-      console.log([...steps, ...violations.map(({ message }) => message)].join('\n'))
+    const [failure] = violations
+    if (failure ?? values.seed) console.log([...steps, ...violations].join('\n'))
     if (failure) {
-      const options = `${values.plant ? ` --plant ${values.plant}` : ''}${values.strict ? ' --strict' : ''}`
-      console.log(
-        `Seed ${seed} failed: ${failure.message}\nReplay it: npm run sim:store -- --seed ${seed}${options}`,
-      )
+      const options = values.plant ? ` --plant ${values.plant}` : ''
+      console.log(`Seed ${seed} failed: ${failure}\nReplay it: npm run sim:store -- --seed ${seed}${options}`)
       return false
     }
-    for (const fault of violations.flatMap((one) => knownFaultOf(one) ?? [])) known.get(fault)?.add(seed)
     for (const kind of outcome.successes) successes.set(kind, (successes.get(kind) ?? 0) + 1)
     if (seed === from + count - 1)
       console.log(`Steps of seed ${seed}: ${hash('sha256', steps.join()).slice(0, 16)}`)
     else if (seed % 100 === 0) console.log(`Seed ${seed} is done.`)
   }
   console.log(`Completed: ${Array.from(successes, ([kind, number]) => `${number} ${kind}`).join(', ')}`)
-  for (const [{ name, description }, seeds] of known)
-    console.log(`Known fault ${name}, seeds: ${[...seeds].join(' ') || 'none'}\n  ${description}`)
   const seconds = ((performance.now() - began) / 1000).toFixed(1)
-  console.log(`No new fault in ${count} seeds, ${seconds} s`)
+  console.log(`No fault in ${count} seeds, ${seconds} s`)
   return true
 }
 
-async function showKnownFaults(): Promise<boolean> {
+async function replayScenarios(): Promise<boolean> {
   const { simulate } = await load()
-  let areAllPresent = true
-  for (const [at, fault] of knownFaults.entries()) {
-    const { steps, violations } = await simulate(at, fault.scenario)
-    const lines = [...steps, ...violations.map(({ message }) => message)]
-    console.log(`${fault.name}: ${fault.description}\n${lines.join('\n')}\n`)
-    if (violations.length && violations.every((one) => knownFaultOf(one) === fault)) continue
+  for (const [at, [name, scenario]] of Object.entries(scenarios).entries()) {
+    const { steps, violations } = await simulate(at, scenario)
     console.log(
-      `The scenario no longer shows ${fault.name}. If that is fixed, delete it from known-faults.ts.\n`,
+      violations.length ? [...steps, ...violations, `Failed: ${name}`].join('\n') : `Passed: ${name}`,
     )
-    areAllPresent = false
+    if (violations.length) return false
   }
-  return areAllPresent
+  return true
 }
 
 function huntMutations(): boolean {
@@ -102,10 +89,10 @@ function huntMutations(): boolean {
 
 function run(): Promise<boolean> | boolean {
   if (values.mutations) return huntMutations()
-  if (values['known-faults']) return showKnownFaults()
+  if (values.scenarios) return replayScenarios()
   if (values.seed !== undefined) return simulateSeeds(positive('seed'), 1)
   if (values.seeds !== undefined) return simulateSeeds(positive('from'), positive('seeds'))
-  return misused('Specify --seeds, --seed, --known-faults or --mutations.', usage)
+  return misused('Specify --seeds, --seed, --scenarios or --mutations.', usage)
 }
 
 process.exitCode = (await run()) ? 0 : 1

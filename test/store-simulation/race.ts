@@ -17,6 +17,21 @@ export async function race(simulation: Simulation): Promise<void> {
     await perform(() => work.save(job, work.contents))
     await perform(() => work.delete({ kind: 'experiment', ref: job.task.workload }, true))
   }
+  const repairLostNode = async () => {
+    const lost = cluster.agents.find((one) => one !== agent && one.node.id !== cluster.log.leader)?.node
+    if (!lost || cluster.agents.length < 3) return
+    cluster.crash(lost)
+    cluster.heartbeat()
+    await simulation.wait(70_000)
+    await perform(() => work.repair())
+    // Its return makes the new copies look surplus until they are recorded.
+    await cluster.start(lost)
+    cluster.heartbeat()
+  }
+  const setOthersFull = (isFull: boolean) => {
+    for (const one of cluster.nodes) cluster.setDiskFull(one, isFull && one !== node)
+    cluster.heartbeat()
+  }
   const writers = [
     () => work.save(jobs.submit(node)),
     () => work.save(jobs.submit(node), work.contents),
@@ -25,7 +40,7 @@ export async function race(simulation: Simulation): Promise<void> {
     () => work.resume(agent, synced),
     () => work.upload(agent),
     () => work.register(undefined, agent),
-    () => work.repair(),
+    repairLostNode,
     () => work.cache(agent),
   ]
   const disturbances = [
@@ -45,7 +60,7 @@ export async function race(simulation: Simulation): Promise<void> {
   // Blobs that are garbage already can be collected as soon as the writer stalls.
   if (rng.chance(0.3)) await publishAndPurge().then(() => simulation.wait(40_000))
   const isAlone = rng.chance(0.4)
-  if (isAlone) for (const one of cluster.nodes) cluster.setDiskFull(one, one !== node)
+  if (isAlone) setOthersFull(true)
   cluster.heartbeat()
 
   const before = new Set(scheduler.running)
@@ -62,7 +77,7 @@ export async function race(simulation: Simulation): Promise<void> {
   await simulation.collect()
   for (const operation of racing) await perform(() => simulation.continue(operation))
   await perform(() => work.evict(agent))
-  if (isAlone) for (const one of cluster.nodes) cluster.setDiskFull(one, false)
+  if (isAlone) setOthersFull(false)
   simulation.stallsAt = stallsAt
 }
 

@@ -6,15 +6,13 @@ import type { Archived, State } from '../../agent/state/state.ts'
 import type { Archive } from '../../agent/store/metadata/archive.ts'
 import { type Actor, ProblemError } from '../../contract/index.ts'
 import { type Network, SimulatedPeers } from './network.ts'
-import { type AgentProcess, type Operation, pausePoint, type Scheduler } from './scheduler.ts'
+import { type AgentProcess, pausePoint, type Scheduler } from './scheduler.ts'
 
 /** The state after one entry of the log. */
 export interface Version {
   readonly applied: Applied
   readonly state: State
   readonly archived: readonly Archived[]
-  /** The operation that proposed the entry. */
-  readonly by: Operation | undefined
 }
 
 type SharedLog = Network & { readonly history: readonly Version[]; readonly scheduler: Scheduler }

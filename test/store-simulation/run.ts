@@ -1,6 +1,5 @@
 // Turns a seed into a sequence of work, faults and waiting.
 import type { Agent } from './cluster.ts'
-import type { Violation } from './invariants.ts'
 import { race } from './race.ts'
 import { dayMs } from './scheduler.ts'
 import { Simulation } from './simulation.ts'
@@ -9,7 +8,7 @@ import type { Work } from './work.ts'
 /** The record of one simulation run. */
 export interface Outcome {
   /** The invariants that were broken first. A run ends there. */
-  readonly violations: readonly Violation[]
+  readonly violations: readonly string[]
   readonly steps: readonly string[]
   /** The kinds of the operations that have succeeded. */
   readonly successes: readonly string[]

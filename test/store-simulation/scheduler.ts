@@ -18,8 +18,6 @@ export interface Operation {
   readonly kind: string
   readonly name: string
   readonly agent: AgentProcess
-  /** The scheduler's time at the start, in ms. An operation that only repeats a commit has that of the first try. */
-  startedAt: number
   /** Returns whether the operation stalls at a pause point. */
   stallsAt: (point: string) => boolean
   isStalled: boolean
@@ -61,6 +59,7 @@ export class Scheduler {
   readonly steps: string[] = []
   isNoting = true
   readonly rng: Rng
+  readonly #killed = new Set<AgentProcess>()
   #count = 0
   /** Is called whenever all code has come to rest. */
   onRest = (): void => undefined
@@ -105,7 +104,7 @@ export class Scheduler {
   }
 
   #operation(kind: string, name: string, agent: AgentProcess, stallsAt: Operation['stallsAt']): Operation {
-    return { kind, name, agent, stallsAt, startedAt: this.now, isStalled: false }
+    return { kind, name, agent, stallsAt, isStalled: false }
   }
 
   /** Continues all operations until each has ended, has stalled, or waits for a timer or another operation. */
@@ -114,7 +113,9 @@ export class Scheduler {
       // No real I/O is pending, so one turn of the event loop runs everything that can run.
       await new Promise((resolve) => realImmediate(resolve))
       this.onRest()
-      const ready = this.pauses.filter(({ context }) => !context.operation.isStalled)
+      const ready = this.pauses.filter(
+        ({ context }) => !context.operation.isStalled && !this.#killed.has(context.agent),
+      )
       if (!ready.length) return
       const pause = this.rng.pick(ready)
       const { operation, agent } = pause.context
@@ -135,7 +136,7 @@ export class Scheduler {
     for (const [timer] of [...this.timers].sort((a, b) => a[1] - b[1])) {
       if ((this.timers.get(timer) ?? Infinity) > this.now) continue
       this.timers.delete(timer)
-      contexts.run(timer.context, timer.wake)
+      if (!this.#killed.has(timer.context.agent)) contexts.run(timer.context, timer.wake)
       await this.run()
     }
     await this.run()
@@ -143,8 +144,8 @@ export class Scheduler {
 
   /** Ends a process as SIGKILL does: none of its code runs again, not even a `finally` block. */
   kill(agent: AgentProcess): void {
-    this.pauses = this.pauses.filter(({ context }) => context.agent !== agent)
-    for (const timer of this.timers.keys()) if (timer.context.agent === agent) this.timers.delete(timer)
+    // A late reply makes it reach one more pause point, so dropping its present ones would not be enough.
+    this.#killed.add(agent)
     for (const operation of this.running) {
       if (operation.agent !== agent) continue
       // The requests that it has sent still arrive.

@@ -4,15 +4,15 @@ import { mutate, readMutations } from './mutants.ts'
 
 // The store reads directories through /proc.
 describe.runIf(process.platform === 'linux')('the store simulation', { timeout: 300_000 }, () => {
-  test('finds no new fault in its first seeds, and replays a seed with the same steps', () => {
+  test('finds no fault in its first seeds, and replays a seed with the same steps', () => {
     const all = runCommand('--seeds', '6')
     expect(all.status, all.output).toBe(0)
     const steps = /^Steps of seed 6: \w+$/m.exec(all.output)?.[0] ?? 'no steps'
     expect(runCommand('--seed', '6').output).toContain(steps)
   })
 
-  test('reproduces each fault in known-faults.ts, so a fixed one must be removed there', () => {
-    const { status, output } = runCommand('--known-faults')
+  test('passes the scenarios of earlier faults', () => {
+    const { status, output } = runCommand('--scenarios')
     expect(status, output).toBe(0)
   })
 

@@ -10,7 +10,7 @@ import { type Agent, SimulatedCluster } from './cluster.ts'
 import { contentsOf } from './contents.ts'
 import { Invariants } from './invariants.ts'
 import { Jobs } from './jobs.ts'
-import { dayMs, type Operation, Scheduler } from './scheduler.ts'
+import { type Operation, Scheduler } from './scheduler.ts'
 import { Work } from './work.ts'
 
 /** A cluster on temporary directories, with its jobs and its checks. */
@@ -86,7 +86,7 @@ export class Simulation {
     return this.scheduler.running.values().some((one) => one.kind === kind && one.agent === process)
   }
 
-  /** Ends all faults and all work, gives repair and collection weeks, and checks the result. */
+  /** Ends all faults and all work, repairs, and checks that a minute of collections frees all other space. */
   async settle(): Promise<void> {
     const { cluster, scheduler, jobs } = this
     scheduler.note('all faults end')
@@ -109,18 +109,20 @@ export class Simulation {
     }
     await this.#finishOperations()
     jobs.cleanUpAbandoned()
-    // The first try fails if a blob was collected meanwhile.
-    for (const job of [...jobs.active, ...jobs.active]) {
+    for (const job of jobs.active) {
       if (job.hasExited && jobs.active.has(job)) this.work.save(job)
       await this.#finishOperations()
     }
     for (const { task, node, hasExited } of jobs.active)
       if (hasExited && !node.isLost) this.invariants.fail(`The outputs of ${task.id} are never saved.`)
+    for (const agent of cluster.agents)
+      this.start('upload-file', '', agent, () => this.work.finishUploads(agent))
+    await this.#finishOperations()
     for (let round = 0; round < 2; round++) {
       this.work.repair(leader)
       for (const agent of cluster.agents) this.start('scrub', '', agent, () => agent.scrubber.retryDamaged())
       await this.#finishOperations()
-      await this.wait(30 * dayMs)
+      await this.wait(45_000)
       for (const agent of cluster.agents) this.work.evict(agent)
       await this.#finishOperations()
       await this.collect()

@@ -28,6 +28,7 @@ interface Workplace {
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const never = new AbortController().signal
+const idOf = ({ name }: Content) => name.replace('.', '-')
 const namesOf = (files: readonly Content[]) => files.map(({ name }) => name).join(', ')
 
 /** Each method starts one operation, or does nothing if there is nothing to work on. */
@@ -63,13 +64,11 @@ export class Work {
     // A resumed task usually keeps its large files, whose blobs the save then reuses.
     const keepsLargeFiles = job.task.attempt > 1 && this.#simulation.rng.chance(0.7)
     const added = job.hasExited ? [] : keepsLargeFiles ? this.contents.slice(-1) : files
-    const firstTry = job.report && job.operation
     const detail = `${job.task.workload} (${namesOf(added)})`
     job.operation = this.#simulation.start('save', detail, agent, async () => {
       if (!job.hasExited) await jobs.write(job, agent, added)
       await jobs.finish(job, agent)
     })
-    if (firstTry) job.operation.startedAt = firstTry.startedAt
   }
 
   /** A task exits during a sync. */
@@ -109,17 +108,33 @@ export class Work {
   }
 
   /** A user uploads one large file. A later try continues where this one has failed. */
-  uploadFile(agent = this.#agent(), { name, bytes, sha256 } = this.#someFiles()[0] as Content): void {
-    const { uploads } = agent.services
-    const id = name.replace('.', '-')
+  uploadFile(agent = this.#agent(), content = this.#someFiles()[0] as Content): void {
     if (this.#simulation.isBusy('upload-file', agent)) return
-    this.#simulation.start('upload-file', name, agent, async () => {
-      for (;;) {
-        const { state, done } = await uploads.advance(ana, id, { bytes: bytes.length, sha256 })
-        if (state === 'stored') return this.#simulation.invariants.checkAcknowledged(sha256)
-        if (state === 'receiving') await uploads.write(ana, id, done, Readable.from([bytes.subarray(done)]))
-      }
-    })
+    this.#simulation.start('upload-file', content.name, agent, () =>
+      this.#send(agent.services.uploads, content),
+    )
+  }
+
+  /** The user comes back to finish the interrupted uploads on an agent, which keep their blobs until then. */
+  finishUploads({ services: { uploads } }: Agent): Promise<unknown> {
+    return uploads
+      .list(ana)
+      .then((list) =>
+        Promise.all(
+          this.contents
+            .filter((one) => list.uploads.some(({ id }) => id === idOf(one)))
+            .map((one) => this.#send(uploads, one)),
+        ),
+      )
+  }
+
+  async #send(uploads: Agent['services']['uploads'], content: Content): Promise<void> {
+    const { bytes, sha256 } = content
+    for (const id = idOf(content); ;) {
+      const { state, done } = await uploads.advance(ana, id, { bytes: bytes.length, sha256 })
+      if (state === 'stored') return this.#simulation.invariants.checkAcknowledged(sha256)
+      if (state === 'receiving') await uploads.write(ana, id, done, Readable.from([bytes.subarray(done)]))
+    }
   }
 
   /** A user makes a model or a dataset of a job's outputs. */

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { mirrorKeyOf } from '../../agent/pki/crypto/mirror-key.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
-import { addVersion, contentOf } from '../../agent/kinds/model/register.ts'
+import { addVersion, contentOfUpload } from '../../agent/kinds/model/register.ts'
 import { unusedUploads } from '../../agent/state/storage/blobs.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { limits, type UserActor } from '../../contract/index.ts'
@@ -144,7 +144,7 @@ describe('access to the mirror', () => {
     const source = { kind: 'hub', repository: 'org/tiny', commit, path: null } as const
     const get = (user: User) => textOf(hub(user, 'org/tiny/resolve/main/vocab.txt'))
     for (const user of ['ana', 'admin'] as const) {
-      const { tree } = await contentOf(deps, actorOf(user), { upload: upload(user, { 'vocab.txt': user }) })
+      const { tree } = await contentOfUpload(deps, actorOf(user), upload(user, { 'vocab.txt': user }))
       await addVersion(deps, actorOf(user), 'tiny', { tree, source })
       expect([await get(user), await get('bob')]).toEqual([user, 404])
       await served.services

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { admin } from '../../agent/api/testing/world.ts'
-import { addVersion, contentOf } from '../../agent/kinds/model/register.ts'
+import { addVersion, contentOfUpload } from '../../agent/kinds/model/register.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
 import {
   checkTeamStorage,
@@ -333,7 +333,7 @@ describe('shared content and the trash', () => {
 
   it('refuses a model whose upload is released during the registration', async () => {
     const deps = served.world.deps()
-    const content = await contentOf(deps, ana, { upload: await uploadTree(ana, { 'w.pt': 'w' }) })
+    const content = await contentOfUpload(deps, ana, await uploadTree(ana, { 'w.pt': 'w' }))
     await served.services.storage.prune(ana, 'ana')
     await expect(addVersion(deps, ana, 'net', content)).rejects.toThrow('have just been deleted')
   })

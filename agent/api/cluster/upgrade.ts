@@ -50,12 +50,13 @@ export function createUpgrade(deps: ServiceDeps) {
       space.check()
       importing = true
       try {
+        using lease = blobs.lease()
         const { text, signature, manifest } = await readBundle(
           limited(body, maxUpload),
-          blobs,
+          lease,
           await deps.releaseKey(),
         )
-        const holders = await copiedTogether(deps, manifest.files, text)
+        const holders = await copiedTogether({ cluster, lease }, manifest.files, text)
         for (const { sha256, bytes } of manifest.files)
           await cluster.propose({ type: 'blob.create', sha256, bytes, holders }, actor)
         const { version: id } = manifest

@@ -12,7 +12,8 @@ import { intactHolders, targetReplicas } from '../../state/storage/replication.t
 import { contentsOf, type JobFiles, type TaskOutputs } from '../../store/trees/inputs.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import type { UnionEntry } from '../../store/trees/union.ts'
-import { copied, isAlone } from '../blobs.ts'
+import type { Lease, Stored } from '../../store/store.ts'
+import { isAlone, placeManifest } from '../blobs.ts'
 import type { ServiceDeps } from '../context.ts'
 import { noteView } from '../views.ts'
 
@@ -92,39 +93,26 @@ export class OutputsCopy {
    * Brings the tree's manifest, which is on this node, together with its blobs. Returns the holders that have all of it.
    * Content is copied only if several tasks have stored it in different places. Throws ProblemError.
    */
-  async place({ sha256, bytes }: { sha256: string; bytes: number }): Promise<readonly string[]> {
+  async place(lease: Lease, { sha256, bytes }: Stored): Promise<readonly string[]> {
     const { blobs, cluster, outputStorage } = this.#deps
     const sources = this.#sources()
     const { tree } = sources[0]
     const holders = tree.holders.filter((node) => sources.every((one) => one.tree.holders.includes(node)))
     const state = cluster.state()
     if (sources.length > 1 && intactHolders(state, { ...tree, holders }).length < targetReplicas(state))
-      return this.#collect(sha256)
-    await copied(this.#deps, sha256, bytes)
-    const reached = (await blobs.copyTo?.(sha256, holders, { belowFloor: true })) ?? holders
-    const nodes = holders.filter((node) => state.nodes.has(node))
-    // Copies on other nodes are surplus, so they would be collected within a minute.
-    if (nodes.length && !reached.length && !nodes.includes(cluster.self.node))
-      throw new ProblemError(
-        'node_unreachable',
-        'Could not store the list of files on a node that has the files.',
-        {
-          hint: 'Try again when one of them responds, and its disk is not completely full.',
-        },
-      )
+      return this.#collect(lease, sha256)
+    const placed = await placeManifest({ cluster, lease }, { sha256, bytes }, holders)
     const storage = holders.find(isStorageHolder)
     if (storage) await outputStorage.put(storage, sha256, blobs.read(sha256))
-    return holders
+    return placed
   }
 
   /** Copies all blobs to this node and to a second one. */
-  async #collect(sha256: string): Promise<readonly string[]> {
-    const { blobs, cluster } = this.#deps
-    const fetch = async ([blob, { source }]: [string, { source: TaskOutputs }]) => {
-      await blobs.fetch(blob, source.tree.holders)
-      blobs.retain?.(blob)
-    }
-    await pMap(this.#blobs, fetch, { concurrency: 4 })
+  async #collect(blobs: Lease, sha256: string): Promise<readonly string[]> {
+    const { cluster } = this.#deps
+    await pMap(this.#blobs, ([blob, { source }]) => blobs.fetch(blob, source.tree.holders), {
+      concurrency: 4,
+    })
     const { task } = this.#sources()[0]
     // The tasks of a job send their outputs to the same second node, which then has most blobs already.
     const holders = await replicateTree(

@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { z } from 'zod'
 import { limits, normalImage, parseImage, ProblemError } from '../../../contract/index.ts'
 import type { BlobReference, ImageManifest } from '../../state/state.ts'
-import type { Blobs } from '../../store/store.ts'
+import type { Lease } from '../../store/store.ts'
 import { limited } from '../blobs.ts'
 import { checkJsonSize } from '../../../contract/api/untrusted-json.ts'
 import type { Stored, StoredFile } from './archive.ts'
@@ -59,12 +59,12 @@ const mostJsonInAll = 32 << 20
 /** Reads the stored files of an archive, with limits on how much is parsed and decompressed. */
 export class Archive {
   readonly files: Stored
-  readonly #blobs: Pick<Blobs, 'read' | 'put'>
+  readonly #blobs: Pick<Lease, 'read' | 'put'>
   readonly #unpacked = new Map<string, StoredFile>()
   #parsedBytes = 0
   #bytesLeft: number
 
-  constructor(files: Stored, blobs: Pick<Blobs, 'read' | 'put'>, mostUnpacked: number) {
+  constructor(files: Stored, blobs: Pick<Lease, 'read' | 'put'>, mostUnpacked: number) {
     this.#bytesLeft = mostUnpacked
     this.files = files
     this.#blobs = blobs

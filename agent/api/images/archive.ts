@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import type { ReadEntry } from 'tar'
-import type { Blobs } from '../../store/store.ts'
+import type { Lease } from '../../store/store.ts'
 import { isUnreadable, readTar } from '../../store/tar.ts'
 import { StreamDigest } from '../../store/blobs/stream-digest.ts'
 import { tooLarge } from '../blobs.ts'
@@ -39,7 +39,7 @@ const mostUnpacked = 64 * 1024 ** 3
  */
 export async function storeArchive(
   source: Readable,
-  blobs: Pick<Blobs, 'put'>,
+  blobs: Pick<Lease, 'put'>,
   most = mostUnpacked,
   { sha256, recognize }: ArchiveOptions = {},
 ): Promise<Stored> {
@@ -67,12 +67,12 @@ export async function storeArchive(
 class EntryTaker {
   readonly files = new Map<string, StoredFile>()
   readonly links = new Map<string, string>()
-  readonly #blobs: Pick<Blobs, 'put'>
+  readonly #blobs: Pick<Lease, 'put'>
   readonly #most: number
   readonly #recognize: Recognizer | undefined
   #bytes = 0
 
-  constructor(blobs: Pick<Blobs, 'put'>, most: number, recognize: Recognizer | undefined) {
+  constructor(blobs: Pick<Lease, 'put'>, most: number, recognize: Recognizer | undefined) {
     this.#recognize = recognize
     this.#blobs = blobs
     this.#most = most

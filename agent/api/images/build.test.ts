@@ -6,7 +6,7 @@ import { versionsRetained } from '../../../contract/kinds/define.ts'
 import { kinds } from '../../../contract/kinds/index.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { templateOf } from '../../kinds/endpoint/template.ts'
-import { addVersion, contentOf } from '../../kinds/model/register.ts'
+import { addVersion, contentOfUpload } from '../../kinds/model/register.ts'
 import { resolveModel } from '../../state/resources/models.ts'
 import { buildsOf } from '../../state/core/references.ts'
 import { layerOf, savedArchive } from '../testing/image-archives.ts'
@@ -180,7 +180,7 @@ test("skips a built image's stored layers, and never accepts another layer of th
 
 test("serves a model with its run's apt packages, unless the endpoint has another image", async () => {
   const { id: experiment } = await submit({}, admin)
-  const { tree } = await contentOf(world.deps(), admin, { upload: world.uploadTree({ 'model.onnx': 'x' }) })
+  const { tree } = await contentOfUpload(world.deps(), admin, world.uploadTree({ 'model.onnx': 'x' }))
   const source = { kind: 'run', run: null, name: 'x', logged_model: null, path: null, experiment } as const
   await addVersion(world.deps(), admin, 'm', { tree, source })
   const request = {

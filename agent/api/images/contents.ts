@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { failedWith, limits, normalImage, ProblemError } from '../../../contract/index.ts'
 import type { ImageManifest } from '../../state/state.ts'
-import type { Blobs } from '../../store/store.ts'
+import type { Lease } from '../../store/store.ts'
 import type { Stored } from './archive.ts'
 import {
   Archive,
@@ -25,7 +25,7 @@ const manifestTypes = [oci.manifest, 'application/vnd.docker.distribution.manife
 /** Returns the images in an archive. Archives from older Docker versions get a generated registry manifest. */
 export async function contents(
   files: Stored,
-  blobs: Pick<Blobs, 'read' | 'put'>,
+  blobs: Pick<Lease, 'read' | 'put'>,
   mostUnpacked: number,
 ): Promise<Contained[]> {
   const archive = new Archive(files, blobs, mostUnpacked)

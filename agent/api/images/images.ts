@@ -11,9 +11,9 @@ import {
 } from '../../../contract/index.ts'
 import { blobsOf, bytesOf, garbage, hexOf, imageFor, policyOf } from '../../state/images/queries.ts'
 import type { NodeRow, State } from '../../state/state.ts'
-import { Provisional } from '../../store/blobs/provisional.ts'
+import type { Lease } from '../../store/store.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'
-import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
+import { copiedTogether, type Writer, limited, tooLarge, type Upload } from '../blobs.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { type ArchiveOptions, storeArchive } from './archive.ts'
 import { storedLayers } from './stored-layers.ts'
@@ -73,12 +73,12 @@ export function createImages(deps: ServiceDeps) {
       checkImageQuota(cluster.state(), actor)
       const release = slots.take(actor)
       try {
-        const files = new Provisional(deps.blobs)
-        const { found, wanted } = await read(files, limited(body, maxUpload), {
+        using lease = deps.blobs.lease()
+        const { found, wanted } = await read(lease, limited(body, maxUpload), {
           name,
           sha256,
           most: maxUpload,
-          recognize: diffIds && storedLayers(deps, diffIds),
+          recognize: diffIds && storedLayers({ cluster, lease }, diffIds),
         })
           .then((found) => {
             const wanted = found.filter((image) => mayName(cluster.state(), actor, image))
@@ -87,10 +87,10 @@ export function createImages(deps: ServiceDeps) {
             return { found, wanted }
           })
           .catch((error: unknown) => {
-            files.undo()
+            lease.discard()
             throw error
           })
-        for (const image of wanted) await take(deps, actor, image)
+        for (const image of wanted) await take({ cluster, lease }, actor, image)
         return { items: found.map(({ digest }) => view(digest)) }
       } finally {
         release()
@@ -164,7 +164,7 @@ const unknownImage = (name: string, hint = 'Run `submarine image list` to see al
   new ProblemError('not_found', `Image ${name} not found.`, { hint })
 
 async function read(
-  blobs: Provisional,
+  blobs: Lease,
   body: Readable,
   { name, most, ...options }: ArchiveOptions & { name?: string | undefined; most: number },
 ) {
@@ -173,7 +173,7 @@ async function read(
 }
 
 /** Replicates all blobs of an image to the same second node, and registers the image. */
-async function take(deps: ServiceDeps, actor: Actor, image: Contained): Promise<void> {
+async function take(deps: Writer, actor: Actor, image: Contained): Promise<void> {
   const { cluster } = deps
   const { digest, media_type, manifests, names, created_at } = image
   const files = blobsOf(image).map((blob) => ({ sha256: hexOf(blob.digest), bytes: blob.bytes }))

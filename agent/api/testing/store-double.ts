@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { ProblemError } from '../../../contract/index.ts'
 import type { Blobs, Space, StreamKey, StreamRead, StreamRecord, Streams } from '../../store/store.ts'
+import { leaseDouble } from '../../store/testing/lease-double.ts'
 
 /** TEST DOUBLE: in-memory files that all agents share. `holders` lists the nodes that are reported as replicas. */
 export class BlobsDouble implements Blobs {
@@ -27,8 +28,7 @@ export class BlobsDouble implements Blobs {
     const sha256 = createHash('sha256').update(content).digest('hex')
     if (expected.sha256 !== undefined && expected.sha256 !== sha256)
       throw new ProblemError('invalid_request', `the body has the digest ${sha256}`)
-    const isNew = !this.#files.has(sha256)
-    return { ...this.add(content), isNew, touched: 0 }
+    return this.add(content)
   }
 
   async size(sha256: string): Promise<number | undefined> {
@@ -41,7 +41,13 @@ export class BlobsDouble implements Blobs {
     return Readable.from(inChunks(part))
   }
 
-  sweep(sha256: string): boolean {
+  lease() {
+    return leaseDouble(this, this.#files)
+  }
+
+  addLeaseSource(): void {}
+
+  remove(sha256: string): boolean {
     return this.#files.delete(sha256)
   }
 

@@ -13,7 +13,8 @@ import { waitForSpace } from '../../store/space.ts'
 import { every } from '../../time/every.ts'
 import { lateUploadKey } from '../../tracking/sqlite/retention.ts'
 import { UserSlots } from '../access/user-slots.ts'
-import { copied, copyMs, limited } from '../blobs.ts'
+import type { Lease } from '../../store/store.ts'
+import { placeManifest, type Writer, copied, copyMs, limited } from '../blobs.ts'
 import { type ServiceDeps, spacePatienceMs } from '../context.ts'
 import { type PageQuery, readToken, writeToken } from '../paging.ts'
 import type { Download } from '../tree-files.ts'
@@ -110,9 +111,10 @@ export class RunFiles {
       const checkQuota = await this.#quotaCheck(incoming)
       if (announced) checkQuota(announced)
       space.check(1, announced)
-      const { sha256, bytes } = await blobs.put(limited(body, maxUpload, checkQuota))
+      using lease = blobs.lease()
+      const { sha256, bytes } = await lease.put(limited(body, maxUpload, checkQuota))
       const copy = spooledSender(this.#deps, caller) ? copiedIfPossible : copied
-      const holders = await copy(this.#deps, sha256, bytes, id)
+      const holders = await copy({ ...this.#deps, lease }, sha256, bytes, id)
       if (now() - (end_time ?? start_time) > lateMs)
         await this.#runs.append(caller, id, [], [['attribute', lateUploadKey, String(now())]])
       await this.#runs.write(caller, { type: 'put_file', id, file: { path, sha256, bytes, holders } })
@@ -149,13 +151,13 @@ export class RunFiles {
   }
 
   /** Returns a run's file, directory or logged model as the content of a model version. No file is copied. */
-  async asVersion(actor: Actor, ref: string, path = ''): Promise<VersionContent> {
-    const { blobs, cluster } = this.#deps
+  async asVersion(lease: Lease, actor: Actor, ref: string, path = ''): Promise<VersionContent> {
+    const { cluster } = this.#deps
     const run = await this.#runs.load(await this.#runs.reader(actor), ref)
     const model = run.models.findLast(
       ({ name, labels }) => !path || [name, ...labels.map((label) => `${name}:${label}`)].includes(path),
     )
-    if (model) return this.asVersion(actor, model.id)
+    if (model) return this.asVersion(lease, actor, model.id)
     const files = await this.#filesAt(actor, run.id, path)
     if (!files.length)
       throw (
@@ -165,14 +167,16 @@ export class RunFiles {
         })
       )
     const root = files[0]?.path === path ? parentOf(path) : path
-    const manifest = await blobs.put(Readable.from([manifestOf(files, root)]))
-    await copied(this.#deps, manifest.sha256, manifest.bytes)
+    const manifest = await lease.put(Readable.from([manifestOf(files, root)]))
     const common = [...cluster.state().nodes.keys()].filter((node) =>
       files.every(({ holders }) => holders.includes(node)),
     )
     // If the files are on different nodes, the repair loop collects them on two.
-    const holders = common.length ? common.sort() : [cluster.self.node]
-    await blobs.copyTo?.(manifest.sha256, holders)
+    const holders = await placeManifest(
+      { cluster, lease },
+      manifest,
+      common.length ? common.sort() : [cluster.self.node],
+    )
     const ids =
       run.kind === 'run' ? { run: run.id, logged_model: null } : { run: run.source_run, logged_model: run.id }
     const run_name = run.source_run && (await this.#nameOf(actor, run.source_run))
@@ -255,12 +259,12 @@ export class RunFiles {
 
 /** Like `copied`, but gives up when no other node can take the file. The leader replicates it later. */
 async function copiedIfPossible(
-  deps: ServiceDeps,
+  deps: ServiceDeps & Writer,
   sha256: string,
   bytes: number,
   together: string,
 ): Promise<string[]> {
-  const { cluster, blobs, tracking } = deps
+  const { cluster, lease, tracking } = deps
   const isPossible = () =>
     !tracking.spool.isStalled &&
     [...cluster.peers.liveness()].some(
@@ -274,7 +278,7 @@ async function copiedIfPossible(
   const givenUp = new AbortController()
   const stop = every(250, () => isPossible() || givenUp.abort())
   const signal = AbortSignal.any([givenUp.signal, AbortSignal.timeout(copyMs(bytes))])
-  return blobs.replicate(sha256, signal, together).finally(stop)
+  return lease.replicate(sha256, signal, together).finally(stop)
 }
 
 function manifestOf(files: readonly StoredFile[], root: string): Buffer {

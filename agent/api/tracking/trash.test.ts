@@ -158,7 +158,7 @@ describe('a deleted run', () => {
 
   it('does not become a model if it is purged before or after the last check', async () => {
     const id = await finished(ana, 'a')
-    const content = await api.runFiles.asVersion(ana, id)
+    const content = await api.runFiles.asVersion(world.blobs.lease(), ana, id)
     const checked = await content.recheckRun?.()
     await remove(ana, 'run', id, { permanent: true })
     for (const one of [content, { ...content, recheckRun: () => Promise.resolve(checked!) }])

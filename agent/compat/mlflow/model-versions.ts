@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import type { Lease } from '../../store/store.ts'
 import { line } from '../../../contract/index.ts'
 import { ModelAlias, ModelVersionFields, ModelVersionPatch } from '../../../contract/kinds/model.ts'
 import { checkStored } from '../../kinds/model/host-path.ts'
@@ -34,13 +35,13 @@ function locateSource(uri: string): Location {
 }
 
 /** A version holds its own files, so its source must be in this cluster. */
-async function contentOf(context: Context, uri: string): Promise<VersionContent> {
+async function contentOf(lease: Lease, context: Context, uri: string): Promise<VersionContent> {
   const at = locateSource(uri)
   if ('model' in at && at.path)
     throw invalid('A part of a version cannot be registered.', 'Leave out the path.')
   const { tree, source, recheckRun }: VersionContent =
     'run' in at
-      ? await context.runFiles.asVersion(context.actor, at.run, at.path)
+      ? await context.runFiles.asVersion(lease, context.actor, at.run, at.path)
       : checkStored(existing(findModel(context, at.model), at.version))
   return {
     tree,
@@ -66,7 +67,7 @@ export const modelVersionRoutes = {
       const { version } = await context.models.add(
         context.caller.user,
         id,
-        () => contentOf(context, source),
+        (lease) => contentOf(lease, context, source),
         fields,
       )
       return get({ name, version }, context)

@@ -9,7 +9,7 @@ import type { findOutput } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster-interface/recall.ts'
 import { isOnStorage } from '../../state/storage/output-storage.ts'
 import { isCheapCopy } from '../../state/storage/storage.ts'
-import { Provisional } from '../../store/blobs/provisional.ts'
+import type { Lease } from '../../store/store.ts'
 import { paidBytes } from '../../store/quota/measure.ts'
 
 type Output = Awaited<ReturnType<typeof findOutput>>
@@ -36,8 +36,8 @@ export async function treeFromOutputs(
   }
   if (sources.some(({ tree }) => isOnStorage(tree))) return copy()
   checkDailyUploads(deps, actor)
-  const added = new Provisional(blobs)
-  const { manifest, files, bytes } = await writeManifest(added, part)
+  using lease = blobs.lease()
+  const { manifest, files, bytes } = await writeManifest(lease, part)
   // An empty manifest is the same as an uploaded one.
   if (!manifest.bytes) return copy()
   const { sha256 } = manifest
@@ -49,10 +49,10 @@ export async function treeFromOutputs(
     if (actor.kind === 'user' && !isCheapCopy(cluster.state(), actor.name, charged - paid, paid))
       checkQuota(deps, actor, { sha256, bytes: charged - paid })
   } catch (error) {
-    added.undo()
+    lease.discard()
     throw error
   }
-  const holders = await part.place(manifest)
+  const holders = await part.place(lease, manifest)
   await recall(cluster, row.id)
   await cluster.propose(
     {
@@ -70,7 +70,7 @@ export async function treeFromOutputs(
   return { sha256, files, bytes, ...part.warnings() }
 }
 
-async function writeManifest(blobs: Provisional, part: OutputsCopy) {
+async function writeManifest(blobs: Lease, part: OutputsCopy) {
   const found = { files: 0, bytes: 0 }
   async function* lines() {
     // The space distinguishes this manifest from that of an upload of the same files.

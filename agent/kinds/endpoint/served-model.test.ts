@@ -4,7 +4,7 @@ import type { ModelSource } from '../../../contract/kinds/model.ts'
 import { admin } from '../../api/testing/world.ts'
 import { revisionOf } from '../../state/resources/endpoints.ts'
 import type { Revision } from '../../state/state.ts'
-import { addVersion, contentOf } from '../model/register.ts'
+import { addVersion, contentOfUpload } from '../model/register.ts'
 import { replicaSpec } from './rules/replica-spec.ts'
 import { Simulation } from './testing/simulation.ts'
 
@@ -60,7 +60,7 @@ async function register(name: string, files: Files, source?: ModelSource, actor 
     ([path, one]) => [path, typeof one === 'string' ? one : JSON.stringify(one)] as const,
   )
   const upload = sim.world.uploadTree(Object.fromEntries(texts))
-  const content = await contentOf(sim.world.deps(), admin, { upload })
+  const content = await contentOfUpload(sim.world.deps(), admin, upload)
   await addVersion(
     sim.world.deps(),
     actor,

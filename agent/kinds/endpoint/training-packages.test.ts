@@ -6,7 +6,7 @@ import { createServices, type Services } from '../../compose/services.ts'
 import { resolveModel } from '../../state/resources/models.ts'
 import { buildsOf } from '../../state/core/references.ts'
 import { buildController } from '../environment/controller.ts'
-import { addVersion, contentOf } from '../model/register.ts'
+import { addVersion, contentOfUpload } from '../model/register.ts'
 import { templateOf } from './template.ts'
 
 let world: World
@@ -41,7 +41,7 @@ async function train(
     for (const command of buildController().reconcile(world.log.state, build, world.now).commands ?? [])
       world.log.propose(command, { kind: 'system' })
   }
-  const { tree } = await contentOf(world.deps(), admin, { upload: world.uploadTree({ [file]: 'x' }) })
+  const { tree } = await contentOfUpload(world.deps(), admin, world.uploadTree({ [file]: 'x' }))
   const source = { kind: 'run', run: null, name: 'fit', logged_model: null, path: null, experiment } as const
   await addVersion(world.deps(), admin, 'm', { tree, source })
   return build

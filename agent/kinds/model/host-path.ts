@@ -11,7 +11,7 @@ import { render } from '../../../contract/messages/cluster.ts'
 import { comparePaths, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { authorize } from '../../api/access/authorize.ts'
-import { copied } from '../../api/blobs.ts'
+import { copied, type Writer } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import type { HostAnswer, HostQuery } from '../../api/data/host-models.ts'
 import type { Download } from '../../api/tree-files.ts'
@@ -33,7 +33,11 @@ type Version = { readonly tree: TreeRef; readonly source: ModelSource }
  * Lists a host path or an nfs:// URL as the actor, and stores only that list. If the nodes have different files there,
  * the newest count. Throws ProblemError, such as `forbidden` or `source_failed`.
  */
-export async function contentOnHost(deps: ServiceDeps, actor: Actor, url: string): Promise<VersionContent> {
+export async function contentOnHost(
+  deps: ServiceDeps & Writer,
+  actor: Actor,
+  url: string,
+): Promise<VersionContent> {
   // A token for models alone must not be a way to read the hosts.
   authorize(actor, 'experiment:create')
   const state = deps.cluster.state()
@@ -47,7 +51,7 @@ export async function contentOnHost(deps: ServiceDeps, actor: Actor, url: string
   // A node that has not mounted a file system shows an empty directory.
   if (!newest?.model || (modifiedAt(newest) < 0 && failed.length)) throw unavailable(state, query, failed)
   checkListing(newest.model)
-  const { sha256, bytes } = await deps.blobs.put(Readable.from([manifestOf(newest.model.files)]))
+  const { sha256, bytes } = await deps.lease.put(Readable.from([manifestOf(newest.model.files)]))
   return {
     tree: { sha256, holders: await copied(deps, sha256, bytes), stored: bytes },
     source: { kind: 'host', path: newest.model.path, node: nodeName(state, newest.node) },

@@ -27,6 +27,7 @@ import { type ModelRow, type VersionContent, versionView } from '../../state/res
 import { idempotencyKeyOf } from '../../state/core/idempotency.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
+import type { Writer } from '../../api/blobs.ts'
 import { userOf } from '../../api/access/actors.ts'
 import { detectFormat, type ModelView } from './format.ts'
 import { contentOnHost, openVersion } from './host-path.ts'
@@ -101,14 +102,15 @@ export async function addVersion(
 }
 
 /** Returns the files of an upload, a host path or an experiment's outputs, if the actor may read them. */
-export const contentOf = (deps: ServiceDeps, actor: Actor, from: From): Promise<VersionContent> =>
+export const contentOf = (deps: ServiceDeps & Writer, actor: Actor, from: From): Promise<VersionContent> =>
   'upload' in from
-    ? uploaded(deps, actor, from.upload)
+    ? contentOfUpload(deps, actor, from.upload)
     : 'url' in from
       ? contentOnHost(deps, actor, from.url)
       : fromExperiment(deps, actor, from)
 
-async function uploaded({ cluster }: ServiceDeps, actor: Actor, sha256: string) {
+/** Returns the files of an uploaded tree. Throws ProblemError `not_found` unless the actor may use it. */
+export async function contentOfUpload({ cluster }: ServiceDeps, actor: Actor, sha256: string) {
   const { blobs } = cluster.state()
   const { tree } = blobs.get(sha256) ?? {}
   if (!tree || !(await mayUseUpload(cluster, actor, sha256)))
@@ -134,16 +136,20 @@ export function storageOf(cluster: ServiceDeps['cluster'], blobs: Iterable<strin
   return { holders, stored: rows.reduce((sum, { bytes }) => sum + bytes, 0) }
 }
 
-async function fromExperiment(deps: ServiceDeps, actor: Actor, from: Extract<From, { experiment: string }>) {
+async function fromExperiment(
+  deps: ServiceDeps & Writer,
+  actor: Actor,
+  from: Extract<From, { experiment: string }>,
+) {
   const refuse = (text: string) =>
     new ProblemError('not_found', `${text.replace(/^e/, 'E').slice(0, 400)}.`, { hint: outputsHint })
   const { row, ...files } = await findOutput(deps, actor, from, refuse)
   authorize(actor, 'experiment:read', workloadTarget(row))
   const copy = new OutputsCopy(deps, files)
   const lines = await Array.fromAsync(bounded(copy.entries()), manifestLine)
-  const manifest = await deps.blobs.put(Readable.from([Buffer.from(lines.join(''))]))
+  const manifest = await deps.lease.put(Readable.from([Buffer.from(lines.join(''))]))
   const stored = manifest.bytes + (await copy.storedBytes())
-  const holders = await copy.place(manifest)
+  const holders = await copy.place(deps.lease, manifest)
   await recall(deps.cluster, row.id)
   return {
     tree: { sha256: manifest.sha256, holders, stored },

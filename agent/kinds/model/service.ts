@@ -45,6 +45,7 @@ import {
   withModelPaths,
 } from '../../state/resources/models.ts'
 import { resourceTarget } from '../../state/core/references.ts'
+import type { Lease } from '../../store/store.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
 import { downloadFromHost } from './host-path.ts'
@@ -95,18 +96,22 @@ export class ModelService {
     const { before } = await authorizePut(cluster, user, 'model', model, team ?? null)
     if (caller?.isConfined && !(before ? reaches(caller, before) : team))
       throw confinedError(`model ${model}`)
-    const content = () =>
+    const content = (lease: Lease) =>
       'run' in from
-        ? this.#runFiles.asVersion(actor, from.run, from.path)
+        ? this.#runFiles.asVersion(lease, actor, from.run, from.path)
         : 'experiment' in from
-          ? this.#resultOf(actor, from)
-          : contentOf(this.#deps, actor, from)
+          ? this.#resultOf(lease, actor, from)
+          : contentOf({ ...this.#deps, lease }, actor, from)
     return this.add(user, model, content, { ...fields, team }, idempotencyKey)
   }
 
   /** Returns an experiment's outputs, or its logged model if they have no model. Autologging saves no outputs. */
-  async #resultOf(actor: Actor, from: Extract<ModelRegistration['from'], { experiment: string }>) {
-    const outputs = contentOf(this.#deps, actor, from)
+  async #resultOf(
+    lease: Lease,
+    actor: Actor,
+    from: Extract<ModelRegistration['from'], { experiment: string }>,
+  ) {
+    const outputs = contentOf({ ...this.#deps, lease }, actor, from)
     const hasModel = await outputs.then(
       async ({ tree }) =>
         !!from.path || (await detectFormat(await TreeView.open(this.#deps.blobs, tree))).format !== 'other',
@@ -116,7 +121,7 @@ export class ModelService {
       },
     )
     const logged = !hasModel && (await this.#loggedModel(actor, from.experiment, from.path))
-    return logged ? this.#runFiles.asVersion(actor, logged) : outputs
+    return logged ? this.#runFiles.asVersion(lease, actor, logged) : outputs
   }
 
   async #loggedModel(actor: Actor, experiment: string, name?: string): Promise<string | undefined> {
@@ -137,13 +142,14 @@ export class ModelService {
   add(
     actor: Actor,
     model: string,
-    content: () => Promise<VersionContent>,
+    content: (lease: Lease) => Promise<VersionContent>,
     fields: ModelVersionFields,
     idempotencyKey?: string,
   ) {
-    return this.#registering.run(actor, async () =>
-      addVersion(this.#deps, actor, model, await content(), fields, idempotencyKey),
-    )
+    return this.#registering.run(actor, async () => {
+      using lease = this.#deps.blobs.lease()
+      return await addVersion(this.#deps, actor, model, await content(lease), fields, idempotencyKey)
+    })
   }
 
   async edit(actor: Actor, ref: VersionRef, patch: ModelVersionPatch): Promise<ModelVersion> {

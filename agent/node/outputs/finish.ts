@@ -7,7 +7,7 @@ import type { Attempt, Finished } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { addWarnings, appendNotes } from '../attempt/notes.ts'
 import { cacheWarnings } from './dropped-caches.ts'
-import { collectOutputs, lastSync, type SavedOutputs } from './outputs.ts'
+import { collectOutputs, lastSync, type SaveContext, type SavedOutputs } from './outputs.ts'
 import { Flushes } from '../host/flushes.ts'
 import { repeatedDirectoryNotes } from './repeated-directory.ts'
 import { countUnsaved } from './unsaved/survey.ts'
@@ -30,7 +30,7 @@ export interface FinishOptions {
 /** Saves the files, volumes, log and metrics of an ended attempt, on two nodes if possible. */
 export async function finish(
   attempt: Attempt,
-  context: RunnerContext,
+  context: SaveContext,
   { isUrgent, notes, pending, killed }: FinishOptions,
   signal: AbortSignal,
 ): Promise<Finished> {
@@ -74,7 +74,7 @@ async function syncVolumes(
 
 async function saveOutputs(
   attempt: Attempt,
-  context: RunnerContext,
+  context: SaveContext,
   isUrgent: () => boolean,
   signal: AbortSignal,
 ): Promise<Pick<Finished, 'artifacts' | 'unsaved'>> {

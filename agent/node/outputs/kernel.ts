@@ -6,6 +6,7 @@ import { listBlobs } from '../../state/images/kernel-storage.ts'
 import { kernelTreeOf } from '../../state/images/kernels.ts'
 import { supportsLevel } from '../../state/nodes/upgrade.ts'
 import { digestAhead } from '../../store/trees/digest-ahead.ts'
+import type { Lease } from '../../store/store.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import type { Saved, SaveOptions } from '../../store/trees/save.ts'
 import { timeLimited } from '../../time/time-limit.ts'
@@ -94,16 +95,16 @@ export class KernelSaver {
     return { tree, has: (path) => isBelow(path, 'output') && !changed.has(path.slice('output/'.length)) }
   }
 
-  /** Replicates a saved kernel. Throws ProblemError `not_found` if one of its blobs was collected. */
-  async publish<T extends SavedKernel>(saved: T): Promise<T> {
-    const holders = await this.#replicate(saved)
+  /** Replicates a saved kernel. Throws ProblemError `not_found` if one of its blobs is missing. */
+  async publish<T extends SavedKernel>(saved: T, lease: Lease): Promise<T> {
+    const holders = await this.#replicate(saved, lease)
     return { ...saved, tree: { ...saved.tree, holders, blobs: listBlobs(saved.blobs) } }
   }
 
-  async #replicate({ tree, blobs: all }: SavedKernel): Promise<string[]> {
-    const { blobs, node } = this.#context
-    // This sends nothing, but protects the base's blobs from collection until the state has the new tree.
-    for (const [blob] of all) await blobs.replicate(blob, AbortSignal.abort())
+  async #replicate({ tree, blobs: all }: SavedKernel, blobs: Lease): Promise<string[]> {
+    const { node } = this.#context
+    // After a restart, the lease lacks the saved blobs, and the replication may end before it reaches them.
+    for (const [blob] of all) blobs.retain(blob)
     const signal = timeLimited(this.#signal, replicationMs)
     const options = { blobs, key: this.#attempt.workload.owner, patienceMs: replicationMs, signal }
     return replicateTree(tree, options).catch((error: unknown) => {

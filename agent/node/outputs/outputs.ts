@@ -5,12 +5,12 @@ import { withFiles } from '../../state/tasks/attempts.ts'
 import { storageOf } from '../../state/storage/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
-import { Provisional } from '../../store/blobs/provisional.ts'
-import { type ReplicateOptions, replicateTree } from '../../store/trees/replicate.ts'
+import type { Lease } from '../../store/store.ts'
+import { savedResultPath } from './unreported.ts'
+import { replicateTree } from '../../store/trees/replicate.ts'
 import { rollBack } from '../../store/trees/roll-back.ts'
 import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
 import { adoptStaged, hasStagedFiles, resetStaging } from '../../store/trees/staging.ts'
-import { attemptKey } from '../attempt/key.ts'
 import { linkablePaths } from '../attempt/exposure.ts'
 import { readJson, writeJson } from '../host/files.ts'
 import { Flushes } from '../host/flushes.ts'
@@ -35,10 +35,13 @@ export interface SavedOutputs extends Pick<
   readonly isRolledBack?: boolean
 }
 
+/** The context of a save. Its caller releases the lease once a row or the attempt's record names the tree. */
+export type SaveContext = RunnerContext & { readonly lease: Lease }
+
 /** Saves and replicates the outputs of a running attempt. */
 export async function syncOutputs(
   attempt: Attempt,
-  context: RunnerContext,
+  context: SaveContext,
   options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'history' | 'mayWatch' | 'signal'>,
 ): Promise<SavedOutputs> {
   await locateLayer(attempt, context)
@@ -47,17 +50,16 @@ export async function syncOutputs(
   // Pulled files are new on this host, but have settled where they were written.
   if (pulling) await delay(20, undefined, { signal: options.signal })
   const settled = { ...options, stableMs: 1, fillMs: 0, history: undefined }
-  const added = new Provisional(context.blobs)
-  const saved = await save(attempt, context, pulling ? settled : options, added)
+  const saved = await save(attempt, context, pulling ? settled : options)
   return replicated(
     { ...saved, notes: [...(notes ?? []), ...saved.notes] },
     attempt,
-    { ...context, blobs: added },
+    context,
     options.signal,
     'sync',
   ).catch((error: unknown) => {
     // The exit cancels a sync, and the final save may need the space of its copies.
-    added.undo()
+    context.lease.discard()
     throw error
   })
 }
@@ -68,13 +70,12 @@ export async function syncOutputs(
  */
 export async function collectOutputs(
   attempt: Attempt,
-  context: RunnerContext,
+  context: SaveContext,
   signal: AbortSignal,
   mayWait = () => false,
 ): Promise<SavedOutputs> {
-  const { blobs, folders } = context
-  const staging = path.join(folders.of(attempt.task.id, attempt.task.attempt).root, 'staging')
-  const result = path.join(staging, 'result.json')
+  const result = savedResultPath(context, attempt.task.id, attempt.task.attempt)
+  const staging = path.dirname(result)
   const mayLink = await linkablePaths(attempt.workload, attempt.record, context)
   const { build, spec } = attempt.workload
   const kernel = build && !spec.image_recipe ? new KernelSaver(attempt, context, signal) : undefined
@@ -85,12 +86,13 @@ export async function collectOutputs(
     ((await readJson(result)) as SavedOutputs | undefined) ??
     (await (kernel ? kernel.save(stageWith) : stageWith({})))
   if (kernel || (await hasStagedFiles(staging))) await writeJson(result, saved)
-  await adoptStaged(staging, blobs, signal)
-  blobs.unreported?.set(attemptKey(attempt.task.id, attempt.task.attempt), saved.tree.sha256)
+  await adoptStaged(staging, context.lease, signal)
   attempt.transfer.begin('replicating', () => saved.tree.stored)
-  const publishing = kernel ? kernel.publish(saved) : replicated(saved, attempt, context, signal)
+  const publishing = kernel
+    ? kernel.publish(saved, context.lease)
+    : replicated(saved, attempt, context, signal)
   const published = await publishing.catch(async (error: unknown) => {
-    // A blob was collected meanwhile. The files are still in the attempt's directory.
+    // The store has lost a blob. The files are still in the attempt's directory.
     if (failedWith(error, 'not_found')) await resetStaging(staging)
     throw error
   })
@@ -100,7 +102,7 @@ export async function collectOutputs(
 
 async function stage(
   attempt: Attempt,
-  context: RunnerContext,
+  context: SaveContext,
   options: KernelSaveOptions & {
     linkInto: string
     mayLink: (path: string) => boolean
@@ -127,7 +129,12 @@ async function stage(
   if (!isTorn) return saved
   const aside = unsyncedPrefix + task.attempt
   const readme = `The host crashed, so the outputs were reset to their last sync. Newer files may be incomplete, and are in /${aside}/files.`
-  const tree = await rollBack(saved.tree, lastSync(attempt, context), { ...context, aside, readme })
+  const tree = await rollBack(saved.tree, lastSync(attempt, context), {
+    ...context,
+    blobs: context.lease,
+    aside,
+    readme,
+  })
   return tree ? { ...saved, tree, notes: [...saved.notes, readme], isRolledBack: true } : saved
 }
 
@@ -145,7 +152,7 @@ export function lastSync(
 
 async function save(
   attempt: Attempt,
-  { blobs, cluster, folders, space, scratch }: RunnerContext,
+  { lease, cluster, folders, space, scratch }: SaveContext,
   options: KernelSaveOptions &
     Pick<
       SaveOptions,
@@ -153,7 +160,6 @@ async function save(
     > & {
       mayWait?: () => boolean
     },
-  added = new Provisional(blobs),
 ): Promise<SavedOutputs> {
   const { task, workload } = attempt
   const directory = folders.of(task.id, task.attempt)
@@ -165,7 +171,7 @@ async function save(
   try {
     const { notes, unsaved, ...saved } = await saveTree(roots, {
       ...options,
-      blobs: added,
+      blobs: lease,
       space,
       scratch,
       previous: lastSync(attempt, { cluster }),
@@ -183,7 +189,7 @@ async function save(
     if (unsaved > notes.length) lines.push(`Not saved: ${unsaved - notes.length} more files`)
     return { ...saved, notes: lines, caches: [...rules.caches] }
   } catch (error) {
-    added.undo()
+    lease.discard()
     throw error
   }
 }
@@ -191,12 +197,12 @@ async function save(
 async function replicated(
   saved: SavedOutputs,
   { task, transfer }: Attempt,
-  { blobs, cluster, timing }: Pick<RunnerContext, 'cluster' | 'timing'> & Pick<ReplicateOptions, 'blobs'>,
+  { lease, cluster, timing }: SaveContext,
   signal: AbortSignal,
   priority?: 'sync',
 ) {
   const holders = await replicateTree(saved.tree, {
-    blobs,
+    blobs: lease,
     priority,
     key: task.workload,
     preferred: withFiles(cluster.state().tasks.get(task.id) ?? task).artifacts?.holders,

@@ -111,7 +111,8 @@ class Syncer {
       mayWatch,
       signal: this.#signal,
     }
-    const saved = await syncOutputs(this.#attempt, this.#context, options)
+    using lease = this.#context.blobs.lease()
+    const saved = await syncOutputs(this.#attempt, { ...this.#context, lease }, options)
     const { tree } = saved
     const known = reports.current(task, attempt)?.artifacts
     await this.note(saved.notes)

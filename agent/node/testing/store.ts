@@ -12,6 +12,7 @@ import type {
   StreamRecord,
   Streams,
 } from '../../store/store.ts'
+import { leaseDouble } from '../../store/testing/lease-double.ts'
 
 /** A fake blob store that replicates to two nodes, or to one if `second` is false. */
 export class DoubleBlobs implements Blobs {
@@ -24,9 +25,8 @@ export class DoubleBlobs implements Blobs {
     const bytes = await buffer(source)
     if (this.putError) throw this.putError
     const sha256 = createHash('sha256').update(bytes).digest('hex')
-    const isNew = !this.held.has(sha256)
     this.held.set(sha256, bytes)
-    return { sha256, bytes: bytes.length, isNew, touched: 0 }
+    return { sha256, bytes: bytes.length }
   }
 
   async size(sha256: string): Promise<number | undefined> {
@@ -37,9 +37,11 @@ export class DoubleBlobs implements Blobs {
     return Readable.from([this.held.get(sha256) ?? Buffer.alloc(0)])
   }
 
-  sweep(sha256: string): boolean {
-    return this.held.delete(sha256)
+  lease() {
+    return leaseDouble(this, this.held)
   }
+
+  addLeaseSource(): void {}
 
   async replicate(sha256: string, signal?: AbortSignal): Promise<string[]> {
     if (!this.held.has(sha256)) throw new ProblemError('not_found')

@@ -59,7 +59,8 @@ export async function recoverVolume(
   if (!row || copyName(row) !== copy)
     throw new ProblemError('stale_attempt', `The volume ${known.id} has moved.`)
   const { generation, syncs, writers, tree: previous } = row.status
-  const found = await saveVolume(context, {
+  using lease = blobs.lease()
+  const found = await saveVolume(lease, context, {
     row,
     directory: directories.data(copy),
     previous,
@@ -72,7 +73,7 @@ export async function recoverVolume(
     ? `\n${render(found.warning)}\nAn admin can find all files in ${rescued} on ${node}.`
     : ''
   const options = {
-    blobs,
+    blobs: lease,
     scratch,
     aside,
     readme: `${explanation} the directory "files".${more}`,
@@ -86,7 +87,7 @@ export async function recoverVolume(
   const tree = merged
     ? {
         ...merged,
-        holders: await replicateTree(merged, { blobs, key, patienceMs: timing.copyPatience, signal }),
+        holders: await replicateTree(merged, { blobs: lease, key, patienceMs: timing.copyPatience, signal }),
       }
     : found.tree
   // An attempt that was announced before the crash can still start, and is not counted as a writer again.

@@ -5,8 +5,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { payerStorageOf } from '../../state/storage/storage.ts'
 import type { State, StoredTree } from '../../state/state.ts'
 import { chargedBytes, volumeKey, type VolumeRow } from '../../state/volumes/queries.ts'
-import { Provisional } from '../../store/blobs/provisional.ts'
-import type { Blobs, Space } from '../../store/store.ts'
+import type { Blobs, Lease, Space } from '../../store/store.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { type SaveOptions, saveTree } from '../../store/trees/save.ts'
@@ -47,18 +46,21 @@ export function allowedBytes(state: State, row: VolumeRow): number {
   return Math.min(row.spec.size, Math.max(0, limit - used + chargedBytes(row.status)))
 }
 
-/** Saves a copy of a volume as a tree, on two nodes if possible. */
-export async function saveVolume(context: SaveContext, request: SaveRequest): Promise<SavedVolume> {
-  const added = new Provisional(context.blobs)
-  return saveInto(added, context, request).catch((error: unknown) => {
+/** Saves a copy of a volume as a tree, on two nodes if possible. The caller releases the lease after its commit. */
+export async function saveVolume(
+  lease: Lease,
+  context: SaveContext,
+  request: SaveRequest,
+): Promise<SavedVolume> {
+  return saveInto(lease, context, request).catch((error: unknown) => {
     // The final sync cancels the one in progress, and may need the space of its copies.
-    added.undo()
+    lease.discard()
     throw error
   })
 }
 
 async function saveInto(
-  blobs: Provisional,
+  blobs: Lease,
   { space, scratch, timing }: SaveContext,
   { row, directory, previous, live, budget, progress, signal }: SaveRequest,
 ): Promise<SavedVolume> {

@@ -257,7 +257,8 @@ export class VolumeSync {
     if (live && waits.length) await untilStable(directory, waits, live.stableMs, signal)
     // A volume that is somewhat over its size is still protected.
     const budget = 2 * allowedBytes(cluster.state(), row)
-    const { changing, ...saved } = await saveVolume(this.#context, {
+    using lease = this.#context.blobs.lease()
+    const { changing, ...saved } = await saveVolume(lease, this.#context, {
       row,
       directory,
       previous,
@@ -294,7 +295,8 @@ export class VolumeSync {
     if (await isMounted(records, directory, true)) return shortestRetryMs
     // The quota must not keep the only copy of these files from being saved.
     const request = { row, directory, previous: base, budget: 2 * row.spec.size, signal }
-    const saved = (await directories.exists(copy)) && (await saveVolume(this.#context, request))
+    using lease = blobs.lease()
+    const saved = (await directories.exists(copy)) && (await saveVolume(lease, this.#context, request))
     const isNewer = saved && (saved.warning || !(await haveSameFiles(blobs, saved.tree, base)))
     const report = { id: row.id, key: volumeKey(row), generation }
     await this.#propose({

@@ -3,13 +3,13 @@ import { chmodSync, createReadStream, linkSync, statSync, utimesSync } from 'nod
 import { type FileHandle, rm } from 'node:fs/promises'
 import { failedWith } from '../../../contract/index.ts'
 import { copyContent } from '../copy-file.ts'
-import { hasCode, syncFolder } from '../disk.ts'
+import { hasCode } from '../disk.ts'
 import { unlessAborted } from '../peer-io.ts'
 import { digestFile, verifyFile } from './file-digest.ts'
 import type { LocalBlobs } from './local-blobs.ts'
-import type { BlobFiles, Blobs, LinkedFile, TransferOptions } from '../store.ts'
+import type { BlobFiles, Lease, LinkedFile, TransferOptions } from '../store.ts'
 
-interface Replicas extends Pick<Blobs, 'fetch'> {
+interface Replicas extends Pick<Lease, 'fetch'> {
   readonly local: LocalBlobs
   replace(sha256: string, holders: readonly string[]): Promise<void>
 }
@@ -37,30 +37,27 @@ export class LocalBlobFiles implements BlobFiles {
     if (!isHere) await this.#fetchForCache(sha256, holders, options)
     else if (this.isDamaged(sha256)) await unlessAborted(this.#replicas.replace(sha256, holders), signal)
     signal.throwIfAborted()
-    const isLinked = this.#link(file, to, !isHere && this.#local.unclaimed.delete(sha256))
+    const isLinked = this.#link(file, to)
     if (isLinked && isHere) options.onProgress?.(file.bytes)
     return isLinked
   }
 
   /** A repair or another node may share the download, and count the file as a replica. */
-  #fetchForCache(sha256: string, holders: readonly string[], options: TransferOptions): Promise<void> {
-    const isNew = this.#local.touchedAt(sha256) === undefined
-    const fetching = this.#replicas.fetch(sha256, holders, options)
-    if (isNew && !holders.includes(this.#self)) this.#local.unclaimed.add(sha256)
-    return fetching
+  async #fetchForCache(sha256: string, holders: readonly string[], options: TransferOptions): Promise<void> {
+    const local = this.#local
+    const isNew = !holders.includes(this.#self) && local.noteNew(sha256, this)
+    await this.#replicas.fetch(sha256, holders, options)
+    if (isNew && local.takeUnshared(sha256, this)) local.cacheMarks.add(sha256)
   }
 
   /** It is synchronous, so it cannot race with another link, a repair or a collection. */
-  #link(file: LinkedFile, to: Buffer, isOnlyCached: boolean): boolean {
+  #link(file: LinkedFile, to: Buffer): boolean {
     const blob = this.#local.pathOf(file.sha256)
-    const use = this.#local.lastUse.of(blob)
-    if (!use) return false
-    // A link does not count as a use, which would delay the collection of deleted data.
-    this.#local.lastUse.mark(blob, { ...use, ...(isOnlyCached && { isOnlyCached }) })
-    const { nlink, mode, mtimeNs } = statSync(blob, { bigint: true })
+    if (!this.#local.has(file.sha256)) return false
+    const { size, nlink, mode, mtimeNs } = statSync(blob, { bigint: true })
     const hasTime = Number(mtimeNs / 1000n) === file.mtime_us
     const isSame = hasTime && (Number(mode) & 0o100) === (file.mode & 0o100)
-    if (use.bytes !== file.bytes || (nlink > 1n && !isSame)) return false
+    if (Number(size) !== file.bytes || (nlink > 1n && !isSame)) return false
     if (!hasTime) utimesSync(blob, secondsOf(file), secondsOf(file))
     chmodSync(blob, file.mode & 0o100 ? 0o755 : 0o644)
     try {
@@ -83,11 +80,7 @@ export class LocalBlobFiles implements BlobFiles {
       return false
     }
     await this.#fetchForCache(sha256, holders, options)
-    const fetched = local.touchedAt(sha256)
-    const isCopied = await this.#copy(file, to, { ...options, onProgress: () => options.onProgress?.(0) })
-    if (local.unclaimed.delete(sha256) && fetched && fetched === local.touchedAt(sha256))
-      local.lastUse.mark(local.pathOf(sha256), { touched: fetched, isOnlyCached: true })
-    return isCopied
+    return this.#copy(file, to, { ...options, onProgress: () => options.onProgress?.(0) })
   }
 
   async #copy({ sha256, bytes }: LinkedFile, to: FileHandle, { signal, onProgress }: TransferOptions) {
@@ -105,11 +98,7 @@ export class LocalBlobFiles implements BlobFiles {
 
   async adoptLink(file: string, sha256: string, signal: AbortSignal): Promise<void> {
     const local = this.#local
-    if (local.touch(sha256) === undefined) {
-      local.lastUse.mark(local.pathOf(sha256), { touched: Date.now() })
-      await syncFolder(local.lastUse.directory)
-      if (await local.adoptIfNew(file, sha256)) return
-    }
+    if (await local.adoptIfNew(file, sha256)) return
     // The task's file is about to be deleted, and may be the only intact one.
     if (!(await unlessDamaged(local.verify(sha256, signal))))
       await local.put(createReadStream(file), { sha256 })
@@ -132,16 +121,14 @@ export class LocalBlobFiles implements BlobFiles {
   }
 
   cachedBytes(sha256: string): number {
-    const use = this.#local.lastUse.of(this.#local.pathOf(sha256))
-    return use?.isOnlyCached ? use.bytes : 0
+    if (!this.#local.cacheMarks.has(sha256)) return 0
+    return statSync(this.#local.pathOf(sha256), { throwIfNoEntry: false })?.size ?? 0
   }
 
   async release(): Promise<void> {
     const local = this.#local
-    for await (const sha256 of local.lastUse.marked()) {
-      const use = local.lastUse.of(local.pathOf(sha256))
-      if (use?.isOnlyCached && !use.isLinked) local.sweep(sha256, use.touched)
-    }
+    for await (const sha256 of local.cacheMarks.candidates())
+      if (local.cacheMarks.has(sha256)) local.remove(sha256)
     await local.unlinker.idle()
   }
 }

@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises'
 import { type Problem, ProblemError } from '../../../contract/index.ts'
 import type { PeerHandler } from '../../cluster-interface/cluster.ts'
 import { type LocalBlobs, smallBlobBytes } from './local-blobs.ts'
-import type { Blobs, TransferOptions } from '../store.ts'
+import type { Lease, TransferOptions } from '../store.ts'
 import { priorityOf, type Transfers } from './transfer/transfers.ts'
 import { unlessAborted } from '../peer-io.ts'
 
@@ -26,24 +26,23 @@ export interface FetchReport {
 
 /**
  * Serves `/blobs/<sha256>` to other agents. `x-size` is always the size of the whole file. PUT brings a file, and POST
- * makes this node fetch it from the caller.
+ * makes this node fetch it from the caller. All methods but GET lease the file, because the caller may count it as a replica.
  */
-export function blobHandler(blobs: Store & Pick<Blobs, 'fetch'>): PeerHandler {
+export function blobHandler(blobs: Store & Pick<Lease, 'fetch'>): PeerHandler {
   const { local } = blobs
   return async (from, request, response) => {
     const [, sha256, belowFloor] = /^\/blobs\/([0-9a-f]{64})(\?below-floor)?$/.exec(request.url ?? '') ?? []
     if (sha256 === undefined) throw new ProblemError('not_found')
+    if (request.method !== 'GET') await local.leaseFor(from, sha256)
     switch (request.method) {
       case 'HEAD':
-        response.writeHead(200, { 'x-size': held(local, sha256) }).end()
+        response.writeHead(200, { 'x-size': await sizeOf(local, sha256) }).end()
         return
       case 'GET':
         return sendBlob(blobs, sha256, request, response)
       case 'POST':
         return report(response, (options) =>
-          blobs
-            .fetch(sha256, [from], { ...options, priority: priorityOf(request) })
-            .then(() => local.retain(sha256)),
+          blobs.fetch(sha256, [from], { ...options, priority: priorityOf(request) }),
         )
       case 'PUT': {
         // A 2xx response guarantees that the file is verified and on disk.
@@ -57,9 +56,8 @@ export function blobHandler(blobs: Store & Pick<Blobs, 'fetch'>): PeerHandler {
   }
 }
 
-/** Returns a file's size. It also touches the file, because the caller may now count it as a replica. */
-function held(local: LocalBlobs, sha256: string): number {
-  const size = local.touch(sha256)
+async function sizeOf(local: LocalBlobs, sha256: string): Promise<number> {
+  const size = await local.size(sha256)
   if (size === undefined) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
   return size
 }
@@ -101,8 +99,7 @@ export async function sendBlob(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  // A read is no use of the file. Otherwise it would stay for up to a day after its deletion.
-  const isLarge = ((await local.size(sha256)) ?? held(local, sha256)) > smallBlobBytes
+  const isLarge = (await sizeOf(local, sha256)) > smallBlobBytes
   if (isLarge && 'x-sums' in request.headers) return sendSums(local, sha256, response)
   const rangeMatch = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? 'bytes=0-')
   if (!rangeMatch)

@@ -50,6 +50,8 @@ export class Download {
   readonly bytes: number
   /** Resolves when the download has finished or failed. Never rejects. */
   readonly ended: Promise<void>
+  /** Whether it was stopped because all its readers had left. */
+  isCancelled = false
   readonly #options: DownloadOptions
   readonly #stop = new AbortController()
   /** Emits `change` for more bytes, and at the end. */
@@ -139,7 +141,9 @@ export class Download {
     clearTimeout(this.#linger)
     const stop = () => {
       // The readers of a complete file leave before it is verified.
-      if (this.#size < this.bytes) this.stop('The download was cancelled because it has no readers.')
+      if (this.#size >= this.bytes || this.isStopped) return
+      this.isCancelled = true
+      this.stop('The download was cancelled because it has no readers.')
     }
     return {
       [Symbol.dispose]: () => {

@@ -2,12 +2,14 @@ import { readdir, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { whenAbsent } from '../disk.ts'
+import { lingerMs } from '../leases/local-leases.ts'
 import { remeasureMs } from '../space.ts'
 import type { BlobFiles } from '../store.ts'
 import { Download, type Wanted } from './download.ts'
 import type { LocalBlobs } from './local-blobs.ts'
 import type { Transfers } from './transfer/transfers.ts'
 
+/** How long the partial file of an interrupted download stays, in ms. */
 const abandonedMs = 3600_000
 const stopping = 'This agent is stopping.'
 
@@ -18,6 +20,9 @@ export class Downloads {
   readonly #files: Pick<BlobFiles, 'cache'>
   readonly #running = new Map<string, Download>()
   readonly #deleting = new Map<string, Promise<unknown>>()
+  /** When each partial file was first seen idle, in monotonic ms. */
+  #idleSince = new Map<string, number>()
+  readonly #cancelled = new Set<string>()
   #isClosed = false
 
   constructor(local: LocalBlobs, transfers: Transfers, files: Pick<BlobFiles, 'cache'>) {
@@ -43,7 +48,13 @@ export class Downloads {
     const makeRoom = (bytes: number) => this.#makeRoom(bytes)
     const download = new Download({ ...wanted, file, after, local, transfers, makeRoom, space: local.space })
     this.#running.set(sha256, download)
-    void download.ended.then(() => this.#running.get(sha256) === download && this.#running.delete(sha256))
+    this.#idleSince.delete(sha256)
+    this.#cancelled.delete(sha256)
+    void download.ended.then(() => {
+      if (this.#running.get(sha256) !== download) return
+      this.#running.delete(sha256)
+      if (download.isCancelled) this.#cancelled.add(sha256)
+    })
     if (this.#isClosed) download.stop(stopping)
     return download
   }
@@ -57,10 +68,16 @@ export class Downloads {
     await this.#delete(sha256)
   }
 
-  /** Deletes partial files that were abandoned an hour ago, or at once if disk space is low. */
-  async sweep(now = Date.now()): Promise<void> {
-    for (const { name, mtimeMs } of await this.#idleFiles())
-      if (this.#local.space.low() || now - mtimeMs > abandonedMs) await this.#delete(name)
+  /** Deletes the partial files that nothing waits for: soon after a cancellation, else after an hour, or if space is low. */
+  async sweep(): Promise<void> {
+    const now = performance.now()
+    const files = (await this.#idleFiles()).map(({ name }) => [name, path.basename(name, '.sums')] as const)
+    this.#idleSince = new Map(files.map(([, sha256]) => [sha256, this.#idleSince.get(sha256) ?? now]))
+    for (const [name, sha256] of files) {
+      const isUnwanted = this.#cancelled.has(sha256) && !this.#local.isLeased(sha256)
+      const idleMs = now - (this.#idleSince.get(sha256) ?? now)
+      if (this.#local.space.low() || idleMs >= (isUnwanted ? lingerMs : abandonedMs)) await this.#delete(name)
+    }
   }
 
   /** The partial file of a cancelled sync must not keep out the checkpoint that replaces it. */
@@ -102,6 +119,7 @@ export class Downloads {
     const file = path.join(this.#local.incoming, name)
     const sha256 = path.basename(name, '.sums')
     if (this.#running.has(sha256)) return
+    this.#cancelled.delete(sha256)
     const deleting =
       this.#deleting.get(sha256) ?? rm(file, { force: true }).finally(() => this.#deleting.delete(sha256))
     this.#deleting.set(sha256, deleting)

@@ -6,6 +6,7 @@ import { buffer } from 'node:stream/consumers'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { Incoming } from './incoming-blobs.ts'
 import { Rig, until } from '../testing/rig.ts'
+import { skipTime } from '../testing/monotonic-clock.ts'
 
 const MiB = 1024 ** 2
 const timing = { retryMs: 10, patienceMs: 300, lingerMs: 50, growMs: 15_000 }
@@ -155,11 +156,11 @@ describe('a file that several nodes need', () => {
         () => true,
         () => false,
       )
-    const later = Date.now() + 2 * 3600_000
     await writeFile(fileOf('b'), content.subarray(0, MiB))
     await b.sweep()
     expect(await exists('b')).toBe(true)
-    await b.sweep(later)
+    skipTime(3600_000)
+    await b.sweep()
     expect(await exists('b')).toBe(false)
     await writeFile(fileOf('b'), content.subarray(0, MiB))
     rig.agent('b').space.full = true
@@ -172,7 +173,9 @@ describe('a file that several nodes need', () => {
     const { body } = await (incoming.get('c') as Incoming).read(sha256, content.length, [], undefined, slow)
     const got = buffer(body)
     await until(() => exists('c'))
-    await rig.agent('c').blobs.downloads.sweep(later)
+    rig.agent('c').space.full = true
+    await rig.agent('c').blobs.downloads.sweep()
+    rig.agent('c').space.full = false
     release()
     expect((await got).equals(content)).toBe(true)
   })

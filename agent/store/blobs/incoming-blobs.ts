@@ -25,6 +25,8 @@ export type Origin = (at: number, signal: AbortSignal) => Promise<Readable>
 
 /** How many nodes may read a file from this node at once. Further nodes are redirected to those readers. */
 const readersAtOnce = 1
+/** A file that this node only passes on stays for this many ms after a read began, for other nodes and for retries. */
+const forwardingMs = 3600_000
 
 /**
  * Downloads large files once, however many readers they have, and forwards them to other agents while they arrive.
@@ -32,8 +34,6 @@ const readersAtOnce = 1
  */
 export class Incoming {
   readonly #options: IncomingOptions
-  /** Files fetched from an origin since this agent started. It only forwards them, so they can be deleted early. */
-  readonly passing = new Set<string>()
   /** The nodes that are reading each file from this node. */
   readonly #readers = new Map<string, string[]>()
 
@@ -55,16 +55,14 @@ export class Incoming {
   ): Promise<{ bytes: number; body: Readable }> {
     const { blobs } = this.#options
     // Using a replica must not delay its collection after the image is deleted.
-    const isReplica = holders.includes(this.#options.self)
-    if ((isReplica ? blobs.local.touchedAt(sha256) : blobs.local.touch(sha256)) !== undefined)
-      return blobs.open(sha256, holders, range)
+    if (!holders.includes(this.#options.self)) blobs.local.leases.takeFor(sha256, forwardingMs)
+    if (blobs.local.has(sha256)) return blobs.open(sha256, holders, range)
     const download = blobs.downloads.find(sha256) ?? this.#begin(sha256, bytes, holders, origin)
     const end = Math.min(range.end, download.bytes - 1)
     return { bytes, body: streamOf((signal) => download.read({ start: range.start, end }, signal)) }
   }
 
   #begin(sha256: string, bytes: number, holders: readonly string[], origin: Origin | undefined): Download {
-    if (origin) this.passing.add(sha256)
     const { blobs, retryMs = 500, patienceMs = 60_000, lingerMs = 30_000 } = this.#options
     return blobs.downloads.start({
       sha256,

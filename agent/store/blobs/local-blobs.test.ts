@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { readdirSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
@@ -28,7 +28,9 @@ afterEach(() => rm(data, { recursive: true }))
 
 const tmpOf = (directory: string) => readdir(path.join(directory, 'blobs', 'tmp'))
 const everything = async () =>
-  (await readdir(path.join(data, 'blobs'), { recursive: true })).filter((name) => name !== 'incoming').sort()
+  (await readdir(path.join(data, 'blobs'), { recursive: true }))
+    .filter((name) => !['incoming', 'leases', 'upgrade-lease'].includes(name))
+    .sort()
 
 test('stores a blob under its digest and reads it whole or by range', async () => {
   const content = bytes(600_000)
@@ -36,7 +38,6 @@ test('stores a blob under its digest and reads it whole or by range', async () =
   expect(await blobs.put(pieces(content))).toMatchObject({
     sha256: digest,
     bytes: content.length,
-    isNew: true,
   })
   expect(await readFile(path.join(data, 'blobs', digest.slice(0, 2), digest))).toEqual(content)
   expect(await blobs.size(digest)).toBe(content.length)
@@ -83,7 +84,7 @@ test.each(['', 'ABC', '../../../etc/passwd', 'g'.repeat(64), `${'a'.repeat(64)}/
   async (digest) => {
     const refused = { code: 'invalid_request' }
     await expect(blobs.size(digest)).rejects.toMatchObject(refused)
-    expect(() => blobs.sweep(digest, Infinity)).toThrow('Invalid digest')
+    expect(() => blobs.sweep(digest)).toThrow('Invalid digest')
     await expect(buffer(blobs.read(digest))).rejects.toMatchObject(refused)
     await expect(blobs.put(Readable.from(['x']), { sha256: digest })).rejects.toMatchObject(refused)
   },
@@ -100,7 +101,6 @@ test('leaves no file after an interrupted blob upload', async () => {
 test('throws not_found when reading a missing blob', async () => {
   await expect(buffer(blobs.read(sha256('nothing')))).rejects.toMatchObject({ code: 'not_found' })
   expect(await blobs.size(sha256('nothing'))).toBeUndefined()
-  expect(blobs.touch(sha256('nothing'))).toBeUndefined()
 })
 
 test('the blob store closes a file when its reader stops early', async () => {
@@ -123,36 +123,19 @@ describe('low disk space', () => {
 })
 
 describe('sweeping', () => {
-  const old = new Date('2020-01-01')
-  const fileOf = (digest: string) => path.join(data, 'blobs', digest.slice(0, 2), digest)
-
-  test('garbage collection deletes a blob only if it has not been used since a given time', async () => {
-    const { sha256: digest } = await blobs.put(pieces(bytes(10)))
-    await utimes(fileOf(digest), old, old)
-    expect(blobs.sweep(digest, old.getTime() - 1)).toBe(false)
-    expect(blobs.touch(digest)).toBe(10)
-    expect(blobs.sweep(digest, old.getTime())).toBe(false)
-    await utimes(fileOf(digest), old, old)
-    await blobs.put(pieces(bytes(10)))
-    expect(blobs.sweep(digest, old.getTime())).toBe(false)
-    await utimes(fileOf(digest), old, old)
-    expect(blobs.sweep(digest, old.getTime())).toBe(true)
-    expect(await blobs.size(digest)).toBeUndefined()
-  })
-
   test('frees the space of a large blob only after the deletion has returned', async () => {
     const { sha256: digest } = await blobs.put(Readable.from([Buffer.alloc(2_000_000, 1)]))
-    expect(blobs.sweep(digest, Infinity)).toBe(true)
+    expect(blobs.sweep(digest)).toBe(true)
     expect(readdirSync(path.join(data, 'blobs', 'tmp'))).toHaveLength(1)
-    expect(blobs.touch(digest)).toBeUndefined()
+    expect(blobs.has(digest)).toBe(false)
     await blobs.close()
     expect(await everything()).toEqual([digest.slice(0, 2), 'sums', 'tmp'])
   })
 
-  test('the blob store lists each blob with its size and time of last use', async () => {
+  test('the blob store lists its blobs and nothing else', async () => {
     const { sha256: digest } = await blobs.put(pieces(bytes(10)))
-    await utimes(fileOf(digest), old, old)
+    await mkdir(`${blobs.pathOf(digest)}.tmp`)
     await mkdir(path.join(data, 'blobs', 'zz'), { recursive: true })
-    expect(await gather(blobs.list())).toEqual([{ sha256: digest, bytes: 10, touched: old.getTime() }])
+    expect(await gather(blobs.list())).toEqual([digest])
   })
 })

@@ -1,6 +1,16 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, renameSync, rmSync, statSync, unlinkSync } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
+import {
+  type FileHandle,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
 import { ProblemError } from '../../../contract/index.ts'
@@ -10,7 +20,9 @@ import { StreamDigest } from './stream-digest.ts'
 import { streamOf } from '../peer-io.ts'
 import type { PutOptions, Space, Stored } from '../store.ts'
 import { digestFile, type DigestOptions, FileDigest, verifyFile } from './file-digest.ts'
-import { LastUse, type Use } from './last-use.ts'
+import { CacheMarks } from './cache-marks.ts'
+import { LocalLeases } from '../leases/local-leases.ts'
+import { PeerLeases } from '../leases/peer-leases.ts'
 import { Unlinker } from './unlinker.ts'
 
 /** How much is written before it is forced to disk: bounds dirty memory, and how long the last fsync takes. */
@@ -18,6 +30,8 @@ const syncEvery = 64 * 1024 ** 2
 
 /** Files up to this size are hashed on the main thread, which takes a few ms. */
 export const smallBlobBytes = 1024 ** 2
+
+const digestPattern = /^[0-9a-f]{64}$/
 
 export interface Range {
   readonly start: number
@@ -27,9 +41,9 @@ export interface Range {
   readonly unverified?: boolean
 }
 
-export interface HeldBlob extends Use {
-  readonly sha256: string
-  readonly bytes: number
+interface Watched {
+  /** Is called just before the file appears in the store, so that a lease can name it. */
+  readonly onDigest?: ((sha256: string) => void) | undefined
 }
 
 /**
@@ -56,27 +70,35 @@ export class LocalBlobs {
   readonly #puts = new Set<Promise<unknown>>()
   readonly #shards = new Map<string, Promise<void>>()
   readonly #loading = new Map<string, Promise<BlockSums>>()
-  readonly lastUse: LastUse
+  readonly leases = new LocalLeases()
+  readonly peerLeases: PeerLeases
+  readonly cacheMarks: CacheMarks
   readonly unlinker: Unlinker
   /** The files that were found to be corrupt, and have not been replaced yet. */
   readonly damaged = new Set<string>()
-  /** The files that are being fetched for the cache, and that nothing else has used meanwhile. */
-  readonly unclaimed = new Set<string>()
+  /** The new files that only one lease, or only the cache, has used. That user may delete them without a collection. */
+  readonly #unshared = new Map<string, object>()
   #device: number | undefined
   /** Called when a stored file is found to be corrupt. */
   onDamaged: (sha256: string) => void = () => undefined
 
-  private constructor(data: string, space: Space) {
+  private constructor(data: string, space: Space, peerLeases: PeerLeases) {
     this.#directory = path.join(data, 'blobs')
     this.#tmp = path.join(this.#directory, 'tmp')
     this.#space = space
-    this.lastUse = new LastUse(path.join(this.#directory, 'sums'))
+    this.peerLeases = peerLeases
+    this.cacheMarks = new CacheMarks(path.join(this.#directory, 'sums'))
     this.unlinker = new Unlinker(this.#tmp)
   }
 
   /** Opens the store in the data directory, and deletes partial files left by a crash. */
   static async open(data: string, space: Space): Promise<LocalBlobs> {
-    const blobs = new LocalBlobs(data, space)
+    const directory = path.join(data, 'blobs')
+    const isNew = !existsSync(path.join(directory, 'sums'))
+    const blobs = new LocalBlobs(data, space, await PeerLeases.open(path.join(directory, 'leases')))
+    if (isNew) await writeFile(blobs.upgradeLeaseFile, '', { mode: 0o600 })
+    // Version 0.4 kept the times of files in this list.
+    await rm(path.join(directory, 'published'), { force: true })
     await rm(blobs.#tmp, { recursive: true, force: true })
     await mkdir(blobs.incoming, { recursive: true, mode: 0o700 })
     await mkdir(blobs.#tmp, { recursive: true, mode: 0o700 })
@@ -86,15 +108,18 @@ export class LocalBlobs {
   }
 
   /** Stores a stream. On failure the source stays open, so that the caller can still send a response. */
-  put(source: Readable, { sha256, belowFloor }: PutOptions = {}) {
+  put(source: Readable, { sha256, belowFloor, onDigest }: PutOptions & Watched = {}) {
     // The reading below reports the error; one that comes before it has begun must not end the process.
     source.on('error', () => undefined)
     const share = belowFloor ? 0.1 : 1
-    return this.#track(this.#put((tmp) => this.#write(source, tmp, share), sha256, share))
+    return this.#track(this.#put((tmp) => this.#write(source, tmp, share), { sha256, onDigest }, share))
   }
 
   /** Stores what `write` copies into an empty file. */
-  putFile(write: (file: FileHandle) => Promise<void>, options: DigestOptions): Promise<Stored> {
+  putFile(
+    write: (file: FileHandle) => Promise<void>,
+    { onDigest, ...options }: DigestOptions & Watched,
+  ): Promise<Stored> {
     const fill = async (tmp: string) => {
       await using file = await open(tmp, 'wx+', 0o600)
       await write(file)
@@ -102,7 +127,7 @@ export class LocalBlobs {
       await Promise.allSettled(work)
       return (await Promise.all(work))[0]
     }
-    return this.#track(this.#put(fill, undefined))
+    return this.#track(this.#put(fill, { onDigest }))
   }
 
   #track(work: Promise<Stored>): Promise<Stored> {
@@ -113,7 +138,7 @@ export class LocalBlobs {
 
   async #put(
     write: (tmp: string) => Promise<BlockSums>,
-    promised: string | undefined,
+    { sha256: promised, onDigest }: Watched & { sha256?: string | undefined },
     share = 1,
   ): Promise<Stored> {
     if (promised !== undefined) this.#path(promised)
@@ -127,7 +152,8 @@ export class LocalBlobs {
           `Checksum mismatch: the content has SHA-256 ${written.sha256}, expected ${promised}.`,
         )
       const { sha256, bytes } = await written.save(this.#sumsPath(written.sha256))
-      return { sha256, bytes, ...(await this.#publish(tmp, sha256)) }
+      await this.#publish(tmp, sha256, onDigest)
+      return { sha256, bytes }
     } catch (error) {
       await rm(tmp, { force: true })
       throw diskProblem(error)
@@ -163,9 +189,8 @@ export class LocalBlobs {
     return path.join(this.#directory, 'incoming')
   }
 
-  /** The file of `PublishedBlobs`. */
-  get publishedList(): string {
-    return path.join(this.#directory, 'published')
+  get upgradeLeaseFile(): string {
+    return path.join(this.#directory, 'upgrade-lease')
   }
 
   get space(): Space {
@@ -194,25 +219,23 @@ export class LocalBlobs {
     return true
   }
 
-  /** Replacing an identical file is safe, and counts as a use (see `sweep`). */
-  async #publish(tmp: string, sha256: string): Promise<Pick<Stored, 'isNew' | 'touched'>> {
+  /** Replacing an identical file is safe. */
+  async #publish(tmp: string, sha256: string, onDigest?: Watched['onDigest']): Promise<void> {
     const file = this.#path(sha256)
     await this.#shard(path.dirname(file))
     // Links would retain the replaced file, as a second copy.
-    const isShared = !!this.lastUse.of(file)?.isLinked && !this.damaged.has(sha256)
+    const isShared = this.#isLinked(sha256) && !this.damaged.has(sha256)
     const stays =
       isShared &&
       (await this.verify(sha256).then(
         () => true,
         () => false,
       ))
-    const isNew = !existsSync(file)
-    if (stays && !isNew) this.unlinker.dispose(tmp, () => unlinkSync(tmp))
+    onDigest?.(sha256)
+    if (stays && existsSync(file)) this.unlinker.dispose(tmp, () => unlinkSync(tmp))
     else this.unlinker.dispose(file, () => renameSync(tmp, file))
     this.damaged.delete(sha256)
-    const touched = this.lastUse.touch(file)
     await syncFolder(path.dirname(file))
-    return { isNew, touched }
   }
 
   /** Creates a shard directory once. All callers wait until it is durable. */
@@ -229,27 +252,41 @@ export class LocalBlobs {
     return (await stat(this.#path(sha256)).catch(whenAbsent))?.size
   }
 
-  /** Returns a file's size and marks it as recently used, which protects it from collection. */
-  touch(sha256: string): number | undefined {
-    const file = this.#path(sha256)
-    this.unclaimed.delete(sha256)
-    try {
-      this.lastUse.touch(file)
-      return statSync(file).size
-    } catch (error) {
-      if (hasCode(error, 'ENOENT')) return undefined
-      throw error
-    }
+  has(sha256: string): boolean {
+    return existsSync(this.#path(sha256))
   }
 
-  /** Like `touch`, but only for a file that was fetched for the cache. */
-  retain(sha256: string): void {
-    if (this.unclaimed.has(sha256) || this.lastUse.of(this.#path(sha256))?.isOnlyCached) this.touch(sha256)
+  /** Notes that `user` is about to add a file. Returns false if it is stored already, or another lease names it. */
+  noteNew(sha256: string, user: object): boolean {
+    if (this.has(sha256) || this.leases.isOpen(sha256, user) || this.peerLeases.has(sha256)) return false
+    this.#unshared.set(sha256, user)
+    return true
   }
 
-  /** Returns the time of a file's last write or use, in wall-clock ms, without changing it. */
-  touchedAt(sha256: string): number | undefined {
-    return this.lastUse.of(this.#path(sha256))?.touched
+  /** Notes that a file may become a replica, so that neither the cache nor another writer deletes it. */
+  claim(sha256: string, user?: object): void {
+    if (this.#unshared.get(sha256) !== user) this.#unshared.delete(sha256)
+    this.cacheMarks.delete(sha256)
+  }
+
+  /** Returns whether nothing else has claimed a file since `noteNew`, and forgets it. */
+  takeUnshared(sha256: string, user: object): boolean {
+    return this.#unshared.get(sha256) === user && this.#unshared.delete(sha256)
+  }
+
+  /** Leases a file for another node, whether or not it is here yet. See `PeerLeases.take`. */
+  leaseFor(node: string, sha256: string, key?: string): Promise<void> {
+    this.claim(sha256)
+    return this.peerLeases.take(node, sha256, key)
+  }
+
+  isLeased(name: string): boolean {
+    return this.leases.has(name) || this.peerLeases.has(name)
+  }
+
+  /** A hard link is the lease of a cache entry or a task's directory. Deleting such a file would free nothing. */
+  #isLinked(sha256: string): boolean {
+    return (statSync(this.#path(sha256), { throwIfNoEntry: false })?.nlink ?? 0) > 1
   }
 
   read(sha256: string, range?: Range): Readable {
@@ -351,36 +388,35 @@ export class LocalBlobs {
     return path.join(this.#directory, 'sums', `${sha256}.sums`)
   }
 
-  /**
-   * Deletes a file unless it was touched after the given time. It is synchronous, so it cannot race with `put` or
-   * `touch`. Its space becomes free shortly afterwards.
-   */
-  sweep(sha256: string, untouchedSince: number): boolean {
-    const file = this.#path(sha256)
-    const found = this.lastUse.of(file)
-    if (!found || found.touched > untouchedSince) return false
-    for (const name of [this.#sumsPath(sha256), file])
+  /** Deletes a file unless it has a lease or a link. It is synchronous, so it cannot race with either. */
+  sweep(sha256: string): boolean {
+    return !this.isLeased(sha256) && this.remove(sha256)
+  }
+
+  /** Deletes a file unless it has a link. Its space becomes free shortly afterwards. */
+  remove(sha256: string): boolean {
+    if (this.#isLinked(sha256)) return false
+    for (const name of [this.#sumsPath(sha256), this.#path(sha256)])
       this.unlinker.dispose(name, () => rmSync(name, { force: true }))
-    this.lastUse.forget(file)
+    this.cacheMarks.delete(sha256)
     this.damaged.delete(sha256)
     return true
   }
 
-  async *list(skips?: (sha256: string) => boolean): AsyncGenerator<HeldBlob> {
+  /** Yields the digests of all files, except those that `skips` accepts. */
+  async *list(skips?: (sha256: string) => boolean): AsyncGenerator<string> {
     for (const shard of await readdir(this.#directory)) {
       if (!/^[0-9a-f]{2}$/.test(shard)) continue
-      for (const sha256 of await readdir(path.join(this.#directory, shard))) {
-        if (skips?.(sha256)) continue
-        const found = this.lastUse.of(path.join(this.#directory, shard, sha256))
-        if (found) yield { sha256, ...found }
-      }
+      yield* (await readdir(path.join(this.#directory, shard))).filter(
+        (name) => !skips?.(name) && digestPattern.test(name),
+      )
     }
   }
 
   /** Resolves when all writes have finished. */
   async close(): Promise<void> {
     await Promise.all(this.#puts)
-    await this.unlinker.idle()
+    await Promise.all([this.unlinker.idle(), this.peerLeases.idle()])
   }
 
   pathOf(sha256: string): string {
@@ -388,7 +424,7 @@ export class LocalBlobs {
   }
 
   #path(sha256: string): string {
-    if (!/^[0-9a-f]{64}$/.test(sha256))
+    if (!digestPattern.test(sha256))
       throw new ProblemError('invalid_request', 'Invalid digest: expected a SHA-256 in lower-case hex.')
     return path.join(this.#directory, sha256.slice(0, 2), sha256)
   }

@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib'
 import { parseJson } from '../../../contract/grammar/json.ts'
 import { ProblemError } from '../../../contract/index.ts'
 import { diskProblem, Lane, whenAbsent, writeAll, writeWhole } from '../disk.ts'
-import type { Blobs, Space } from '../store.ts'
+import type { Lease, Space } from '../store.ts'
 import { blockBytes } from './block-hash.ts'
 import type { BlockSums } from './block-sums.ts'
 import { FileDigest } from './file-digest.ts'
@@ -111,17 +111,19 @@ export class PartialUpload {
     this.#syncing.catch(() => undefined)
   }
 
-  get isSealed(): boolean {
-    return !!this.#sealed
+  /** The digest, once the file is in the blob store. */
+  get sha256(): string | undefined {
+    return this.#sealed?.sha256
   }
 
   /** Moves the complete file into the store and returns its digest, or undefined if it is not the expected content. */
-  seal(blobs: Blobs, expected: Partial<Checksums>): Promise<string | undefined> {
+  seal(blobs: Lease, expected: Partial<Checksums>): Promise<string | undefined> {
     const isExpected = (found: Checksums) =>
       (expected.sha256 ?? found.sha256) === found.sha256 && (expected.crc32 ?? found.crc32) === found.crc32
     return this.#run(async () => {
       if (this.#sealed) {
         const { sha256 } = this.#sealed
+        blobs.retain(sha256)
         return isExpected(this.#sealed) && (await blobs.size(sha256)) === this.bytes ? sha256 : undefined
       }
       const { handle, digest } = await this.#opened()

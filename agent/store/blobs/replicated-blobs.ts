@@ -10,7 +10,9 @@ import { BlockSums, Damaged } from './block-sums.ts'
 import { Repairs } from '../damage-repairs.ts'
 import { type LocalBlobs, type Range, smallBlobBytes } from './local-blobs.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
-import type { Blobs, Priority, PutOptions, TransferOptions } from '../store.ts'
+import { BlobLease } from '../leases/blob-lease.ts'
+import type { LeaseSource } from '../leases/local-leases.ts'
+import type { Blobs, Lease, Priority, TransferOptions } from '../store.ts'
 import {
   chunksOf,
   type Group,
@@ -66,14 +68,12 @@ const whole: Range = { start: 0, end: Infinity }
 /** A read of more than this many bytes makes syncs and repairs yield. */
 const longRead = 32 * 1024 ** 2
 
-/** Stores files by digest on this agent, and replicates them to others on request. */
+/** Stores files by digest on this agent, and replicates them to others on request. Writers use it through `lease`. */
 export class ReplicatedBlobs implements Blobs {
   readonly local: LocalBlobs
   readonly transfers: Transfers
   readonly downloads: Downloads
   readonly files: LocalBlobFiles
-  readonly unreported = new Map<string, string>()
-  readonly putFile: LocalBlobs['putFile'] = (...args) => this.local.putFile(...args)
   readonly #group: ReplicatedBlobsOptions
   readonly #idleMs: number
   readonly #retryMs: number
@@ -102,19 +102,23 @@ export class ReplicatedBlobs implements Blobs {
   async replace(sha256: string, holders: readonly string[]): Promise<void> {
     const sources = () => [...this.#sources(holders), this.#group.self]
     await this.#repairs.run(sha256, () => this.#copy(sha256, sources, { priority: 'repair' }))
-    this.retain(sha256)
+    this.local.claim(sha256)
   }
 
-  put(source: Readable, options?: PutOptions) {
-    return this.local.put(source, options)
+  lease(): Lease {
+    return new BlobLease(this)
+  }
+
+  addLeaseSource(source: LeaseSource): void {
+    this.local.leases.addSource(source)
+  }
+
+  put(...args: Parameters<LocalBlobs['put']>) {
+    return this.local.put(...args)
   }
 
   get device() {
     return this.local.device
-  }
-
-  adopt(file: string, sha256: string) {
-    return this.local.adopt(file, sha256)
   }
 
   size(sha256: string) {
@@ -125,25 +129,13 @@ export class ReplicatedBlobs implements Blobs {
     return this.local.read(sha256, range)
   }
 
-  touchedAt(sha256: string) {
-    return this.local.touchedAt(sha256)
-  }
-
-  retain(sha256: string) {
-    this.local.retain(sha256)
-  }
-
-  sweep(sha256: string, untouchedSince: number) {
-    return this.local.sweep(sha256, untouchedSince)
-  }
-
   async replicate(
     sha256: string,
     signal?: AbortSignal,
     together = sha256,
     options: TransferOptions = {},
   ): Promise<string[]> {
-    const here = this.local.touch(sha256)
+    const here = await this.local.size(sha256)
     if (here === undefined) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
     const until = this.#until(signal)
     let reported = 0
@@ -351,7 +343,7 @@ export class ReplicatedBlobs implements Blobs {
   }
 
   async fetch(sha256: string, holders: readonly string[], options: TransferOptions = {}): Promise<void> {
-    const here = this.local.touch(sha256)
+    const here = await this.local.size(sha256)
     if (here !== undefined) return options.onProgress?.(here)
     const storages = holders.filter(isStorageHolder)
     const sources = () => [...storages, ...this.#sources(holders)]

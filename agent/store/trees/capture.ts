@@ -5,14 +5,14 @@ import { largestPackedFile } from '../../../contract/trees/entry.ts'
 import { digestFile } from '../blobs/file-digest.ts'
 import { copyContent } from '../copy-file.ts'
 import { readBlocks } from '../disk.ts'
-import type { Blobs, Space } from '../store.ts'
+import type { Lease, Space } from '../store.ts'
 import type { Digests } from './digest-ahead.ts'
 import { Changed, stageFile } from './staging.ts'
 import type { Found } from './walk.ts'
 import { spareFloors } from '../space.ts'
 
 export interface CaptureOptions {
-  readonly blobs: Pick<Blobs, 'put' | 'putFile' | 'device'>
+  readonly blobs: Pick<Lease, 'put' | 'putFile' | 'device'>
   readonly space: Pick<Space, 'check'>
   /** A directory in which to hard-link large files instead of copying them. Their task must have ended. */
   readonly linkInto?: string | undefined

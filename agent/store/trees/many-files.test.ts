@@ -77,7 +77,11 @@ test(
       return false
     }
     const options = { ...rig.agent('a'), scratch: root, budget: Infinity, stableMs: 0, holders: [], signal }
-    const { tree, unsaved } = await saveTree(`${root}/from`, { ...options, skip })
+    const { tree, unsaved } = await saveTree(`${root}/from`, {
+      ...options,
+      blobs: options.blobs.lease(),
+      skip,
+    })
     expect(unsaved).toBe(3)
     await restoreTree(readManifest(options.blobs, tree), `${root}/to`, options)
     sh('rm from/z/{piped,rewritten,swapped}; diff -r --no-dereference from to')

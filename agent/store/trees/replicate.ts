@@ -1,10 +1,10 @@
 import { pMapIterable } from 'p-map'
 import { ProblemError } from '../../../contract/index.ts'
-import type { Blobs, TransferOptions } from '../store.ts'
+import type { Lease, TransferOptions } from '../store.ts'
 import { blobsOfTree } from './manifest.ts'
 
 export interface ReplicateOptions extends TransferOptions {
-  readonly blobs: Pick<Blobs, 'open' | 'size' | 'replicate'>
+  readonly blobs: Pick<Lease, 'open' | 'size' | 'replicate'>
   /** Trees with the same key go to the same node, which then needs only their new blobs. */
   readonly key: string
   /** How long to wait for a second node, in ms. A large file waits longer, and a transfer that advances never times out. */
@@ -15,12 +15,10 @@ export interface ReplicateOptions extends TransferOptions {
 /** A slow network still transfers this much. */
 const slowestBytesPerMs = 2048
 const longestStallMs = 15 * 60_000
-/** This is well below the time for which garbage collection spares a blob after its last use. */
-const recheckAfterMs = 10_000
 
 /**
  * Replicates a tree of this node, and returns the nodes that have all of it: only this one if no other was available.
- * Throws ProblemError `not_found` if one of its blobs was collected during the save.
+ * Throws ProblemError `not_found` if one of its blobs is missing.
  */
 export async function replicateTree(
   { sha256 }: { sha256: string },
@@ -50,7 +48,6 @@ async function sendTree(sha256: string, options: ReplicateOptions): Promise<stri
     }
     return replicateBlob(blob, { ...options, preferred, onProgress })
   }
-  let recheckAt = performance.now() + recheckAfterMs
   // If a node has no space for a large file, the rest of the tree follows that file to another node.
   for (let round = 1, preferred = options.preferred; ; round++) {
     const holders = await replicate(sha256, preferred)
@@ -62,12 +59,6 @@ async function sendTree(sha256: string, options: ReplicateOptions): Promise<stri
       break
     }
     options.signal.throwIfAborted()
-    if (!others && holders.length > 1 && performance.now() > recheckAt) {
-      // Another tree with the same blobs may have been published and deleted meanwhile.
-      recheckAt = Infinity
-      preferred = holders
-      continue
-    }
     if (!others) return holders
     if (others.length < 2 || round >= 3) return others.slice(0, 1)
     preferred = others

@@ -80,6 +80,7 @@ const next = async (cursor: Cursor) => (await cursor.take(cursor.head?.path ?? '
 /** A node must have every blob of its own tree. */
 async function fetchBlobs(blobs: SaveOptions['blobs'], tree: StoredTree): Promise<void> {
   for await (const [sha256] of blobsOfTree(blobs, tree)) {
+    blobs.retain?.(sha256)
     if ((await blobs.size(sha256)) !== undefined) continue
     const { body } = await blobs.open(sha256, tree.holders)
     await blobs.put(body, { sha256 }).finally(() => body.destroy())

@@ -2,7 +2,7 @@ import { failedWith, formatBytes } from '../../../contract/index.ts'
 import { largestPackedFile, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { isBelow } from '../../../contract/trees/path.ts'
 import type { StoredTree } from '../../state/state.ts'
-import type { Blobs } from '../store.ts'
+import type { Lease } from '../store.ts'
 import { Budget } from './budget.ts'
 import { capture, type CaptureOptions, Changed } from './capture.ts'
 import type { OpenFile } from './live/growing.ts'
@@ -25,7 +25,7 @@ import {
 import { TreeWriter } from './writer.ts'
 
 export interface SaveOptions extends CaptureOptions, WalkOptions, LiveOptions {
-  readonly blobs: Pick<Blobs, 'put' | 'open' | 'size' | 'device' | 'putFile' | 'retain'>
+  readonly blobs: Pick<Lease, 'put' | 'open' | 'size' | 'device' | 'putFile'> & Partial<Pick<Lease, 'retain'>>
   /** A directory for temporary files. */
   readonly scratch: string
   /** The maximum total size of the files, in bytes. */

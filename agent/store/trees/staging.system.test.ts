@@ -52,7 +52,15 @@ describe('linking the outputs of an ended task', needs.root, () => {
     for (const file of [cwd, `${cwd}/model`]) fs.chmodSync(file, 0o777)
     const stage = async () => {
       await resetStaging(linkInto)
-      return saveTree(cwd, { blobs, space, linkInto, scratch: data, budget: Infinity, stableMs: 0, signal })
+      return saveTree(cwd, {
+        blobs: blobs.lease(),
+        space,
+        linkInto,
+        scratch: data,
+        budget: Infinity,
+        stableMs: 0,
+        signal,
+      })
     }
     return { cwd, blobs, linkInto, stage, sha256: hash('sha256', content) }
   }
@@ -71,7 +79,7 @@ ${hold}; print(file=sys.stderr); sys.stdin.read(); print(attempt(write))`
     const attacker = spawn('/usr/bin/python3', ['-c', script], { cwd, uid, gid: uid })
     await once(attacker.stderr, 'data')
     await stage()
-    await adoptStaged(linkInto, blobs, signal)
+    await adoptStaged(linkInto, blobs.lease(), signal)
     attacker.stdin.end()
     expect(await text(attacker.stdout)).toBe(isLinked ? 'denied\n' : 'written\n')
     const blob = blobs.local.pathOf(sha256)

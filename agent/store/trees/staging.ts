@@ -3,7 +3,7 @@ import { chmod, type FileHandle, lchown, link, lstat, mkdir, readdir, rename, rm
 import path from 'node:path'
 import type { BlockSums } from '../blobs/block-sums.ts'
 import { removeTree, whenAbsent } from '../disk.ts'
-import type { Blobs } from '../store.ts'
+import type { Lease } from '../store.ts'
 import { hasAttributes, mayHaveWriter } from '../system-calls.ts'
 import type { Found } from './walk.ts'
 
@@ -77,11 +77,12 @@ export const hasStagedFiles = async (staging: string): Promise<boolean> =>
 /** Moves the staged files into the store. It can be repeated after a crash. */
 export async function adoptStaged(
   staging: string,
-  blobs: Pick<Blobs, 'files'>,
+  blobs: Pick<Lease, 'files' | 'retain'>,
   signal: AbortSignal,
 ): Promise<void> {
   for (const { file, sha256, inode } of await entriesIn(staging)) {
     if (!sha256) continue
+    blobs.retain(sha256)
     if (!inode && isRoot()) await lchown(file, 0, 0)
     if (!inode) await chmod(file, (await lstat(file)).mode & 0o755)
     await blobs.files?.adoptLink(file, sha256, signal)

@@ -1,11 +1,11 @@
 import type { Part } from '../../../contract/trees/entry.ts'
 import { isBelow } from '../../../contract/trees/path.ts'
 import type { StoredTree } from '../../state/state.ts'
-import type { Blobs } from '../store.ts'
+import type { Lease } from '../store.ts'
 import { blobsOfTree, readManifest } from './manifest.ts'
 import { TreeWriter } from './writer.ts'
 
-type Store = Pick<Blobs, 'put' | 'open' | 'size'>
+type Store = Pick<Lease, 'put' | 'open' | 'size'>
 type BlobSize = readonly [sha256: string, bytes: number]
 
 export interface LocalTree {

@@ -49,7 +49,15 @@ function directory(script = ''): string {
 }
 
 const save = (from: string, more: Partial<SaveOptions> = {}) =>
-  saveTree(from, { ...rig.agent('a'), scratch: root, budget: Infinity, stableMs: 0, signal, ...more })
+  saveTree(from, {
+    ...rig.agent('a'),
+    blobs: rig.agent('a').blobs.lease(),
+    scratch: root,
+    budget: Infinity,
+    stableMs: 0,
+    signal,
+    ...more,
+  })
 
 /** Restores on the node that did not save the tree. */
 async function restored(tree: StoredTree, to = directory()): Promise<string> {
@@ -205,7 +213,7 @@ test('saves a large output file on a full disk only if it can be hard-linked ins
   expect(await pathsOf(linked.tree)).toEqual(['big', 'model'])
   const sha256 = hash('sha256', fs.readFileSync(path.join(from, 'big')))
   const { blobs } = rig.agent('a')
-  await adoptStaged(linkInto, blobs, signal)
+  await adoptStaged(linkInto, blobs.lease(), signal)
   expect(fs.statSync(blobs.local.pathOf(sha256)).ino).toBe(fs.statSync(path.join(from, 'big')).ino)
 })
 

@@ -7,7 +7,7 @@ import { limits } from '../../../contract/index.ts'
 import { type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { isBelow } from '../../../contract/trees/path.ts'
 import { writeAll } from '../disk.ts'
-import type { Blobs } from '../store.ts'
+import type { Lease } from '../store.ts'
 import { rememberBlobs } from './manifest.ts'
 
 const packBytes = 16 * 1024 ** 2
@@ -21,7 +21,7 @@ export class TreeWriter {
   bytes = 0
   /** One part in each blob that the written entries refer to. */
   readonly parts = new Map<string, Part>()
-  readonly #blobs: Pick<Blobs, 'put'>
+  readonly #blobs: Pick<Lease, 'put'>
   readonly #draft: string
   readonly #handle: FileHandle
   /** Directories that get an entry only if something inside them does. */
@@ -33,13 +33,13 @@ export class TreeWriter {
   /** One pack is stored while the next one fills. */
   #storing: Promise<void> | undefined
 
-  private constructor(blobs: Pick<Blobs, 'put'>, draft: string, handle: FileHandle) {
+  private constructor(blobs: Pick<Lease, 'put'>, draft: string, handle: FileHandle) {
     this.#blobs = blobs
     this.#draft = draft
     this.#handle = handle
   }
 
-  static async open(blobs: Pick<Blobs, 'put'>, scratch: string): Promise<TreeWriter> {
+  static async open(blobs: Pick<Lease, 'put'>, scratch: string): Promise<TreeWriter> {
     const draft = path.join(scratch, `${randomUUID()}.manifest`)
     return new TreeWriter(blobs, draft, await open(draft, 'wx', 0o600))
   }

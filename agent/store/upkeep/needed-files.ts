@@ -24,6 +24,7 @@ export class NeededFiles {
   readonly #self: string
   readonly #signal: AbortSignal
   readonly #lostBlobs = new Map<string, readonly string[]>()
+  readonly #surplusManifests = new Map<string, readonly string[]>()
   readonly #lostStreams = new Map<string, KeptStream>()
   /** Counts the findings that a later collection must check again. */
   #findings = 0
@@ -36,6 +37,28 @@ export class NeededFiles {
 
   readonly isNeeded = ([sha256, holders]: Replicas): boolean =>
     !isSurplusOn(this.#stores.cluster.state(), this.#self, { sha256, holders })
+
+  /** Like `isNeeded`, and remembers a surplus manifest for `unconfirmedManifests`. */
+  readonly isTreeNeeded = (tree: Replicas): boolean => {
+    if (this.isNeeded(tree)) return true
+    this.#surplusManifests.set(...tree)
+    return false
+  }
+
+  /**
+   * Offers each surplus manifest to its holders, and yields those that one of them does not confirm. A deletion by path
+   * leaves a new manifest here if a holder is down or full.
+   */
+  async *unconfirmedManifests(unnamed: ReadonlySet<string>): AsyncGenerator<string> {
+    for (const [sha256, holders] of this.#surplusManifests) {
+      if (!unnamed.has(sha256)) continue
+      this.#signal.throwIfAborted()
+      const confirmed = await this.#stores.blobs
+        .copyTo(sha256, holders, { belowFloor: true })
+        .catch(() => holders)
+      if (confirmed.length < 2) yield sha256
+    }
+  }
 
   /** Records a blob if this node should store it, does not, and can get it from another. */
   checkBlob([sha256, holders]: Replicas): void {
@@ -93,16 +116,18 @@ export class NeededFiles {
     for (const tree of manifestsOf(itemsOfRecord(record))) {
       // After a recovery, this node can have files that are recorded under its former ID.
       if (!tree[1].includes(this.#self) && !this.#has(tree[0])) continue
-      if (this.isNeeded(tree)) await this.readTree(tree, retain.blob)
+      if (this.isTreeNeeded(tree)) await this.readTree(tree, retain.blob)
       else this.#findings++
     }
     return this.#findings === before
   }
 
   fetchLostBlobs(): Promise<void> {
-    return this.#oneByOne(this.#lostBlobs, (file) =>
-      this.#stores.blobs.fetch(...file, { priority: 'repair' }),
-    )
+    const { blobs } = this.#stores
+    return this.#oneByOne(this.#lostBlobs, async ([sha256, holders]) => {
+      await blobs.fetch(sha256, holders, { priority: 'repair' })
+      blobs.local.claim(sha256)
+    })
   }
 
   fetchLostStreams(): Promise<void> {
@@ -112,7 +137,7 @@ export class NeededFiles {
   }
 
   #has(sha256: string): boolean {
-    return this.#stores.blobs.touchedAt(sha256) !== undefined
+    return this.#stores.blobs.local.has(sha256)
   }
 
   /** Continues after failures, and throws the first error at the end. */

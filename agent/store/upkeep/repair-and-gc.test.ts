@@ -1,11 +1,9 @@
-import { existsSync } from 'node:fs'
-import { utimes } from 'node:fs/promises'
+import { rm, utimes } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { Map as ImmutableMap } from 'immutable'
 import { pino } from 'pino'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { Cluster } from '../../cluster-interface/cluster.ts'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Applied } from '../../state/commands.ts'
 import type {
   Archived,
@@ -14,15 +12,14 @@ import type {
   ImageRow,
   StoredOutput,
   StoredFile,
-  TrackingWrite,
   NodeRow,
   State,
   TaskRow,
 } from '../../state/state.ts'
 import { emptyState } from '../../state/core/transaction.ts'
 import { archiveDouble } from '../../api/testing/cluster-double.ts'
-import { RepairAndGc } from './repair-and-gc.ts'
-import { grace } from './repair-plan.ts'
+import { RepairAndGc, type RepairAndGcOptions } from './repair-and-gc.ts'
+import { skipTime } from '../testing/monotonic-clock.ts'
 import type { StreamKey } from '../store.ts'
 import { Rig, until } from '../testing/rig.ts'
 import { replicateTree } from '../trees/replicate.ts'
@@ -103,8 +100,9 @@ class StateDouble {
     for (const listener of this.listeners) listener({ index: 1, changed: new Map(), events: [], ...applied })
   }
 
-  as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'> {
+  as(node: string): RepairAndGcOptions['cluster'] {
     return {
+      peers: rig.agent(node).peers,
       onApplied: (listener) => {
         this.listeners.push(listener)
         return () => undefined
@@ -129,7 +127,7 @@ beforeEach(() => {
 })
 afterEach(() => rig.stop())
 
-function repairAndGcOf(node: string, steady = () => now): RepairAndGc {
+function repairAndGcOf(node: string): RepairAndGc {
   const { blobs, streams } = rig.agent(node)
   const quiet = pino({ level: 'silent' })
   return new RepairAndGc({
@@ -144,7 +142,6 @@ function repairAndGcOf(node: string, steady = () => now): RepairAndGc {
       },
     },
     now: () => now,
-    steady,
   })
 }
 
@@ -173,7 +170,7 @@ async function collected(
 describe('images', () => {
   const putAll = (node: string) => Promise.all(['m', 'c', 'l1', 'l2'].map((text) => put(node, text)))
 
-  test("deletes cached image layers after an hour, except on the image's replica nodes", async () => {
+  test("deletes image layers, except on the image's replica nodes", async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const blobs = await putAll('a')
@@ -185,9 +182,6 @@ describe('images', () => {
     }
     const repairAndGc = repairAndGcOf('a')
     const cacheGc = repairAndGcOf('b')
-    await cacheGc.collect()
-    expect(await blobCount('b')).toBe(4)
-    now = Date.now() + grace.released + 1000
     await repairAndGc.collect()
     await cacheGc.collect()
     expect([await blobCount('a'), await blobCount('b')]).toEqual([4, 0])
@@ -197,20 +191,7 @@ describe('images', () => {
     rig = await Rig.start('a')
     cluster.nodes('a')
     cluster.image(await putAll('a'))
-    now += 2 * grace.unknown
     await repairAndGcOf('a').collect()
-    expect(await Array.fromAsync(rig.agent('a').blobs.local.list())).toHaveLength(4)
-  })
-
-  test('retains the layers of an import in progress when an image that shares them is used', async () => {
-    rig = await Rig.start('a')
-    cluster.nodes('a', 'b', 'c')
-    cluster.image(await putAll('a'), 'b', 'c')
-    const gc = repairAndGcOf('a')
-    const changed = new Map([['images', new Set(cluster.state.images.keys())]] as const)
-    for (const listener of cluster.listeners) listener({ index: 1, events: [], changed })
-    now = Date.now() + 2 * grace.deleted
-    await gc.collect()
     expect(await Array.fromAsync(rig.agent('a').blobs.local.list())).toHaveLength(4)
   })
 })
@@ -221,7 +202,7 @@ describe('garbage collection and repair', () => {
     return sizes.map((size) => size !== undefined)
   }
 
-  test('garbage collection deletes unreferenced blobs after a grace period', async () => {
+  test('garbage collection deletes unreferenced blobs', async () => {
     rig = await Rig.start('a')
     cluster.nodes('a')
     const { output: artifacts, files } = await collected('a', 'x', 'y')
@@ -229,7 +210,6 @@ describe('garbage collection and repair', () => {
     cluster.upload(upload, 'a')
     cluster.task({ artifacts })
     const repairAndGc = repairAndGcOf('a')
-    now += 2 * grace.unknown
     await repairAndGc.collect()
     expect(await exist('a', [artifacts.sha256, ...files, upload])).toEqual([true, true, true, true])
     cluster.drop('t')
@@ -244,7 +224,7 @@ describe('garbage collection and repair', () => {
       cluster.nodes('a')
       for (const content of ['w', 'x', 'y', 'z']) await put('a', content)
       const { local } = rig.agent('a').blobs
-      const all = (await Array.fromAsync(local.list())).map(({ sha256 }) => sha256)
+      const all = await Array.fromAsync(local.list())
       const needed = all.slice(1, 3)
       const manifest = needed.map((sha256, n) => JSON.stringify({ path: `f${n}`, bytes: 1, sha256 }) + '\n')
       const artifacts = { files: 2, bytes: 2, sha256: await put('a', manifest.join('')), holders: ['a'] }
@@ -262,7 +242,6 @@ describe('garbage collection and repair', () => {
         return sweep(...args)
       })
       const repairAndGc = repairAndGcOf('a')
-      now += 2 * grace.unknown
       await repairAndGc.collect()
       expect(await exist('a', all)).toEqual([false, true, true, false])
     },
@@ -322,7 +301,6 @@ describe('garbage collection and repair', () => {
     }
     setVersions(old.output, current.output)
     const repairAndGc = repairAndGcOf('a')
-    now += 2 * grace.unknown
     await repairAndGc.collect()
     expect(await exist('a', old.files)).toEqual([true, true])
     setVersions(current.output)
@@ -346,31 +324,11 @@ describe('garbage collection and repair', () => {
     cluster.state = { ...before, resources: before.resources.set('volume:ana/v', row as never) }
     const repairAndGc = repairAndGcOf('a')
     const files = [...sync.files, ...conflict.files]
-    now += 2 * grace.unknown
     await repairAndGc.collect()
     expect(await exist('a', files)).toEqual([true, true])
     cluster.state = before
     await repairAndGc.collect()
     expect(await exist('a', files)).toEqual([false, false])
-  })
-
-  test('does not delete a recent upload early when the clock jumps forward', async () => {
-    rig = await Rig.start('a')
-    cluster.nodes('a')
-    const upload = await put('a', 'u')
-    let steady = 0
-    const repairAndGc = repairAndGcOf('a', () => steady)
-    now += 5000 * grace.unknown
-    for (const [after, left] of [
-      [0, true],
-      [grace.released, true],
-      [grace.unknown, false],
-    ] as const) {
-      steady += after
-      now += after
-      await repairAndGc.collect()
-      expect(await exist('a', [upload])).toEqual([left])
-    }
   })
 
   test('garbage collection retains the outputs and logs of archived tasks', async () => {
@@ -383,7 +341,7 @@ describe('garbage collection and repair', () => {
     cluster.task({ id: key.task, artifacts, log: { files: 1, bytes, sha256, holders } })
     cluster.archive(key.task)
     const repairAndGc = repairAndGcOf('a')
-    now += 2 * grace.unknown
+    now += 2 * 3600_000
     await repairAndGc.collect()
     expect(await exist('a', [artifacts.sha256, ...files])).toEqual([true, true, true])
     expect(await rig.agent('a').streams.size(key)).toBeDefined()
@@ -393,30 +351,16 @@ describe('garbage collection and repair', () => {
     expect(await rig.agent('a').streams.size(key)).toBeUndefined()
   })
 
-  test('garbage collection retains a new unreferenced blob for a day', async () => {
-    rig = await Rig.start('a')
-    const sha256 = await put('a', 'x')
-    const repairAndGc = repairAndGcOf('a')
-    now += grace.released
-    await repairAndGc.collect()
-    expect(await exist('a', [sha256])).toEqual([true])
-    now += grace.unknown
-    await repairAndGc.collect()
-    expect(await exist('a', [sha256])).toEqual([false])
-  })
-
   test('garbage collection retains a local file that is part of task outputs on another node', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const { output: artifacts, files } = await collected('b', 'x')
     cluster.task({ artifacts })
     await put('a', 'x')
-    now += 2 * grace.unknown
     await repairAndGcOf('a').collect()
     expect(await exist('a', files)).toEqual([true])
     const unused = await put('a', 'nobody needs it')
     await rig.agent('b').peers.kill()
-    now += 2 * grace.unknown
     await repairAndGcOf('a').collect()
     expect(await exist('a', [unused])).toEqual([false])
   })
@@ -426,9 +370,8 @@ describe('garbage collection and repair', () => {
     cluster.nodes('a', 'b')
     const { output: artifacts, files } = await collected('a', 'x')
     cluster.task({ artifacts: { ...artifacts, holders: ['a', 'b'] } })
-    rig.agent('a').blobs.sweep(artifacts.sha256, Infinity)
+    rig.agent('a').blobs.local.remove(artifacts.sha256)
     await rig.agent('b').peers.kill()
-    now += 2 * grace.unknown
     await expect(repairAndGcOf('a').collect()).rejects.toMatchObject({ code: 'node_unreachable' })
     expect(await exist('a', files)).toEqual([true])
   })
@@ -436,7 +379,6 @@ describe('garbage collection and repair', () => {
   test("garbage collection deletes no blobs while the node's cluster state may be stale", async () => {
     rig = await Rig.start('a')
     const sha256 = await put('a', 'x')
-    now += 2 * grace.unknown
     cluster.behind = true
     await expect(repairAndGcOf('a').collect()).rejects.toThrow('no leader')
     expect(await exist('a', [sha256])).toEqual([true])
@@ -448,7 +390,7 @@ describe('garbage collection and repair', () => {
     cluster.task({ state: 'Running' })
     const gone = { ...log, task: 'deleted' }
     for (const key of [log, gone]) await streams.append(key, [{ n: 1 }], 1)
-    const old = new Date(now - grace.released)
+    const old = new Date(now - 3600_000)
     for (const { task } of [log, gone])
       await utimes(path.join(data, 'streams', task, '1.log.jsonl'), old, old)
     await repairAndGcOf('a').collect()
@@ -464,14 +406,11 @@ test('deletes unreferenced blobs even while other blobs are under-replicated', a
   const unused = await put('a', 'nobody needs it')
   await rig.agent('b').peers.kill()
   const { blobs, streams } = rig.agent('a')
-  const clock = () => now + 2 * grace.unknown
   const repairAndGc = new RepairAndGc({
     cluster: cluster.as('a'),
     blobs,
     streams,
     log: pino({ level: 'silent' }),
-    now: clock,
-    steady: clock,
     collectEveryMs: 1,
   })
   repairAndGc.start()
@@ -479,29 +418,18 @@ test('deletes unreferenced blobs even while other blobs are under-replicated', a
   await repairAndGc.stop()
 })
 
-test("retains a task's two newest checkpoints, and deletes older ones within a minute", async () => {
+test("retains a task's two newest checkpoints", async () => {
   rig = await Rig.start('a')
-  const gc = repairAndGcOf('a')
-  const { blobs } = rig.agent('a')
-  const touchedAt = vi.spyOn(blobs.local, 'touchedAt')
   const checkpoints: string[] = []
   let previous: StoredOutput | undefined
   for (const content of ['one', 'two', 'three']) {
     const { output, files } = await collected('a', content)
-    const tree = { ...output, stored: 100 }
-    cluster.task({ state: 'Running', artifacts: { ...tree, ...(previous && { previous }) } })
-    for (const listener of cluster.listeners)
-      listener({ index: 1, events: [], changed: new Map([['tasks', new Set(['t'])]]) })
-    await until(() => touchedAt.mock.calls.some(([sha256]) => sha256 === files[0]))
-    // A sync that finds no changes touches the blobs and publishes nothing.
-    await new Promise((resolve) => setTimeout(resolve, 5))
-    blobs.local.touch(files[0] ?? '')
+    cluster.task({ state: 'Running', artifacts: { ...output, ...(previous && { previous }) } })
     checkpoints.push(...files)
-    previous = tree
+    previous = output
   }
-  now = Date.now() + 60_000
-  await gc.collect()
-  expect(await Promise.all(checkpoints.map((sha256) => blobs.size(sha256)))).toEqual([undefined, 3, 5])
+  await repairAndGcOf('a').collect()
+  expect(checkpoints.map((sha256) => rig.agent('a').blobs.local.has(sha256))).toEqual([false, true, true])
 })
 
 test("retains a run's artifact until the run is permanently deleted", async () => {
@@ -511,133 +439,160 @@ test("retains a run's artifact until the run is permanently deleted", async () =
   cluster.runFiles.push({ path: 'plot.png', sha256, bytes: 4, holders: ['a', 'removed'] })
   const loop = repairAndGcOf('a')
   for (const size of [4, undefined]) {
-    now += 2 * grace.unknown
     await loop.collect()
     expect(await rig.agent('a').blobs.size(sha256)).toBe(size)
     cluster.runFiles.pop()
   }
 })
 
-test('garbage collection deletes unused run artifacts, but not one that was just logged', async () => {
+test('a collection does not read the manifests of trash on a storage', async () => {
   rig = await Rig.start('a')
-  const gc = repairAndGcOf('a')
-  const unused = await put('a', 'old')
-  const used = await put('a', 'newer')
-  const fileOf = (sha256: string) => ({ path: 'last.ckpt', sha256, bytes: 1, holders: ['a'] })
-  const writes = [unused, used].map((one): TrackingWrite => ({
-    type: 'put_file',
-    id: 'r',
-    file: fileOf(one),
-  }))
-  const batch = { previous: 0, time: 0, bytes: 0, resource_version: 1, writes }
-  cluster.state = { ...cluster.state, trackingBatches: ImmutableMap([['1', batch]]) }
-  cluster.afterRunFiles = () => {
-    cluster.runFiles.push(fileOf(used))
-    for (const listener of cluster.listeners)
-      listener({ index: 1, events: [], changed: new Map([['trackingBatches', new Set(['1'])]]) })
-  }
-  now = Date.now() + 60_000
-  await gc.collect()
-  await gc.collect()
-  expect(await Promise.all([unused, used].map((one) => rig.agent('a').blobs.size(one)))).toEqual([
-    undefined,
-    5,
-  ])
+  const open = vi.spyOn(rig.agent('a').blobs, 'open')
+  const trees = [{ files: 1, bytes: 1, sha256: 'e'.repeat(64), holders: ['storage:0/t'] }]
+  cluster.state = { ...cluster.state, trash: ImmutableMap([['trash-1', { trees, refs: [] } as never]]) }
+  await repairAndGcOf('a').collect()
+  expect(open).not.toHaveBeenCalled()
 })
 
-describe('emptying the trash', () => {
-  function setTrash(...trees: StoredOutput[]) {
-    const rows = trees.length ? [['trash-1', { trees, refs: [] } as never] as const] : []
-    cluster.state = { ...cluster.state, trash: ImmutableMap(rows) }
-    cluster.drop('t')
-    announce()
+test('a save on a single node fails if one of its blobs is missing', async () => {
+  rig = await Rig.start('a')
+  const { blobs } = rig.agent('a')
+  const { output, files } = await collected('a', 'x')
+  const options = { blobs, key: 't', patienceMs: 60_000, signal: new AbortController().signal }
+  expect(await replicateTree(output, options)).toEqual(['a'])
+  blobs.local.remove(files[0] ?? '')
+  await expect(replicateTree(output, options)).rejects.toMatchObject({ code: 'not_found' })
+})
+
+describe('leases', () => {
+  const minute = 60_000
+  const day = 24 * 60 * minute
+  const isOn = (sha256: string) => ['a', 'b'].filter((node) => rig.agent(node).blobs.local.has(sha256))
+  let collectors: Record<'a' | 'b', RepairAndGc>
+  beforeEach(async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    collectors = { a: repairAndGcOf('a'), b: repairAndGcOf('b') }
+  })
+  async function collectAfter(ms: number) {
+    skipTime(ms)
+    for (const collector of Object.values(collectors)) await collector.collect()
   }
-  function announce() {
-    const changed = new Map([
-      ['tasks', new Set(['t'])],
-      ['trash', new Set(['trash-1'])],
-    ] as const)
-    for (const listener of cluster.listeners) listener({ index: 1, events: [], changed })
+  async function written(content: string | Buffer) {
+    const lease = rig.agent('a').blobs.lease()
+    const { sha256 } = await lease.put(Readable.from([content]))
+    await lease.replicate(sha256)
+    return { sha256, release: () => lease[Symbol.dispose]() }
+  }
+  async function restart(node: 'a' | 'b') {
+    await rig.crash(node)
+    await rig.restart(node)
+    collectors[node] = repairAndGcOf(node)
   }
 
   // A registry lost reused layers in this way: https://github.com/goharbor/harbor/issues/23116
-  test('frees new files after a restart, except one that a save in progress has reused', async () => {
-    rig = await Rig.start('a')
-    const { blobs } = rig.agent('a')
-    const { output, files } = await collected('a', 'x', 'reused')
-    const sizes = () => Promise.all(files.map((sha256) => blobs.size(sha256)))
-    const first = repairAndGcOf('a')
-    cluster.task({ artifacts: output })
-    announce()
-    await until(() => existsSync(blobs.local.publishedList))
-    await until(() => Date.now() > (blobs.touchedAt(files[1] ?? '') ?? 0))
-    await put('a', 'reused')
-    setTrash(output)
-    now = Date.now() + grace.deleted
-    await first.collect()
-    expect(await sizes()).toEqual([1, 6])
-    await first.stop()
-    setTrash()
-    await repairAndGcOf('a').collect()
-    expect(await sizes()).toEqual([undefined, 6])
+  test('a writer keeps both copies of bytes that are purged meanwhile, however long it takes', async () => {
+    const first = await written('x')
+    cluster.upload(first.sha256, 'a', 'b')
+    first.release()
+    const { sha256, release } = await written('x')
+    cluster.state = { ...cluster.state, blobs: cluster.state.blobs.clear() }
+    await collectAfter(30 * day)
+    expect(isOn(sha256)).toEqual(['a', 'b'])
+    release()
+    await collectAfter(minute)
+    expect(isOn(sha256)).toEqual([])
   })
 
-  test('a collection does not read the manifests of trash on a storage', async () => {
-    rig = await Rig.start('a')
-    const open = vi.spyOn(rig.agent('a').blobs, 'open')
-    setTrash({ files: 1, bytes: 1, sha256: 'e'.repeat(64), holders: ['storage:0/t'] })
-    await repairAndGcOf('a').collect()
-    expect(open).not.toHaveBeenCalled()
+  test('a proposal with an unknown outcome can still commit after its writer has given up', async () => {
+    skipTime(minute)
+    const { sha256, release } = await written('x')
+    release()
+    await collectAfter(10_000)
+    expect(isOn(sha256)).toEqual(['a', 'b'])
   })
 
-  test('a save on a single node fails if one of its blobs was collected meanwhile', async () => {
-    rig = await Rig.start('a')
-    const { blobs } = rig.agent('a')
-    const { output, files } = await collected('a', 'x')
-    const options = { blobs, key: 't', patienceMs: 60_000, signal: new AbortController().signal }
-    expect(await replicateTree(output, options)).toEqual(['a'])
-    blobs.sweep(files[0] ?? '', Infinity)
-    await expect(replicateTree(output, options)).rejects.toMatchObject({ code: 'not_found' })
+  test('the leases of a silent node outlast a restart, and end when it is removed', async () => {
+    const { sha256 } = await written('x')
+    await rig.agent('a').peers.kill()
+    await restart('b')
+    skipTime(30 * day)
+    await collectors.b.collect()
+    expect(isOn(sha256)).toContain('b')
+    cluster.nodes('b')
+    await collectors.b.collect()
+    expect(isOn(sha256)).not.toContain('b')
   })
 
-  test('a purge spares the same bytes in a save that is not reported yet', async () => {
-    rig = await Rig.start('a')
-    const { blobs } = rig.agent('a')
-    const purged = await collected('a', 'shared', 'other')
-    const saved = await collected('a', 'shared')
-    blobs.unreported.set('t.1', saved.output.sha256)
-    const collector = repairAndGcOf('a')
-    setTrash(purged.output)
-    await collector.collect()
-    setTrash()
-    now = Date.now() + grace.released
-    await collector.collect()
-    await collector.stop()
-    expect(await Array.fromAsync(purged.files, (file) => blobs.size(file))).toEqual([6, undefined])
+  test('a node that has lost its lease files in a power cut gets them back from the writer', async () => {
+    const { sha256 } = await written('x')
+    await rm(path.join(rig.agent('b').data, 'blobs', 'leases'), { recursive: true })
+    await restart('b')
+    await collectAfter(minute)
+    expect(isOn(sha256)).toEqual(['a', 'b'])
   })
 
-  test('a long replication sends a blob again that was collected meanwhile', async () => {
-    rig = await Rig.start('a', 'b')
+  test("a writer's restart ends its leases, except those of its durable records", async () => {
+    const [lost, spooled] = [await written('x'), await written('y')]
+    await restart('a')
+    rig.agent('a').blobs.addLeaseSource(() => [spooled.sha256])
+    await collectAfter(minute)
+    expect([isOn(lost.sha256), isOn(spooled.sha256)]).toEqual([[], ['a', 'b']])
+  })
+
+  test('the space of a cancelled transfer comes back without waiting for a regular collection', async () => {
+    const { sha256, release } = await written(Buffer.alloc(17 * 1024 ** 2, 1))
+    // This is the collection after a start.
+    skipTime(minute)
+    const collect = vi.spyOn(collectors.b, 'collect')
+    collectors.b.start()
+    onTestFinished(() => collectors.b.stop())
+    await vi.waitUntil(() => collect.mock.settledResults.some(({ type }) => type === 'fulfilled'), 20_000)
+    release()
+    skipTime(minute / 2)
+    await vi.waitUntil(() => !isOn(sha256).includes('b'), 20_000)
+  }, 60_000)
+
+  test('unnamed data of version 0.4 stays until a day after the last node is upgraded', async () => {
+    const setLevel = (joined_at_level: number) =>
+      (cluster.state = {
+        ...cluster.state,
+        nodes: cluster.state.nodes.map(() => ({ joined_at_level }) as NodeRow),
+      })
+    const old = await put('a', 'old')
+    await rm(rig.agent('a').blobs.local.upgradeLeaseFile)
+    setLevel(3)
+    await collectAfter(0)
+    const later = await put('a', 'later')
+    await restart('a')
+    await collectAfter(2 * day)
+    expect([isOn(old), isOn(later)]).toEqual([['a'], []])
+    setLevel(4)
+    await collectAfter(0)
+    await collectAfter(day - minute)
+    expect(isOn(old)).toEqual(['a'])
+    await collectAfter(2 * minute)
+    expect(isOn(old)).toEqual([])
+  })
+
+  test('a surplus manifest stays until both holders have it', async () => {
+    await rig.add('c')
+    cluster.nodes('a', 'b', 'c')
     const { output } = await collected('a', 'x')
-    const replica = rig.agent('b').blobs
-    using clock = vi.spyOn(performance, 'now').mockReturnValue(0)
-    const { blobs } = rig.agent('a')
-    vi.spyOn(blobs, 'replicate').mockImplementationOnce(async (...args) => {
-      const holders = await blobs.replicate(...args)
-      clock.mockReturnValue(grace.deleted)
-      expect(replica.sweep(output.sha256, Infinity)).toBe(true)
-      return holders
-    })
-    const { signal } = new AbortController()
-    await replicateTree(output, { blobs, key: 't', patienceMs: 60_000, signal })
-    expect(await replica.size(output.sha256)).toBeDefined()
+    cluster.task({ artifacts: { ...output, holders: ['b', 'c'] } })
+    rig.agent('b').space.full = true
+    await collectors.a.collect()
+    expect(isOn(output.sha256)).toEqual(['a'])
+    rig.agent('b').space.full = false
+    await collectors.a.collect()
+    expect(isOn(output.sha256)).toEqual(['b'])
   })
 })
 
 describe('collections that read only the changes of the archive', () => {
   const quick = { isFull: false }
   const stored = async () => ({
-    blobs: new Set(await Array.fromAsync(rig.agent('a').blobs.local.list(), ({ sha256 }) => sha256)),
+    blobs: new Set(await Array.fromAsync(rig.agent('a').blobs.local.list())),
     tasks: new Set(await Array.fromAsync(rig.agent('a').streams.local.list(), ({ task }) => task)),
   })
   async function finish(id: string, ...contents: string[]) {
@@ -648,7 +603,7 @@ describe('collections that read only the changes of the archive', () => {
   beforeEach(async () => {
     rig = await Rig.start('a')
     cluster.nodes('a', 'b', 'c')
-    now += 2 * grace.unknown
+    now += 2 * 3600_000
   })
 
   test(
@@ -683,13 +638,13 @@ describe('collections that read only the changes of the archive', () => {
     const gc = repairAndGcOf('a')
     await gc.collect(quick)
     const { blobs, streams } = rig.agent('a')
-    const reads = [vi.spyOn(blobs.local.lastUse, 'of'), vi.spyOn(streams.local, 'listOf')]
+    const reads = [vi.spyOn(blobs.local, 'has'), vi.spyOn(streams.local, 'listOf')]
     await gc.collect(quick)
     for (const read of reads) expect(read).not.toHaveBeenCalled()
   })
 
   // An incomplete listing made files look unused in https://github.com/restic/restic/issues/3273.
-  test.each([1, 2, 3])(
+  test.each([1, 2, 3, 4, 5])(
     'delete nothing if a snapshot restore empties the archive after barrier %i',
     async (first) => {
       await finish('e', 'x')
@@ -712,6 +667,7 @@ describe('collections that read only the changes of the archive', () => {
   )
 
   test('retain an unrecorded copy once the recorded holders are gone', async () => {
+    for (const node of ['b', 'c']) await rig.add(node)
     const { output } = await collected('a', 'x')
     cluster.task({ id: 'e-0', artifacts: { ...output, holders: ['b', 'c'] } })
     cluster.archive('e-0')

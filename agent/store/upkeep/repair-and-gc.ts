@@ -4,10 +4,10 @@ import type { TrackingStore } from '../../tracking/store.ts'
 import { archivedTask } from '../metadata/archive.ts'
 import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { archiveOf } from '../../state/workloads/archive.ts'
-import type { HeldBlob } from '../blobs/local-blobs.ts'
-import { ClockJumps } from './clock-jumps.ts'
-import type { Incoming } from '../blobs/incoming-blobs.ts'
-import { grace, isUselessStream, manifestsOf, mayBeSwept, namedBlobs } from './repair-plan.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
+import { LeaseRenewal } from '../leases/lease-renewal.ts'
+import { UpgradeLease } from '../leases/upgrade-lease.ts'
+import { isUselessStream, manifestsOf, namedBlobs } from './repair-plan.ts'
 import { ArchivedFiles } from './archived-files.ts'
 import { NeededFiles } from './needed-files.ts'
 import { forEachInSlices } from '../quota/blob-lists.ts'
@@ -38,32 +38,31 @@ const uploadedOutputs = memoize((blobs: State['blobs']) => [
     .keys(),
 ])
 
+/** Spares a blob that a row needs on this node, and returns whether the blob is known to be here. */
+type Name = (sha256: string) => boolean
+
 export interface RepairAndGcOptions {
-  readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'>
+  readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied' | 'peers'>
   readonly blobs: ReplicatedBlobs
   readonly streams: ReplicatedStreams
-  readonly tracking?: Pick<TrackingStore, 'blobs'> & {
-    readonly spool?: Pick<TrackingStore['spool'], 'blobs'>
-  }
+  readonly tracking?: Pick<TrackingStore, 'blobs'>
   readonly log: Logger
-  /** Downloads in progress, some of which are only passed on to Docker. */
-  readonly incoming?: Pick<Incoming, 'passing'>
-  /** Wall clock, compared with file times. */
+  /** Wall clock, compared with the file times of logs and metrics. */
   readonly now?: () => number
-  /** Returns monotonic milliseconds. */
-  readonly steady?: () => number
   readonly collectEveryMs?: number
 }
 
-/** Deletes unreferenced data and surplus replicas, and fetches files that this node has lost, in the background. */
+/**
+ * Deletes the blobs that no row places on this node and no lease names, and fetches the files that this node has lost.
+ * See docs/design/garbage-collection.md.
+ */
 export class RepairAndGc {
   readonly #options: RepairAndGcOptions
   readonly #self: string
   readonly #now: () => number
-  readonly #jumps: ClockJumps
+  readonly #renewal: LeaseRenewal
+  readonly #upgradeLease: UpgradeLease
   readonly #stopped = new AbortController()
-  /** The touch time of each file when it was last seen referenced. */
-  #released = new Map<string, number>()
   readonly #changes: ContentChanges
   readonly #archived: ArchivedFiles
   /** The number of requests that earlier collections have served. The one at the start is not urgent. */
@@ -77,15 +76,16 @@ export class RepairAndGc {
     this.#options = options
     this.#self = options.cluster.self.node
     this.#now = options.now ?? Date.now
-    this.#changes = new ContentChanges(options.cluster, options.blobs, this.#now)
+    this.#changes = new ContentChanges(options.cluster, options.blobs.local)
     this.#archived = new ArchivedFiles(options.cluster)
     const unsubscribe = options.cluster.onApplied((applied) => {
       if (applied.restored) this.#restores++
       this.#archived.notice(applied)
-      void this.#quietly('failed to record new files', () => this.#changes.notice(applied))
+      this.#changes.notice(applied)
     })
     this.#stopped.signal.addEventListener('abort', unsubscribe)
-    this.#jumps = new ClockJumps(this.#now, options.steady ?? (() => performance.now()))
+    this.#renewal = new LeaseRenewal(options.cluster, options.blobs.local)
+    this.#upgradeLease = new UpgradeLease(options.blobs.local.upgradeLeaseFile)
   }
 
   start(): void {
@@ -95,7 +95,6 @@ export class RepairAndGc {
   async stop(): Promise<void> {
     this.#stopped.abort()
     await this.#running
-    await this.#changes.published.idle()
   }
 
   async #collecting(): Promise<void> {
@@ -104,8 +103,8 @@ export class RepairAndGc {
     let ended = performance.now()
     let fullAt = ended
     while (await pause(Math.min(collectEveryMs, period(5000)), this.#stopped.signal)) {
-      if (blobs.local.space.low())
-        await this.#quietly('failed to delete partial files', () => blobs.downloads.sweep())
+      await this.#quietly('failed to delete partial files', () => blobs.downloads.sweep())
+      await this.#noticeReleases()
       const began = performance.now()
       // However much is stored, collections take a hundredth of the time, or a tenth while data is replaced or deleted.
       const isDue = began - ended >= Math.max(collectEveryMs, 100 * took)
@@ -126,6 +125,18 @@ export class RepairAndGc {
     }
   }
 
+  async #noticeReleases(): Promise<void> {
+    const { leases, peerLeases } = this.#options.blobs.local
+    if (leases.isEmpty && peerLeases.isEmpty) return
+    const { signal } = this.#stopped
+    // It fails without a leader, and no lease ends then.
+    const released = await unlessAborted(
+      this.#renewal.renew(signal).catch(() => []),
+      signal,
+    )
+    await this.#changes.noticeReleased(released ?? [])
+  }
+
   async #quietly(message: string, work: () => Promise<void>): Promise<void> {
     await work().catch((err: unknown) => {
       if (!this.#stopped.signal.aborted) this.#options.log.warn({ err }, message)
@@ -136,8 +147,8 @@ export class RepairAndGc {
   async collect({ isFull = true } = {}): Promise<void> {
     const { cluster, blobs } = this.#options
     const { signal } = this.#stopped
-    await blobs.downloads.sweep()
-    // A replica that lags or is being rebuilt lacks rows, and would delete data that is in use.
+    await this.#renewal.renew(signal)
+    // A writer releases its lease after its commit, so the state has its row after this barrier.
     await cluster.barrier()
     await this.#quietly('failed to remove deleted data from the cache', () => this.#dropDeleted())
     const needed = new NeededFiles(this.#options, signal)
@@ -162,18 +173,14 @@ export class RepairAndGc {
       await pace?.()
       const blob = (sha256: string) => {
         retain(sha256)
-        const touched = this.#options.blobs.touchedAt(sha256)
-        // An older file is beyond every grace period.
-        if (touched !== undefined && this.#now() - touched < grace.unknown)
-          this.#released.set(sha256, touched)
-        return touched !== undefined
+        return this.#options.blobs.local.has(sha256)
       }
       return needed.readRecord(record, { blob, task: retain })
     })
   }
 
   async #collectStreams(needed: NeededFiles): Promise<void> {
-    const { cluster, streams } = this.#options
+    const { cluster, blobs, streams } = this.#options
     // The task of a stream that is written after this time may be missing from the state.
     const began = this.#now()
     await cluster.barrier()
@@ -186,6 +193,7 @@ export class RepairAndGc {
       const live = cluster.state().tasks.has(held.task)
       const archived = live ? undefined : await archivedTask(cluster.archive(), held.task)
       if (!isUselessStream(cluster.state(), this.#self, held, began, archived)) continue
+      if (blobs.local.isLeased(streamName(held))) continue
       if (live || archived) await streams.remove(held)
       else orphans.push(held)
     }
@@ -195,7 +203,8 @@ export class RepairAndGc {
     )
     // Archived tasks look deleted while a snapshot is being restored. This waits for its end.
     if (orphans.length) await cluster.barrier()
-    if (restores === this.#restores) for (const held of orphans) await streams.remove(held)
+    for (const held of orphans)
+      if (restores === this.#restores && !cluster.state().tasks.has(held.task)) await streams.remove(held)
   }
 
   async #dropDeleted(): Promise<void> {
@@ -213,88 +222,56 @@ export class RepairAndGc {
 
   async #collectBlobs(needed: NeededFiles): Promise<void> {
     const { cluster, blobs, log } = this.#options
-    const unnamed = new Map<string, HeldBlob>()
-    for await (const blob of blobs.local.list((sha256) => this.#archived.has(sha256)))
-      unnamed.set(blob.sha256, blob)
-    const released = new Map<string, number>()
-    const { published } = this.#changes
-    await published.beginCollection(this.#now())
-    await this.#nameUploads(unnamed, needed)
-    const readNewManifests = await this.#readManifests(unnamed, released, needed)
-    for (const [sha256, touched] of this.#released) {
-      const isRelevant = unnamed.has(sha256) || this.#now() - touched < grace.unknown
-      if (isRelevant && !released.has(sha256)) released.set(sha256, touched)
-    }
-    const { kept, held, passing } = namedBlobs(cluster.state(), this.#self, unnamed.keys())
-    const unlisted = held.filter(([sha256]) => !unnamed.has(sha256))
-    for (const sha256 of kept) unnamed.delete(sha256)
-    // Layers that were only forwarded to the engine get the shorter grace period.
-    for (const [sha256, { touched }] of unnamed)
-      if (passing.has(sha256) || this.#options.incoming?.passing.has(sha256)) released.set(sha256, touched)
-    this.#released = released
-    const now = this.#now()
-    // After the clock jumps forward, files of uploads and attempts in progress would look abandoned.
-    const isTrue = this.#jumps.sinceLast() >= grace.unknown
-    let sliceBegan = performance.now()
-    for (const blob of unnamed.values()) {
+    const here = new Set(await Array.fromAsync(blobs.local.list((sha256) => this.#archived.has(sha256))))
+    const unnamed = new Set(here)
+    const name = (sha256: string) => (unnamed.delete(sha256), here.has(sha256))
+    await this.#nameUploads(name, needed)
+    const readNewManifests = await this.#readManifests(name, needed)
+    const { kept, held } = namedBlobs(cluster.state(), this.#self, unnamed)
+    const unlisted = held.filter(([sha256]) => !here.has(sha256))
+    kept.forEach(name)
+    for (const sha256 of await this.#upgradeLease.blobs(unnamed, supportsLevel(cluster.state(), 4)))
+      name(sha256)
+    for await (const sha256 of needed.unconfirmedManifests(unnamed)) name(sha256)
+    let sliceBegan = -Infinity
+    for (const sha256 of unnamed) {
       if (performance.now() - sliceBegan > sliceMs || !this.#archived.isCurrent) {
         await setImmediate()
-        // New rows may refer to the remaining blobs.
+        // A new row can take over the blobs of another one, as a model does with outputs. That needs no lease.
         await readNewManifests()
-        for (const sha256 of namedBlobs(cluster.state(), this.#self, unnamed.keys()).kept)
-          unnamed.delete(sha256)
+        namedBlobs(cluster.state(), this.#self, unnamed).kept.forEach(name)
         sliceBegan = performance.now()
-        if (!unnamed.has(blob.sha256)) continue
       }
-      const isExpired =
-        mayBeSwept(blob, released, now) && (isTrue || released.get(blob.sha256) === blob.touched)
-      // An import or a repair in progress may need a layer of an image that still exists.
-      const isDeleted = !passing.has(blob.sha256) && published.maySweep(blob, now)
-      if (blob.isLinked || !(isExpired || blob.isOnlyCached || isDeleted)) continue
-      if (this.#archived.has(blob.sha256)) continue
-      published.forget(blob.sha256)
-      if (blobs.local.sweep(blob.sha256, blob.touched))
-        log.debug({ sha256: blob.sha256 }, 'deleted an unused file')
+      if (unnamed.has(sha256) && !this.#archived.has(sha256) && blobs.local.sweep(sha256))
+        log.debug({ sha256 }, 'deleted an unused file')
     }
     for (const blob of unlisted) needed.checkBlob(blob)
     await needed.fetchLostBlobs()
   }
 
-  /** Removes this node's uploads from `unnamed`, in slices, because an old cluster has many. */
-  #nameUploads(unnamed: Map<string, HeldBlob>, needed: NeededFiles): Promise<void> {
+  /** Names this node's uploads, in slices, because an old cluster has many. */
+  #nameUploads(name: Name, needed: NeededFiles): Promise<void> {
     return forEachInSlices(this.#options.cluster.state().blobs, ([sha256, { holders, tree }]) => {
-      if (!tree?.from_outputs && holders.includes(this.#self) && !unnamed.delete(sha256))
+      if (!tree?.from_outputs && holders.includes(this.#self) && !name(sha256))
         needed.checkBlob([sha256, holders])
     })
   }
 
   /**
-   * Removes the blobs that runs and live trees reference from `unnamed`, and brings the files of the archive up to date.
+   * Names the blobs of runs and of live trees, and brings the files of the archive up to date.
    * Throws if a tree that this node stores cannot be read.
    * @returns A function that reads the rows added since. A sweep must call it whenever it has awaited anything.
    */
-  async #readManifests(
-    unnamed: Map<string, HeldBlob>,
-    released: Map<string, number>,
-    needed: NeededFiles,
-  ): Promise<() => Promise<void>> {
-    const { cluster, blobs } = this.#options
+  async #readManifests(name: Name, needed: NeededFiles): Promise<() => Promise<void>> {
+    const { cluster } = this.#options
     const read = new Set<string>()
-    const name = (sha256: string) => {
-      const held = unnamed.get(sha256)
-      if (held) released.set(sha256, held.touched)
-      return unnamed.delete(sha256) || released.has(sha256)
-    }
-    // The spool comes first, so that no file is missed if it is forwarded meanwhile.
-    for (const sha256 of this.#options.tracking?.spool?.blobs() ?? []) name(sha256)
     for await (const { sha256, holders } of this.#options.tracking?.blobs() ?? []) {
       if (needed.isNeeded([sha256, holders]) && !name(sha256)) needed.checkBlob([sha256, holders])
     }
     const next = () =>
-      [
-        ...manifestsOf(liveItems(cluster.state(), 'tree', uploadedOutputs(cluster.state().blobs))),
-        ...blobs.unreported.values().map((sha256) => [sha256, [this.#self]] as const),
-      ].filter((tree) => !read.has(tree[0]) && needed.isNeeded(tree))
+      [...manifestsOf(liveItems(cluster.state(), 'tree', uploadedOutputs(cluster.state().blobs)))].filter(
+        (tree) => !read.has(tree[0]) && needed.isTreeNeeded(tree),
+      )
     // The loop ends at a moment when both are up to date, so no workload is missed as it moves between them.
     const readNew = async () => {
       for (let todo = next(); todo.length > 0 || !this.#archived.isCurrent; todo = next()) {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { liveItems } from '../../state/storage/replicated-content.ts'
 import type { NodeRow, State, TaskRow } from '../../state/state.ts'
 import { emptyState } from '../../state/core/transaction.ts'
-import { grace, isUselessStream, manifestsOf, mayBeSwept } from './repair-plan.ts'
+import { isUselessStream, manifestsOf } from './repair-plan.ts'
 
 const storedOn = (...holders: string[]) => ({ files: 1, bytes: 1, sha256: 'd1', holders })
 
@@ -18,14 +18,14 @@ function stateOf(nodes: string[], task: Partial<TaskRow> = {}): State {
 }
 
 describe('garbage collection of streams', () => {
-  const now = 10 * grace.released
-  const stream = { task: 't', attempt: 2, kind: 'log', touched: now - grace.released } as const
+  const now = 10 * 3600_000
+  const stream = { task: 't', attempt: 2, kind: 'log', touched: now - 3600_000 } as const
   test.each<[string, Partial<TaskRow>, object, boolean]>([
     ['deletes the log of a deleted task', {}, { task: 'deleted' }, true],
     [
       'retains a recently written log of a deleted task',
       {},
-      { task: 'deleted', touched: now - grace.deleted + 1 },
+      { task: 'deleted', touched: now - 30_000 + 1 },
       false,
     ],
     ['retains the log of a running task', { state: 'Running' }, {}, false],
@@ -50,18 +50,6 @@ describe('garbage collection of streams', () => {
     const state = stateOf(['a', 'b', 'c'], task)
     expect(isUselessStream(state, 'a', { ...stream, ...other }, now)).toBe(expected)
   })
-})
-
-test("garbage collection waits an hour after a file's last use, or a day if it was never used", () => {
-  const touched = 1_000
-  const blob = { sha256: 'd', bytes: 1, touched }
-  const released = new Map([['d', touched]])
-  expect(mayBeSwept(blob, released, touched + grace.released - 1)).toBe(false)
-  expect(mayBeSwept(blob, released, touched + grace.released)).toBe(true)
-  expect(mayBeSwept(blob, new Map(), touched + grace.released)).toBe(false)
-  expect(mayBeSwept(blob, new Map(), touched + grace.unknown)).toBe(true)
-  // The blob was stored again, so it may belong to a row that is not committed yet.
-  expect(mayBeSwept({ ...blob, touched: 2_000 }, released, 2_000 + grace.released)).toBe(false)
 })
 
 test('lists which nodes store the file list of each task output', () => {

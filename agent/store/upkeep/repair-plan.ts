@@ -1,23 +1,13 @@
 import { isFinal } from '../../../contract/index.ts'
 import { liveItems, type StoredItem } from '../../state/storage/replicated-content.ts'
 import type { State, StoredOutput, TaskRow } from '../../state/state.ts'
-import type { HeldBlob } from '../blobs/local-blobs.ts'
 import type { StreamKey } from '../store.ts'
 import type { HeldStream } from '../streams/local-streams.ts'
 import { isOnStorage } from '../../state/storage/output-storage.ts'
 import { isSurplusOn, replicaCount } from '../../state/storage/replication.ts'
 
-const hour = 60 * 60_000
-
-/** How long unreferenced data is retained, in ms. */
-export const grace = {
-  /** For the streams of deleted tasks, and for files that have not been used since they were published. */
-  deleted: 30_000,
-  /** For other streams, and for files that were referenced earlier. */
-  released: hour,
-  /** For files that were never seen referenced. Their attempt or upload may still be in progress. */
-  unknown: 24 * hour,
-}
+/** How long a stream stays after its last write, in ms, so that its readers can finish. */
+const streamGrace = { deleted: 30_000, surplus: 3600_000 }
 
 type Ended = Pick<TaskRow, 'attempt'> & Partial<Pick<TaskRow, 'log' | 'metrics'>>
 
@@ -45,22 +35,20 @@ export function* streamsHeldBy(tasks: Iterable<TaskRow>, self: string): Generato
 }
 
 /**
- * Sorts the blobs that rows name directly, not through a manifest. This node must retain those in `kept`, is a recorded
- * replica of those in `held`, and only forwards those in `passing` to its engine. `uploads` limits the uploads to these digests.
+ * Sorts the blobs that rows name directly, not through a manifest. This node must retain those in `kept`, and is a
+ * recorded replica of those in `held`. `uploads` limits the uploads to these digests.
  */
 export function namedBlobs(state: State, self: string, uploads?: Iterable<string>) {
   const kept = new Set<string>()
-  const passing = new Set<string>()
   const held: [sha256: string, holders: readonly string[]][] = []
   for (const item of [...liveItems(state, 'blob', uploads), ...liveItems(state, 'image')])
     for (const sha256 of item.form === 'image' ? item.blobs : [item.sha256]) {
       if (item.holders.includes(self)) held.push([sha256, item.holders])
       // Without a reachable replica, as after a recovery, this node may have the last copy.
-      if (item.form === 'image' && !item.holders.includes(self) && replicaCount(state, item))
-        passing.add(sha256)
-      else if (!isSurplusOn(state, self, item)) kept.add(sha256)
+      const isForwarded = item.form === 'image' && !item.holders.includes(self) && replicaCount(state, item)
+      if (!isForwarded && !isSurplusOn(state, self, item)) kept.add(sha256)
     }
-  return { kept, held, passing }
+  return { kept, held }
 }
 
 /**
@@ -76,8 +64,8 @@ export function isUselessStream(
 ): boolean {
   const row: TaskRow | undefined = state.tasks.get(held.task) ?? archived
   if (row?.expired?.[held.kind === 'log' ? 'logs' : 'metrics']) return true
-  if (!row) return now - held.touched >= grace.deleted
-  if (now - held.touched < grace.released) return false
+  if (!row) return now - held.touched >= streamGrace.deleted
+  if (now - held.touched < streamGrace.surplus) return false
   const stored = endedOf(row).find(({ attempt }) => attempt === held.attempt)?.[held.kind]
   if (!stored) return isForgotten(row, held.attempt)
   return isOnStorage(stored) || isSurplusOn(state, self, stored)
@@ -100,13 +88,4 @@ export function manifestsOf(items: Iterable<StoredItem>): Map<string, readonly s
     if (item.form === 'tree' && !(['task', 'trash'].includes(item.source) && isOnStorage(item)))
       manifests.set(item.sha256, [...new Set([...item.holders, ...(manifests.get(item.sha256) ?? [])])])
   return manifests
-}
-
-/**
- * Whether an unreferenced file's grace period is over. `released` has its touch time when it was last seen referenced.
- * A later touch makes it count as new.
- */
-export function mayBeSwept(blob: HeldBlob, released: ReadonlyMap<string, number>, now: number): boolean {
-  const wait = released.get(blob.sha256) === blob.touched ? grace.released : grace.unknown
-  return now - blob.touched >= wait
 }

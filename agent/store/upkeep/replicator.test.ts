@@ -12,7 +12,7 @@ import type { Command } from '../../state/commands.ts'
 import { replicaCount } from '../../state/storage/replication.ts'
 import { inventory } from './inventory.ts'
 import { RepairAndGc } from './repair-and-gc.ts'
-import { grace } from './repair-plan.ts'
+import { skipTime } from '../testing/monotonic-clock.ts'
 import { ReplicationStatus } from './replication-status.ts'
 import { Replicator } from './replicator.ts'
 import { Scrubber } from './scrubber.ts'
@@ -33,7 +33,13 @@ beforeEach(async () => {
     (cluster) => new Scrubber({ cluster, ...rig.agent(cluster.self.node), log }),
   )[0]!
   status = world.agents.map((cluster) => new ReplicationStatus(cluster, undefined))[0]!
-  replicator = new Replicator({ cluster: world.cluster, tracking: world.deps().tracking, scrubber, log })
+  replicator = new Replicator({
+    cluster: world.cluster,
+    blobs: rig.agent(a).blobs,
+    tracking: world.deps().tracking,
+    scrubber,
+    log,
+  })
 })
 afterEach(async () => {
   vi.useRealTimers()
@@ -169,10 +175,13 @@ test('deletes extra replicas after a lost node returns and its data is verified'
   await replicator.repair()
   expect(await holders()).toEqual(Array(3).fill([a, b]))
   expect(await readFile(fileOf(b, sha256), 'utf8')).toBe('code')
-  const now = () => Date.now() + 2 * grace.unknown
-  for (const cluster of world.agents) {
-    const { node, blobs, streams } = rig.agent(cluster.self.node)
-    await new RepairAndGc({ cluster, blobs, streams, log, now }).collect()
+  const now = () => Date.now() + 2 * 3600_000
+  const collectors = world.agents.map(
+    (cluster) => new RepairAndGc({ cluster, ...rig.agent(cluster.self.node), log, now }),
+  )
+  skipTime(60_000)
+  for (const collector of collectors) await collector.collect()
+  for (const { node, blobs, streams } of rig.agents.values()) {
     const left = [
       ...(await Array.fromAsync(blobs.local.list())),
       ...(await Array.fromAsync(streams.local.list())),

@@ -13,11 +13,13 @@ import { period } from '../../time/time-scale.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { type Condition, type Conditions, type Repair, RepairQueue, repairsPerPass } from './repair-queue.ts'
 import { freeSpaceOf, ranked, type Weights } from '../peer-io.ts'
+import type { Blobs } from '../store.ts'
 import type { Scrubber } from './scrubber.ts'
 import { serversOf } from '../../state/tasks/servers.ts'
 
 export interface ReplicatorOptions {
   readonly cluster: Cluster
+  readonly blobs: Pick<Blobs, 'lease'>
   readonly tracking: Pick<TrackingStore, 'blobs' | 'write'>
   readonly scrubber: Pick<Scrubber, 'ensureOn'>
   readonly log: Logger
@@ -33,7 +35,7 @@ const repairFailed = 'failed to replicate data; retrying'
 export class Replicator {
   readonly #options: ReplicatorOptions
   readonly #stopped = new AbortController()
-  readonly #unrecorded: { item: StoredItem; to: string[] }[] = []
+  readonly #unrecorded: { item: StoredItem; to: string[]; lease: Disposable }[] = []
   readonly #serially = pLimit(1)
   /** The digests whose last repair failed. They must not hold up the others. */
   readonly #failed = new Set<string>()
@@ -135,7 +137,9 @@ export class Replicator {
 
   /** A holder is dropped only after enough others have verified their replicas. A lost one stays: it may return. */
   async #replicate({ item, staying, free }: Repair, weights: Weights): Promise<void> {
-    const { cluster, scrubber } = this.#options
+    const { cluster, blobs, scrubber } = this.#options
+    using leases = new DisposableStack()
+    leases.use(blobs.lease()).retain(item.sha256)
     const state = cluster.state()
     // The parts of an upload stay together, because a model that is made of them needs a node with all of them.
     // A user's kernels stay together, because they share most of their blobs.
@@ -157,7 +161,8 @@ export class Replicator {
     const to = [...new Set([...item.holders, ...verified])].filter(
       (id) => state.nodes.has(id) && !isSurplus(id),
     )
-    if (verified.length && String(to) !== String(item.holders)) this.#unrecorded.push({ item, to })
+    if (verified.length && String(to) !== String(item.holders))
+      this.#unrecorded.push({ item, to, lease: leases.move() })
     if (failure && !isComplete()) throw failure as Error
   }
 
@@ -166,7 +171,9 @@ export class Replicator {
     const writes: Promise<unknown>[] = []
     const changes: HolderChange[] = []
     const archived = new Set<string>()
-    for (const { item, to } of this.#unrecorded.splice(0)) {
+    using leases = new DisposableStack()
+    for (const { item, to, lease } of this.#unrecorded.splice(0)) {
+      leases.use(lease)
       const { source, id, sha256, holders: from, workload } = item
       if (source === 'run') writes.push(tracking.write({ type: 'copied', sha256, holders: to }))
       else changes.push({ source, id, sha256, from, to, ...(item.form === 'stream' && { key: item.key }) })

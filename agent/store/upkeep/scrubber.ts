@@ -15,6 +15,7 @@ import { proven } from '../blobs/local-blobs.ts'
 import { archivedByDigest, blobsOfItem, type InventorySources, unarchivedItems } from './inventory.ts'
 import { discard, pause } from '../peer-io.ts'
 import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
+import { streamName } from '../streams/local-streams.ts'
 import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
 
 export interface ScrubberOptions extends InventorySources {
@@ -28,6 +29,14 @@ export interface ScrubberOptions extends InventorySources {
 type Throttle = (bytes: number) => Promise<void>
 /** Reads a replica, and throws unless it is intact. */
 type Check = (onRead: Throttle) => Promise<unknown>
+
+interface EnsureOptions {
+  readonly throttle?: Throttle
+  /** The blobs that need not be read again. It is extended. */
+  readonly intact?: Set<string>
+  /** The node that is going to record this replica. */
+  readonly leaseFor?: string
+}
 
 /** A step of a verification. `bytes` is the total read so far, and `sha256` is the digest of an item. */
 export type VerifyEvent =
@@ -57,8 +66,8 @@ export class Scrubber {
 
   constructor(options: ScrubberOptions) {
     this.#options = options
-    options.cluster.peers.serve(path, async (_from, request, response) => {
-      await this.#ensure((await json(request)) as StoredItem)
+    options.cluster.peers.serve(path, async (from, request, response) => {
+      await this.#ensure((await json(request)) as StoredItem, { leaseFor: from })
       response.end()
     })
     options.cluster.peers.serve(verifyPath, (_from, _request, response) =>
@@ -78,10 +87,10 @@ export class Scrubber {
     await this.#running
   }
 
-  /** Resolves when a node has a complete and verified replica of the item. */
+  /** Resolves when a node has a complete and verified replica of the item. It stays while the caller leases the item's digest. */
   async ensureOn(node: string, { workload: _, ...item }: StoredItem, stopped: AbortSignal): Promise<void> {
     const { self, peers } = this.#options.cluster
-    if (node === self.node) return void (await this.#ensure(item))
+    if (node === self.node) return void (await this.#ensure(item, { leaseFor: node }))
     const lost = new AbortController()
     const unsubscribe = peers.onLiveness(() => {
       if ((peers.liveness().get(node)?.liveness ?? 'unreachable') === 'unreachable') lost.abort()
@@ -123,7 +132,7 @@ export class Scrubber {
       for (const prefix of '0123456789abcdef')
         for (const item of await this.#held([prefix])) {
           if (lines.destroyed) return
-          await this.#ensure(item, count, intact).then(
+          await this.#ensure(item, { throttle: count, intact }).then(
             (isRepaired) => isRepaired && emit({ type: 'repaired', sha256: item.sha256 }),
             () => emit({ type: 'damaged', sha256: item.sha256 }),
           )
@@ -208,15 +217,15 @@ export class Scrubber {
       await pause(bytes / scrubBytesPerMs, signal)
     }
     for (const item of items)
-      await this.#ensure(item, throttle).catch((err: unknown) => {
+      await this.#ensure(item, { throttle }).catch((err: unknown) => {
         signal.throwIfAborted()
         this.#options.log.error({ err, category: item.category, id: item.id }, 'failed to repair a replica')
       })
     return total
   }
 
-  /** Returns whether a file had to be fetched. `intact` has the blobs that need not be read again, and is extended. */
-  async #ensure(item: StoredItem, throttle?: Throttle, intact?: Set<string>): Promise<boolean> {
+  /** Returns whether a file had to be fetched. */
+  async #ensure(item: StoredItem, { throttle, intact, leaseFor }: EnsureOptions): Promise<boolean> {
     const { cluster, blobs, streams, log } = this.#options
     const isHolder = item.holders.includes(cluster.self.node)
     const failures: unknown[] = []
@@ -229,9 +238,8 @@ export class Scrubber {
       hasFetched = true
       await fetch().catch((error: unknown) => failures.push(error))
     }
-    const repairBlob = (sha256: string) => {
-      // Garbage collection must spare a new replica until it is recorded.
-      if (!isHolder) blobs.local.touch(sha256)
+    const repairBlob = async (sha256: string) => {
+      if (leaseFor) await blobs.local.leaseFor(leaseFor, sha256, item.sha256)
       const check: Check = async (onRead) => {
         if (intact?.has(sha256)) return
         let size = 0
@@ -242,7 +250,8 @@ export class Scrubber {
     }
     try {
       if (item.form === 'stream') {
-        // A copy that is not recorded is fetched again, for the same reason.
+        if (leaseFor) await blobs.local.peerLeases.take(leaseFor, streamName(item.key), item.sha256)
+        // A copy that is not recorded is fetched again, because a collection may be deleting it.
         const file = isHolder ? await streams.local.find(item.key).catch(() => undefined) : undefined
         const check: Check | undefined =
           file?.sealed &&

@@ -11,7 +11,7 @@ import { builtInRuntimes } from '../../../agent/kinds/endpoint/rules/runtime-cat
 import { equip } from '../../../agent/kinds/endpoint/testing/planner.ts'
 import { Simulation } from '../../../agent/kinds/endpoint/testing/simulation.ts'
 import supported from '../../../agent/kinds/model/inspect/supported.json' with { type: 'json' }
-import { addVersion, contentOf } from '../../../agent/kinds/model/register.ts'
+import { addVersion, contentOfUpload } from '../../../agent/kinds/model/register.ts'
 import { presets } from '../../../contract/kernels/presets.ts'
 import { gpuFraction } from '../../../contract/serving/memory.ts'
 import { downloadUv } from '../../../resources/agent-package/uv.ts'
@@ -115,7 +115,7 @@ describe('the official vLLM package', { ...commands('python3'), timeout: 600_000
   ): Promise<string[]> {
     const deps = sim.world.deps()
     const upload = sim.world.uploadTree({ 'model.safetensors': 'weights', ...files })
-    await addVersion(deps, admin, name, await contentOf(deps, admin, { upload }))
+    await addVersion(deps, admin, name, await contentOfUpload(deps, admin, upload))
     await sim.serve(name, {
       command: undefined,
       environment: undefined,

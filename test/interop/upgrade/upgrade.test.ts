@@ -52,6 +52,8 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
   let workspaceBefore: string
   let endStream: ReturnType<typeof streamRequests> | undefined
   let isUpgraded = false
+  /** The digests of the datasets and outputs that were stored during the upgrade, by name. */
+  const storedMeanwhile = new Map<string, string>()
 
   const nodes = () => list<Node>(admin, 'submarine node list')
   const predict = async () =>
@@ -64,6 +66,18 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
   async function stopSession(name: string): Promise<void> {
     await ana(`submarine notebook stop ${name}`)
     await expect.poll(() => ana('submarine notebook sessions'), slow).not.toContain('stopping')
+  }
+
+  /** Stores one file after another until the signal aborts. The script must print its digest. */
+  async function keepStoring(
+    kind: string,
+    script: (name: string) => string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (let count = 1; !signal.aborted; count++) {
+      const name = `${kind}-${count}`
+      storedMeanwhile.set(name, String(digestsIn(await ana(script(name)))))
+    }
   }
 
   async function installCli(shell: Shell): Promise<void> {
@@ -207,7 +221,17 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
   it('answers every request to the endpoint while the previous CLI upgrades the nodes', async () => {
     const urls = site.hosts.map(({ address }) => `https://${address}:7461/endpoints/ana/linear/invocations`)
     endStream = streamRequests(urls, await ana('submarine endpoint api-key create client'), request)
-    await admin(`submarine cluster upgrade start ${nextVersion} --wait`)
+    const done = new AbortController()
+    const write = 'head -c 100M /dev/urandom > new.bin; sha256sum new.bin'
+    const upload = (name: string) =>
+      `cd $(mktemp -dp ~); ${write}; submarine dataset set ${name} --upload .; rm new.bin`
+    const save = (name: string) =>
+      `submarine run --no-upload --name ${name} --cpu 0.1 -- sh -ec 'cd /output; ${write}'`
+    await Promise.all([
+      keepStoring('upload', upload, done.signal),
+      keepStoring('save', save, done.signal),
+      admin(`submarine cluster upgrade start ${nextVersion} --wait`).finally(() => done.abort()),
+    ])
     const ready = { liveness: 'ready', inventory: { agent_version: nextVersion } }
     await expect.poll(nodes, slow).toMatchObject(Array(3).fill(ready))
     const status = () => json<Upgrade>(admin, 'submarine cluster upgrade status')
@@ -301,6 +325,16 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
         const log = await ana(`submarine run ${options} --constraint 'node = ${name}' -- sh -ec '${script}'`)
         expect(digestsIn(log), name).toEqual(largeFiles)
       }
+    })
+
+    it('has two intact copies of what was uploaded and saved during the upgrade', async () => {
+      console.log(`Stored during the upgrade: ${[...storedMeanwhile.keys()].join(', ')}`)
+      for (const [name, digest] of storedMeanwhile) {
+        const get = name.startsWith('save') ? `cp ${name}:new.bin .` : `dataset download ${name} new.bin`
+        expect(await ana(`cd $(mktemp -dp ~); submarine ${get} >&2; sha256sum *; rm *`), name).toBe(digest)
+      }
+      const report = await admin('submarine doctor --data || true')
+      console.log(report)
     })
 
     it('retains the changes in /code, also when the session starts again with and without --code', async () => {

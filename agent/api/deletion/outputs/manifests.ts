@@ -6,6 +6,7 @@ import { intactHolders } from '../../../state/storage/replication.ts'
 import { serversOf } from '../../../state/tasks/servers.ts'
 import type { StoredOutput } from '../../../state/state.ts'
 import type { TreeTotals } from '../../../store/trees/split.ts'
+import type { Writer } from '../../blobs.ts'
 import type { ServiceDeps } from '../../context.ts'
 
 /** Returns the holders that a tree passes on. A node's mark of damage would not apply to the new digest. */
@@ -19,15 +20,15 @@ export function holdersOf({ cluster }: ServiceDeps, tree: StoredOutput): readonl
  * `totals` is read after the manifest. Throws ProblemError `node_unreachable` or `disk_low`.
  */
 export async function storeManifest(
-  deps: ServiceDeps,
+  deps: ServiceDeps & Writer,
   source: StoredOutput,
   manifest: AsyncIterable<Buffer>,
   totals: TreeTotals,
 ): Promise<StoredOutput> {
-  const { blobs, outputStorage } = deps
+  const { blobs, lease, outputStorage } = deps
   const { holders, as_of, original = source.sha256 } = source
   const body = Readable.from(manifest)
-  const { sha256, bytes } = await blobs.put(body, { belowFloor: true }).finally(() => body.destroy())
+  const { sha256, bytes } = await lease.put(body, { belowFloor: true }).finally(() => body.destroy())
   const storage = holders.find(isStorageHolder)
   await (storage ? outputStorage.put(storage, sha256, blobs.read(sha256)) : replicate(deps, sha256, holders))
   const sizes = await pMap(totals.blobs, ([blob, size]) => size ?? packSize(deps, blob, holders), {
@@ -47,12 +48,11 @@ export async function storeManifest(
 
 /** Another node stands in for a holder that is down, which fetches the manifest when it is back. */
 async function replicate(
-  { blobs, cluster }: ServiceDeps,
+  { lease, cluster }: Writer,
   sha256: string,
   holders: readonly string[],
 ): Promise<void> {
-  const copyTo = async (nodes: readonly string[]) =>
-    (await blobs.copyTo?.(sha256, nodes, { belowFloor: true })) ?? nodes
+  const copyTo = (nodes: readonly string[]) => lease.copyTo(sha256, nodes, { belowFloor: true })
   const copies = new Set([cluster.self.node, ...(await copyTo(holders))])
   const servers = serversOf(cluster.state())
   for (const node of servers.keys())

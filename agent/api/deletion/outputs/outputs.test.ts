@@ -18,7 +18,7 @@ import { blobsOfTree, readManifest } from '../../../store/trees/manifest.ts'
 import { finishTree } from '../../../store/trees/stored-tree.ts'
 import { DeletedOutputs } from '../../../store/upkeep/deleted-outputs.ts'
 import { RepairAndGc } from '../../../store/upkeep/repair-and-gc.ts'
-import { grace } from '../../../store/upkeep/repair-plan.ts'
+import { skipTime } from '../../../store/testing/monotonic-clock.ts'
 import type { ServiceDeps } from '../../context.ts'
 import { admin, World } from '../../testing/world.ts'
 
@@ -304,19 +304,14 @@ describe('on the disks of three nodes', () => {
     return () => rig.stop()
   })
 
-  const nodesWith = (sha256: string) => [a, b, c].filter((node) => rig.agent(node).blobs.touchedAt(sha256))
+  const nodesWith = (sha256: string) => [a, b, c].filter((node) => rig.agent(node).blobs.local.has(sha256))
   async function collect() {
-    for (const cluster of world.agents) {
-      const now = () => Date.now() + 2 * grace.unknown
-      const collector = new RepairAndGc({
-        ...rig.agent(cluster.self.node),
-        cluster,
-        tracking: deps.tracking,
-        log,
-        now,
-      })
-      await collector.collect().finally(() => collector.stop())
-    }
+    const collectors = world.agents.map(
+      (cluster) =>
+        new RepairAndGc({ ...rig.agent(cluster.self.node), cluster, tracking: deps.tracking, log }),
+    )
+    skipTime(60_000)
+    for (const collector of collectors) await collector.collect().finally(() => collector.stop())
   }
 
   it('frees purged files, except those of models, datasets and runs', async () => {
@@ -357,8 +352,9 @@ describe('on the disks of three nodes', () => {
     await remove('checkpoint-1', { permanent: true })
     expect(nodesWith(treeNow().sha256)).toEqual([a, b, c])
     await collect()
-    const onDisk = await Array.fromAsync(rig.agent(c).blobs.local.list())
-    expect(onDisk.reduce((sum, { bytes }) => sum + bytes, 0)).toBe(treeNow().stored)
+    const { local } = rig.agent(c).blobs
+    const sizes = await Array.fromAsync(local.list(), async (blob) => (await local.size(blob)) ?? 0)
+    expect(sizes.reduce((sum, bytes) => sum + bytes)).toBe(treeNow().stored)
     expect(await read('checkpoint-2/config.json')).toBe('config 2')
   })
 

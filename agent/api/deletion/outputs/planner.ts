@@ -19,6 +19,7 @@ import {
 } from '../../../store/trees/split.ts'
 import { workloadTarget } from '../../access/authorize.ts'
 import { UserSlots } from '../../access/user-slots.ts'
+import type { Writer } from '../../blobs.ts'
 import type { ServiceDeps } from '../../context.ts'
 import { proposeLive } from '../../workloads/deletion.ts'
 import { experimentDependants, flowsReading } from '../../workloads/dependants.ts'
@@ -224,7 +225,8 @@ async function apply(
 ): Promise<string[]> {
   const { cluster } = deps
   const { root, state, trees, patterns, unaffected } = selection
-  const all = await pMap(trees, (one) => changeOf(deps, one, options), { concurrency: 4 })
+  using lease = deps.blobs.lease()
+  const all = await pMap(trees, (one) => changeOf({ ...deps, lease }, one, options), { concurrency: 4 })
   const force = !!options.force && affectedBy(selection).every((row) => mayForce(actor, workloadTarget(row)))
   const paths = patterns.join(', ').replace(/(?<=^.{200}).+/su, '…')
   const entries: string[] = []
@@ -256,7 +258,7 @@ async function apply(
 }
 
 async function changeOf(
-  deps: ServiceDeps,
+  deps: ServiceDeps & Writer,
   { slot, tree, split }: MatchedTree,
   { permanent }: DeletionOptions,
 ) {

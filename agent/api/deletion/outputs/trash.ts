@@ -14,6 +14,7 @@ import { blobsOfTree } from '../../../store/trees/manifest.ts'
 import { mergedManifest, TreeTotals } from '../../../store/trees/split.ts'
 import { findExperiment } from '../../access/authorize.ts'
 import { UserSlots } from '../../access/user-slots.ts'
+import type { Writer } from '../../blobs.ts'
 import type { ServiceDeps } from '../../context.ts'
 import { stateWith } from '../../workloads/archive.ts'
 import { proposeLive } from '../../workloads/deletion.ts'
@@ -44,9 +45,15 @@ async function restore(deps: ServiceDeps, actor: Actor, entry: TrashRow<TrashedO
   )
   const workloads = new Set([...slots.map(({ workload }) => workload), id])
   const state = await stateWith(cluster, workloads)
-  const merged = await pMap(slots, (slot, at) => merge(deps, state, slot, entry.trees[at] as StoredOutput), {
-    concurrency: 4,
-  })
+  using lease = deps.blobs.lease()
+  const writer = { ...deps, lease }
+  const merged = await pMap(
+    slots,
+    (slot, at) => merge(writer, state, slot, entry.trees[at] as StoredOutput),
+    {
+      concurrency: 4,
+    },
+  )
   const rows = [...workloads].flatMap((one) => state.workloads.get(one) ?? [])
   await proposeLive(cluster, actor, rows, {
     type: 'workload.restore_outputs',
@@ -68,7 +75,7 @@ const deleted = (id: string) =>
   )
 
 async function merge(
-  deps: ServiceDeps,
+  deps: ServiceDeps & Writer,
   state: State,
   slot: OutputSlot,
   removed: StoredOutput,
@@ -96,14 +103,14 @@ async function merge(
 
 /** Repairs can move the trees apart. The other nodes retain their files until the merged tree has two replicas. */
 async function commonHolders(
-  deps: ServiceDeps,
+  deps: ServiceDeps & Writer,
   tree: StoredOutput,
   removed: StoredOutput,
 ): Promise<string[]> {
-  const { blobs, cluster } = deps
+  const { blobs, lease, cluster } = deps
   const holders = holdersOf(deps, tree).filter((node) => holdersOf(deps, removed).includes(node))
   if (replicaCount(cluster.state(), { sha256: '', holders })) return holders
   for (const one of [tree, removed])
-    await pMap(blobsOfTree(blobs, one), ([blob]) => blobs.fetch(blob, one.holders), { concurrency: 2 })
+    await pMap(blobsOfTree(blobs, one), ([blob]) => lease.fetch(blob, one.holders), { concurrency: 2 })
   return [cluster.self.node]
 }

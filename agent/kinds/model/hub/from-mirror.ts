@@ -5,7 +5,7 @@ import { type Actor, ProblemError, type TreeEntry } from '../../../../contract/i
 import { type HubImport, parseHubSource } from '../../../../contract/serving/hub.ts'
 import { partsOf } from '../../../../contract/trees/entry.ts'
 import { encodeName } from '../../../../contract/trees/path.ts'
-import { copied } from '../../../api/blobs.ts'
+import { placeManifest, type Writer } from '../../../api/blobs.ts'
 import type { ServiceDeps } from '../../../api/context.ts'
 import type { VersionContent } from '../../../state/resources/models.ts'
 import type { MirrorService } from '../../mirror/service.ts'
@@ -20,7 +20,7 @@ const presetHint =
  * records the miss and throws ProblemError `not_found`.
  */
 export async function contentFromMirror(
-  deps: ServiceDeps,
+  deps: ServiceDeps & Writer,
   mirror: MirrorService,
   actor: Actor,
   { source: text, endpoint }: HubImport,
@@ -47,10 +47,12 @@ export async function contentFromMirror(
     if (!entry) throw await missing()
     entries.push({ ...entry, path: encodeName(path.slice(prefix.length)), mode: 0o644 })
   }
-  const { sha256, bytes } = await deps.blobs.put(Readable.from([manifestWithDirectories(entries)]))
-  const { holders, stored } = storageOf(deps.cluster, new Set(entries.flatMap(partsOf).map(([blob]) => blob)))
-  await copied(deps, sha256, bytes)
-  await deps.blobs.copyTo?.(sha256, holders)
+  const { sha256, bytes } = await deps.lease.put(Readable.from([manifestWithDirectories(entries)]))
+  const { holders: nodes, stored } = storageOf(
+    deps.cluster,
+    new Set(entries.flatMap(partsOf).map(([blob]) => blob)),
+  )
+  const holders = await placeManifest(deps, { sha256, bytes }, nodes)
   // The uploads of a registered model expire, while its tree retains their blobs.
   const size = entries.reduce((sum, entry) => sum + entry.bytes, 0)
   const { name, commit } = snapshot

@@ -17,7 +17,7 @@ import { environmentSettingsOf } from '../../../state/images/kernels.ts'
 import { checkBeforeDownload } from '../../endpoint/hub-check.ts'
 import { hubFiles } from '../inspect/files.ts'
 import type { MirrorService } from '../../mirror/service.ts'
-import { addVersion, contentOf } from '../register.ts'
+import { addVersion, contentOfUpload } from '../register.ts'
 import { sizeOf, storeFiles, type UploadServices } from './download.ts'
 import { contentFromMirror } from './from-mirror.ts'
 import { type HubFile, HubRepository, offlineHint } from '../../../../contract/hub/repository.ts'
@@ -136,14 +136,11 @@ export class HubImports {
 
   async #run(actor: Actor, model: string, request: HubImport, progress: ImportProgress, signal: AbortSignal) {
     const fields = ModelVersionFields.strip().parse(request)
-    if (this.#usesMirror)
-      return addVersion(
-        this.#deps,
-        actor,
-        model,
-        await contentFromMirror(this.#deps, this.#mirror, actor, request),
-        fields,
-      )
+    if (this.#usesMirror) {
+      using lease = this.#deps.blobs.lease()
+      const content = await contentFromMirror({ ...this.#deps, lease }, this.#mirror, actor, request)
+      return await addVersion(this.#deps, actor, model, content, fields)
+    }
     const { repository, revision, pattern } = parseHubSource(request.source)
     const hub = this.#open(request, signal, progress.onRateLimit)
     const { commit, files: all, private: isGated } = await hub.list(revision)
@@ -161,7 +158,7 @@ export class HubImports {
       )
       const content = { files, prefix, read, readFrom, onProgress: progress.onProgress }
       const upload = await storeFiles(this.#deps, this.#uploads, actor, content)
-      return (await contentOf(this.#deps, actor, { upload })).tree
+      return (await contentOfUpload(this.#deps, actor, upload)).tree
     }
     return this.#inTurn(JSON.stringify([names[0], commit, pattern]), progress, async () => {
       signal.throwIfAborted()

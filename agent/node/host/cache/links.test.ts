@@ -39,7 +39,7 @@ async function output(script = '') {
   execFileSync('sh', ['-ec', `touch -d @1000 model; ${script}`], { cwd })
   await resetStaging(linkInto)
   const { tree } = await saveTree(cwd, {
-    blobs,
+    blobs: blobs.lease(),
     space,
     linkInto,
     scratch: data,
@@ -47,7 +47,7 @@ async function output(script = '') {
     stableMs: 0,
     signal,
   })
-  await adoptStaged(linkInto, blobs, signal)
+  await adoptStaged(linkInto, blobs.lease(), signal)
   fs.rmSync(cwd, { recursive: true })
   return { ...tree, holders: ['a'] }
 }
@@ -68,10 +68,9 @@ test.for(['a', 'b'])(
   async (node) => {
     const { model, verify } = await input(node, await output('chmod 700 model'))
     const { blobs } = rig.agent(node)
-    blobs.local.touch(sha256)
     await blobs.put(Readable.from([weights]))
     expect(fs.statSync(model)).toMatchObject({ ino: inodeOf(blobOn(node)), mode: 0o100755, mtimeMs: 1e6 })
-    expect(blobs.sweep(sha256, 2e6)).toBe(false)
+    expect(blobs.local.remove(sha256)).toBe(false)
     expect(await verify()).toBe('intact')
   },
 )
@@ -107,20 +106,9 @@ test('evicts cached inputs for a file that would not fit beside them', async () 
   expect(digestOf((await input('b', await output())).model)).toBe(sha256)
 })
 
-test('retains the age of an old blob when it is linked', async () => {
-  const { blobs } = rig.agent('b')
-  await blobs.put(Readable.from([weights]))
-  fs.utimesSync(blobOn('b'), 5000, 5000)
-  await input('b', await output())
-  expect(blobs.local.touchedAt(sha256)).toBe(5e6)
-})
-
 test('does not delay the collection of a blob that another node has fetched', async () => {
-  const tree = await output()
-  const { local } = rig.agent('a').blobs
-  const touched = local.touchedAt(sha256)
-  await input('b', tree)
-  expect(local.touchedAt(sha256)).toBe(touched)
+  await input('b', await output())
+  expect(rig.agent('a').blobs.local.peerLeases.has(sha256)).toBe(false)
 })
 
 test.for([
@@ -193,7 +181,15 @@ test('retains a restored file that a retry has saved again without a second node
   const cwd = fs.mkdtempSync(`${data}/retry`)
   await restoreTree(readManifest(blobs, tree), cwd, { blobs, space, holders: ['a'], signal })
   const previous = { ...tree, as_of: new Date(Date.now() + 1000).toISOString() }
-  await saveTree(cwd, { blobs, space, previous, scratch: data, budget: Infinity, stableMs: 0, signal })
+  await saveTree(cwd, {
+    blobs: blobs.lease(),
+    space,
+    previous,
+    scratch: data,
+    budget: Infinity,
+    stableMs: 0,
+    signal,
+  })
   await blobs.files.release()
   expect(fs.existsSync(blobOn('b'))).toBe(true)
 })
@@ -204,6 +200,7 @@ test('removes the outputs of a deleted task from the cache, with their fetched f
   let tasks = emptyState.tasks.set('t', taskRow({ id: 't', state: 'Succeeded', artifacts }))
   const cluster = {
     self: { node: 'b' },
+    peers: rig.agent('b').peers,
     state: () => ({ ...emptyState, tasks }),
     archive: () => archiveDouble([]),
     barrier: async () => undefined,

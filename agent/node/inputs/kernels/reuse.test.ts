@@ -23,6 +23,7 @@ import { DoubleSpace } from '../../testing/store.ts'
 import { cacheKernel, linkBase } from './cache.ts'
 import { breaksKernel } from '../../outputs/kernel.ts'
 import { TransferMeter } from '../../host/transfer-meter.ts'
+import { rmSync } from 'node:fs'
 
 const signal = new AbortController().signal
 const warn = vi.fn()
@@ -75,7 +76,11 @@ async function run(id: string, script: string, base?: string) {
   sh(directory.output, script, uid)
   const expected = listing(directory.output)
   return async () => {
-    const { tree, notes } = await collectOutputs(attempt, context, signal)
+    const { tree, notes } = await collectOutputs(
+      attempt,
+      { ...context, lease: context.blobs.lease() },
+      signal,
+    )
     const tasks = state.tasks.set(id, { ...task, state: 'Succeeded', artifacts: tree })
     state = { ...state, tasks, workloads: state.workloads.set(id, workload) }
     return { build: id, tree, notes, expected }
@@ -96,7 +101,7 @@ function forget(id: string): void {
 
 async function loseBlobs(): Promise<void> {
   for (const { blobs } of rig.agents.values())
-    for await (const { sha256 } of blobs.local.list()) blobs.sweep(sha256, Infinity)
+    for await (const sha256 of blobs.local.list()) rmSync(blobs.local.pathOf(sha256))
 }
 
 const packages = String.raw`

@@ -2,7 +2,6 @@ import path from 'node:path'
 import { withFiles } from '../../../state/tasks/attempts.ts'
 import { storageOf } from '../../../state/storage/storage.ts'
 import type { TaskRow, UnsavedFiles, WorkloadRow } from '../../../state/state.ts'
-import { Provisional } from '../../../store/blobs/provisional.ts'
 import { replicateTree } from '../../../store/trees/replicate.ts'
 import { saveTree } from '../../../store/trees/save.ts'
 import { removeTree } from '../../host/files.ts'
@@ -36,9 +35,9 @@ export async function saveAgain(
   await resetStaging(staging)
   const stored = withFiles(task).artifacts
   const { used, limit, trash } = storageOf(cluster.state(), workload.owner)
-  const added = new Provisional(blobs)
+  using lease = blobs.lease()
   const { tree, firstMissing } = await saveTree(source.roots, {
-    blobs: added,
+    blobs: lease,
     space,
     scratch,
     signal,
@@ -53,16 +52,14 @@ export async function saveAgain(
     linkInto: staging,
     mayLink: await linkablePaths(workload, { task: task.id, attempt }, { cluster, records }),
   }).catch((error: unknown) => {
-    added.undo()
+    lease.discard()
     throw error
   })
   // The disk guard or an admin may have deleted files, and the job must not succeed without them.
   const isIntact = (await unsaved.measure(key, signal)).files >= files
-  await adoptStaged(staging, blobs, signal)
-  blobs.unreported?.set(key, tree.sha256)
-  using _ = { [Symbol.dispose]: () => blobs.unreported?.delete(key) }
+  await adoptStaged(staging, lease, signal)
   const holders = await replicateTree(tree, {
-    blobs,
+    blobs: lease,
     key: workload.id,
     patienceMs: timing.copyPatience,
     signal,

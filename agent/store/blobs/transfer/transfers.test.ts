@@ -9,7 +9,6 @@ import { Readable } from 'node:stream'
 import { connect, type ConnectionOptions } from 'node:tls'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ProblemError } from '../../../../contract/index.ts'
-import { Provisional } from '../provisional.ts'
 import { socketsOfNewChild } from '../../testing/inherited-sockets.ts'
 import { Rig, until } from '../../testing/rig.ts'
 import { replicateTree } from '../../trees/replicate.ts'
@@ -220,12 +219,17 @@ test('deletes an idle partial file when a download needs its space', async () =>
   expect(await isIntactOn('b')).toBe(true)
 })
 
-test.each([false, true])('a cancelled sync deletes its copy unless that is shared (%s)', async (isShared) => {
-  const added = new Provisional(blobsOf('b'))
-  const { touched } = await added.put(Readable.from([content]))
-  await until(() => Date.now() > touched)
-  if (isShared) blobsOf('b').local.touch(sha256)
-  await added.replicate(sha256, AbortSignal.abort())
-  added.undo()
-  expect(existsSync(fileOn('b'))).toBe(isShared)
-})
+test.each(['nothing', 'a lease before', 'a lease after', 'another node'])(
+  'a cancelled sync deletes its copy at once, unless something else uses it: %s',
+  async (user) => {
+    using lease = blobsOf('b').lease()
+    using other = blobsOf('b').lease()
+    if (user === 'a lease before') other.retain(sha256)
+    await lease.put(Readable.from([content]))
+    if (user === 'a lease after') other.retain(sha256)
+    if (user === 'another node') await blobsOf('a').copyTo(sha256, ['b'])
+    await lease.replicate(sha256, AbortSignal.abort())
+    lease.discard()
+    expect(existsSync(fileOn('b'))).toBe(user !== 'nothing')
+  },
+)

@@ -62,7 +62,14 @@ class Job {
   async sync(more: Partial<SaveOptions> = {}): Promise<Record<string, string>> {
     const { blobs, space } = rig.agent('a')
     const { signal } = new AbortController()
-    const options = { blobs, space, signal, scratch: root, budget: Infinity, history: this.history }
+    const options = {
+      blobs: blobs.lease(),
+      space,
+      signal,
+      scratch: root,
+      budget: Infinity,
+      history: this.history,
+    }
     const saved = await saveTree(this.cwd, {
       ...options,
       previous: this.#previous,
@@ -208,7 +215,7 @@ describe('checkpoints that are replaced quickly', slow, () => {
   test('syncs a complete checkpoint that is overwritten in place faster than it can be copied', async () => {
     const half = fill('$((n % 10))', 1)
     const job = new Job().loop(`{ ${half}; sleep 0.05; ${half}; } > last.pt; sleep 0.1`)
-    const { blobs } = rig.agent('a')
+    const { local: blobs } = rig.agent('a').blobs
     const putFile = blobs.putFile.bind(blobs)
     using _ = vi
       .spyOn(blobs, 'putFile')
