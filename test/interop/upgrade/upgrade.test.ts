@@ -333,8 +333,9 @@ describe(`an upgrade from release ${previous.version}`, { ...requirements, timeo
         const get = name.startsWith('save') ? `cp ${name}:new.bin .` : `dataset download ${name} new.bin`
         expect(await ana(`cd $(mktemp -dp ~); submarine ${get} >&2; sha256sum *; rm *`), name).toBe(digest)
       }
-      const report = await admin('submarine doctor --data || true')
-      console.log(report)
+      // Other checks fail on these hosts. Data that was stored while a node restarted may still wait for its repair.
+      const verify = () => admin('submarine doctor --data || true')
+      await expect.poll(verify, slow).toContain('Each has 2 intact copies')
     })
 
     it('retains the changes in /code, also when the session starts again with and without --code', async () => {
