@@ -63,8 +63,8 @@ export const doctor = templates({
     (items) => `已修复丢失或损坏的副本。${itemsZh(items)}`,
   ],
   'doctor.fix.data_lost': [
-    'Start the nodes that are off. If the data is still missing, tell its owner, and restore it from a backup.',
-    '请启动已关闭的节点。如果数据仍然缺失，请通知其所有者，并从备份恢复。',
+    'If a node is off, start it. Otherwise tell the owner, and upload the data again or restore it from a backup.',
+    '如有节点已关闭，请将其启动。否则请通知所有者，并重新上传数据或从备份恢复。',
   ],
   'doctor.fix.data_under_replicated': [
     'The cluster makes a second copy as soon as another node is up and has space. Check again later.',

@@ -44,6 +44,8 @@ export type StoredItem = {
   readonly workload?: WorkloadRow
   /** An earlier sync of outputs or of a volume, which a newer tree replaces. */
   readonly isFallback?: boolean
+  /** For an upload of a dataset, a notebook or the trash: that object, and the upload that it refers to. */
+  readonly partOf?: { readonly name: string; readonly upload: string }
 } & (
   | { readonly form: 'blob' | 'tree' }
   | { readonly form: 'image'; readonly blobs: readonly string[] }
@@ -284,10 +286,19 @@ export function* itemsOfTask(task: TaskRow, workload?: WorkloadRow): Generator<S
 
 /** Each part of an uploaded tree is an upload of its own. An upload that no other category claims counts as code. */
 function* uploadItems(state: State, digests?: Iterable<string>): Generator<StoredItem> {
-  const claims = new Map<string, Pick<StoredItem, 'category' | 'owner' | 'team'>>()
-  const claim = (sha256: string, category: DataCategory, row?: Pick<ResourceRow, 'owner' | 'team'>) => {
-    for (const part of [sha256, ...(state.blobs.get(sha256)?.tree?.blobs ?? [])])
-      claims.set(part, { category, owner: row?.owner ?? null, team: row?.team ?? null })
+  const claims = new Map<string, Pick<StoredItem, 'category' | 'owner' | 'team' | 'partOf'>>()
+  const claim = (
+    sha256: string,
+    category: DataCategory,
+    row?: Pick<ResourceRow, 'owner' | 'team'> & { id?: string },
+  ) => {
+    const use = {
+      category,
+      owner: row?.owner ?? null,
+      team: row?.team ?? null,
+      ...(row?.id && { partOf: { name: row.id, upload: sha256 } }),
+    }
+    for (const part of [sha256, ...(state.blobs.get(sha256)?.tree?.blobs ?? [])]) claims.set(part, use)
   }
   for (const row of state.trash.values())
     for (const ref of row.refs) if (ref.startsWith('blob:')) claim(ref.slice('blob:'.length), 'trash', row)

@@ -17,6 +17,7 @@ import { ReplicationStatus } from './replication-status.ts'
 import { Replicator } from './replicator.ts'
 import { Scrubber } from './scrubber.ts'
 import { Rig } from '../testing/rig.ts'
+import { createServices } from '../../compose/services.ts'
 
 const a = 'node-1'
 const b = 'node-2'
@@ -276,7 +277,7 @@ test('keeps a corrupt replica marked as damaged when an attempt to replace it fa
 async function doctorLines(): Promise<string[]> {
   const lines: string[] = []
   await checkData(
-    { ...world.deps(), scrubber },
+    { ...world.deps(), blobs: rig.agent(a).blobs, scrubber },
     (node, _, ...findings) =>
       lines.push(
         ...findings.map((one) => `${node?.id ?? '-'} ${one.status} ${one.message} ${one.fix ?? ''}`),
@@ -294,11 +295,26 @@ test('the doctor repairs a corrupt copy on another node, and names its owner', a
   await writeFile(fileOf(b, sha256), 'WEIGHTS')
   expect(await doctorLines()).toEqual([
     expect.stringMatching(
-      /^- warning Repaired .* 1 item of admin: outputs \(exp, exp\)\. Check the disk of \S+2,/,
+      /^- warning Repaired .* 1 item of admin: outputs \(exp, exp: \S+\)\. Check the disk of \S+2,/,
     ),
   ])
   expect(await readFile(fileOf(b, sha256), 'utf8')).toBe('weights')
   expect(await doctorLines()).toEqual(['- passed Verified 2 items. Each has 2 intact copies. '])
+})
+
+test('the doctor names the dataset and the file that a lost upload belongs to', async () => {
+  const part = await upload('samples', a, b)
+  const line = JSON.stringify({ path: 'train/a.bin', type: 'file', bytes: 7, sha256: part })
+  const { sha256, bytes } = await put(`${line}\n`, [a, b])
+  const tree = { bytes: 7, blobs: [part] }
+  propose({ type: 'blob.create', sha256, bytes, holders: [a, b], by: 'user:admin', tree })
+  await createServices(world.deps(world.cluster, { blobs: rig.agent(a).blobs })).datasets.put(
+    admin,
+    'corpus',
+    { upload: sha256 },
+  )
+  for (const node of [a, b]) await rm(fileOf(node, part))
+  expect(await doctorLines()).toEqual([expect.stringContaining('datasets (admin/corpus: train/a.bin)')])
 })
 
 test('the doctor fails if every node has lost a file that a row names', async () => {
@@ -306,7 +322,7 @@ test('the doctor fails if every node has lost a file that a row names', async ()
   const { sha256 } = await put('weights', [a, b])
   for (const node of [a, b]) await rm(fileOf(node, sha256))
   expect(await doctorLines()).toEqual([
-    expect.stringMatching(/^- failed No complete copy .* outputs \(exp, exp\)/),
+    expect.stringMatching(/^- failed No complete copy .* outputs \(exp, exp: \S+\)/),
   ])
 })
 

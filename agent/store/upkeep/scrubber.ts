@@ -34,14 +34,16 @@ interface EnsureOptions {
   readonly throttle?: Throttle
   /** The blobs that need not be read again. It is extended. */
   readonly intact?: Set<string>
+  /** Collects the digests of the first files that were missing or corrupt. */
+  readonly bad?: string[]
   /** The node that is going to record this replica. */
   readonly leaseFor?: string
 }
 
-/** A step of a verification. `bytes` is the total read so far, and `sha256` is the digest of an item. */
+/** A step of a verification. `bytes` is the total read so far, `sha256` is the digest of an item, and `blobs` are those of its first bad blobs. */
 export type VerifyEvent =
   | { readonly type: 'progress'; readonly bytes: number }
-  | { readonly type: 'repaired' | 'damaged'; readonly sha256: string }
+  | { readonly type: 'repaired' | 'damaged'; readonly sha256: string; readonly blobs?: readonly string[] }
 
 const path = '/ensure-replica'
 const verifyPath = '/verify-replicas'
@@ -90,7 +92,7 @@ export class Scrubber {
   /** Resolves when a node has a complete and verified replica of the item. It stays while the caller leases the item's digest. */
   async ensureOn(node: string, { workload: _, ...item }: StoredItem, stopped: AbortSignal): Promise<void> {
     const { self, peers } = this.#options.cluster
-    if (node === self.node) return void (await this.#ensure(item, { leaseFor: node }))
+    if (node === self.node) return this.#ensure(item, { leaseFor: node })
     const lost = new AbortController()
     const unsubscribe = peers.onLiveness(() => {
       if ((peers.liveness().get(node)?.liveness ?? 'unreachable') === 'unreachable') lost.abort()
@@ -132,9 +134,10 @@ export class Scrubber {
       for (const prefix of '0123456789abcdef')
         for (const item of await this.#held([prefix])) {
           if (lines.destroyed) return
-          await this.#ensure(item, { throttle: count, intact }).then(
-            (isRepaired) => isRepaired && emit({ type: 'repaired', sha256: item.sha256 }),
-            () => emit({ type: 'damaged', sha256: item.sha256 }),
+          const blobs: string[] = []
+          await this.#ensure(item, { throttle: count, intact, bad: blobs }).then(
+            () => blobs.length && emit({ type: 'repaired', sha256: item.sha256, blobs }),
+            () => emit({ type: 'damaged', sha256: item.sha256, blobs }),
           )
           this.#stopped.signal.throwIfAborted()
         }
@@ -224,18 +227,16 @@ export class Scrubber {
     return total
   }
 
-  /** Returns whether a file had to be fetched. */
-  async #ensure(item: StoredItem, { throttle, intact, leaseFor }: EnsureOptions): Promise<boolean> {
+  async #ensure(item: StoredItem, { throttle, intact, leaseFor, bad }: EnsureOptions): Promise<void> {
     const { cluster, blobs, streams, log } = this.#options
     const isHolder = item.holders.includes(cluster.self.node)
     const failures: unknown[] = []
-    let hasFetched = false
     const repair = async (sha256: string, check: Check | undefined, fetch: () => Promise<void>) => {
       if (check && (await this.#isIntact(check, throttle))) return
       this.#stopped.signal.throwIfAborted()
       if (isHolder)
         log.warn({ sha256, id: item.id }, 'a stored file is missing or corrupt; fetching it again')
-      hasFetched = true
+      if (bad && bad.length < mostDamaged) bad.push(sha256)
       await fetch().catch((error: unknown) => failures.push(error))
     }
     const repairBlob = async (sha256: string) => {
@@ -269,7 +270,6 @@ export class Scrubber {
     this.#stopped.signal.throwIfAborted()
     if (isHolder || !failures.length) await this.#mark(item.sha256, failures.length > 0)
     if (failures.length) throw failures[0]
-    return hasFetched
   }
 
   async #isIntact(check: Check, throttle?: Throttle): Promise<boolean> {
