@@ -24,7 +24,11 @@ export async function unreportedBlobs(context: Context): Promise<string[]> {
     try {
       for await (const [blob] of blobsOfTree(context.blobs, tree)) leased.push(blob)
     } catch (error) {
-      if (!failedWith(error, 'not_found', 'data_damaged')) throw error
+      // A manifest that this node has lost must not stop all collections.
+      const isLost =
+        failedWith(error, 'not_found', 'data_damaged') ||
+        (await context.blobs.size(tree.sha256)) === undefined
+      if (!isLost) throw error
     }
   }
   return leased

@@ -97,8 +97,10 @@ export class LocalBlobs {
     const isNew = !existsSync(path.join(directory, 'sums'))
     const blobs = new LocalBlobs(data, space, await PeerLeases.open(path.join(directory, 'leases')))
     if (isNew) await writeFile(blobs.upgradeLeaseFile, '', { mode: 0o600 })
-    // Version 0.4 kept the times of files in this list.
-    await rm(path.join(directory, 'published'), { force: true })
+    // Only version 0.4 writes this list. After a rollback to it, the next upgrade needs a new lease.
+    const published = path.join(directory, 'published')
+    if (existsSync(published))
+      for (const file of [blobs.upgradeLeaseFile, published]) await rm(file, { force: true })
     await rm(blobs.#tmp, { recursive: true, force: true })
     await mkdir(blobs.incoming, { recursive: true, mode: 0o700 })
     await mkdir(blobs.#tmp, { recursive: true, mode: 0o700 })

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFile, rename, writeFile } from 'node:fs/promises'
 import { whenAbsent } from '../disk.ts'
 
 const dayMs = 24 * 3600_000
@@ -28,7 +28,10 @@ export class UpgradeLease {
 
   async #set(blobs: readonly string[]): Promise<void> {
     this.#blobs = blobs
+    const draft = `${this.#file}.new`
     // A full disk must not stop the collection that frees it.
-    await writeFile(this.#file, blobs.join('\n'), { mode: 0o600 }).catch(() => undefined)
+    await writeFile(draft, blobs.join('\n'), { mode: 0o600, flush: true })
+      .then(() => rename(draft, this.#file))
+      .catch(() => undefined)
   }
 }
