@@ -58,6 +58,8 @@ export class Scheduler {
   readonly running = new Set<Operation>()
   readonly steps: string[] = []
   isNoting = true
+  /** Once it is false, no operation stalls, not even a request that has outlived its operation. */
+  mayStall = true
   readonly rng: Rng
   readonly #killed = new Set<AgentProcess>()
   #count = 0
@@ -114,13 +116,13 @@ export class Scheduler {
       await new Promise((resolve) => realImmediate(resolve))
       this.onRest()
       const ready = this.pauses.filter(
-        ({ context }) => !context.operation.isStalled && !this.#killed.has(context.agent),
+        ({ context }) => !(this.mayStall && context.operation.isStalled) && !this.#killed.has(context.agent),
       )
       if (!ready.length) return
       const pause = this.rng.pick(ready)
       const { operation, agent } = pause.context
       if (turns > maxTurns) throw new Error(`${operation.name} is in a busy loop, at: ${pause.point}`)
-      if (!pause.hasStalled && operation.stallsAt(pause.point)) {
+      if (this.mayStall && !pause.hasStalled && operation.stallsAt(pause.point)) {
         operation.isStalled = pause.hasStalled = true
         this.note(`${operation.name} stalls on ${agent.node} before: ${pause.point}`)
         continue

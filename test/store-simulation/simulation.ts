@@ -90,7 +90,7 @@ export class Simulation {
   async settle(): Promise<void> {
     const { cluster, scheduler, jobs } = this
     scheduler.note('all faults end')
-    this.stallsAt = () => never
+    scheduler.mayStall = false
     cluster.replyLoss = 0
     for (const node of cluster.nodes) {
       node.space.full = false
@@ -101,12 +101,6 @@ export class Simulation {
     cluster.heartbeat()
     cluster.removeLostNodes()
     for (const agent of cluster.agents) cluster.setLagging(agent, false)
-    // A request can still be on its way after its operation has timed out.
-    const waiting = scheduler.pauses.map(({ context }) => context.operation)
-    for (const operation of [...scheduler.running, ...waiting]) {
-      operation.stallsAt = never
-      this.continue(operation)
-    }
     await this.#finishOperations()
     jobs.cleanUpAbandoned()
     for (const job of jobs.active) {
