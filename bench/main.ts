@@ -23,6 +23,7 @@ import { compareLargeModels, largeModelGoals } from './serving/large-models.ts'
 import { soak } from './soak.ts'
 import { compareTracking, trackingGoals } from './tracking.ts'
 import { compareWandb, wandbGoals } from './wandb.ts'
+import { compareLoop, loopGoals } from './loop/compare.ts'
 
 const usage = `Usage: npm run bench -- NAME [options]
 
@@ -49,6 +50,9 @@ const usage = `Usage: npm run bench -- NAME [options]
   environments --vs uv [--quick] [--json FILE]
       Compare a first build with torch, and adding a package, with uv and docker run (requires root on Debian, uv and
       15 GB of disk). --quick installs numpy instead of torch
+  loop [--quick] [--json FILE] [--only TEXT]
+      Compare editing and running a project, short tasks and adding a package with rsync, docker run and uv (same
+      requirements)
   tracking --vs mlflow [--quick] [--json FILE]
       Compare logging and searching runs with an MLflow server, then measure 100,000 runs and 10 million points
   age [--scale 1] [--quick] [--only TEXT,TEXT] [--fresh] [--json FILE]
@@ -151,6 +155,10 @@ async function main(): Promise<number> {
       'uv',
       environmentGoals,
     )
+    return 0
+  }
+  if (positionals[0] === 'loop') {
+    await report(await compareLoop(values), values.json, 'docker', loopGoals)
     return 0
   }
   if (positionals[0] === 'tracking') {
