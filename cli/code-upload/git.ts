@@ -58,12 +58,14 @@ export async function readGitRecord(
   mayShow: (path: string) => boolean,
 ): Promise<GitRecord> {
   const text = async (...args: string[]) => (await git(directory, ...args))?.toString() ?? ''
-  const record = await recordCommit(text, commit)
-  record.times = (await text(...codeHistory)).match(/^\d+/gm)?.map(Number) ?? []
-  if (!dirty) return record
-  const untracked = fieldsOf(await git(directory, 'ls-files', '-z', '--others', '--exclude-standard'))
-  record.untracked = untracked.filter(mayShow).slice(0, gitRecordLimits.untracked).map(encodeName)
-  const raw = await text(...plainDiff, '--raw', '-z', '--no-abbrev', '--ignore-submodules', commit, '--')
+  const [record, history, others, raw = ''] = await Promise.all([
+    recordCommit(text, commit),
+    text(...codeHistory),
+    dirty ? git(directory, 'ls-files', '-z', '--others', '--exclude-standard') : undefined,
+    dirty ? text(...plainDiff, '--raw', '-z', '--no-abbrev', '--ignore-submodules', commit, '--') : undefined,
+  ])
+  record.times = history.match(/^\d+/gm)?.map(Number) ?? []
+  record.untracked = fieldsOf(others).filter(mayShow).slice(0, gitRecordLimits.untracked).map(encodeName)
   let bytesLeft: number = gitRecordLimits.contentBytes
   for (const [, mode = '', id = '', path = ''] of raw.matchAll(/:(\d+) \d+ (\w+) [^\0]+\0([^\0]+)\0/g)) {
     if (record.changes.length === gitRecordLimits.changes) break

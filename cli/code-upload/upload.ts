@@ -14,16 +14,19 @@ import type { Listing } from './listing.ts'
 
 /**
  * Uploads a listed directory with its uncommitted git changes, and returns the spec's `code` field. A session passes
- * `records` of its own.
+ * `records` of its own. Git runs while the upload waits for `check`.
  */
 export async function uploadDirectory(
   terminal: Terminal,
   connection: Connection,
   listing: Listing,
-  records: readonly LocalEntry[] = skippedEntries(listing),
+  {
+    records = skippedEntries(listing),
+    check,
+  }: { records?: readonly LocalEntry[]; check?: Promise<unknown> } = {},
 ): Promise<NonNullable<ExperimentInput['code']>> {
   const { git, entries, cache } = listing
-  const ofGit = git ? await gitEntries(listing, git) : []
+  const [ofGit] = await Promise.all([git ? gitEntries(listing, git) : [], check])
   const tree = await uploadEntries(terminal, connection, [...entries, ...ofGit, ...records], cache)
   return { upload: tree.sha256, ...(git ? { git } : {}) }
 }

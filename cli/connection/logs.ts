@@ -55,7 +55,10 @@ export async function* readLogs(
     }
     // The state was final before the stream began, so the stream held the last line.
     if (whole && overBefore) return
-    await sleep(retryDelay(pauses++, { first: 100, longest: 1000 }), undefined, abort)
+    // A stream that ends without an error usually means that the experiment has ended.
+    const pause = whole && !pauses ? 0 : retryDelay(pauses, { first: 100, longest: 1000 })
+    pauses++
+    await sleep(pause, undefined, abort)
     if (query.follow) now = await client.call('experiments.get', { params, ...abort })
     // An idle log is not a failure while its task is running.
     if (!isOver(now, query.task)) pauses = Math.min(pauses, 4)

@@ -35,18 +35,28 @@ export async function* watchEvents(client: Client, from: number, seen: Set<strin
   }
 }
 
-/** Polls an experiment until it has finished or `isDone` holds, and passes every result to `onPoll`. */
+/** Polls an experiment until it has finished or `isDone` holds, and passes every result to `onPoll`. It polls at once
+ * when `hint` settles. */
 export async function pollExperiment(
   client: Client,
   id: string,
   onPoll: (experiment: Experiment) => void,
   signal: AbortSignal,
-  isDone: (experiment: Experiment) => boolean = () => false,
+  {
+    isDone = () => false,
+    hint,
+  }: { isDone?: ((experiment: Experiment) => boolean) | undefined; hint?: Promise<unknown> | undefined } = {},
 ): Promise<Experiment> {
+  let woken = new AbortController()
+  if (hint) void Promise.allSettled([hint]).then(() => woken.abort())
   for (let polls = 0; ; polls++) {
     const now = await client.call('experiments.get', { params: { experiment: id }, signal })
     onPoll(now)
     if (isFinal(now.state) || isDone(now)) return now
-    await sleep(retryDelay(polls, { first: 200, longest: 1000, factor: 1.5 }), undefined, { signal })
+    const ms = retryDelay(polls, { first: 200, longest: 1000, factor: 1.5 })
+    await sleep(ms, undefined, { signal: AbortSignal.any([signal, woken.signal]) }).catch(() => {
+      signal.throwIfAborted()
+      woken = new AbortController()
+    })
   }
 }

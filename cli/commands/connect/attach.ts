@@ -97,7 +97,7 @@ async function runOnce(
   signal: AbortSignal,
 ): Promise<Experiment> {
   const until = (isDone?: (now: Experiment) => boolean) =>
-    pollExperiment(client, id, status.show, signal, isDone)
+    pollExperiment(client, id, status.show, signal, { isDone })
   const started = await until(({ state }) => state === 'Running')
   const [task] = started.tasks
   if (!task || isFinal(started.state)) return started

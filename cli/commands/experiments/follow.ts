@@ -102,7 +102,6 @@ export async function followToEnd(
   log: boolean | Pick<LogQuery, 'earlier'>,
   limitSeconds?: number,
 ): Promise<Experiment> {
-  await learnMembers(connection)
   const { client } = connection
   const { id } = experiment
   const showLog = log !== false
@@ -111,15 +110,13 @@ export async function followToEnd(
   const over = new AbortController()
   // The experiment reports a failed build itself.
   const builds = showLog && followBuilds(status.terminal, connection, experiment, over.signal).catch(() => {})
+  const printing = experiment.progress
+    ? printChildren(status.terminal, connection, experiment, { query, signal: over.signal, showLog })
+    : showLog && printLogs(status.terminal, connection, experiment, query, 'table', over.signal)
   const following = Promise.all([
-    pollExperiment(client, id, status.show, over.signal),
-    experiment.progress
-      ? printChildren(status.terminal, connection, experiment, {
-          query,
-          signal: over.signal,
-          showLog,
-        })
-      : showLog && printLogs(status.terminal, connection, experiment, query, 'table', over.signal),
+    pollExperiment(client, id, status.show, over.signal, { hint: printing || undefined }),
+    printing,
+    learnMembers(connection),
   ])
   // Following continues while the user is asked, so that no log line is lost.
   const untilEnd = async (signal: AbortSignal) => {

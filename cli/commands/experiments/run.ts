@@ -203,8 +203,9 @@ export async function run(
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (listing?.entries.length) {
       // Validate first, so that an invalid spec does not cost an upload.
-      spec.name = await checkedName(connection, await beforeUpload(spec, listing), options)
-      spec.code = await uploadDirectory(terminal, connection, listing)
+      const check = checkedName(connection, await beforeUpload(spec, listing), options)
+      spec.code = await uploadDirectory(terminal, connection, listing, { check })
+      spec.name = await check
     }
     const body = await withDownloads(terminal, connection.client, spec)
     if (options.git ?? options.archive) body.name = await checkedName(connection, body, options)

@@ -224,7 +224,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
       body.code = await download(terminal, connection.client, { code: body.code, storages: body.storages })
     if (listing)
       body.code = await withHistory(terminal, listing, body.shared, (more) =>
-        uploadDirectory(terminal, connection, listing, more),
+        uploadDirectory(terminal, connection, listing, { records: more }),
       )
     const session = await connection.client.call('sessions.create', { body })
     terminal.err(reuseNote(session) + defaultsNote({ lab: { ...session, image: session.environment } }))
