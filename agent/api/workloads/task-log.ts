@@ -64,6 +64,12 @@ export class TaskLog {
     return row !== undefined && (pastOf(row, attempt) ?? row).log === null
   }
 
+  /** Whether the node has reported the task's end without a log. It stores all lines before that report. */
+  #hasEndedSilently(attempt: number): boolean {
+    const row = this.#row()
+    return row?.attempt === attempt && isFinal(row.state) && row.exit_code !== null && row.log === null
+  }
+
   async *#attempt(attempt: number, start: Start, follow: boolean): AsyncGenerator<LogLine> {
     let from = start.from ?? 0
     let tail = start.from === undefined ? start.tail : undefined
@@ -78,7 +84,10 @@ export class TaskLog {
     }
     while (!this.#signal.aborted) {
       const wasOver = this.#isOver(attempt)
-      const timeoutMs = () => (from === 0 && this.#hasNoStoredLog(attempt) ? emptyLogWaitMs : lastWordsMs)
+      // One more read then finds the lines of a log that could not be sealed.
+      const mayStopWaiting = () => !wasOver && follow && this.#hasEndedSilently(attempt)
+      const timeoutMs = () =>
+        mayStopWaiting() ? 0 : from === 0 && this.#hasNoStoredLog(attempt) ? emptyLogWaitMs : lastWordsMs
       const idle = new Idle(() => this.#isOver(attempt), timeoutMs, this.#cluster, this.#signal)
       try {
         for await (const record of this.#open(
@@ -93,18 +102,27 @@ export class TaskLog {
           yield lineOf(this.#task, attempt, record)
         }
       } catch (error) {
-        if (idle.signal.aborted) return
-        if (!this.#mayRetry(error, attempt, follow)) {
+        if (!idle.signal.aborted && !this.#mayRetry(error, attempt, follow)) {
           if (failedWith(error, 'not_found')) return
           throw error
         }
       } finally {
         idle.stop()
       }
-      if (!follow || wasOver || idle.signal.aborted) return
+      if (!follow || wasOver || (idle.signal.aborted && !mayStopWaiting())) return
       // The log does not exist yet, or it was sealed and the state does not show that yet.
-      await delay(retryMs, undefined, { signal: this.#signal }).catch(() => undefined)
+      await this.#untilOver(attempt)
     }
+  }
+
+  /** Waits until an attempt has ended, or at most until the next try. */
+  async #untilOver(attempt: number): Promise<void> {
+    if (this.#isOver(attempt)) return
+    const over = new AbortController()
+    const stop = this.#cluster.onApplied(() => this.#isOver(attempt) && over.abort())
+    const signal = AbortSignal.any([this.#signal, over.signal])
+    await delay(retryMs, undefined, { signal }).catch(() => undefined)
+    stop()
   }
 
   #open(attempt: number, { from = 0, tail, before, live }: Start, follow: boolean, signal: AbortSignal) {

@@ -1,3 +1,4 @@
+import { EventEmitter, once } from 'node:events'
 import { mkdir, open, opendir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { ProblemError } from '../../../contract/index.ts'
@@ -47,6 +48,8 @@ export function parseStreamName(name: string): StreamKey | undefined {
 export class LocalStreams {
   readonly #directory: string
   readonly #space: Space
+  /** Emits the name of each stream that is added to `#files`. */
+  readonly #opened = new EventEmitter().setMaxListeners(0)
   readonly #files = new Map<string, StreamFile>()
   /** The bytes of its allowance that each log has used since the disk became full. */
   readonly #allowanceUsed = new Map<string, number>()
@@ -76,6 +79,7 @@ export class LocalStreams {
       this.#trim()
       file = new StreamFile(path.join(this.#directory, name), (sha256) => this.onDamaged(key, sha256))
       this.#files.set(name, file)
+      this.#opened.emit(name)
     }
     return file.load()
   }
@@ -90,6 +94,18 @@ export class LocalStreams {
       return undefined
     const file = await this.file(key)
     return file.exists ? file : undefined
+  }
+
+  /** Like `find`, but waits up to `ms` for the stream to begin. */
+  async awaitStream(key: StreamKey, ms: number): Promise<StreamFile | undefined> {
+    const name = streamName(key)
+    const found = await this.find(key)
+    if (found) return found
+    const signal = AbortSignal.timeout(ms)
+    if (!this.#files.has(name)) await once(this.#opened, name, { signal }).catch(() => undefined)
+    const file = await this.#files.get(name)?.load()
+    if (file && !file.exists) await file.changed(signal)
+    return this.find(key)
   }
 
   /** Appends complete lines and returns the new size. The write is durable if `sync` is true. */

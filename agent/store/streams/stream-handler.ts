@@ -18,7 +18,8 @@ export function streamHandler(local: LocalStreams, beatMs: number): PeerHandler 
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(placed))
       return
     }
-    const file = await local.find(key)
+    // A follower need not poll for a task's first output. The wait must end before its request times out.
+    const file = await (url.searchParams.has('follow') ? local.awaitStream(key, 2 * beatMs) : local.find(key))
     if (!file) throw new ProblemError('not_found', 'Stream not found on this agent.')
     if (request.method === 'HEAD') {
       response.writeHead(200, { ...describe(file), 'x-tail': await file.tailDigest(file.size) }).end()

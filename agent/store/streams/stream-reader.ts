@@ -119,6 +119,8 @@ export class StreamReader {
     let unreachable = 0
     let writerHasNone = nodes[0] === self
     for (const node of living(this.#group, others)) {
+      // The writer is live and has written nothing yet.
+      if (writerHasNone && follow && !here && this.#options.sealed === null) return undefined
       try {
         const source = await this.#there(node, follow && node === nodes[0])
         // Skip a replica without new data, unless it is sealed or on the writer's node.
