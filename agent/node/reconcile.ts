@@ -444,7 +444,7 @@ export class NodeReconciler {
     const done = runner.run().finally(() => {
       this.#runners.delete(key)
       // The runner may have detached or failed to clean up, so reconcile again.
-      this.#sweepDue = true
+      this.#sweepDue ||= !runner.isCleanedUp
       if (!this.#stopped) void this.#wake()
     })
     this.#runners.set(key, { runner, done, gpus: taken.task.gpus, isRemote: runtime.name === 'remote' })

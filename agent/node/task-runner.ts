@@ -60,6 +60,7 @@ export class TaskRunner {
   readonly #activity: ActivityWatch
   readonly #gpuUse: GpuUseWatch
   readonly #saved = new AbortController()
+  #isCleanedUp = false
   #watchingSave: Promise<void> | undefined
   #following: Promise<boolean> | undefined
   /** Resolves when the attempt has exited. */
@@ -103,6 +104,11 @@ export class TaskRunner {
   /** Detaches from the attempt: `run` returns, and the task keeps running. */
   leave(): void {
     this.#left.abort()
+  }
+
+  /** Whether nothing of the attempt is left on this node. */
+  get isCleanedUp(): boolean {
+    return this.#isCleanedUp
   }
 
   /** Returns when the attempt is over and cleaned up, or when it was left. Never throws. */
@@ -366,6 +372,7 @@ export class TaskRunner {
       const mayBeRunning = !found && this.#attempt.record.exit?.failure?.code === 'start_failed'
       if (!mayBeRunning) await cleanUp(ended, this.#context, this.#left.signal)
       await leases?.release(task)
+      this.#isCleanedUp = !mayBeRunning && this.#attempt.record.hasUnsavedFiles === false
     } catch (error) {
       this.#log.warn({ err: error }, 'failed to clean up a finished attempt')
     }

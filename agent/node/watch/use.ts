@@ -12,6 +12,8 @@ interface Sample extends TaskCounters {
 
 type Context = Pick<RunnerContext, 'runtime' | 'streams' | 'uses' | 'gpuUse' | 'resultsOf' | 'log'>
 
+const firstSampleMs = 500
+
 /** Samples the resource usage of a running attempt and saves it with its metrics. Failures do not affect the task. */
 export async function keepUse(
   { task, record }: Attempt,
@@ -24,6 +26,8 @@ export async function keepUse(
   let before: Sample | undefined
   let warned = false
   try {
+    // A task that ends within a moment would never get a second sample.
+    await delay(firstSampleMs, undefined, { signal })
     for (;;) {
       const seconds = Math.max(0, (Date.now() - began) / 1000)
       const counters = await runtime.counters(found).catch(() => undefined)

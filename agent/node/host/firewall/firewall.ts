@@ -69,11 +69,12 @@ export class TaskFirewall {
 
   async #write(bridges: readonly string[]): Promise<void> {
     const settings = this.#settings()
-    for (const family of existsSync('/proc/self/net/if_inet6') ? ([4, 6] as const) : ([4] as const)) {
-      const present = await this.#tables[family].ensure(
-        new Map(bridges.map((name) => [name, bridgeRules(name, family, settings)])),
-      )
-      if (family === 4) this.dockerFault = this.#dockerRules.check(present, bridges)
-    }
+    const ensure = (family: 4 | 6) =>
+      this.#tables[family].ensure(new Map(bridges.map((name) => [name, bridgeRules(name, family, settings)])))
+    const work = [ensure(4), existsSync('/proc/self/net/if_inet6') && ensure(6)] as const
+    // A retry must not begin while the other table is still being written.
+    await Promise.allSettled(work)
+    const [present] = await Promise.all(work)
+    this.dockerFault = this.#dockerRules.check(present, bridges)
   }
 }
