@@ -27,6 +27,8 @@ async function editAndRun(site: Site, rounds: number): Promise<Row[]> {
   })
   const mounts = `-v ${code}:/code -v ${packages}:/packages:ro -v ${output}:/output`
   const run = `${dockerOf(site, 'gpu-1')} run --rm ${mounts} -w /code -e PYTHONPATH=/packages ${debianImage} python3 train.py`
+  // By default, rsync would skip an edit that keeps the size within the same second.
+  const rsync = 'rsync -a --modify-window=-1 --exclude .git'
   let version = 0
   const edited = (script: string) => async () => {
     await site.edit(++version)
@@ -38,8 +40,8 @@ async function editAndRun(site: Site, rounds: number): Promise<Row[]> {
   }
   const [ours = [], local = [], remote = []] = await alternate(rounds, [
     edited(`submarine run --image ${debianImage} -- python train.py`),
-    edited(`rsync -a --exclude .git ./ ${code}; ${run}`),
-    edited(`rsync -a --exclude .git -e '${ssh}' ./ host:${code}; ${ssh} host ${run}`),
+    edited(`${rsync} ./ ${code}; ${run}`),
+    edited(`${rsync} -e '${ssh}' ./ host:${code}; ${ssh} host ${run}`),
   ])
   const rowOf = (name: string, key: 'firstLine' | 'end', peer: Timing[]) =>
     row(
