@@ -79,7 +79,8 @@ it(
     const engine = await startEngine({ root })
     onTestFinished(() => engine.stop())
     const { tag } = await loadBaseImage(engine.docker)
-    const [trace, cwd] = [path.join(root, 'trace'), path.join(root, 'project')]
+    const trace = path.join(root, 'trace')
+    const cwd = path.join(root, 'project')
     const tracer = path.join(import.meta.dirname, '../setup/trace-calls.js')
     const lab = await Lab.start({
       agents: 2,

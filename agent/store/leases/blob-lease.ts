@@ -1,13 +1,16 @@
-import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
+import type { LocalBlobs } from '../blobs/local-blobs.ts'
 import type { Lease } from '../store.ts'
+
+type Store = Pick<Lease, 'open' | 'read' | 'size' | 'files' | 'fetch' | 'replicate' | 'copyTo'> &
+  Pick<LocalBlobs, 'put'> & { readonly local: LocalBlobs }
 
 /** The store as one operation uses it. Each method leases its blob before it relies on it. */
 export class BlobLease implements Lease {
-  readonly #blobs: ReplicatedBlobs
+  readonly #blobs: Store
   readonly #added = new Set<string>()
   #isReleased = false
 
-  constructor(blobs: ReplicatedBlobs) {
+  constructor(blobs: Store) {
     this.#blobs = blobs
   }
 
@@ -60,7 +63,7 @@ export class BlobLease implements Lease {
     if (!this.#isReleased && this.#blobs.local.noteNew(sha256, this)) this.#added.add(sha256)
   }
 
-  #retaining(sha256: string): ReplicatedBlobs {
+  #retaining(sha256: string): Store {
     this.retain(sha256)
     return this.#blobs
   }

@@ -1,11 +1,11 @@
 import { onTestFinished, vi } from 'vitest'
 
+const realNow = performance.now.bind(performance)
+
 /** Moves the monotonic clock ahead until the end of the test. It keeps running, and timers are not affected. */
 export function skipTime(ms: number): void {
-  const now = vi.isMockFunction(performance.now)
-    ? vi.mocked(performance.now).getMockImplementation()
-    : undefined
-  const before = now ?? performance.now.bind(performance)
-  const clock = vi.spyOn(performance, 'now').mockImplementation(() => before() + ms)
+  // The order of the calls keeps the offset from falling short.
+  const offset = ms - realNow() + performance.now()
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => realNow() + offset)
   onTestFinished(() => clock.mockRestore())
 }

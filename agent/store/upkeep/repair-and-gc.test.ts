@@ -533,7 +533,8 @@ describe('leases', () => {
   })
 
   test("a writer's restart ends its leases, except those of its durable records", async () => {
-    const [lost, spooled] = [await written('x'), await written('y')]
+    const lost = await written('x')
+    const spooled = await written('y')
     await restart('a')
     rig.agent('a').blobs.addLeaseSource(() => [spooled.sha256])
     await collectAfter(minute)

@@ -71,7 +71,7 @@ export class TaskFirewall {
     const settings = this.#settings()
     const ensure = (family: 4 | 6) =>
       this.#tables[family].ensure(new Map(bridges.map((name) => [name, bridgeRules(name, family, settings)])))
-    const work = [ensure(4), existsSync('/proc/self/net/if_inet6') && ensure(6)] as const
+    const work = [ensure(4), existsSync('/proc/self/net/if_inet6') ? ensure(6) : Promise.resolve()] as const
     // A retry must not begin while the other table is still being written.
     await Promise.allSettled(work)
     const [present] = await Promise.all(work)
