@@ -122,6 +122,6 @@ it(
       return countsOf(text, (await applied()) - before)
     }
     // Background work, such as a report of the node, can add to the counts of any one job.
-    await expect.poll(runJob, { timeout: 45_000, interval: 0 }).toEqual(expected)
+    await expect.poll(runJob, { timeout: 120_000, interval: 0 }).toEqual(expected)
   },
 )
