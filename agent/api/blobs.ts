@@ -27,7 +27,7 @@ export interface Upload {
   readonly bytes?: number | undefined
 }
 
-/** What an operation needs to write blobs. It releases the lease after its commit. */
+/** The dependencies of a function that writes blobs. Its caller releases the lease after committing the row. */
 export type Writer = Pick<ServiceDeps, 'cluster'> & { readonly lease: Lease }
 
 export type BlobService = ReturnType<typeof createBlobs>

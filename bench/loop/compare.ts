@@ -20,8 +20,10 @@ const dockerOf = (site: Site, node: string) => `docker -H unix://${site.hosts.ma
 
 async function editAndRun(site: Site, rounds: number): Promise<Row[]> {
   const ssh = await site.startSsh('gpu-1')
-  const [code, packages, output] = ['code', 'packages', 'output'].map((name) => site.at(`peer-${name}`))
-  const install = ['pip', 'install', '--target', `${packages}`, '-r', site.at('project/requirements.txt')]
+  const code = site.at('peer-code')
+  const packages = site.at('peer-packages')
+  const output = site.at('peer-output')
+  const install = ['pip', 'install', '--target', packages, '-r', site.at('project/requirements.txt')]
   await promisify(execFile)('uv', install, {
     env: { ...process.env, PATH: `${path.dirname(shippedFiles.uv)}:${process.env['PATH']}` },
   })
