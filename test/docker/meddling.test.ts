@@ -70,6 +70,10 @@ describe("an admin's meddling with Docker", { ...needs.engine, timeout: 240_000 
     return (await exec(program, args, { env: { PATH, DOCKER_HOST: `unix://${engine().socket}` } })).stdout
   }
 
+  /** Docker's prune fails if the agent removes a container at the same moment. An admin would run it again. */
+  const prune = (what: string) =>
+    expect.poll(() => onHost(`docker ${what} --force`), { timeout: 60_000 }).toContain('reclaimed')
+
   beforeAll(async () => {
     hosts = await Hosts.start(2, {
       imageDisk: '400m',
@@ -172,15 +176,14 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
     const running = await submit('import time; print(1); time.sleep(600)')
     await eventually('the job prints', async () => (await linesOf(running)).length > 0)
     await engine().restart()
-    await onHost('docker container prune --force')
+    await prune('container prune')
     await expectSuccess(await submitNext())
     expect((await ended(running)).tasks[0]?.reason?.code).toBe('engine_stopped')
   })
 
   it('runs the next job after every container, network and image was removed', async () => {
-    await onHost(
-      'docker ps --all --quiet | xargs -r docker rm --force || true; docker system prune --all --force',
-    )
+    await onHost('docker ps --all --quiet | xargs -r docker rm --force || true')
+    await prune('system prune --all')
     expect(await onHost('docker images --quiet; docker network ls --quiet --filter type=custom')).toBe('')
     await expectSuccess(await submitNext())
   })
@@ -246,10 +249,10 @@ print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])`)
     it('keeps a job and its whole log through restarts and prunes, and runs the next after each', async () => {
       const { finish } = await startCounter()
       await engine().restart(printMore)
-      await onHost('docker container prune --force')
+      await prune('container prune')
       // One of these needs a new network namespace.
       for (const id of await Promise.all([1, 2, 3].map(() => submitNext()))) await expectSuccess(id)
-      await onHost('docker system prune --all --force')
+      await prune('system prune --all')
       await expectSuccess(await submitNext())
       await engine().stopContainerd()
       await printMore()

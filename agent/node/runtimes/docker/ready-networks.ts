@@ -58,7 +58,8 @@ export class ReadyNetworks {
     const holder = at < 0 ? undefined : this.#free.splice(at, 1)[0]
     if (!holder || (await hasNetwork(docker, holder.id))) return holder
     await remove(docker, holder.id).catch(() => this.#known.delete(holder.id))
-    return undefined
+    // The others may be broken too, and would keep `fill` from creating a new one.
+    return this.take(docker)
   }
 
   joined(container: string, holder: Holder): void {
