@@ -205,7 +205,7 @@ export function toResponse(message: IncomingMessage, timeoutMs?: number): Respon
  * Reads a whole JSON response. Rejects if no data arrives for `timeoutMs`.
  *
  * The first `new Response` loads Node's fetch library, which takes as long as Node's own start. Most callers use only
- * `ok`, `status` and `json`, so the real Response is created when another member is used.
+ * `ok`, `status`, `json` and a header, so the real Response is created when another member is used.
  */
 export async function bufferJson(message: IncomingMessage, timeoutMs: number): Promise<Response> {
   const status = message.statusCode ?? 0
@@ -221,13 +221,22 @@ export async function bufferJson(message: IncomingMessage, timeoutMs: number): P
   }
   const body = Buffer.concat(chunks)
   const json = async (): Promise<unknown> => JSON.parse(body.toString())
-  let real: Response | undefined
-  return new Proxy({ ok: status >= 200 && status < 300, status, json } as Response, {
-    get(common, key): unknown {
+  const get = (name: string) => message.headers[name.toLowerCase()]?.toString() ?? null
+  const headers = completedBy({ get }, () => new Headers(headersOf(message)))
+  return completedBy(
+    { ok: status >= 200 && status < 300, status, json, headers },
+    () => new Response(body.length ? body : null, { status, headers: headersOf(message) }),
+  )
+}
+
+/** Returns an object that has the `common` members at once, and calls `create` when another one is first used. */
+function completedBy<T extends object>(common: Partial<NoInfer<T>>, create: () => T): T {
+  let real: T | undefined
+  return new Proxy(common as T, {
+    get(_, key): unknown {
       // `await` reads `then`.
       if (key in common || key === 'then') return Reflect.get(common, key)
-      real ??= new Response(body.length ? body : null, { status, headers: headersOf(message) })
-      const member: unknown = Reflect.get(real, key)
+      const member: unknown = Reflect.get((real ??= create()), key)
       return typeof member === 'function' ? member.bind(real) : member
     },
   })

@@ -28,19 +28,26 @@ export const GitRecord = z.object({
 })
 export type GitRecord = z.output<typeof GitRecord>
 
+const anyTag = ['--tags']
 /** setuptools_scm, hatch-vcs and versioneer skip tags that do not look like versions. */
-const tagFilters = [[], ['--tags'], ['--tags', '--match=*[0-9]*'], ['--tags', '--match=v[0-9]*']]
+const tagFilters = [[], anyTag, ['--tags', '--match=*[0-9]*'], ['--tags', '--match=v[0-9]*']]
 
 /** Returns the record of a commit without changes. `git` runs git in the repository, and returns its exact output. */
 export async function recordCommit(
   git: (...args: string[]) => Promise<string>,
   id: string,
 ): Promise<GitRecord> {
-  const [commit, url, ...descriptions] = await Promise.all([
+  const describe = (filter: string[]) => git('describe', '--long', '--always', ...filter, id)
+  const [commit, url, byAnyTag] = await Promise.all([
     git('cat-file', 'commit', id),
     git('config', '--get', 'remote.origin.url'),
-    ...tagFilters.map((filter) => git('describe', '--long', '--always', ...filter, id)),
+    describe(anyTag),
   ])
+  // Without a tag, every filter gives the abbreviated commit.
+  const isUntagged = /^[0-9a-f]+\s*$/.test(byAnyTag)
+  const descriptions = await Promise.all(
+    tagFilters.map(async (filter) => (isUntagged || filter === anyTag ? byAnyTag : describe(filter))),
+  )
   return {
     commit,
     descriptions: descriptions.map((one) => one.trim()),

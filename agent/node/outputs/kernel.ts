@@ -14,7 +14,7 @@ import { bootId } from '../host/proc.ts'
 import type { Attempt } from '../attempt/attempt.ts'
 import type { RunnerContext } from '../attempt/context.ts'
 import { reachesHost } from '../attempt/exposure.ts'
-import { listedEntries } from '../inputs/kernels/cache.ts'
+import { listLinks } from '../inputs/kernels/cache.ts'
 import { changedPaths, makeReadOnly } from '../inputs/kernels/links.ts'
 
 export type KernelSaveOptions = Pick<SaveOptions, 'reused' | 'digests' | 'sharesInodes'>
@@ -122,8 +122,7 @@ export class KernelSaver {
       .produce(
         trees.kernelPath(this.#attempt.workload.id, tree),
         async (to) => {
-          // Reading the entries lists the linked files.
-          for await (const _ of listedEntries(this.#context, tree, to)) this.#signal.throwIfAborted()
+          await listLinks(this.#context, tree, to)
           await rename(this.#output, to)
         },
         this.#signal,

@@ -13,6 +13,8 @@ export interface TreeRef {
   readonly without?: readonly string[] | undefined
 }
 
+type EntryFilter = (path: string, entry: TreeEntry) => boolean
+
 /** Enough for the longest path and the most parts. */
 const longestLine = 1024 ** 2
 const sliceBytes = 64 * 1024
@@ -48,12 +50,12 @@ export const linesIn = (block: Buffer): string[] => block.toString().split('\n')
 /** Parses a manifest that an agent wrote or has validated. */
 export async function* parseManifest(
   chunks: AsyncIterable<Buffer>,
-  includes?: (path: string) => boolean,
+  includes?: EntryFilter,
 ): AsyncGenerator<TreeEntry> {
   for await (const { lines } of blocksOf(chunks))
     for (const line of linesIn(lines)) {
       const entry = JSON.parse(line) as TreeEntry
-      if (!includes || includes(entry.path)) yield entry
+      if (!includes || includes(entry.path, entry)) yield entry
     }
 }
 
@@ -61,7 +63,7 @@ export async function* parseManifest(
 export async function* readManifest(
   blobs: Pick<Blobs, 'open'>,
   tree: TreeRef,
-  includes?: (path: string) => boolean,
+  includes?: EntryFilter,
 ): AsyncGenerator<TreeEntry> {
   const { body } = await blobs.open(tree.sha256, tree.holders)
   try {
@@ -71,12 +73,12 @@ export async function* readManifest(
   }
 }
 
-function excluding(paths: readonly string[], includes?: (path: string) => boolean) {
+function excluding(paths: readonly string[], includes?: EntryFilter): EntryFilter {
   const excluded = new Set(paths)
   let last = '/'
-  return (path: string) => {
+  return (path, entry) => {
     if (excluded.has(path)) last = path
-    return path !== last && !isBelow(path, last) && (!includes || includes(path))
+    return path !== last && !isBelow(path, last) && (!includes || includes(path, entry))
   }
 }
 

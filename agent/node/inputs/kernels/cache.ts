@@ -13,6 +13,7 @@ import { mayReachRoot } from '../../attempt/exposure.ts'
 import { listingLinks, trustMs } from '../../host/cache/cache-entries.ts'
 import { linkTree } from './links.ts'
 import { type TreeSource, fetchTree } from '../../host/cache/fetch-tree.ts'
+import { largestPackedFile } from '../../../../contract/trees/entry.ts'
 
 type Context = Pick<RunnerContext, 'cluster' | 'trees' | 'folders' | 'log' | 'prefetcher'>
 
@@ -27,7 +28,7 @@ export function cacheKernel(
   signal: AbortSignal,
 ): Promise<void> {
   const write = async (content: string) => {
-    const entries = () => listedEntries(source, tree, content)
+    const entries = () => listing(content, kernelEntries(source, tree))
     const ancestor = await cachedAncestor(build, context)
     if (ancestor)
       try {
@@ -63,17 +64,23 @@ async function cachedAncestor(
   return (await context.trees.entries.has(directory)) ? { tree, directory } : cachedAncestor(base, context)
 }
 
-/** Yields the entries of a kernel, and lists its linked files in the new cache entry whose content is `content`. */
-export const listedEntries = (
-  source: TreeSource,
-  tree: TreeRef,
-  content: string,
-): AsyncGenerator<TreeEntry> =>
-  listingLinks(path.dirname(content), kernelEntries(source, tree), `${path.basename(content)}/`)
+/** Yields `entries`, and lists the linked files in the new cache entry whose content is `content`. */
+const listing = (content: string, entries: AsyncIterable<TreeEntry>) =>
+  listingLinks(path.dirname(content), entries, `${path.basename(content)}/`)
 
-/** Yields the entries below `output`, with the modes that `makeReadOnly` gives. */
-async function* kernelEntries({ blobs }: TreeSource, tree: TreeRef): AsyncGenerator<TreeEntry> {
-  for await (const entry of readManifest(blobs, tree)) {
+/** Lists the linked files of a kernel in the new cache entry whose content is `content`. */
+export async function listLinks(source: TreeSource, tree: TreeRef, content: string): Promise<void> {
+  // Only large files are linked, and passing on all the others takes longer than parsing them.
+  await Array.fromAsync(listing(content, kernelEntries(source, tree, largestPackedFile)))
+}
+
+/** Yields the entries below `output` that have at least `leastBytes`, with the modes that `makeReadOnly` gives. */
+async function* kernelEntries(
+  { blobs }: TreeSource,
+  tree: TreeRef,
+  leastBytes = 0,
+): AsyncGenerator<TreeEntry> {
+  for await (const entry of readManifest(blobs, tree, (_, { bytes }) => bytes >= leastBytes)) {
     if (!isBelow(entry.path, 'output')) continue
     const mode = (entry.mode & 0o200) | (entry.type === 'directory' || entry.mode & 0o111 ? 0o555 : 0o444)
     yield { ...entry, path: entry.path.slice('output/'.length), mode }
