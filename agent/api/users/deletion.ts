@@ -16,6 +16,7 @@ import { authorize } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import type { DeletionOptions, PlannedDeletion } from '../deletion/plan.ts'
 import { subjectName } from '../../../contract/messages/format.ts'
+import { subjectOfName } from '../images/prefixes.ts'
 
 type AccountKind = 'user' | 'team'
 
@@ -162,7 +163,14 @@ async function keptWork(
   for (const { owner, team, bytes } of before.trash.values()) add('trash', owner, team, bytes)
   for (const row of before.images.values()) {
     const bytes = blobsOf(row).reduce((sum, blob) => sum + blob.bytes, 0)
-    add('image', imageOwnerOf(row).replace(/^user:/, ''), null, bytes)
+    const owner = imageOwnerOf(row).replace(/^user:/, '')
+    const teams = row.names.map((name) => /^team:(.*)/.exec(subjectOfName(before, name))?.[1])
+    add(
+      'image',
+      owner,
+      teams.find((team) => includes(owner, team)),
+      bytes,
+    )
   }
   return [...groups.values()]
 }

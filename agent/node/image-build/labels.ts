@@ -33,6 +33,9 @@ export function checkReader(
   const readers = labels?.[readersLabel(state)] ?? '*'
   const receiver = imageToRun(state, image)?.handed_over?.[readers]
   const subjects = receiver ? [readers, `user:${receiver.owner}`, `team:${receiver.team ?? ''}`] : [readers]
+  // Like the team's other work, the image of a deleted team stays with the user who made it.
+  if (!receiver && readers.startsWith('team:') && state.formerNames.has(readers))
+    subjects.push(`user:${labels?.[builderLabel] ?? ''}`)
   if (!isAdminOrAmong(state, subjects, user) && !formerTeams.some((team) => readers === `team:${team}`))
     throw new StartFailure('image_private', message('image_build.private', { image }))
 }
