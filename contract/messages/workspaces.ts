@@ -42,6 +42,17 @@ export const workspaces = templates({
       `The workspace's own ${name} is at ${detail}, because a mount has taken its place.`,
     ({ name, detail }) => `工作区原有的 ${name} 现位于 ${detail}，因为该位置被挂载占用。`,
   ],
+  'workspace.received': [
+    ({ name }: Args<'name'>) =>
+      `The workspace that was handed over to you is now the ordinary volume ${name}. A session has its files only with \`--volume ${name}:/workspace\`.`,
+    ({ name }) =>
+      `移交给你的工作区现在是普通存储卷 ${name}。会话需使用 \`--volume ${name}:/workspace\` 才能访问其中的文件。`,
+  ],
+  'workspace.handed_over': [
+    ({ name }: Args<'name'>) =>
+      `This session starts without its earlier files, because its workspace was handed over to ${name}.`,
+    ({ name }) => `此会话的工作区已移交给 ${name}，因此启动时没有之前的文件。`,
+  ],
   'workspace.failed': [
     ({ name, detail }: Note) =>
       `Failed to update ${name}: ${detail}. Fix the cause, and start the session again.`,

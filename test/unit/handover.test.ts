@@ -288,6 +288,35 @@ it("hands over a team's work, and deletes a team with active work only by force"
   expect(addReplica('mallory/chat').spec.team).toBe('bio')
 })
 
+it("lists a deleted team's image in the plan, and leaves it to the member who built it", async () => {
+  world().addTeam('old', { mallory: 'member', ana: 'member' })
+  const image = { digest: `sha256:${'a'.repeat(64)}`, media_type: '', manifests: [], names: ['old/tool:v1'] }
+  world().log.propose(
+    { type: 'image.import', ...image, holders: ['node-1'], created_at: null, replaces: [] },
+    userActorOf(state(), 'ana')!,
+  )
+  expect(await ok('admin', 'team delete old --yes')).toMatch(/image .*ana/)
+  const labels = { 'submarine.readers.c-1': 'team:old', 'submarine.builder': 'ana' }
+  checkReader(state(), 'ana', 'old/tool:v1', labels)
+  expect(() => checkReader(state(), 'mallory', 'old/tool:v1', labels)).toThrow()
+})
+
+it('says where the files are if a session has the name of a workspace that was handed over', async () => {
+  const body = { name: 'lab', environment: { image: 'python:3.12' } }
+  const code = { upload: world().uploadTree({ 'train.py': '1' }, 'user:mallory') }
+  const { id } = await all.mallory.call('sessions.create', { body: { ...body, code } })
+  await ok('mallory', `stop ${id}`)
+  await handOver({ kind: 'volume', ref: 'mallory/workspace.lab' })
+  const warningsFor = async (user: User) => (await all[user].call('sessions.create', { body })).warnings
+  expect(await warningsFor('ana')).toMatchObject([
+    { message: expect.stringContaining('--volume workspace.lab:') },
+  ])
+  expect(await warningsFor('mallory')).toMatchObject([
+    { message: expect.stringContaining('handed over to ana') },
+  ])
+  expect(await warningsFor('admin')).toBeUndefined()
+})
+
 it('lists what the deletion of a user deletes, stops and keeps', async () => {
   await addSecret('mallory')
   await deploy('mallory', 'chat')

@@ -26,6 +26,7 @@ import {
 import { resolveId } from '../../state/resources/ownership.ts'
 import { noteView } from '../../api/views.ts'
 import { idleStopAt } from '../../state/tasks/idle.ts'
+import { handedOverWarning } from './workspace-start.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
@@ -50,8 +51,10 @@ export class SessionService {
     const named = { id: newId(now(), 'ses'), owner: userOf(actor) }
     const chosen = await sessionStart(this.#deps, actor, named.owner, input)
     const reused = chosen.start?.reused
+    const handedOver = handedOverWarning(cluster.state(), named.owner, input)
     try {
       const { deps, warnings } = collectWarnings(this.#deps)
+      if (handedOver) deps.warn?.(handedOver)
       const resolved = await sessionSpec(deps, actor, { ...named, ...chosen }, input)
       await cluster.propose(
         { type: 'session.create', ...named, ...resolved, shared: input.shared, warnings },

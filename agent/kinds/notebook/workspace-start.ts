@@ -6,13 +6,16 @@ import { earlierFilesTarget } from '../../../contract/notebooks/workspace.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import type { SessionDefaults } from '../../state/volumes/rows.ts'
-import type { Archived } from '../../state/state.ts'
-import type { VolumeRow } from '../../state/volumes/queries.ts'
+import type { Archived, State } from '../../state/state.ts'
+import { liveVolumes, type VolumeRow } from '../../state/volumes/queries.ts'
 import { workspaceOf } from '../../state/volumes/workspaces.ts'
 import { locateInput } from '../../store/trees/inputs.ts'
 import { reuseSettings } from './reuse.ts'
 import { isSameProject } from './same-project.ts'
 import { sessionsOf, workspaceVolumeOf } from './state.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { usualWorkspaceId } from './rules/workspace-volume.ts'
 
 export interface WorkspaceStart {
   readonly owner: string
@@ -45,6 +48,20 @@ export async function workspaceStart(
     kernel: input.kernel ?? last.kernel,
   })
   return { owner, fields, reused, volume, earlier }
+}
+
+/** Returns a warning if a handover has moved the workspace that a user would expect in a new session. */
+export function handedOverWarning(state: State, owner: string, input: SessionInput): Message | undefined {
+  const { name: session, shared } = input
+  if (workspaceOf(state, owner, { session, shared })) return undefined
+  const id = usualWorkspaceId(owner, session, shared)
+  const moved = liveVolumes(state).find(
+    ({ id: now, aliases = [] }) => aliases.length && [now, ...aliases].includes(id),
+  )
+  if (!moved) return undefined
+  return moved.owner === owner
+    ? message('workspace.received', { name: resourceName(id) })
+    : message('workspace.handed_over', { name: moved.owner })
 }
 
 async function earlierSession(

@@ -41,9 +41,14 @@ function putVolume(tx: Transaction, id: string, spec: VolumeRow['spec']): void {
   put(tx, { type: 'resource.put', kind: 'volume', id, version: version + 1, team: null, description, spec })
 }
 
+/** Returns the ID that the workspace of a user's sessions gets, unless it is taken. */
+export function usualWorkspaceId(owner: string, session: string, shared: boolean): string {
+  const name = session.slice(0, 40).replace(/[._-]{1,40}$/, '')
+  return `${owner}/${shared ? 'shared-' : ''}workspace.${name}`
+}
+
 function freeId(state: State, { owner, spec, shared }: Creation): string {
-  const name = spec.name.slice(0, 40).replace(/[._-]{1,40}$/, '')
-  const wanted = `${owner}/${shared ? 'shared-' : ''}workspace.${name}`
+  const wanted = usualWorkspaceId(owner, spec.name, shared)
   let id = wanted
   for (let number = 2; volumeOf(state, id) || isReserved(state, 'volume', id, owner); number++)
     id = `${wanted}-${number}`
