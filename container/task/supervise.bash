@@ -285,6 +285,9 @@ add_name() {
   done <"/proc/$1/cmdline"
   if is_shell "$1" && [[ ${children[$1]} ]]; then
     for child in ${children[$1]}; do add_name "$child"; done
+  elif [[ $name =~ ^(wandb-symon|wandb-xpu|gpu_stats)$ ]]; then
+    # wandb's system monitors can outlive a script, and hold no results.
+    return
   elif [[ $name ]]; then
     name+=${script:+ ${script##*/}}
     names+=("${name:0:60}")

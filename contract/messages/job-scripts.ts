@@ -105,6 +105,10 @@ export const jobScripts = templates({
     'This cluster has no `srun`. Remove it and its options from the line. To start one process per GPU, use torchrun.',
     '本集群没有 `srun`。请从该行删除它及其选项。如需为每块 GPU 启动一个进程，请使用 torchrun。',
   ],
+  'hint.variable_as_command': [
+    'No shell reads the command, so `NAME=VALUE` was taken for a program. Use `--env NAME=VALUE`, or put the whole command in quotes.',
+    '命令不经过 shell，因此 `NAME=VALUE` 被当成了程序。请使用 `--env NAME=VALUE`，或给整条命令加上引号。',
+  ],
   'hint.sbatch': [
     'This cluster has no `sbatch`. Use `submarine run -- bash SCRIPT`, which reads the #SBATCH lines.',
     '本集群没有 `sbatch`。请使用 `submarine run -- bash SCRIPT`，它会读取 #SBATCH 行。',

@@ -123,6 +123,21 @@ function testRuntime(names: string[], ...options: string[]): void {
     expect(notes).toEqual([expect.stringMatching(/^\[submarine\] .*: python3 train\.py\. .*`wait`/)])
   })
 
+  it("does not name wandb's system monitor, which outlives an ordinary script", async () => {
+    const script = '(exec -a /site/wandb-symon sleep 60) & until grep -qa ^/site /proc/$!/cmdline; do :; done'
+    const id = await submit(...options, '--', 'bash', '-c', script)
+    expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded' })
+    expect((await lab.logOf(id)).filter((line) => line.includes('killed'))).toEqual([])
+  })
+
+  it.each(['SEED=1', 'PYTHONPATH=/code/src'])(
+    'names --env for a command that starts with %s',
+    async (word) => {
+      const { tasks } = await lab.ended(await submit(...options, '--', word, 'python3', 'train.py'))
+      expect(tasks[0]?.reason?.message).toContain('--env NAME=VALUE')
+    },
+  )
+
   it('tells a task its deadline and its grace period', async () => {
     const script =
       'echo $SUBMARINE_GRACE_SECONDS $TORCH_ELASTIC_SHUTDOWN_TIMEOUT $((SUBMARINE_DEADLINE - $(date +%s)))'

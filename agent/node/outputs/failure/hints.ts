@@ -30,6 +30,9 @@ const cudaOutOfMemory =
 /** TensorFlow and JAX use the same words for the host's memory. */
 const deviceOutOfMemory = /OOM when allocating tensor.*GPU|RESOURCE.EXHAUSTED: Out of memory/i
 const noCuda = /No CUDA GPUs|is_available\(\) is False|no GPUs found|No supported gpu backend/
+/** The errors of bash, dash and tini for a program such as `SEED=1`. */
+const variableAsCommand =
+  /(?:: |exec )[A-Za-z_]\w*=\S*(?:: (?:command )?not found|(?: failed)?: No such file)/
 const needsHubLogin =
   /GatedRepoError|LocalTokenNotFoundError|access (a )?gated repo|Access to (model|dataset) \S+ is restricted|is a gated dataset|pass a token having permission/
 
@@ -49,6 +52,7 @@ export async function hintFor(failure: Failure): Promise<Message | undefined> {
   }
   const library = /(?<![\w/])(lib[\w.+-]{1,100}): cannot open shared object file: No such/.exec(error)?.[1]
   if (library) return libraryHint(library, hasGpu)
+  if (failure.exitCode === 127 && variableAsCommand.test(error)) return message('hint.variable_as_command')
   if (fullSharedMemory.test(error)) return message('hint.shared_memory')
   if (cudaOutOfMemory.test(error) || (hasGpu && deviceOutOfMemory.test(error)))
     return message('hint.gpu_memory')
