@@ -42,6 +42,21 @@ describe('detectFormat', () => {
     expect(await detect(files)).toEqual({ format, file })
   })
 
+  it("names the GGUF files in Ollama's store, and in one of its manifests", async () => {
+    const layer = (type: string, digit: string) => ({
+      mediaType: `application/vnd.ollama.image.${type}`,
+      digest: `sha256:${digit.repeat(64)}`,
+    })
+    const manifest = JSON.stringify({ layers: [layer('template', 'a'), layer('model', 'b')] })
+    const blob = `blobs/sha256-${'b'.repeat(64)}`
+    await expect(
+      detect({ [blob]: 'GGUF', 'manifests/host/library/qwen3/8b': manifest }),
+    ).rejects.toMatchObject({
+      hint: expect.stringContaining(`${blob} for qwen3:8b`),
+    })
+    await expect(detect({ '8b': manifest })).rejects.toMatchObject({ hint: expect.stringContaining(blob) })
+  })
+
   it.each<[Record<string, string>, string]>([
     [{}, 'The model is empty.'],
     [{ 'a.onnx': '', README: 'x' }, 'a.onnx is empty.'],

@@ -32,7 +32,9 @@ const invalid = (detail: string, hint: string) => new ProblemError('invalid_requ
  * Throws ProblemError `invalid_request` if the model is empty or its weights are evidently unusable.
  */
 export async function detectFormat(view: ModelView): Promise<Detected> {
-  const { weights, ...detected } = await recognize(await filesOf(view), (entry) => isTorchScript(view, entry))
+  const files = await filesOf(view)
+  const { weights, ...detected } = await recognize(files, (entry) => isTorchScript(view, entry))
+  if (detected.format === 'other') await refuseOllamaStore(view, files)
   // Only an empty or tiny file is read, so large models cost nothing here.
   for (const entry of weights.filter(({ bytes }) => bytes < 1024).slice(0, 16)) {
     if (entry.bytes === 0) throw invalid(`${entry.path} is empty.`, 'Save or download the model again.')
@@ -124,6 +126,24 @@ export async function recognize<File extends Sized>(
   for (const entry of only ? [only] : matching(/\.(pt|pth|torchscript)$/i).slice(0, 16))
     if (await isScripted(entry)) return single('torchscript', entry)
   return only ? single('other', only) : { format: 'other', file: null, weights }
+}
+
+/** Ollama's store has a manifest for each model, which names its GGUF file among the blobs. */
+async function refuseOllamaStore(view: ModelView, files: readonly TreeEntry[]): Promise<void> {
+  const manifests = files.filter(
+    ({ path, bytes }) => bytes > 0 && bytes < 8192 && (files.length === 1 || /(^|\/)manifests\//.test(path)),
+  )
+  const models: string[] = []
+  for (const entry of manifests.slice(0, 10)) {
+    const text = (await buffer(view.content.read(entry, { start: 0, end: entry.bytes - 1 }))).toString()
+    const digest = /vnd\.ollama\.image\.model"[^{}]*?sha256:([\da-f]{64})/.exec(text)?.[1]
+    if (digest) models.push(`blobs/sha256-${digest} for ${entry.path.split('/').slice(-2).join(':')}`)
+  }
+  if (models.length)
+    throw invalid(
+      "This is Ollama's store or one of its manifests, not a model's weights.",
+      `Register one GGUF file of the store: ${models.join(', ')}.`,
+    )
 }
 
 const missingShard = (name: string, total: number) =>
