@@ -12,7 +12,9 @@ import { workloadEvent } from '../../state/workloads/status.ts'
 import { Transaction } from '../../state/core/transaction.ts'
 import { NotificationService } from './service.ts'
 import { notificationController } from './controller.ts'
-import { checkHost } from './send.ts'
+import { checkHost, explainUntrusted, sendEmail } from './send.ts'
+import { createServer as createTlsServer, getCACertificates, setDefaultCACertificates } from 'node:tls'
+import { makeAuthority } from '../../../cli/testing/certificates.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const admin = { kind: 'user', name: 'admin', role: 'admin' } as const
@@ -69,6 +71,23 @@ it("hides a webhook's secret URL, and tries delivery five times without followin
   expect(await service.get(ana, 'x', { consistency: 'strong' })).toMatchObject({ pending: 0, dropped: 1 })
   await service.setSettings(admin, { webhook_hosts: [], smtp: null })
   expect((await service.test(ana, 'x')).error).toContain('not allowed')
+})
+
+it('names the remedy for a mail server with a private CA, and connects once the CA is trusted', async () => {
+  const authority = await makeAuthority()
+  const server = createTlsServer(await authority.issue('localhost'), (socket) => socket.end('554 closed\r\n'))
+  await once(server.listen(0, 'localhost'), 'listening')
+  onTestFinished(() => void server.close())
+  const { port } = server.address() as AddressInfo
+  const smtp = { host: 'localhost', port, security: 'tls', from: 'a@lab.example' } as const
+  const notice = { id: 'n', event: 'test', at: '', text: message('end.evicted') } as const
+  const send = () =>
+    sendEmail({ webhook_hosts: [], smtp }, '', 'b@lab.example', notice).catch(explainUntrusted)
+  await expect(send()).rejects.toThrow("every node's trust store")
+  const before = getCACertificates('default')
+  onTestFinished(() => setDefaultCACertificates(before))
+  setDefaultCACertificates([authority.ca])
+  await expect(send()).rejects.toThrow('554 closed')
 })
 
 it('names the kind and the subject of open and new warnings in a webhook', async () => {

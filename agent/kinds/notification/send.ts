@@ -7,6 +7,7 @@ import { guarded } from '../../net/link-local-guard.ts'
 import type { Notice } from '../../state/settings/rows.ts'
 import { emailErrors } from '../../state/settings/notify.ts'
 import { chatServiceOf, refusalOf } from './chat-services.ts'
+import { trusted } from '../../api/identity/trust.ts'
 
 const { timeoutMs } = notificationLimits
 const maxReplyBytes = 64 * 1024
@@ -48,7 +49,7 @@ export async function sendWebhook(
     'webhook-timestamp': String(seconds),
     'webhook-signature': `v1,${signature}`,
   }
-  const dispatcher = new Agent({ connect: guarded({}) })
+  const dispatcher = new Agent({ connect: guarded({ ca: trusted(undefined) }) })
   try {
     const reply = await request(target, {
       method: 'POST',
@@ -92,6 +93,14 @@ function withoutTokens(text: string, { pathname, searchParams }: URL): string {
   return masked.replaceAll(/\p{Cc}+/gu, ' ')
 }
 
+/** A `.catch` handler that adds the remedy to the error for an unknown CA, and throws. Nodemailer drops OpenSSL's code. */
+export function explainUntrusted(error: Error): never {
+  if (!/self.signed certificate|unable to (verify the first|get (local )?issuer) cert/.test(error.message))
+    throw error
+  const remedy = "An admin must add the server's CA to every node's trust store, and restart the agents."
+  throw new Error(`${error.message.split(';')[0]}. ${remedy}`, { cause: error })
+}
+
 export async function sendEmail(
   { smtp }: NotificationSettings,
   password: string,
@@ -110,6 +119,7 @@ export async function sendEmail(
     secure: security === 'tls',
     requireTLS: security === 'starttls',
     ignoreTLS: security === 'none',
+    tls: { ca: trusted(undefined) },
     ...(user && { auth: { user, pass: password } }),
     connectionTimeout: timeoutMs,
     greetingTimeout: timeoutMs,

@@ -15,7 +15,7 @@ import { withNames } from '../../state/audit/event-names.ts'
 import type { Notice } from '../../state/settings/rows.ts'
 import { resourceContext, smtpContext } from '../../state/nodes/sealed.ts'
 import type { ResourceRow } from '../../state/state.ts'
-import { checkHost, sendEmail, sendWebhook, type Webhook } from './send.ts'
+import { checkHost, explainUntrusted, sendEmail, sendWebhook, type Webhook } from './send.ts'
 import { settingsOf } from './state.ts'
 
 export class NotificationService extends ResourceService<'notification'> {
@@ -142,8 +142,9 @@ export class NotificationService extends ResourceService<'notification'> {
     if (notice.event === 'cluster' && owner.role !== 'admin')
       throw new Error(`The user ${row.owner} is no longer an admin.`)
     const webhook = await this.#webhookOf(actor, row)
-    if (webhook) return sendWebhook(settings, webhook, notice)
+    if (webhook) return sendWebhook(settings, webhook, notice).catch(explainUntrusted)
     // Members cannot change their own address, so they cannot send email to others.
-    return sendEmail(settings, sealed ? await open(sealed, smtpContext) : '', owner.email, notice)
+    const password = sealed ? await open(sealed, smtpContext) : ''
+    return sendEmail(settings, password, owner.email, notice).catch(explainUntrusted)
   }
 }
