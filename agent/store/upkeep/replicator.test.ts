@@ -264,6 +264,19 @@ test.each(['live', 'archived'])(
   },
 )
 
+test('does not report an item as damaged if it is deleted during a scrub', async () => {
+  const sha256 = await upload('x', a)
+  const { local } = rig.agent(a).blobs
+  vi.spyOn(local, 'scan').mockImplementationOnce(async () => {
+    propose({ type: 'blobs.forget', sha256s: [sha256], unused_since: '2100' })
+    await rm(fileOf(a, sha256))
+    return local.scan(sha256)
+  })
+  await scrubber.scrub()
+  expect(await items()).toEqual([])
+  expect(world.log.state.nodes.get(a)?.damaged ?? []).toEqual([])
+})
+
 test('keeps a corrupt replica marked as damaged when an attempt to replace it fails', async () => {
   const sha256 = await upload('x', a)
   await writeFile(fileOf(a, sha256), 'y')

@@ -231,9 +231,14 @@ export class Scrubber {
     const { cluster, blobs, streams, log } = this.#options
     const isHolder = item.holders.includes(cluster.self.node)
     const failures: unknown[] = []
+    // An item can be deleted during a slow scrub, and its files are then missing for a good reason.
+    let current: Promise<StoredItem[]> | undefined
+    const isDeleted = async () =>
+      isHolder && !leaseFor && !(await (current ??= this.#held([item.sha256]))).length
     const repair = async (sha256: string, check: Check | undefined, fetch: () => Promise<void>) => {
       if (check && (await this.#isIntact(check, throttle))) return
       this.#stopped.signal.throwIfAborted()
+      if (await isDeleted()) return
       if (isHolder)
         log.warn({ sha256, id: item.id }, 'a stored file is missing or corrupt; fetching it again')
       if (bad && bad.length < mostDamaged) bad.push(sha256)
@@ -265,7 +270,7 @@ export class Scrubber {
         await pMap(blobsOfItem(blobs, item), repairBlob, { concurrency: throttle ? 1 : 4 })
       }
     } catch (error) {
-      failures.push(error)
+      if (!(await isDeleted())) failures.push(error)
     }
     this.#stopped.signal.throwIfAborted()
     if (isHolder || !failures.length) await this.#mark(item.sha256, failures.length > 0)
