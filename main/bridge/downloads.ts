@@ -16,8 +16,9 @@ export type RemoteDirectory = z.infer<typeof RemoteDirectory>
 const isApi = (url: string) =>
   url.startsWith('/') && URL.parse(`https://agent${url}`)?.pathname.startsWith('/api/')
 
+export const backupUrl = '/api/v2/cluster/backup'
 /** Other POSTs are refused, because the response to a login has a token, which must not reach a file. */
-const exportUrls = new Set(['/api/v2/cluster/backup', '/api/v2/run-exports'])
+const exportUrls = new Set([backupUrl, '/api/v2/run-exports'])
 
 /** A GET, or with `json` the POST of an export. Without a name, the agent suggests one. */
 const RemoteFileRequest = z

@@ -98,6 +98,11 @@ it('a desktop download of an export starts again if it does not end cleanly', as
   expect(saved().toString()).toBe('a,b\n1,2\n')
 })
 
+it('only its owner can read a backup that the desktop app has saved', async () => {
+  const target = await downloads.start({ name: 'backup', url: '/api/v2/cluster/backup', json: '{}' })
+  expect(fs.statSync(target).mode & 0o777).toBe(0o600)
+})
+
 it.each<[string, Responder]>([
   [
     'checksum mismatch',

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { lstatSync, renameSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { localName } from '../../../client/transfer/local-files.ts'
@@ -8,7 +8,7 @@ import { Interrupted } from '../../../client/transfer/reconnect.ts'
 import { createClient } from '../../../contract/api/client.ts'
 import { failedWith, ProblemError } from '../../../contract/api/problem.ts'
 import { encodeName } from '../../../contract/trees/path.ts'
-import type { DownloadRequest, DownloadView } from '../../bridge/downloads.ts'
+import { backupUrl, type DownloadRequest, type DownloadView } from '../../bridge/downloads.ts'
 import type { HandlersOf } from '../../bridge/serve.ts'
 import { sendOf } from '../client.ts'
 import type { CurrentCluster } from '../current-cluster.ts'
@@ -114,7 +114,9 @@ export class Downloads {
     if ('directory' in request) return directorySaver(createClient(send), request.directory)
     const file = requestOf(send, request)
     view.name ||= await suggestedName(file, request.url, signal)
-    return fileSaver(file)
+    if (request.url !== backupUrl) return fileSaver(file)
+    // The staging directory is private until then.
+    return (target, tools) => fileSaver(file)(target, tools).then(() => chmod(target, 0o600))
   }
 
   #toolsFor(view: DownloadView, signal: AbortSignal): SaveTools {
