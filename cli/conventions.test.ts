@@ -40,7 +40,7 @@ it('gives every resource kind the standard CLI subcommands', () => {
 
 it.each([
   ['list get set create edit delete', '--output'],
-  ['delete revoke', '--yes'],
+  ['delete revoke prune', '--yes'],
   ['download', '--to'],
   ['logs', '--follow --tail'],
   ['share', '--with --without --level --visibility'],

@@ -14,6 +14,7 @@ import { type CommonOptions, connected, readVerb, type Tool, verb } from '../../
 import { describeArguments } from '../help/help.ts'
 import { retentionVerbs } from '../experiments/retention.ts'
 import { listAll } from '../pages.ts'
+import { yesOption } from '../../prompt.ts'
 
 /** Adds the verbs of `submarine storage` that concern the nodes' own disks. */
 export function diskUsageVerbs(storage: Command, tool: Tool): void {
@@ -49,12 +50,15 @@ export function diskUsageVerbs(storage: Command, tool: Tool): void {
     storage,
     'prune [user]',
     'Delete uploads that no experiment uses\n\nUnused uploads are also deleted automatically after a day. An upload that is in progress has to start again.',
-  ).action((user: string | undefined, options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const result = await client.call('storage.prune', { params: await userOrSelf(client, user) })
-      print(terminal, options.output, result, () => `Freed ${formatBytes(result.freed)}\n`)
-    }),
   )
+    // The command asks nothing, but scripts pass this option to everything that deletes.
+    .addOption(new Option(...yesOption).hideHelp())
+    .action((user: string | undefined, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const result = await client.call('storage.prune', { params: await userOrSelf(client, user) })
+        print(terminal, options.output, result, () => `Freed ${formatBytes(result.freed)}\n`)
+      }),
+    )
   verb(
     storage,
     'disks',

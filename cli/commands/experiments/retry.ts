@@ -71,6 +71,10 @@ async function retryJob(
     body: { ...changesOf(options), ...(options.force && { force: true }) },
   })
   terminal.err(startText(found))
+  if (found.spec.code?.upload)
+    terminal.err(
+      `It runs the code as it was submitted. For your later edits, use \`submarine run --resume ${found.id}\`.\n`,
+    )
   const ended = found.tasks.map(
     ({ id, attempt, state }) => [id, attempt - Number(holdsResources(state))] as const,
   )
