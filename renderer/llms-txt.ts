@@ -15,14 +15,15 @@ The commands are not those of Apache Submarine, Slurm or Kubernetes. Check them 
 
 /**
  * Returns the documentation for coding assistants, as texts by URL path (format: llmstxt.org). `llms.txt` links to every page
- * that a README.md in `docs` lists, and `llms-full.txt` contains the whole user guide.
+ * that a README.md in `docs` lists, and `llms-full.txt` contains the whole user guide. `SKILL.md` follows agentskills.io.
  */
 export function llmsFiles(docs: string): Map<string, string> {
   const files = new Map<string, string>()
   files.set('docs/known-limitations.md', readFileSync(path.join(docs, 'known-limitations.md'), 'utf8'))
+  files.set('SKILL.md', readFileSync(path.join(docs, 'SKILL.md'), 'utf8'))
   const index = [
     introduction,
-    'The whole user guide is also in [one file](/llms-full.txt).\n',
+    'To run jobs, read [the skill](/SKILL.md) first. The whole user guide is also in [one file](/llms-full.txt).\n',
     '- [Known limitations](/docs/known-limitations.md): Missing features and their workarounds',
   ]
   const guide = [introduction]

@@ -102,6 +102,7 @@ describe('the console', needs.chromium, () => {
 
     // Coding assistants have no login.
     const read = async (file: string) => (await fetch(new URL(file, page.url()))).text()
+    expect(await read('/SKILL.md')).toContain('name: submarine')
     expect(await read('/llms.txt')).toContain('- [Concepts](/docs/guide/concepts.md)')
     expect(await read('/docs/guide/concepts.md')).toMatch(/^# Concepts\n/)
   })

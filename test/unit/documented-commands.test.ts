@@ -54,7 +54,7 @@ test('parses every CLI command that the console suggests', async () => {
 const pages = [
   'README.md',
   '{docs/guide,docs/admin,examples}/**/*.md',
-  'docs/known-limitations.md',
+  'docs/{known-limitations,SKILL}.md',
   'docs/reference/{compatibility,serving,submitters,task-environment}.md',
 ]
 

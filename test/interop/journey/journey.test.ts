@@ -16,6 +16,7 @@ import { LabPage } from '../notebooks/lab-page.ts'
 import { pythonImage } from '../serving/programs.ts'
 import { newerVersion, prepareMedia, project } from './online.ts'
 import { type Shell, type Site, startSite } from './site.ts'
+import { codeBlocks } from '../../setup/markdown.ts'
 
 const requirements = allOf(needs.bareHosts, needs.engine, needs.chromium, commands('micromamba', 'tcpdump'))
 const slow = { timeout: 300_000, interval: 2000 }
@@ -141,6 +142,21 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     expect(await importing('einops')).toContain('imported')
     await expect(importing('tabulate')).rejects.toThrow('submarine mirror')
     expect(await admin('submarine mirror')).toContain('tabulate')
+  })
+
+  it('runs the commands of the skill file that the cluster serves', async () => {
+    const skill = await ana(`curl --fail --insecure --silent ${cluster.origin}/SKILL.md`)
+    const output = await ana(codeBlocks(skill, 'sh').join('\n'))
+    expect(output).toMatch(/"state": "Succeeded".*trained with rate 0\.01.*"loss".*model\.joblib.*trash/s)
+  })
+
+  it('runs the commands of "Coming from Determined"', async () => {
+    const page = await ana(
+      `curl --fail --insecure --silent ${cluster.origin}/docs/guide/coming-from-determined.md`,
+    )
+    const script = `mkdir ~/ported; cd ~/ported; cat >train.py <<'END'\n${codeBlocks(page, 'python').join('')}\nEND`
+    const output = await ana([script, ...codeBlocks(page, 'sh'), 'cat ../state.json'].join('\n'))
+    expect(output).toMatch(/from epoch 0.*metrics\.loss.*from epoch 3.*adaptive\.\d.*\{"epoch": 3\}/s)
   })
 
   it('a served model answers requests from the CLI and from curl', async () => {
