@@ -5,6 +5,7 @@ import { ProblemError } from '../../../contract/index.ts'
 import { ranked } from '../peer-io.ts'
 import type { StreamKey, StreamRecord } from '../store.ts'
 import { type Agent, Rig, until } from '../testing/rig.ts'
+import { maxFollowersPerNode } from './follower-slots.ts'
 
 const log: StreamKey = { task: 'exp-1-worker-0', attempt: 1, kind: 'log' }
 const metrics: StreamKey = { ...log, kind: 'metrics' }
@@ -415,4 +416,27 @@ describe('stream reads', () => {
     const read = second!.streams.read(log, { from: 0, follow: false, nodes: ['a'] })
     await expect(collect(read)).rejects.toMatchObject({ code: 'node_unreachable' })
   })
+})
+
+test('followers beyond the limit poll instead of holding a connection, and miss no record', async () => {
+  rig = await Rig.start('a', 'b')
+  const a = rig.agent('a')
+  const follow = (key: StreamKey) =>
+    collect(rig.agent('b').streams.read(key, { from: 0, follow: true, nodes: ['a'] }))
+  const gets = (part: string) =>
+    a.peers.served.filter((line) => line.startsWith('GET') && line.includes(part))
+  await a.streams.append(log, numbers(0, 1), 1)
+  const readers = Array.from({ length: maxFollowersPerNode + 10 }, () => follow(log))
+  await until(() => gets('').length >= readers.length)
+  expect(gets('follow=1')).toHaveLength(maxFollowersPerNode)
+  await a.streams.append(log, numbers(1, 3), 1)
+  await a.streams.seal(log)
+  for (const records of await Promise.all(readers)) expect(records).toEqual(numbers(0, 3))
+
+  await a.streams.append(metrics, numbers(0, 1), 1)
+  const later = follow(metrics)
+  await until(() => gets('metrics').length > 0)
+  expect(gets('metrics')[0]).toContain('follow=1')
+  await a.streams.seal(metrics)
+  await later
 })

@@ -9,6 +9,7 @@ import { type LocalStreams, streamName } from './local-streams.ts'
 import type { StreamKey, StreamRead, StreamRecord, Streams } from '../store.ts'
 import { isStorageHolder } from '../../state/storage/output-storage.ts'
 import type { OutputStorage } from '../output-storage.ts'
+import { FollowerSlots } from './follower-slots.ts'
 
 export interface ReplicatedStreamsOptions extends Group {
   readonly local: LocalStreams
@@ -22,7 +23,7 @@ const usualTiming: StreamTiming = { delayMs: 150, retryMs: 500, idleMs: 10_000, 
 /** The streams of attempts. The task's node writes them, a second node replicates them, and any node can read them. */
 export class ReplicatedStreams implements Streams {
   readonly local: LocalStreams
-  readonly #group: ReplicatedStreamsOptions
+  readonly #group: ReplicatedStreamsOptions & { readonly followers: FollowerSlots }
   readonly #downloads = new Map<string, Promise<void>>()
   readonly #repairs: Repairs
   readonly #log: Logger
@@ -32,7 +33,7 @@ export class ReplicatedStreams implements Streams {
 
   constructor(options: ReplicatedStreamsOptions) {
     this.local = options.local
-    this.#group = options
+    this.#group = { ...options, followers: new FollowerSlots() }
     this.#log = options.log
     this.#timing = { ...usualTiming, ...options.timing }
     this.#repairs = new Repairs(options.log)

@@ -1,3 +1,4 @@
+import { finished } from 'node:stream'
 import { parseJson } from '../../../contract/grammar/json.ts'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { Damaged } from '../blobs/block-sums.ts'
@@ -8,11 +9,14 @@ import { bytesAndRows, following } from './stream-handler.ts'
 import { type LocalStreams, streamName } from './local-streams.ts'
 import type { StreamTiming } from './stream-writer.ts'
 import type { StreamKey, StreamRead, StreamRecord } from '../store.ts'
+import type { FollowerSlots } from './follower-slots.ts'
 
 /** Rounds without any progress before a read that does not follow gives up. */
 const fruitlessRounds = 3
 /** Begins the line of live rows. Records are objects. */
 const openingBracket = 0x5b
+
+type ReaderGroup = Group & { readonly followers: FollowerSlots }
 
 /** An open response from a replica. */
 interface Source {
@@ -26,7 +30,7 @@ interface Source {
 /** Reads a stream from the best replica, and fails over to the next one at the same offset. */
 export class StreamReader {
   readonly #local: LocalStreams
-  readonly #group: Group
+  readonly #group: ReaderGroup
   readonly #timing: StreamTiming
   readonly #key: StreamKey
   readonly #options: StreamRead
@@ -38,7 +42,7 @@ export class StreamReader {
 
   constructor(
     local: LocalStreams,
-    group: Group,
+    group: ReaderGroup,
     timing: StreamTiming,
     key: StreamKey,
     options: StreamRead,
@@ -168,12 +172,16 @@ export class StreamReader {
     const { before, live } = this.#options
     const start = this.#tail === undefined ? `from=${this.#at}` : `tail=${this.#tail}`
     const where = before === undefined ? start : `${start}&before=${before}`
-    const path = `/streams/${streamName(this.#key)}?${where}${follow ? '&follow=1' : ''}${live ? '&live=1' : ''}`
-    const { headers, body } = await this.#group.peers.request(node, {
-      method: 'GET',
-      path,
-      signal: this.#signal,
+    const { peers, followers } = this.#group
+    const release = follow ? followers.take(node) : undefined
+    const path = `/streams/${streamName(this.#key)}?${where}${release ? '&follow=1' : ''}${live ? '&live=1' : ''}`
+    const request = () => peers.request(node, { method: 'GET', path, signal: this.#signal })
+    const response = follow && !release ? followers.poll(node, request) : request()
+    const { headers, body } = await response.catch((error: unknown) => {
+      release?.()
+      throw error
     })
+    if (release) finished(body, release)
     body.on('error', () => undefined)
     return {
       from: Number(headers['x-from']),
