@@ -74,7 +74,7 @@ describe('experiment retry', () => {
     await timedOut()
     const before = task()
     const command = /`submarine (.*)`/.exec((await get()).reason?.message ?? '')?.[1] ?? ''
-    expect(command).toBe('experiment retry llama --timeout 2d')
+    expect(command).toBe(`experiment retry ${id} --timeout 2d`)
     propose({ type: 'workload.expire', id, lineage: [], kind: 'logs' })
     propose({ type: 'workloads.archive', ids: [id] })
     const following = cli(command)
