@@ -115,11 +115,11 @@ function ending(child: ChildProcess): Promise<Exit> {
   })
 }
 
-/** The keys are those of contract/messages/reasons.ts. The catalog is not loaded here, to keep the shim small. */
+/** The keys are those of contract/messages/. The catalog is not loaded here, to keep the shim small. */
 function reasonOf({ code, path = '', message }: NodeJS.ErrnoException): Message {
-  return code === 'ENOENT'
-    ? { key: 'start.no_program', args: { program: path } }
-    : { key: 'start.command', args: { cause: message } }
+  if (code !== 'ENOENT') return { key: 'start.command', args: { cause: message } }
+  if (/^[A-Za-z_]\w*=/.test(path)) return { key: 'hint.variable_as_command' }
+  return { key: 'start.no_program', args: { program: path } }
 }
 
 function keep(stream: Readable, source: 'o' | 'e', log: Recorder): Promise<void> {
