@@ -81,7 +81,10 @@ describe('the console', needs.chromium, () => {
     const topOf = async (name: string) =>
       Math.abs((await article.getByRole('heading', { name, exact: true }).boundingBox())?.y ?? NaN)
     await page.getByRole('link', { name: 'Help', exact: true }).click()
-    await article.getByRole('img').evaluate((image: { decode(): Promise<void> }) => image.decode())
+    await article
+      .getByRole('img')
+      .first()
+      .evaluate((image: { decode(): Promise<void> }) => image.decode())
     expect(await axe(page, 'documentation')).toEqual([])
 
     await page.getByRole('link', { name: 'API keys', exact: true }).first().click()
@@ -98,7 +101,10 @@ describe('the console', needs.chromium, () => {
     await article.locator('a[href="/docs/reference/limits"]').waitFor()
     await page.goBack()
     await article.getByRole('link', { name: 'Concepts', exact: true }).click()
-    await article.getByRole('img').evaluate((image: { decode(): Promise<void> }) => image.decode())
+    await article
+      .getByRole('img')
+      .first()
+      .evaluate((image: { decode(): Promise<void> }) => image.decode())
 
     // Coding assistants have no login.
     const read = async (file: string) => (await fetch(new URL(file, page.url()))).text()
