@@ -16,6 +16,8 @@ const packagesOf = (version: string) => [
   'tensorboard==2.19.0',
   'tensorboardX==2.6.2.2',
   'setuptools==80.9.0',
+  // Older clients crash on GitPython 3.3 unless git is 2.52 or newer, also without a cluster.
+  'gitpython==3.2.1',
 ]
 
 /** Returns the `bin` directory of a Python environment with the client, NumPy, Pillow and two TensorBoard writers. */
