@@ -85,7 +85,7 @@ export async function sessionSpec(
 }
 
 /** Returns the idle timeout in seconds. Throws ProblemError `invalid_spec` if it is above the admin's limit. */
-function idleTimeout(state: State, requested: number | undefined): number {
+export function idleTimeout(state: State, requested: number | undefined): number {
   const limit = settingOf(state, 'session-idle-limit') ?? Infinity
   if (requested && requested > limit)
     throw new ProblemError(

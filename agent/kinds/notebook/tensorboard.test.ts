@@ -42,6 +42,11 @@ test('reuses TensorBoard sessions, and stops the oldest when a user starts a fou
   expect(active().map((one) => one.tensorboard)).toEqual([['b'], ['c'], ['d']])
 })
 
+test('gives TensorBoard the default idle timeout of a session', async () => {
+  const { id } = await start(ana, 'a')
+  expect(world.log.state.workloads.get(id)?.spec.roles['tensorboard']?.command?.at(-1)).toBe('3600')
+})
+
 test('isolates TensorBoard from the browser origin and home volume of notebooks', async () => {
   world.addSession('ana', 'lab')
   const { id } = await start(ana, 'a')

@@ -14,7 +14,7 @@ import { UserSlots } from '../../api/access/user-slots.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { newId } from '../../api/workloads/submit.ts'
 import { sessionView } from './sessions.ts'
-import { serverSpec } from './session-spec.ts'
+import { idleTimeout, serverSpec } from './session-spec.ts'
 import { type SessionRow, sessionsOf } from './state.ts'
 
 const mostPerUser = 3
@@ -91,7 +91,7 @@ export class TensorBoardService {
           `${toolsPath}/submarine_tensorboard.py`,
           '{host}',
           '{port}',
-          String(input.idle_seconds),
+          String(idleTimeout(cluster.state(), input.idle_seconds)),
         ],
         resources: { cpu: 0.5, memory: '1Gi', ...input.resources },
         cluster: 'local',
