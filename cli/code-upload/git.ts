@@ -70,7 +70,8 @@ export async function readGitRecord(
   for (const [, mode = '', id = '', path = ''] of raw.matchAll(/:(\d+) \d+ (\w+) [^\0]+\0([^\0]+)\0/g)) {
     if (record.changes.length === gitRecordLimits.changes) break
     if (!mayShow(path)) continue
-    const old = await git(directory, 'cat-file', 'blob', id)
+    const old =
+      record.changes.length < gitRecordLimits.contents && (await git(directory, 'cat-file', 'blob', id))
     const isShown = old && old.length <= bytesLeft && !holdsKey(old.toString('latin1'))
     if (isShown) bytesLeft -= old.length
     record.changes.push({ path: encodeName(path), mode, base64: isShown ? old.toString('base64') : null })

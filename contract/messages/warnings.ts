@@ -153,7 +153,7 @@ export const warnings = templates({
   'risk.backup': [
     ({ days }: { days: number | null }) =>
       days === null
-        ? 'Results have no backup on a storage.'
+        ? 'The results have no backup outside the cluster.'
         : `The last backup of the results is ${days} days old.`,
     ({ days }) => (days === null ? '结果尚未备份到外部存储。' : `结果的上次备份已是 ${days} 天前。`),
   ],

@@ -4,8 +4,13 @@ import { z } from 'zod'
 /** The path of the record in the code. */
 export const gitRecordPath = '.submarine/git.json'
 
-/** A record leaves out whatever exceeds these. The Python SDK has the same values. */
-export const gitRecordLimits = { changes: 200, untracked: 10_000, contentBytes: 1024 ** 2 } as const
+/** A record leaves out whatever exceeds these. Only the first changes have `contents`. The Python SDK has the same values. */
+export const gitRecordLimits = {
+  changes: 10_000,
+  untracked: 10_000,
+  contents: 200,
+  contentBytes: 1024 ** 2,
+} as const
 
 const Path = z.string().max(4096)
 

@@ -76,6 +76,13 @@ describe("a task's git repository", needs.git, () => {
     sh(task, 'git verify-pack .git/objects/pack/*.idx')
   })
 
+  it('git lists every changed file of a large change, and says which old contents it lacks', async () => {
+    sh(project, 'git init -q; seq 250 | xargs touch; commit first; echo new | tee $(seq 240); rm 24?')
+    await submit()
+    expect(sh(task, 'git status --porcelain')).toBe(sh(project, 'git status --porcelain'))
+    expect(sh(task, 'git diff 99')).toContain('-The committed content of this file was not uploaded.')
+  })
+
   it("a task's repository has no history, credentials, hooks or files that were left out", async () => {
     sh(
       project,

@@ -28,7 +28,7 @@ test('warns that results have no backup, until an admin accepts that', async () 
   for (const id of ['A', 'B']) world.submit(id, { owner: 'ana', gpu: 1 })
   world.run('A', 'node-2')
   expect(await summary()).toMatchObject({ gpus: { used: 1, total: 1 }, pending: 1, last_backup: null })
-  expect(await risks()).toEqual(['Results have no backup on a storage.'])
+  expect(await risks()).toEqual(['The results have no backup outside the cluster.'])
   await expect(services.config.set(ana, 'accepted-warnings', 'backup')).rejects.toMatchObject({
     code: 'forbidden',
   })

@@ -48,7 +48,7 @@ _DIFF_FAILED = b"# The changes were not recorded: `git diff` failed, timed out o
 _MOST_DIFF_BYTES = 1024**2
 #: Windows limits a command line to 32,767 characters.
 _MOST_PATH_CHARACTERS = 24_000
-_MOST_CHANGES, _MOST_UNTRACKED = 200, 10_000
+_MOST_CHANGES, _MOST_UNTRACKED, _MOST_CONTENTS = 10_000, 10_000, 200
 #: Lists the last commits that changed Python code or its dependencies. A partial clone must not download trees for it.
 _CODE_HISTORY = """-c protocol.allow=never --no-literal-pathspecs rev-list --timestamp --max-count=30
     --ignore-missing HEAD ^HEAD~300 -- *.py *requirements* pyproject.toml env*.y*ml""".split()
@@ -132,7 +132,8 @@ def _read_record(root: Path, commit: str, may_show: Callable[[str], bool]) -> by
     changed = [one for one in re.findall(r":(\d+) \d+ (\w+) [^\0]+\0([^\0]+)\0", raw) if may_show(one[2])]
     changes, bytes_left = [], _MOST_DIFF_BYTES
     for mode, blob, name in changed[:_MOST_CHANGES]:
-        old, content = git_bytes(root, "cat-file", "blob", blob), None
+        old = git_bytes(root, "cat-file", "blob", blob) if len(changes) < _MOST_CONTENTS else None
+        content = None
         if old is not None and len(old) <= bytes_left and not _KEY.search(old):
             content, bytes_left = base64.b64encode(old).decode(), bytes_left - len(old)
         changes.append({"path": encode_name(name), "mode": mode, "base64": content})

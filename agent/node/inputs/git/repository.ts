@@ -68,7 +68,9 @@ export async function readRecord(codeDirectory: string): Promise<GitRecord> {
   if (stats.size > largestRecord) throw new BadGitRecord(`${gitRecordPath} is larger than 8 MiB`)
   const text = await readFile(file, 'utf8')
   try {
-    return GitRecord.parse(parseUntrustedJson(text, 2 * gitRecordLimits.untracked))
+    return GitRecord.parse(
+      parseUntrustedJson(text, 2 * gitRecordLimits.untracked + 4 * gitRecordLimits.changes),
+    )
   } catch (cause) {
     throw new BadGitRecord(`${gitRecordPath} is not a valid git record`, { cause })
   }
