@@ -3,6 +3,7 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { create } from 'tar'
 import { type Client, type Experiment, type ExperimentInput, isFinal } from '../../contract/index.ts'
+import { commandText } from '../../contract/workload/command-text.ts'
 import type { Engine } from './engine.ts'
 
 const directory = path.dirname(fileURLToPath(import.meta.url))
@@ -29,7 +30,7 @@ export async function demoSpec(client: Client, engine: Engine | undefined): Prom
     name: 'penguins',
     tags: ['demo'],
     code,
-    command: command.join(' '),
+    command: commandText(command),
     resources: 'cpu=0.5, memory=256Mi',
     timeout: '10 mins',
   }
