@@ -12,6 +12,9 @@ import { readingBackup, type SourceOptions, withBackupSource } from './full-back
 import { hostPortOption } from '../options.ts'
 import { nameOption } from '../schema-options.ts'
 
+/** The data directory of the installed service. */
+const serviceData = '/var/lib/submarine'
+
 interface RestoreOptions extends SourceOptions, PassphraseOptions {
   data: string
   storeDir?: string
@@ -34,7 +37,7 @@ export function recoveryVerbs(cluster: Command, tool: Tool): void {
     .description(
       "Restore a cluster from a backup (offline)\n\nRun this on the host that will be the first node. It creates that node's data directory.",
     )
-    .requiredOption('--data <dir>', 'Data directory to create')
+    .option('--data <dir>', 'Data directory to create', serviceData)
     .option(
       '--store-dir <dir>',
       'Directory for stored files, working directories, volumes and caches (default: the data directory)',
@@ -57,7 +60,7 @@ export function recoveryVerbs(cluster: Command, tool: Tool): void {
 
 const restoreHelp = `
 Users, experiments and events are restored. Tasks that were running are marked
-as failed, and the other nodes must rejoin with new join tokens. Only a full
+as failed, and the other nodes must join again. Only a full
 backup restores stored data, such as logs, outputs, images and models.
 
 Never start the old nodes with their old data directories again, unless you
@@ -102,8 +105,12 @@ async function restore(tool: Tool, file: string, options: RestoreOptions): Promi
 }
 
 const nextSteps = (data: string, sameCa: boolean) =>
-  `Next, start the agent with your usual options:\n  submarine agent start --data ${data}\n` +
-  'Then join each other host with an empty data directory and a token from `submarine cluster token`.\n' +
+  (path.resolve(data) === serviceData
+    ? 'Next, start the agent:\n  sudo systemctl enable --now submarine\n'
+    : `Next, start the agent with your usual options:\n  submarine agent start --data ${data}\n`) +
+  'Then log in as an admin, and add each other host again:\n' +
+  "  submarine cluster host clean USER@HOST   # deletes the old node's data\n" +
+  '  submarine cluster join USER@HOST --fix\n' +
   (sameCa ? '' : 'The cluster has a new CA. Log in again in the console and with `submarine login HOST`.\n')
 
 function restoredText(restored: Restored): string {
