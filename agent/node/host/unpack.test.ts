@@ -92,6 +92,15 @@ describe('archive extraction', () => {
     expect((await stat(path.join(code, 'run.sh'))).uid).toBe(process.getuid?.())
   })
 
+  test("ignores the service's umask", async () => {
+    const before = process.umask(0o077)
+    await unpack(Readable.from([archive([{ path: 'a/b/c' }])]), code, ample, limits).finally(() =>
+      process.umask(before),
+    )
+    const modes = await Promise.all(['a', 'a/b', 'a/b/c'].map((name) => stat(path.join(code, name))))
+    expect(modes.map(({ mode }) => mode & 0o777)).toEqual([0o755, 0o755, 0o644])
+  })
+
   test('unpacking an archive removes files left by an earlier extraction', async () => {
     await unpack(Readable.from([archive([{ path: 'old' }])]), code, ample, limits)
     await unpack(Readable.from([archive([{ path: 'new' }])]), code, ample, limits)

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { chmodSync, fchmodSync } from 'node:fs'
 import { chmod, link, lstat, mkdir, open, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
@@ -90,7 +91,9 @@ export class EntryWriter {
 
   async #createDirectory(directory: string): Promise<void> {
     if (this.#createdDirectories.has(directory)) return
-    await mkdir(directory, { recursive: true, mode: 0o755 })
+    const first = await mkdir(directory, { recursive: true })
+    // The service's umask would hide the files from the user of an image that copies them.
+    if (first) for (let at = directory; at.length >= first.length; at = path.dirname(at)) chmodSync(at, 0o755)
     this.#createdDirectories.add(directory)
   }
 }
@@ -101,9 +104,10 @@ async function writeFile(
   at: string,
   space: Pick<Space, 'check'>,
 ): Promise<void> {
-  // Drop the set-user-ID bit and the archive's owner, and make the file readable by any container user.
-  await using file = await open(at, 'wx', ((entry.mode ?? 0) & 0o777) | 0o644)
+  await using file = await open(at, 'wx', 0o600)
   try {
+    // Drop the set-user-ID bit and the archive's owner, and make the file readable by any container user.
+    fchmodSync(file.fd, ((entry.mode ?? 0) & 0o755) | 0o644)
     for await (const chunk of content) {
       space.check()
       await writeAll(file, chunk, null)
