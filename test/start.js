@@ -22,7 +22,7 @@ const without = (args, flag) => args.filter((arg) => arg !== flag)
 
 /** For each tier: its Debian packages, whether it needs the built console, and Vitest's arguments. */
 const tiers = {
-  unit: (args) => ({ packages: ['git'], vitest: ['--project', 'unit', ...args] }),
+  unit: (args) => ({ packages: ['git', 'openssl'], vitest: ['--project', 'unit', ...args] }),
   system: (args) => {
     const isQuick = args.every((arg) => arg.startsWith('-') && arg !== '--full')
     return {
