@@ -1,6 +1,7 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { formatAddress, parseAddress } from './host-port.ts'
 import type { AgentOptions } from '../daemon/options.ts'
+import { nodeNameOf } from '../../contract/grammar/node-name.ts'
 import { ProblemError } from '../../contract/index.ts'
 
 /** Returns the address to listen on and the address to advertise. Throws ProblemError `invalid_request`. */
@@ -38,13 +39,7 @@ export function ownAddress(): string {
 export const deviceOf = (ip: string): string | undefined =>
   Object.entries(networkInterfaces()).find(([, all]) => all?.some(({ address }) => address === ip))?.[0]
 
-/** Returns the default node name: the host name with invalid characters replaced. */
-export function defaultName(): string {
-  const name = hostname()
-    .replaceAll(/[^A-Za-z0-9._-]+/g, '-')
-    .replaceAll(/^[^A-Za-z0-9]+|(?<=[A-Za-z0-9])[^A-Za-z0-9]+$/g, '')
-  return name.slice(0, 63) || 'node'
-}
+export const defaultName = (): string => nodeNameOf(hostname())
 
 export const isLoopback = (host: string): boolean =>
   host === 'localhost' || host === '::1' || host.startsWith('127.')

@@ -470,6 +470,10 @@ const errors = templates({
   'upload.corrupt': ['Checksum mismatch: the upload was corrupted.', '校验和不匹配：上传的文件已损坏。'],
   'install.alreadyInstalled': ['already installed', '已安装'],
   'install.alreadyNode': ['already a node', '已是节点'],
+  'install.renamed': [
+    (a: Named<'name' | 'usual'>) => `named ${a.name}, because another node is named ${a.usual}`,
+    (a) => `已有节点名为 ${a.usual}，因此命名为 ${a.name}`,
+  ],
   'install.otherCluster': [
     (a: Named<'host' | 'node' | 'cluster'>) => `${a.host} is already node ${a.node} of cluster ${a.cluster}.`,
     (a) => `${a.host} 已是集群 ${a.cluster} 的节点 ${a.node}。`,

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { nodeNameOf } from '../../contract/grammar/node-name.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/hosts.ts'
 import { factsOf } from '../checks/facts.ts'
@@ -129,7 +130,10 @@ async function configure({
     tell(message('install.alreadyNode'))
     return false
   }
-  const own = [`--advertise ${advertise}`, name === undefined ? '' : `--name ${name}`, options]
+  const usual = nodeNameOf(state('hostname'))
+  const chosen = name ?? (mode.kind === 'join' ? await mode.freeName(usual, advertise) : usual)
+  if (!name && chosen !== usual) tell(message('install.renamed', { name: chosen, usual }))
+  const own = [`--advertise ${advertise}`, name || chosen !== usual ? `--name ${chosen}` : '', options]
   const how =
     mode.kind === 'create'
       ? `--create --cluster-name ${mode.clusterName}`

@@ -55,10 +55,22 @@ export function joinMode(
   cluster: string,
   withClient: <T>(job: (client: Client) => Promise<T>) => Promise<T>,
 ): InstallMode & { kind: 'join' } {
+  // Hosts are installed in parallel, so a name can be taken before its node has joined.
+  const addressByName = new Map<string, string>()
   return {
     kind: 'join',
     cluster,
     token: () => withClient(async (client) => (await client.call('joinTokens.create', {})).token),
+    freeName: async (wanted, address) => {
+      const { items } = await withClient((client) => client.call('nodes.list', {}))
+      for (const node of items) addressByName.set(node.name, node.address)
+      let name = wanted
+      // A node with the same address is this host without its old data. The cluster then asks to remove that node.
+      for (let count = 2; (addressByName.get(name) ?? address) !== address; count++)
+        name = `${wanted.slice(0, 60)}-${count}`
+      addressByName.set(name, address)
+      return name
+    },
     ready: (node) => withClient((client) => isReady(client, node)),
   }
 }

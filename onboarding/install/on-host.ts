@@ -48,6 +48,7 @@ echo "${sha256}" >${lib}/bundle.sha256`
 /** Prints what an earlier run or the Debian package has already installed. */
 export const stateScript = `sed 's/^/installed=/' ${lib}/bundle.sha256 2>/dev/null
 grep -qs '^started' ${marker} && echo started=yes
+echo "hostname=$(uname -n)"
 dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1 && echo packaged=yes
 sed -n 's/^SUBMARINE_ADMIN_PASSWORD="\\(.*\\)"$/password=\\1/p' ${settings} 2>/dev/null
 sed -n 's/^SUBMARINE_OPTIONS=.*--advertise \\([^ "]*\\).*/advertise=\\1/p' ${settings} 2>/dev/null

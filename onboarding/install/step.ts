@@ -51,6 +51,8 @@ export type InstallMode =
       readonly cluster: string
       /** Returns a new single-use join token. Called only if the host has not joined yet. */
       readonly token: () => Promise<string>
+      /** Returns the name for the node at a `host:port`: `wanted`, or `wanted-2` and so on if another host has that name. */
+      readonly freeName: (wanted: string, address: string) => Promise<string>
       /** Returns whether the node with this name is ready. Polled until it is. */
       readonly ready: (node: string) => Promise<boolean>
     }

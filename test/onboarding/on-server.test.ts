@@ -197,4 +197,24 @@ describe('a cluster that is created on the server', { ...needs.bareHosts, timeou
     await killedAt('Start agent')
     expect(await ops(create)).toContain('Cluster lab is ready with 1 node')
   })
+
+  it('restores a backup as the guide says, and joins a host that has the same host name', async () => {
+    const passphrase = '--passphrase-file backup.pass'
+    await ops(`set -e; umask 077; echo a-long-passphrase >backup.pass
+      submarine user create ana
+      submarine cluster backup lab --full ${passphrase}
+      sudo submarine cluster host clean --yes`)
+    const restored = await ops(`set -e
+      sudo submarine-agent-*/install.sh
+      sudo submarine cluster host check --fix
+      sudo submarine cluster restore lab ${passphrase}`)
+    await ops(/sudo systemctl .*/.exec(restored)?.[0] ?? 'false')
+    await expect
+      .poll(async () => (await typed(server, 'ops', 'submarine user list')).output, { timeout: 120_000 })
+      .toContain('ana')
+    await second.run('hostname gpu-1; echo 127.0.1.1 gpu-1 >>/etc/hosts')
+    await ops(`submarine ${join.replace('join', 'host clean').replace('--fix', '--yes')}`)
+    expect(await ops(`submarine ${join}`)).toContain('named gpu-1-2, because another node is named gpu-1')
+    expect(await ops('submarine node list')).toMatch(/gpu-1-2 .*ready/)
+  })
 })

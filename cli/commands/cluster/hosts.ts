@@ -152,8 +152,13 @@ async function checkHosts({ terminal }: Tool, targets: string[], options: HostOp
   throw new Exit(exitCode.failure, `error: ${counted(failed.length, 'check')} failed.\nhint: ${hint}\n`)
 }
 
-async function clean({ terminal }: Tool, targets: string[], options: HostOptions): Promise<void> {
-  const warning = 'Stop all tasks first, or they keep running and hold their GPUs. Uninstall the agent?'
+async function clean(
+  { terminal }: Tool,
+  targets: string[],
+  options: HostOptions & { keepData?: boolean },
+): Promise<void> {
+  const question = `Uninstall the agent${options.keepData ? '' : ' and delete all its data'}?`
+  const warning = `Stop all tasks first, or they keep running and hold their GPUs. ${question}`
   await (
     await load()
   ).cleanAll(terminal, targets, options, (agents) =>

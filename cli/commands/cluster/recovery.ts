@@ -59,6 +59,9 @@ export function recoveryVerbs(cluster: Command, tool: Tool): void {
 }
 
 const restoreHelp = `
+If a node still has its data, use \`cluster recover\` instead, which keeps the
+work since the backup.
+
 Users, experiments and events are restored. Tasks that were running are marked
 as failed, and the other nodes must join again. Only a full
 backup restores stored data, such as logs, outputs, images and models.

@@ -116,6 +116,7 @@ const open = () =>
         kind: 'join',
         cluster,
         token: async () => `token of ${cluster}`,
+        freeName: async (name) => name,
         ready: async () => true,
       }),
       ask: () => Promise.reject(new ProblemError('no_leader')),

@@ -25,8 +25,8 @@ if [ -z "$root" ] && [ -d /run/systemd/system ]; then
   install -m 644 "$here/submarine.service" /etc/systemd/system/submarine.service
   systemctl daemon-reload
   systemctl try-restart submarine.service
-  echo "Installed. Set SUBMARINE_FIRST_START in /etc/submarine/agent.env, then run: systemctl enable --now submarine"
+  echo "Installed. Restore a backup, or set SUBMARINE_FIRST_START in /etc/submarine/agent.env. Then run: systemctl enable --now submarine"
 else
-  echo "Installed. Set SUBMARINE_FIRST_START in /etc/submarine/agent.env, then run: /usr/lib/submarine/bin/supervise &"
+  echo "Installed. Restore a backup, or set SUBMARINE_FIRST_START in /etc/submarine/agent.env. Then run: /usr/lib/submarine/bin/supervise &"
   echo "If an agent is already running, stop it. The supervisor then starts the new version."
 fi
