@@ -13,9 +13,10 @@ import { startProxy } from '../serving/cluster.ts'
 import { GitServer } from '../storage/git-server.ts'
 import { Hosts } from '../training/hosts.ts'
 
+// GitPython 3.3 needs git 2.52, which is newer than that of the image.
 const pyproject = (backend: string, requires: string[], rest: string) => `[build-system]
 requires = ${JSON.stringify(requires)}\nbuild-backend = "${backend}"
-[project]\nname = "demo"\ndynamic = ["version"]\ndependencies = ["GitPython"]\n${rest}\n`
+[project]\nname = "demo"\ndynamic = ["version"]\ndependencies = ["GitPython==3.2.1"]\n${rest}\n`
 const projects = {
   setuptools_scm: {
     'pyproject.toml': pyproject(
