@@ -3,6 +3,9 @@
 # Installs the packages that are missing. Needs root. The tests start their own servers and Docker Engines.
 set -euo pipefail
 
+# Suites in two checkouts wait for each other, because apt refuses to run twice. A service must not inherit the lock.
+[ -n "${HOLDS_APT_LOCK:-}" ] || HOLDS_APT_LOCK=1 exec flock --close /var/lib/apt bash "$0" "$@"
+
 missing=()
 for package in "$@"; do
   state=$(dpkg-query --show --showformat '${db:Status-Status}' "$package" 2>/dev/null || true)
