@@ -130,7 +130,8 @@ def _read_record(root: Path, commit: str, may_show: Callable[[str], bool]) -> by
 
     raw = text(*_DIFF, "--raw", "-z", "--no-abbrev", "--ignore-submodules", commit, "--")
     changed = [one for one in re.findall(r":(\d+) \d+ (\w+) [^\0]+\0([^\0]+)\0", raw) if may_show(one[2])]
-    changes, bytes_left = [], _MOST_DIFF_BYTES
+    changes: list[Json] = []
+    bytes_left = _MOST_DIFF_BYTES
     for mode, blob, name in changed[:_MOST_CHANGES]:
         old = git_bytes(root, "cat-file", "blob", blob) if len(changes) < _MOST_CONTENTS else None
         content = None
