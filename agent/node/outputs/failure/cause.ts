@@ -63,9 +63,11 @@ export async function causeOf(attempt: Attempt, context: RunnerContext, signal: 
       return undefined
     },
   )
+  // Transformers asks for a login also if the mirror lacks the model.
+  const isMiss = /No module named/.test(error) || hint?.key === 'hint.hub_login'
   return {
     line: shortened(error, longest.task),
-    hint: missed && /No module named/.test(error) ? missed : (srunHint ?? (await advise(hint ?? missed))),
+    hint: missed && isMiss ? missed : (srunHint ?? (await advise(hint ?? missed))),
   }
 }
 
