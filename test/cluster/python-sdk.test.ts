@@ -140,6 +140,23 @@ describe('the Python SDK', needs.python, () => {
     },
   )
 
+  test('the Python SDK logs from workers that are forked while a background thread connects', async () => {
+    const { tls, data } = lab.agents[0]!
+    await python(
+      `
+      workers = []
+      for step in range(40):
+        run = submarine.start_run(project="forked")
+        time.sleep(step % 8 / 2000)
+        if not (worker := os.fork()):
+          run.log_metric("m", step)
+          os._exit(0 if submarine.flush(20) else 1)
+        workers.append(worker)
+      assert [os.waitpid(worker, 0)[1] for worker in workers] == [0] * 40`,
+      { SUBMARINE_API: `https://127.0.0.1:${tls}`, SUBMARINE_CA: path.join(data, 'tls/ca.pem') },
+    )
+  })
+
   const terminate = 'os.kill(os.getpid(), 15)'
   test.each([
     ['exception', '1 / 0', 1, 'FAILED'],

@@ -17,6 +17,7 @@ from urllib.parse import urlencode
 
 from ._config import Config
 from ._errors import SubmarineError, warn
+from ._forks import delaying_forks
 
 T = TypeVar("T")
 _TASK_HINT = (
@@ -61,7 +62,7 @@ class Transport:
 
     def send(self, request: Request, read: Callable[[HTTPResponse], Any] = read_json) -> Any:
         """Sends a request once. Raises SubmarineError."""
-        with self._open(request) as response:
+        with delaying_forks(), self._open(request) as response:
             return read(response)
 
     def retry(self, action: Callable[[], T], progress: Callable[[], int] = int) -> T:
