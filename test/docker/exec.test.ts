@@ -147,6 +147,7 @@ describe('exec, interactive runs and cp', needs.engine, () => {
     await lab.client().call('experiments.stop', { params: { experiment: short.id } })
     await screen.sees('The shell in worker-0 was closed: The task has ended')
     expect(await screen.ended).toBeGreaterThan(0)
+    await lab.until(short.id, ({ finished_at }) => !!finished_at)
     const { err, code } = await run(['true'], '', name)
     expect(err).toContain(`Experiment ${name} has no running task (state: Stopped)`)
     expect(code).toBe(2)
