@@ -7,7 +7,7 @@ install=(node --input-type=module -e 'import("./cli/install.js").then(({ ensureI
 
 # run_suites SCRIPT ARGUMENT…: becomes the runner of the suites.
 run_suites() {
-  "${install[@]}" && exec node cli/node24.js test/full/main.ts "$@"
+  "${install[@]}" && exec node cli/pinned-node.js test/full/main.ts "$@"
 }
 
 # deadline LIMIT: sets the time limit for all steps together.

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { findNode, findScript } from './node24.js'
+import { findNode, findScript } from './pinned-node.js'
 
 const cwd = fileURLToPath(new URL('..', import.meta.url))
 const inputs = ['renderer', 'contract', 'docs', 'main/bridge', 'package.json', 'package-lock.json']

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { ensureInstalled } from './install.js'
-import { become, orFail } from './node24.js'
+import { become, orFail } from './pinned-node.js'
 
 orFail(() => {
   // A fresh clone needs only `npm run submarine`.

@@ -60,7 +60,7 @@ jobs:
             --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro" \
             --volume "$(go env GOROOT):/usr/local/go:ro" \
             --volume "$PWD:/checkout:ro" --volume "$RUNNER_TEMP/results:/src/test-results" \
-            node:24-bookworm bash -ec "PATH+=:/usr/local/go/bin; cp -R /checkout/. /src; cd /src; $SCRIPT" 2>&1 |
+            node:26-bookworm bash -ec "PATH+=:/usr/local/go/bin; cp -R /checkout/. /src; cd /src; $SCRIPT" 2>&1 |
             tee "$RUNNER_TEMP/results/$LOGS.log"
       - name: Upload the logs
         if: always()
@@ -83,7 +83,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: ^24.21.0
+          node-version: ^26.15.0
           cache: npm
       # The kubernetes suite needs cgroup v1, which GitHub's runners do not have.
       - id: list
@@ -136,7 +136,7 @@ jobs:
       - &node-without-cache
         uses: actions/setup-node@v6
         with:
-          node-version: ^24.21.0
+          node-version: ^26.15.0
           package-manager-cache: false
       - uses: actions/download-artifact@v7
         with:

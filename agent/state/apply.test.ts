@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   type Actor,
@@ -515,8 +515,8 @@ describe('random command sequences', () => {
       .map((id): Command => ({ type: 'workload.wait', id, reason: because('no_room', 'full') })),
   )
 
-  it("never overcommits a node, allocates a GPU twice, or changes a task's final state", () => {
-    fc.assert(
+  it("never overcommits a node, allocates a GPU twice, or changes a task's final state", async () => {
+    await fc.assert(
       fc.property(fc.array(anyCommand, { maxLength: 60 }), (commands) => {
         const replica = cluster(2, 4, [['GPU-1', 'GPU-2'], ['GPU-3']])
         for (const command of commands) {

@@ -21,7 +21,7 @@ export function postWithSockets(
   moved: readonly (Socket | Transferable)[] = [],
 ): void {
   const handles = moved.filter((one) => one instanceof Socket).map(handleOf)
-  to.postMessage(message, moved as readonly Transferable[])
+  to.postMessage(message, moved as Transferable[])
   // If dup(2) fails, Node drops the message without an error, and leaves the descriptor open with no owner.
   const stuck = handles.filter(({ fd }) => fd >= 0)
   for (const handle of stuck) handle.close()

@@ -1,5 +1,4 @@
 import { Readable } from 'node:stream'
-import { buffer } from 'node:stream/consumers'
 import type { ReadEntry } from 'tar'
 import type { ReleaseManifest } from '../../contract/index.ts'
 import type { Lease } from '../store/store.ts'
@@ -28,7 +27,7 @@ export async function readBundle(
 ): Promise<ReadBundle> {
   const reader = new Reader(blobs, key)
   try {
-    await readTar(source, (entry) => reader.take(entry))
+    await readTar(source, (entry, content) => reader.take(entry, content))
   } catch (error) {
     throw isUnreadable(error) ? notARelease('not a valid tar file') : error
   }
@@ -48,27 +47,27 @@ class Reader {
     this.#key = key
   }
 
-  async take(entry: ReadEntry): Promise<void> {
+  async take(entry: ReadEntry, content: AsyncIterable<Buffer>): Promise<void> {
     if (this.#text === undefined) this.#text = await this.#small(entry, manifestName)
     else if (!this.#read) {
       const signature = (await this.#small(entry, signatureName)).trim()
       const manifest = readManifest(this.#text, signature, this.#key)
       this.#read = { text: this.#text, signature, manifest }
-    } else await this.#store(entry, this.#read.manifest)
+    } else await this.#store(entry, content, this.#read.manifest)
   }
 
   async #small(entry: ReadEntry, name: string): Promise<string> {
     if (entry.path !== name) throw notARelease(`expected ${name}, found ${JSON.stringify(entry.path)}`)
     if (entry.size > mostManifest) throw notARelease(`${name} has an unexpected size (${entry.size} bytes)`)
-    return (await buffer(entry)).toString()
+    return Buffer.from(await entry.bytes()).toString()
   }
 
-  async #store(entry: ReadEntry, { files }: ReleaseManifest): Promise<void> {
+  async #store(entry: ReadEntry, content: AsyncIterable<Buffer>, { files }: ReleaseManifest): Promise<void> {
     const file = files.find(({ name }) => name === entry.path)
     if (!file) throw notARelease(`it contains ${JSON.stringify(entry.path)}, which is not in its manifest`)
     if (file.bytes !== entry.size)
       throw notARelease(`${file.name} has ${entry.size} bytes, but the manifest says ${file.bytes}`)
-    await this.#blobs.put(Readable.from(entry, { objectMode: false }), { sha256: file.sha256 })
+    await this.#blobs.put(Readable.from(content, { objectMode: false }), { sha256: file.sha256 })
     this.#stored.add(file.name)
   }
 

@@ -2,9 +2,8 @@ import { execFile } from 'node:child_process'
 import { mkdir, readdir, readFile, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
-import { Unpack } from 'tar'
+import { extract } from 'tar'
 import { compareVersions } from '../../contract/index.ts'
 import { syncFolder, whenAbsent } from '../store/disk.ts'
 
@@ -62,7 +61,7 @@ export class Versions {
     await rm(staging, { recursive: true, force: true })
     await mkdir(staging)
     try {
-      await pipeline(content, new Unpack({ cwd: staging, strip: 1, strict: true, preserveOwner: false }))
+      await extract({ input: content, cwd: staging, strip: 1, strict: true, preserveOwner: false })
       await this.#prove(version, staging)
       // After a power failure, the files would otherwise be empty.
       await promisify(execFile)('sync', ['--file-system', staging])

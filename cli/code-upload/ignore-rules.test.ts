@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import ignore from 'ignore'
 import { describe, expect, it } from 'vitest'
 import { UploadRules } from '../../contract/workload/upload-rules.ts'
@@ -29,7 +29,7 @@ describe('ignore rules', () => {
     expect(readIgnores(rules)(name, false)).toBe(ignored)
   })
 
-  it('matches random .gitignore patterns in the same way as the npm package `ignore`', () => {
+  it('matches random .gitignore patterns in the same way as the npm package `ignore`', async () => {
     const text = (...units: string[]) =>
       fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 4 })
     const pattern = text('a', 'b', 'a.', '/', '*', '**', '?', '[ab]', '[!a]', '[', '\\*', '+', ' ')
@@ -40,7 +40,7 @@ describe('ignore rules', () => {
       for (const at of paths.map((names) => `a/${names.join('/')}`))
         expect(ours(at, false)).toBe(plain.ignores(at))
     })
-    fc.assert(agrees, { numRuns: 300, seed: 1 })
+    await fc.assert(agrees, { numRuns: 300, seed: 1 })
   })
 
   it('a .gitignore pattern with a trailing slash matches only directories', () => {

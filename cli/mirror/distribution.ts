@@ -36,7 +36,7 @@ export async function readArchive(
   mostBytes = 8 * 1024 ** 2,
 ): Promise<{ names: string[]; content: Buffer | undefined }> {
   const names: string[] = []
-  let content: Promise<Buffer> | undefined
+  let content: Buffer | undefined
   const isWanted = (name: string, bytes: number) => {
     names.push(name)
     return !content && bytes <= mostBytes && wanted.test(name)
@@ -46,13 +46,15 @@ export async function readArchive(
       const zip = await yauzl.openPromise(location)
       for await (const entry of zip.eachEntry())
         if (isWanted(entry.fileName, entry.uncompressedSize))
-          await (content = buffer(await zip.openReadStreamPromise(entry)))
+          content = await buffer(await zip.openReadStreamPromise(entry))
     } else
       await list({
         file: location,
-        onReadEntry: (entry) => void (isWanted(entry.path, entry.size) && (content = entry.concat())),
+        async onEntry(entry) {
+          if (isWanted(entry.path, entry.size)) content = Buffer.from(await entry.bytes())
+        },
       })
-    return { names, content: await content }
+    return { names, content }
   } catch (error) {
     throw new Error(`Cannot read ${file}: ${(error as Error).message}`, { cause: error })
   }

@@ -40,6 +40,7 @@ export async function serveSsh(target: Target): Promise<void> {
     },
   })
   server.on('connection', (client) => accept(client, target, closers))
+  // @ts-expect-error Node documents this form, but its types allow only web streams.
   const streams = Duplex.from({ readable: process.stdin, writable: process.stdout })
   server.injectSocket(streams as Socket)
   // OpenSSH sends SIGHUP to its ProxyCommand when it exits.

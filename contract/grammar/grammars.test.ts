@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { formatDuration, formatUtc, parseDuration } from './duration.ts'
 import { formatBytes, parseBytes } from './bytes.ts'
@@ -14,8 +14,8 @@ const spelling = fc.record({
 })
 
 describe('sizes', () => {
-  it('parses every spelling of a size unit as a power of 1024', () => {
-    fc.assert(
+  it('parses every spelling of a size unit as a power of 1024', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 1000 }), spelling, (count, { unit, tail, upper, space }) => {
         const suffix = unit === '' && tail.startsWith('i') ? '' : unit + tail
         const text = `${count}${space}${upper ? suffix.toUpperCase() : suffix}`
@@ -38,8 +38,8 @@ describe('sizes', () => {
     (text) => expect(parseBytes(text)).toHaveProperty('error'),
   )
 
-  it('a human-readable byte size is within 5 percent of the exact value', () => {
-    fc.assert(
+  it('a human-readable byte size is within 5 percent of the exact value', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 1024 ** 5 }), (bytes) => {
         const shown = parseBytes(formatBytes(bytes))
         expect(shown).toBeTypeOf('number')
@@ -50,8 +50,8 @@ describe('sizes', () => {
 })
 
 describe('CPU and GPU counts', () => {
-  it('parses CPUs as a decimal number or as millicores', () => {
-    fc.assert(
+  it('parses CPUs as a decimal number or as millicores', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 4_096_000 }), (milli) => {
         expect(parseCpu(`${milli}m`)).toBe(milli / 1000)
         expect(parseCpu(milli / 1000)).toBe(milli / 1000)
@@ -67,14 +67,14 @@ describe('CPU and GPU counts', () => {
 })
 
 describe('resource strings', () => {
-  it("parses resource requests in any order, in our syntax and in Apache Submarine's", () => {
+  it("parses resource requests in any order, in our syntax and in Apache Submarine's", async () => {
     const amounts = fc.record({
       cpu: fc.integer({ min: 1, max: 4096 }),
       memory: fc.integer({ min: 1, max: 1000 }),
       gpu: fc.integer({ min: 0, max: 64 }),
       disk: fc.integer({ min: 0, max: 1000 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(amounts, fc.boolean(), ({ cpu, memory, gpu, disk }, reversed) => {
         const design = [`mem=${memory}gb`, `vcore=${cpu}`, `gpu=${gpu}`, `disk=${disk}gb`]
         const ours = `cpu=${cpu},memory=${memory}Gi,nvidia.com/gpu=${gpu},disk=${disk}G`
@@ -94,8 +94,8 @@ describe('resource strings', () => {
     expect(parseResourceRequest({})).toEqual({ resources: defaultResources, defaulted: ['cpu', 'memory'] })
   })
 
-  it('never throws on an arbitrary resource string', () => {
-    fc.assert(
+  it('never throws on an arbitrary resource string', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         const parsed = parseResourceRequest(text)
         if ('errors' in parsed) expect(parsed.errors.length).toBeGreaterThan(0)
@@ -134,9 +134,9 @@ describe('durations', () => {
     'Infinity',
   ])('rejects the duration %j', (text) => expect(parseDuration(text)).toHaveProperty('error'))
 
-  it('sums the hours, minutes and seconds of a duration', () => {
+  it('sums the hours, minutes and seconds of a duration', async () => {
     const amount = fc.integer({ min: 0, max: 59 })
-    fc.assert(
+    await fc.assert(
       fc.property(amount, amount, amount, (h, m, s) => {
         fc.pre(h + m + s > 0)
         const seconds = h * 3600 + m * 60 + s
@@ -146,8 +146,8 @@ describe('durations', () => {
     )
   })
 
-  it('formats a duration with its two largest units, rounded down', () => {
-    fc.assert(
+  it('formats a duration with its two largest units, rounded down', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 366 * 86_400 }), (seconds) => {
         const shown = parseDuration(formatDuration(seconds))
         expect(shown).toBeLessThanOrEqual(seconds)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { posix, win32 } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { ArtifactPath, line, Name } from './text.ts'
@@ -28,9 +28,9 @@ describe('artifact paths', () => {
     'x'.repeat(32 * 1024 + 1),
   ])('rejects the artifact path %j', (path) => expect(ArtifactPath.safeParse(path).success).toBe(false))
 
-  it('accepts no artifact path that escapes its directory on POSIX or Windows', () => {
+  it('accepts no artifact path that escapes its directory on POSIX or Windows', async () => {
     const part = fc.constantFrom('..', '.', '', 'a', 'b.txt', '\\', 'C:', '/', ' ', '...', 'é')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part, { minLength: 1, maxLength: 6 }), (parts) => {
         const path = parts.join('/')
         fc.pre(ArtifactPath.safeParse(path).success)
@@ -42,8 +42,8 @@ describe('artifact paths', () => {
 })
 
 describe('names', () => {
-  it('accepts only object names that are safe in URLs, shells and file names', () => {
-    fc.assert(
+  it('accepts only object names that are safe in URLs, shells and file names', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 70 }), (text) => {
         fc.pre(Name.safeParse(text).success)
         expect(encodeURIComponent(text)).toBe(text)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { formatConstraint, parseAffinity, parseConstraint } from '../grammar/constraint.ts'
 import { parseArray } from './scheduling-input.ts'
@@ -188,12 +188,12 @@ describe('constraints', () => {
     'arch in (a) b',
   ])('rejects the placement constraint %j', (text) => expect(parseConstraint(text)).toHaveProperty('error'))
 
-  it('the placement constraint parser reads its own output and never throws on random text', () => {
-    fc.assert(
+  it('the placement constraint parser reads its own output and never throws on random text', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => void [parseConstraint(text), parseAffinity(text), parseArray(text)]),
     )
     const word = fc.stringMatching(/^[a-z0-9][a-z0-9.-]{0,10}$/)
-    fc.assert(
+    await fc.assert(
       fc.property(word, fc.array(word, { minLength: 1, maxLength: 5 }), fc.boolean(), (key, values, not) => {
         const constraint = {
           attribute: `label.${key.replace(/[.-]+$/, 'x')}`,
@@ -207,8 +207,8 @@ describe('constraints', () => {
 })
 
 describe('job array ranges', () => {
-  it("parses a job array's indexes and concurrency limit, and sorts the indexes", () => {
-    fc.assert(
+  it("parses a job array's indexes and concurrency limit, and sorts the indexes", async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(fc.nat(100_000), { minLength: 1, maxLength: 50 }),
         fc.integer({ min: 1, max: 99 }),

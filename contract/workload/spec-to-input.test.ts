@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { bytesText, specToInput, secondsText } from './spec-to-input.ts'
 import { type ExperimentInput, type ExperimentSpec, parseSpec } from './spec.ts'
@@ -69,8 +69,8 @@ const Input = fc.record({
 /** Drops undefined fields, as serializing to YAML or JSON would. */
 const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value))
 
-it('exporting a stored job spec and parsing it again gives the same spec', () => {
-  fc.assert(
+it('exporting a stored job spec and parsing it again gives the same spec', async () => {
+  await fc.assert(
     fc.property(Input, (given) => {
       const spec = read(plain(given))
       expect(read(plain(specToInput(spec)))).toEqual(spec)

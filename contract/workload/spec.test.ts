@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ExperimentSpec, parseSpec } from './spec.ts'
 import { merge } from '../flows/document.ts'
@@ -90,7 +90,7 @@ describe('valid specs', () => {
     )
   })
 
-  it('a parsed job spec matches the schema for stored specs', () => {
+  it('a parsed job spec matches the schema for stored specs', async () => {
     const word = fc.stringMatching(/^[a-z0-9]{1,12}$/)
     const role = fc.record(
       {
@@ -113,7 +113,7 @@ describe('valid specs', () => {
       },
       { requiredKeys: ['name', 'roles'] },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(input, (given) => {
         const spec = read(given)
         expect(ExperimentSpec.parse(spec)).toEqual(spec)
@@ -122,8 +122,8 @@ describe('valid specs', () => {
     )
   })
 
-  it('never throws when it parses arbitrary input as a spec', () => {
-    fc.assert(
+  it('never throws when it parses arbitrary input as a spec', async () => {
+    await fc.assert(
       fc.property(fc.anything({ maxDepth: 4 }), (input) => {
         expect(['spec', 'errors']).toContain(Object.keys(parseSpec(input))[0])
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { Reader, Writer } from './bytes.ts'
@@ -45,8 +45,8 @@ const message = fc.oneof(
   of('proposeRefused', { number: num, commands, certain: fc.boolean(), busy: fc.boolean() }),
 ) as fc.Arbitrary<Message>
 
-test('encodes and decodes every Raft message type without loss', () => {
-  fc.assert(
+test('encodes and decodes every Raft message type without loss', async () => {
+  await fc.assert(
     fc.property(message, (m) => {
       expect(decodeMessage(Buffer.from(encodeMessage(m)))).toEqual(m)
     }),
@@ -54,7 +54,7 @@ test('encodes and decodes every Raft message type without loss', () => {
   )
 })
 
-test('the Raft message decoder throws only its own error type for malformed data', () => {
+test('the Raft message decoder throws only its own error type for malformed data', async () => {
   const refuses = (data: Uint8Array) => {
     try {
       decodeMessage(data)
@@ -63,14 +63,14 @@ test('the Raft message decoder throws only its own error type for malformed data
       return e instanceof RaftError ? e.code : String(e)
     }
   }
-  fc.assert(
+  await fc.assert(
     fc.property(message, fc.nat(), (m, n) => {
       const data = encodeMessage(m)
       expect(refuses(data.subarray(0, n % data.length))).toBe('codec')
       expect(refuses(Buffer.concat([data, Buffer.from([0])]))).toBe('codec')
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (data) => ['accepted', 'codec'].includes(refuses(data))),
   )
   // An entry count larger than the remaining data must be rejected.
@@ -90,8 +90,8 @@ test('the Raft message decoder throws only its own error type for malformed data
   ).toBe('codec')
 })
 
-test('the Raft message encoder accepts only non-negative integers below 2^53 as numbers', () => {
-  fc.assert(
+test('the Raft message encoder accepts only non-negative integers below 2^53 as numbers', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeNat(), (n) => {
       const r = new Reader(new Writer(1).int(n).done())
       expect([r.int(), r.left]).toEqual([n, 0])
@@ -103,12 +103,12 @@ test('the Raft message encoder accepts only non-negative integers below 2^53 as 
   expect(() => new Reader(Buffer.alloc(9, 0xff)).int()).toThrow(RaftError)
 })
 
-test('computes CRC-32C in one call or incrementally', () => {
+test('computes CRC-32C in one call or incrementally', async () => {
   expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283) // RFC 3720's check value
   expect(crc32c(Buffer.alloc(32))).toBe(0x8a9136aa)
   expect(crc32c(Buffer.alloc(32, 0xff))).toBe(0x62a8ab43)
   expect(crc32c(Buffer.from('123456789'))).not.toBe(crc32(Buffer.from('123456789')))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (data, n) => {
       const cut = n % (data.length + 1)
       expect(crc32c(data.subarray(cut), crc32c(data.subarray(0, cut)))).toBe(crc32c(data))

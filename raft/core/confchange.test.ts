@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { decodeConfChange, encodeConfChange } from './codec.ts'
 import {
@@ -86,8 +86,8 @@ const quorums = (ids: readonly number[]) => {
   return out
 }
 
-test('old and new Raft quorums overlap after any membership change', () => {
-  fc.assert(
+test('old and new Raft quorums overlap after any membership change', async () => {
+  await fc.assert(
     fc.property(fc.array(items, { maxLength: 8 }), (changes) => {
       let c = conf([1, 2, 3])
       for (const change of changes) {
@@ -114,8 +114,8 @@ test('old and new Raft quorums overlap after any membership change', () => {
   )
 })
 
-test('encodes and decodes Raft membership changes without loss', () => {
-  fc.assert(
+test('encodes and decodes Raft membership changes without loss', async () => {
+  await fc.assert(
     fc.property(items, (changes) => {
       expect(decodeConfChange(encodeConfChange({ changes }))).toEqual({ changes })
     }),

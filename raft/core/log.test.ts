@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { RaftLog } from './log.ts'
 import { MemoryStore } from '../storage/memory-store.ts'
@@ -120,12 +120,12 @@ test('skips whole Raft terms when searching for the point where two logs differ'
   expect(follower.findConflict(8, 3)).toEqual({ index: 3, term: 3 })
 })
 
-test("preserves Raft's Log Matching property when random entries are appended", () => {
+test("preserves Raft's Log Matching property when random entries are appended", async () => {
   const logTerms = fc.array(fc.nat(2), { maxLength: 12 }).map((steps) => {
     let t = 1
     return steps.map((s) => (t += s))
   })
-  fc.assert(
+  await fc.assert(
     fc.property(logTerms, logTerms, fc.nat(12), fc.nat(12), (mine, theirs, from, count) => {
       // In one cluster, an equal index and term imply equal prefixes, so the logs must differ after their shared
       // prefix.

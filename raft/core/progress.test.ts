@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Inflights, Progress } from './progress.ts'
 
@@ -100,7 +100,7 @@ describe('follower progress states', () => {
   })
 })
 
-test("a Raft follower's acknowledged log position (match index) never decreases", () => {
+test("a Raft follower's acknowledged log position (match index) never decreases", async () => {
   const index = fc.nat(30)
   const event = fc.oneof(
     fc.record({ kind: fc.constant('ack' as const), index }),
@@ -108,7 +108,7 @@ test("a Raft follower's acknowledged log position (match index) never decreases"
     fc.record({ kind: fc.constantFrom('probe', 'replicate', 'unreachable', 'delivered', 'failed', 'send') }),
     fc.record({ kind: fc.constant('snapshot' as const), index }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 60 }), (events) => {
       const pr = make(0, 1, 3)
       let match = 0

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { majorityIndex, quorumIndex, quorumVote } from './quorum.ts'
 import { EMPTY_CONF, type ConfState, type NodeId } from './types.ts'
@@ -28,8 +28,8 @@ test.each([
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 })
 const acks = fc.dictionary(fc.constantFrom(...'123456789'), fc.nat(12))
 
-test('computes the same Raft commit index as a brute-force count during joint consensus', () => {
-  fc.assert(
+test('computes the same Raft commit index as a brute-force count during joint consensus', async () => {
+  await fc.assert(
     fc.property(ids, ids, acks, (voters, outgoing, acked) => {
       fc.pre(voters.length > 0)
       const ack = (id: NodeId) => acked[String(id)] ?? 0
@@ -58,8 +58,8 @@ describe('votes', () => {
     expect(vote(conf([1, 2, 3]), [7, 8, 9])).toBe('pending') // Non-members do not count.
   })
 
-  test('Raft never lets two candidates win the same election', () => {
-    fc.assert(
+  test('Raft never lets two candidates win the same election', async () => {
+    await fc.assert(
       fc.property(
         ids,
         ids,

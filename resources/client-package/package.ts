@@ -100,7 +100,7 @@ async function pack(staging: string, file: string): Promise<void> {
       noDirRecurse: true,
       mtime: new Date('1985-10-26T08:15:00Z'),
       onWriteEntry: (entry) => {
-        if (entry.stat) entry.stat.mode = 0o100644
+        entry.mode = 0o644
       },
     },
     names.map((name) => path.relative(staging, name)),

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildConsole } from '../../cli/build-console.js'
 import { ensureInstalled } from '../../cli/install.js'
-import { findNode, orFail } from '../../cli/node24.js'
+import { findNode, orFail } from '../../cli/pinned-node.js'
 import { crashAdvice, findElectron, howToGetElectron, whyNotRunnable } from '../../main/electron-binary.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

@@ -12,12 +12,8 @@ const directory = path.dirname(fileURLToPath(import.meta.url))
 export async function uploadProgram(client: Client, engine: Engine | undefined, name: 'train' | 'serve') {
   const isPython = engine ? engine.language === 'python' : hasPython()
   const script = `${name}.${isPython ? 'py' : 'mjs'}`
-  const archive = create({ cwd: directory, gzip: true, portable: true, sync: true }, [
-    script,
-    'penguins.csv',
-  ]).read()
-  if (!archive) throw new Error('Failed to archive the demo code.')
-  const response = await client.raw('blobs.create', {}, new Uint8Array(archive))
+  const archive = create({ cwd: directory, gzip: true, portable: true }, [script, 'penguins.csv'])
+  const response = await client.raw('blobs.create', {}, await new Response(archive).bytes())
   const { sha256 } = (await response.json()) as { sha256: string }
   const program = isPython ? 'python3' : engine ? 'node' : process.execPath
   return { code: { upload: sha256 }, command: [program, script] }

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ensureInstalled } from '../../cli/install.js'
-import { become, findNode, orFail } from '../../cli/node24.js'
+import { become, findNode, orFail } from '../../cli/pinned-node.js'
 import { buildConsole } from '../../cli/build-console.js'
 
 const here = path.dirname(fileURLToPath(import.meta.url))

@@ -1,4 +1,4 @@
-import { findNode } from '../../cli/node24.js'
+import { findNode } from '../../cli/pinned-node.js'
 import type { Activity } from './activity.ts'
 import type { ChaosAgent } from './agent.ts'
 import type { Fleet } from './fleet.ts'

@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { identify, isAlive, type ProcessId } from '../../agent/node/host/proc.ts'
-import { findNode } from '../../cli/node24.js'
+import { findNode } from '../../cli/pinned-node.js'
 import type { Client } from '../../contract/index.ts'
 import { eventually } from '../cluster/lab.ts'
 import type { Fleet } from './fleet.ts'

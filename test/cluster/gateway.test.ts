@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { Agent as Connections, Client, request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { findNode } from '../../cli/node24.js'
+import { findNode } from '../../cli/pinned-node.js'
 import { type Agent, eventually, freePorts, Lab } from './lab.ts'
 
 const server = `require('http').createServer((request, response) => {

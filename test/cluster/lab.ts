@@ -17,7 +17,7 @@ import {
   type Node,
   ProblemError,
 } from '../../contract/index.ts'
-import { findNode } from '../../cli/node24.js'
+import { findNode } from '../../cli/pinned-node.js'
 import { filesIn, type Running } from '../../agent/node/runtimes/process/folder.ts'
 import { isAlive, signalGroup } from '../../agent/node/host/proc.ts'
 import { cliEntry } from '../setup/cli-entry.ts'

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   type FileJob,
@@ -164,8 +164,8 @@ it('has a reader in this test for each part of the agent that reads the outputs 
 })
 
 describe(`generated jobs (RIGHT_FILES_SEED=${seed})`, { concurrent: true }, () => {
-  const sample = (kind: FileJob['kind'], tasks: number, isConflict = false) => {
-    const jobs = fc.sample(fileJobs(kind, tasks, kind === 'ranks' || isConflict), {
+  const sample = async (kind: FileJob['kind'], tasks: number, isConflict = false) => {
+    const jobs = await fc.sample(fileJobs(kind, tasks, kind === 'ranks' || isConflict), {
       seed: 10 * seed + tasks,
       numRuns: 50,
       unbiased: true,
@@ -185,7 +185,7 @@ describe(`generated jobs (RIGHT_FILES_SEED=${seed})`, { concurrent: true }, () =
   )(
     'gives every reader the files of a plain directory, or refuses a conflict: $kind, $tasks tasks, conflict: $isConflict',
     async ({ kind, tasks, isConflict }, { expect }) => {
-      const job = sample(kind, tasks, isConflict)
+      const job = await sample(kind, tasks, isConflict)
       const shared = newDirectory()
       const { id, results } = await readAll(job, `${kind}-${tasks}-${isConflict}`, shared)
       const all = isConflict ? 'refused' : inPlainDirectory(lab.folder, job.attempts.flat())

@@ -16,7 +16,7 @@ import {
   savedArchive,
   tarOf,
 } from '../../agent/api/testing/image-archives.ts'
-import { findNode } from '../../cli/node24.js'
+import { findNode } from '../../cli/pinned-node.js'
 import { makeAuthority } from '../../cli/testing/certificates.ts'
 import { imageUploadId } from '../../contract/api/image-upload.ts'
 import { type Image, isFinal, pinnedImage } from '../../contract/index.ts'

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { findNode } from '../../cli/node24.js'
+import { findNode } from '../../cli/pinned-node.js'
 import { cliEntry } from '../setup/cli-entry.ts'
 
 /** Runs the CLI with `input` on stdin. Returns stdout followed by stderr. */

@@ -5,7 +5,7 @@ import { mkdtemp, readdir, readFile, readlink, rm, symlink } from 'node:fs/promi
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
-import { findNode } from '../../cli/node24.js'
+import { findNode } from '../../cli/pinned-node.js'
 import { createClient } from '../../contract/index.ts'
 import { eventually } from '../cluster/lab.ts'
 import { type Engine, startEngine } from '../docker/engine.ts'

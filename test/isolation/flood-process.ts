@@ -95,6 +95,7 @@ async function send(flood: Flood, socket: Socket, isEncrypted: boolean): Promise
     const writable = new PassThrough()
     writable.pipe(socket)
     const secure = connectTls({
+      // @ts-expect-error Node documents this form, but its types allow only web streams.
       socket: flood.hasTinyRecords ? Duplex.from({ readable: socket, writable }) : socket,
       ALPNProtocols: [flood.protocol ?? 'http/1.1'],
       ciphers: 'TLS_AES_128_GCM_SHA256',

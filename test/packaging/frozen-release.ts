@@ -1,5 +1,5 @@
 // Freezes the data directory of a one-node cluster, so that later versions can show that they read what this one wrote.
-// Run it for a release:  node cli/node24.js test/packaging/frozen-release.ts
+// Run it for a release:  node cli/pinned-node.js test/packaging/frozen-release.ts
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { create, extract } from 'tar'

@@ -1,7 +1,7 @@
 // Installs the Electron that the tests run. Electron's own download needs GitHub, so the tests take the release that
 // conda-forge's pgadmin4-desktop contains. Our packages never use it. To install it by hand:
 //
-//   node cli/node24.js test/setup/electron.ts
+//   node cli/pinned-node.js test/setup/electron.ts
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { findScript } from '../../cli/node24.js'
+import { findScript } from '../../cli/pinned-node.js'
 
 const config = path.join(import.meta.dirname, '../setup/fixture/vitest.config.ts')
 

@@ -11,8 +11,8 @@ import type { ServiceDeps } from '../context.ts'
 import type { ClusterService } from './cluster.ts'
 import { buildWheel, wheelIndex, wheelName } from './python-wheel.ts'
 
-/** The oldest Node.js that runs the bundled CLI. */
-const minNodeVersion = '22.15'
+/** The oldest Node.js that the installers accept. */
+const minNodeVersion = '26.0'
 
 interface InstallerFile {
   readonly bytes: number

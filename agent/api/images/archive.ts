@@ -51,7 +51,7 @@ export async function storeArchive(
     { objectMode: false },
   )
   try {
-    await readTar(plain, (entry) => taker.take(entry))
+    await readTar(plain, (entry, content) => taker.take(entry, content))
   } catch (error) {
     throw isUnreadable(error) ? notAnArchive(`not a valid tar file (${error.message})`) : error
   } finally {
@@ -78,7 +78,7 @@ class EntryTaker {
     this.#most = most
   }
 
-  async take(entry: ReadEntry): Promise<void> {
+  async take(entry: ReadEntry, content: AsyncIterable<Buffer>): Promise<void> {
     const at = path.posix.resolve('/', entry.path)
     if (this.files.size + this.links.size >= mostEntries)
       throw notAnArchive(`it contains more than ${mostEntries} files`)
@@ -92,10 +92,8 @@ class EntryTaker {
     } else if (entry.type !== 'Directory') {
       this.links.delete(at)
       const known = await this.#recognize?.(at, entry.size)
-      this.files.set(at, known ?? (await this.#blobs.put(Readable.from(entry, { objectMode: false }))))
-      if (!known) return
+      this.files.set(at, known ?? (await this.#blobs.put(Readable.from(content, { objectMode: false }))))
     }
-    entry.resume()
   }
 }
 

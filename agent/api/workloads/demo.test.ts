@@ -1,7 +1,6 @@
 import { utimes } from 'node:fs/promises'
 import { Readable } from 'node:stream'
-import { createGunzip } from 'node:zlib'
-import { Parser } from 'tar'
+import { list } from 'tar'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { Actor } from '../../../contract/index.ts'
 import { createServices } from '../../compose/services.ts'
@@ -31,8 +30,7 @@ const services = () =>
 /** Returns the file names in an experiment's uploaded code. */
 async function codeOf(sha256: string): Promise<string[]> {
   const names: string[] = []
-  const parser = new Parser({ onReadEntry: (entry) => (names.push(entry.path), entry.resume()) })
-  for await (const part of world.blobs.read(sha256).pipe(createGunzip())) parser.write(part as Buffer)
+  await list({ input: world.blobs.read(sha256), onEntry: ({ path }) => void names.push(path) })
   return names
 }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { interleave, mergeInOrder } from './merge.ts'
 
@@ -16,7 +16,7 @@ const sources = fc.array(fc.array(fc.integer({ min: 0, max: 50 }), { maxLength: 
 describe('mergeInOrder', () => {
   it('merges sorted streams into one sorted stream', async () => {
     await fc.assert(
-      fc.asyncProperty(sources, async (lists) => {
+      fc.property(sources, async (lists) => {
         const sorted = lists.map((list) => list.toSorted((a, b) => a - b))
         const merged = await collect(
           mergeInOrder(
@@ -46,7 +46,7 @@ describe('mergeInOrder', () => {
 describe('interleave', () => {
   it('interleaves streams and preserves the order within each stream', async () => {
     await fc.assert(
-      fc.asyncProperty(sources, async (lists) => {
+      fc.property(sources, async (lists) => {
         const tagged = lists.map((list, source) => from(list.map((value) => ({ source, value }))))
         const received = await collect(interleave(tagged, new AbortController().signal))
         for (const [source, list] of lists.entries())

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor, MetricSeries } from '../../../contract/index.ts'
 import { createServices, type Services } from '../../compose/services.ts'
@@ -147,8 +147,8 @@ describe('Downsampler', () => {
   const numbers = (points: readonly Point[]) =>
     points.map((each) => Number(each[1])).filter((n) => !Number.isNaN(n))
 
-  it('preserves the first, last, minimum and maximum points when downsampling a metric', () => {
-    fc.assert(
+  it('preserves the first, last, minimum and maximum points when downsampling a metric', async () => {
+    await fc.assert(
       fc.property(
         fc.array(value, { minLength: 1, maxLength: 400 }),
         fc.integer({ min: 2, max: 60 }),

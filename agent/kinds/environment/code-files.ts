@@ -106,7 +106,7 @@ async function readArchive(body: Parameters<typeof readTar>[0]): Promise<Archive
   const files: Archive = new Map()
   const left = { ...largestArchive, text: textBudget }
   const pause = timeSlices()
-  await readTar(body, async (entry) => {
+  await readTar(body, async (entry, content) => {
     if (entry.path.length > longestArchivePath) throw tooLarge()
     const path = pathInCode('', entry.path)
     const isText = isTextPath(entry.path) && entry.size <= largestText
@@ -114,7 +114,7 @@ async function readArchive(body: Parameters<typeof readTar>[0]): Promise<Archive
     if ((left.bytes -= entry.size) < 0 || --left.files < 0 || left.text < 0) throw tooLarge()
     const digest = createHash('sha256')
     const chunks = [] as Buffer[]
-    for await (const chunk of entry) {
+    for await (const chunk of content) {
       digest.update(chunk)
       if (isText) chunks.push(chunk)
     }

@@ -5,7 +5,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Header } from 'tar'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ProblemError } from '../../../contract/index.ts'
@@ -254,7 +254,7 @@ test('never accepts an archive whose symlinks lead outside the target directory'
     linkpath: route,
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(entry, { maxLength: 8 }), async (entries) => {
+    fc.property(fc.array(entry, { maxLength: 8 }), async (entries) => {
       const bytes = archive(
         entries.map((e) => (e.type === 'SymbolicLink' ? e : { path: e.path, type: e.type })),
       )

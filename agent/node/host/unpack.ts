@@ -35,7 +35,7 @@ export async function unpack(
   try {
     await readTar(
       source,
-      (entry) => writer.write(entry, entry),
+      (entry, content) => writer.write(entry, content),
       (chunk) => hash.update(chunk),
     )
   } catch (error) {
@@ -69,7 +69,7 @@ export class EntryWriter {
     this.#space = space
   }
 
-  async write(entry: ArchiveEntry, content: Content): Promise<void> {
+  async write(entry: ArchiveEntry, content: AsyncIterable<Buffer>): Promise<void> {
     const problem = this.#checker.check(entry)
     if (problem) throw new BadArchive(problem)
     this.#space.check()
@@ -78,8 +78,7 @@ export class EntryWriter {
     if (entry.type !== 'Directory') await rm(at, { force: true })
     if (entry.type === 'SymbolicLink') await symlink(entry.linkpath ?? '', at)
     else if (entry.type === 'Link') await this.#link(entry, at)
-    else if (entry.type !== 'Directory') return await writeFile(entry, content, at, this.#space)
-    content.resume()
+    else if (entry.type !== 'Directory') await writeFile(entry, content, at, this.#space)
   }
 
   async #link(entry: ArchiveEntry, at: string): Promise<void> {
@@ -100,7 +99,7 @@ export class EntryWriter {
 
 async function writeFile(
   entry: ArchiveEntry,
-  content: Content,
+  content: AsyncIterable<Buffer>,
   at: string,
   space: Pick<Space, 'check'>,
 ): Promise<void> {
@@ -129,7 +128,6 @@ export interface ArchiveEntry {
   readonly mtime?: Date | undefined
 }
 
-type Content = AsyncIterable<Buffer> & { resume(): unknown }
 
 const fileTypes = new Set(['File', 'OldFile', 'ContiguousFile'])
 

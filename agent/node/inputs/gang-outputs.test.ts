@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { StoredTree } from '../../state/state.ts'
 import { removeTree } from '../../store/disk.ts'
@@ -109,7 +109,7 @@ class Gang {
 
 it('gives every rank the files of a plain directory after each attempt', { timeout: 600_000 }, async () => {
   const jobs = fc.integer({ min: 2, max: 4 }).chain((tasks) => fileJobs('ranks', tasks))
-  const property = fc.asyncProperty(jobs, async (job) => {
+  const property = fc.property(jobs, async (job) => {
     const gang = new Gang(job.tasks)
     await gang.start()
     for (const [attempt, steps] of job.attempts.entries()) {

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isBelow, parentOf } from '../../../contract/trees/path.ts'
 
 /** A shell command that one task runs in the directory `out`. */

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { decodeName, encodeName } from '../../../contract/trees/path.ts'
 import type { StoredTree } from '../../state/state.ts'
@@ -153,7 +153,7 @@ test(
   { timeout: 120_000 },
   async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(item, { maxLength: 25, size: 'max' }), async (items) => {
+      fc.property(fc.array(item, { maxLength: 25, size: 'max' }), async (items) => {
         const from = directory()
         build(from, items)
         const { tree, unsaved } = await save(from)
@@ -166,8 +166,8 @@ test(
   },
 )
 
-test('encodes unusual file names in a saved directory reversibly, and leaves others unchanged', () => {
-  fc.assert(
+test('encodes unusual file names in a saved directory reversibly, and leaves others unchanged', async () => {
+  await fc.assert(
     fc.property(name, (bytes) => Buffer.from(decodeName(encodeName(bytes))).equals(bytes)),
     { numRuns: 2000 },
   )

@@ -7,7 +7,7 @@ export const Settings = z.strictObject({
   context: z.string().optional(),
   namespace: z.string().optional(),
   default_image: z.string().optional(),
-  helper_image: z.string().default('node:24-slim'),
+  helper_image: z.string().default('node:26-slim'),
   image_pull_secret: z.string().optional(),
   gpu_resource: z.string().default('nvidia.com/gpu'),
 })

@@ -26,7 +26,7 @@ export const componentName = (role: string, position: number) =>
 export const startScript = (options: string) => `node=./node
 $node --version >/dev/null || node=node
 if ! command -v $node >/dev/null; then
-  echo "The agent's Node.js needs Linux on ${process.arch} with glibc 2.28 or newer. Install Node.js 24 in the image." >&2
+  echo "The agent's Node.js needs Linux on ${process.arch} with glibc 2.28 or newer. Install Node.js 26 in the image." >&2
   exit 127
 fi
 # YARN sets a locale that may not be installed.

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { byStep, byTime, type Point } from '../points.ts'
 import { Connection } from './connection.ts'
@@ -12,11 +12,11 @@ function stored(batches: readonly Point[][]) {
   return { db, series: seriesOf(db, 1, 'loss') as SeriesRow }
 }
 
-it('deduplicates and paginates metric points that arrive in any order', () => {
+it('deduplicates and paginates metric points that arrive in any order', async () => {
   const value = fc.oneof(fc.integer({ min: -3, max: 3 }), fc.constantFrom(NaN, Infinity, -Infinity))
   const point = fc.tuple(fc.integer({ min: -5, max: 20 }), value, fc.nat(6))
   const batch = fc.array(point, { minLength: 1, maxLength: 200, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(batch, { minLength: 1 }), fc.integer({ min: 7, max: 300 }), (batches, limit) => {
       const { db, series } = stored([...batches, ...batches])
       const distinct = [...new Map(batches.flat().map((one) => [String(one), one])).values()]

@@ -21,7 +21,7 @@ beforeEach(async () => {
   checkout = await mkdtemp(path.join(os.tmpdir(), 'submarine-clone-'))
   const { publicKey, privateKey } = generateKeyPairSync('ed25519')
   await mkdir(path.join(checkout, 'cli'))
-  await write('cli/node24.js', `console.error(process.argv.at(-1)); console.log('${archive}')`)
+  await write('cli/pinned-node.js', `console.error(process.argv.at(-1)); console.log('${archive}')`)
   await write(archive, 'built')
   await write(`${archive}.sig`, sign(null, Buffer.from('built'), privateKey).toString('base64'))
   await write('submarine-release.pub', publicKey.export({ type: 'spki', format: 'pem' }))
@@ -48,7 +48,7 @@ it("builds the agent for the host's architecture in a clone, and shows the progr
 })
 
 it('says why the build of the agent failed', async () => {
-  await write('cli/node24.js', `console.error('Install micromamba.'); process.exitCode = 1`)
+  await write('cli/pinned-node.js', `console.error('Install micromamba.'); process.exitCode = 1`)
   await expect(agentFor()).rejects.toThrow('Failed to build the agent: Install micromamba.')
 })
 

@@ -87,7 +87,7 @@ export function agentSource(own: OwnAgents, version: string, ask: AskCluster) {
 
 /** Returns the clone's signed archive, which is built if it is older than the sources. */
 async function build(cwd: string, arch: Architecture, tell: Tell): Promise<string> {
-  const args = ['cli/node24.js', 'resources/agent-package/main.ts', '--update', `--arch=${arch}`]
+  const args = ['cli/pinned-node.js', 'resources/agent-package/main.ts', '--update', `--arch=${arch}`]
   const running = promisify(execFile)('node', args, { cwd, windowsHide: true })
   createInterface(running.child.stderr!).on('line', (output) => tell(message('bundle.building', { output })))
   const { stdout } = await running.catch((error: Error & { stderr?: string }) => {

@@ -2,7 +2,7 @@
 import path from 'node:path'
 import { presets } from '../../../contract/kernels/presets.ts'
 import { shippedFiles } from '../../../agent/daemon/shipped-files.ts'
-import { findNode } from '../../../cli/node24.js'
+import { findNode } from '../../../cli/pinned-node.js'
 import { eventually } from '../../cluster/lab.ts'
 import { cliEntry } from '../../setup/cli-entry.ts'
 import { debianImage, loadDebianImage } from '../../setup/debian-image.ts'

@@ -1,6 +1,6 @@
 // A real one-node Kubernetes in its own namespaces, set up by the commands in the guide.
 //
-// To keep one running between test runs, start `node cli/node24.js test/interop/kubernetes/kubernetes.ts`, and set the
+// To keep one running between test runs, start `node cli/pinned-node.js test/interop/kubernetes/kubernetes.ts`, and set the
 // variable that it prints.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'

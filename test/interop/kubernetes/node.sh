@@ -79,7 +79,7 @@ import_as() {
   tar --create manifest.json config.json layer.tar | ctr --namespace k8s.io images import -
 }
 tar --extract --file node.tar
-import_as node:24-slim
+import_as node:26-slim
 sed --in-place 's|"/bin/sh"|"bash", "-c", "sleep infinity \& wait"|' config.json
 import_as pause:1
 

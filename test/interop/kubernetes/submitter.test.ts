@@ -21,7 +21,7 @@ const job = (role: Partial<JobRole>): Job => ({
   roles: [
     {
       name: 'worker',
-      image: 'node:24-slim',
+      image: 'node:26-slim',
       cpu: 0.1,
       memory: 200 * 2 ** 20,
       gpus: 0,

@@ -2,7 +2,7 @@
 import path from 'node:path'
 import type { Browser, Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { findNode } from '../../../cli/node24.js'
+import { findNode } from '../../../cli/pinned-node.js'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { Session } from '../../../contract/notebooks/session.ts'
 import { startInTerminal } from '../../docker/terminal.ts'

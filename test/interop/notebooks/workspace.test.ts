@@ -2,7 +2,7 @@
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { findNode } from '../../../cli/node24.js'
+import { findNode } from '../../../cli/pinned-node.js'
 import { password } from '../../cluster/lab.ts'
 import { launch } from '../../e2e/browser.ts'
 import { LoginPage } from '../../e2e/pages/login.ts'

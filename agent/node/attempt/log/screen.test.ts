@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Screen } from './screen.ts'
 
@@ -110,9 +110,9 @@ describe('redrawn output', () => {
   })
 })
 
-test("produces the same log lines however a task's output is split into chunks", () => {
+test("produces the same log lines however a task's output is split into chunks", async () => {
   const parts = fc.constantFrom('a', 'é', '😀', '\n', '\r', '\b', up, '\u001b[K', '\u001b[31m', '\u001b[2C')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(parts, { maxLength: 40 }), fc.integer({ min: 1, max: 7 }), (output, size) => {
       const bytes = Buffer.from(output.join(''))
       const chunks = []

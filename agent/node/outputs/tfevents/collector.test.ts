@@ -1,7 +1,7 @@
 // test/interop/tracking/event-files.test.ts compares the decoding with TensorBoard's.
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ProblemError } from '../../../../contract/index.ts'
 import { writeBaseline } from '../../attempt/baseline.ts'
@@ -94,8 +94,8 @@ test('retries storing TensorBoard metrics briefly if there is no leader, but not
   expect(notes.join()).toMatch(/archived.*could not be stored in time/)
 })
 
-test('throws only RangeError when decoding a corrupt TensorBoard event', () => {
-  fc.assert(
+test('throws only RangeError when decoding a corrupt TensorBoard event', async () => {
+  await fc.assert(
     fc.property(fc.nat(16), fc.uint8Array({ maxLength: 12 }), (at, bytes) => {
       const record = event(1)
       Buffer.from(bytes).copy(record, at)

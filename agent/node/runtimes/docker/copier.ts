@@ -22,7 +22,7 @@ const fallbackNote =
 const inexactNote = ' Lines at this point may be missing or repeated.'
 
 let jobs = 0
-const linger = setTimeout(() => jobs === 0 && process.connected && process.disconnect(), lingerMs).unref()
+const linger = setTimeout(() => jobs === 0 && process.connected && process.disconnect?.(), lingerMs).unref()
 
 // Closing the agent's terminal does not stop the containers. SIGTERM must work, or a reboot would wait for this process.
 for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => undefined)

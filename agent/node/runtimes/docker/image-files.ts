@@ -146,8 +146,8 @@ export class ImageFiles {
     const { found } = await this.resolve(file)
     if (!found?.size || found.isDirectory || found.size > mostBytes) return ''
     return this.#once(`text ${found.path}`, async () => {
-      const chunks: Buffer[] = []
-      await this.#entries(found.path, (entry) => entry.on('data', (chunk) => chunks.push(chunk)))
+      const chunks: Uint8Array[] = []
+      await this.#entries(found.path, async (entry) => chunks.push(await entry.bytes()))
       const bytes = Buffer.concat(chunks)
       return bytes.includes(0) ? '' : bytes.toString()
     })
@@ -220,12 +220,7 @@ export class ImageFiles {
     const tooSlow = new Error(`reading ${file} took too long`)
     const timer = setTimeout(() => archive.destroy(tooSlow), treeMs)
     try {
-      await readTar(archive, async (entry) => {
-        const ended = entry.promise()
-        take(entry)
-        entry.resume()
-        await ended
-      })
+      await readTar(archive, take)
     } catch (error) {
       if (error !== tooSlow && !isUnreadable(error)) throw error
     } finally {

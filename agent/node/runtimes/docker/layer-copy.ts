@@ -137,20 +137,17 @@ async function copyChange(
   const archive = (await container.getArchive(request)) as Readable
   const placed = (name = '') => `.${path.dirname(Path)}/${name}`
   let problem: Error | undefined
-  await readTar(archive, async (entry) => {
+  await readTar(archive, async (entry, content) => {
     const { type, size, mode, mtime } = entry
     const linkpath = type === 'Link' ? placed(entry.linkpath) : entry.linkpath
     try {
       // Only the times or the mode of such a directory have changed.
       if (Kind === kinds.modified && entry.path.includes('/')) return
       space.check(minFloors, size)
-      await writer.write({ type, size, mode, mtime, linkpath, path: placed(entry.path) }, entry)
+      await writer.write({ type, size, mode, mtime, linkpath, path: placed(entry.path) }, content)
     } catch (error) {
       // A pipe or an absolute symlink has no content to lose. After other errors, smaller files may still fit.
       if (size || !(error instanceof BadArchive)) problem ??= error as Error
-      if (entry.destroyed) throw error
-    } finally {
-      entry.resume()
     }
   }).finally(() => archive.destroy())
   if (problem) throw problem

@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
-import { findNode, findScript, isNewEnough } from './node24.js'
+import { findNode, findScript, isNewEnough } from './pinned-node.js'
 
-const starter = path.join(import.meta.dirname, 'node24.js')
-const dir = mkdtempSync(path.join(os.tmpdir(), 'node24-'))
+const starter = path.join(import.meta.dirname, 'pinned-node.js')
+const dir = mkdtempSync(path.join(os.tmpdir(), 'pinned-node-'))
 afterAll(() => rmSync(dir, { recursive: true }))
 
 function script(source: string) {
@@ -16,14 +16,14 @@ function script(source: string) {
   return file
 }
 
-test('the Node.js launcher accepts version 24.21 and later', () => {
-  expect(['24.21.0', '24.22.1', '25.0.0', '26.1.0-nightly'].map(isNewEnough)).toEqual([
+test('the Node.js launcher accepts version 26.15 and later', () => {
+  expect(['26.15.0', '26.16.1', '27.0.0', '28.1.0-nightly'].map(isNewEnough)).toEqual([
     true,
     true,
     true,
     true,
   ])
-  expect(['24.20.9', '22.30.0', '18.20.8'].map(isNewEnough)).toEqual([false, false, false])
+  expect(['26.14.9', '24.30.0', '18.20.8'].map(isNewEnough)).toEqual([false, false, false])
 })
 
 test('the Node.js launcher finds an installed Node.js of a supported version', () => {
