@@ -1,4 +1,4 @@
-// Builds the console that agents serve. Plain JavaScript that Node 18 can run.
+// Builds the console that agents serve.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// Brings node_modules up to package-lock.json when it is missing or behind. Plain JavaScript for Node 18.
+// Brings node_modules up to package-lock.json when it is missing or behind.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'

@@ -1,4 +1,4 @@
-// Starts things on the pinned Node, whatever Node the machine has. Plain JavaScript, so that an old Node can report itself.
+// Starts things on the version of Node that the packages ship.
 import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import os from 'node:os'

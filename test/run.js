@@ -1,5 +1,5 @@
 // Runs a long command (npm run sim, chaos, bench …) on the pinned Node, after installing the npm packages and, with
-// --setup or CI=true, the Debian packages. Plain JavaScript that Node 18 can run.
+// --setup or CI=true, the Debian packages.
 import { ensureInstalled } from '../cli/install.js'
 import { become, orFail } from '../cli/pinned-node.js'
 import { installPackages, installUv, systemPackages, wantsSetup } from './setup/packages.js'

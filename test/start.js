@@ -1,4 +1,4 @@
-// Installs what a test tier needs, then runs it. Plain JavaScript that Node 18 can run.
+// Installs what a test tier needs, then runs it.
 //
 //   npm test [-- FILTER]                        unit and in-process tests
 //   npm run test:system [-- --full | FILTER]    real agents, Docker Engines and a browser; either argument adds the slow tests

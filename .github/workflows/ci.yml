@@ -42,11 +42,13 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           cache: false
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install Python, Java and Maven
+        run: micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25 maven=3.10
       - run: sudo modprobe --all br_netfilter overlay loop fuse
       - name: Allow the user namespaces of Chromium's sandbox
         run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
@@ -58,9 +60,10 @@ jobs:
           docker run --rm --init --privileged --cgroupns host --env CI=true \
             --volume /dev:/dev --volume /tmp --volume /var/tmp \
             --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro" \
+            --volume /opt/languages:/opt/languages:ro --env JAVA_HOME=/opt/languages/lib/jvm \
             --volume "$(go env GOROOT):/usr/local/go:ro" \
             --volume "$PWD:/checkout:ro" --volume "$RUNNER_TEMP/results:/src/test-results" \
-            node:26-bookworm bash -ec "PATH+=:/usr/local/go/bin; cp -R /checkout/. /src; cd /src; $SCRIPT" 2>&1 |
+            node:26-bookworm bash -ec "PATH=/opt/languages/bin:\$PATH:/usr/local/go/bin; cp -R /checkout/. /src; cd /src; $SCRIPT" 2>&1 |
             tee "$RUNNER_TEMP/results/$LOGS.log"
       - name: Upload the logs
         if: always()
@@ -171,6 +174,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install Python, Java and Maven
+        run: micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25 maven=3.10
       - if: github.ref_type == 'tag'
         run: .ci/signed package:agent
         env:
@@ -248,6 +253,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install Python, Java and Maven
+        run: micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25 maven=3.10
       - uses: actions/download-artifact@v7
         with:
           pattern: console-*

@@ -4,7 +4,7 @@ import manifest from '../../package.json' with { type: 'json' }
 export const agentVersion: string = manifest.version
 
 /** The date of this version in CHANGELOG.md. A cluster without internet access can show only how old its release is. */
-export const releaseDate = '2027-01-05'
+export const releaseDate = '2027-01-07'
 
 /**
  * The latest state format that this version supports. Raise it when adding commands that the previous version does not

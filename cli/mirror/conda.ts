@@ -112,6 +112,18 @@ export async function downloadMicromamba(
   return path.join(cache, found ?? name)
 }
 
+/** Returns where conda-forge has a package. `work` is a temporary directory. */
+export async function findCondaPackage(
+  env: Terminal['env'],
+  work: string,
+  spec: string,
+  target: CondaTarget,
+): Promise<CondaRecord> {
+  const [record] = await solve(env, work, ['--dry-run', '--no-deps', '-c', 'conda-forge', spec], target)
+  if (!record) throw new Error(`conda-forge has no ${spec}`)
+  return record
+}
+
 async function solve(
   env: Terminal['env'],
   work: string,

@@ -6,15 +6,15 @@ import { readArchive } from './distribution.ts'
 import { cachedDownload } from './download-cache.ts'
 import { runProgram } from './program.ts'
 
-export const uvVersion = '0.13.15'
+export const uvVersion = '0.14.1'
 /** The SHA-256 of the wheels that uv's makers publish on PyPI. Those for Linux are static. */
 export const uvWheels: Readonly<Record<string, string>> = {
-  'linux-x64': 'cbcd4a8fac06e9877de0351aca0dc0a5960cbf4fb56a4033cdc294ffa5e63a18',
-  'linux-arm64': '90cdd39dec3db716a6cfcc3b90747c380c47ec5b5996f3c68df472f58ec34e77',
-  'darwin-x64': 'c3ca48aa0e7c8a9af3af6317f4e9c7be139df337a0bb3c6259512cc650f18680',
-  'darwin-arm64': 'ad07db18d9b73584fdd080232756121175c8444f09a1c2198c5652f5ff28a796',
-  'win32-x64': '6183584b554ee33119f58fde4fb7b30bbabc31515a8b4f6bcc7933dc9810c97b',
-  'win32-arm64': 'cc51dc81a84f4213d005ba6f81e024da00b7e9ef9730c7f839c357b65ab8f9f1',
+  'linux-x64': 'db1c3dc51c8983c904ac13d320b355f93ce153efd4a2e9f6d42a8015b95867ce',
+  'linux-arm64': 'd96f7c0386aa907fbbfe95ab1a5ae3842e822c34b3ce0a5b7f0de0ef5ff178b3',
+  'darwin-x64': '4547970fe8d4abd15e4e6b0f7df27d1e1d2fd10279501b04c965d84578d15d53',
+  'darwin-arm64': 'af572daf13d1b8c83e5cb89e44ce5fd59e38df33a7a65945f9714e7b762f2912',
+  'win32-x64': 'e3a5aa95b90f52e58ce0b9ae0bb35651c576b5ac3086ac761ef08170efb6c469',
+  'win32-arm64': '287bd51003a28986380d84baeccf100876e84f311001f90963df8d78fb8abe94',
 }
 
 export type Uv = (

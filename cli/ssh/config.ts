@@ -14,7 +14,10 @@ const quoted = (word: string) =>
 
 /** Returns ssh_config lines. The server is the ProxyCommand on this machine, so its host key would prove nothing. */
 export function sshSettings(context: string | undefined): string[] {
+  // The launcher sets this variable on a system that lacks a library for Node.js.
+  const libraries = isWindows ? undefined : process.env['LD_LIBRARY_PATH']
   const proxy = [
+    ...(libraries ? ['env', `LD_LIBRARY_PATH=${libraries}`] : []),
     process.execPath,
     process.argv[1] ?? '',
     'ssh',

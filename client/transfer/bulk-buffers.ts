@@ -1,9 +1,9 @@
 /**
- * Without this flag, the V8 of Node 24 collects the whole heap after every 64 MiB of new buffers, which takes longer than
+ * Without this flag, the V8 of Node 26 collects the whole heap after every 64 MiB of new buffers, which takes longer than
  * transferring them. Other versions and Electron may not know the flag.
  */
 export const bulkBufferFlags =
-  process.version.startsWith('v24.') && !process.versions['electron']
+  process.version.startsWith('v26.') && !process.versions['electron']
     ? ['--external-memory-accounted-in-global-limit']
     : []
 

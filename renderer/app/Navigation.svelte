@@ -49,9 +49,9 @@
     >
       <Icon size={16} strokeWidth={1.85} />
       <span>{sectionTitles[section]}</span>
-      {#if section === 'experiments' && active}<span class="count number" aria-label={t.active(active)}
-          >{active}</span
-        >{/if}
+      {#if section === 'experiments' && active}<span class="count number" aria-label={t.active(active)}>
+          {active}
+        </span>{/if}
     </a>
   {/each}
 </nav>

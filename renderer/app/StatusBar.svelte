@@ -44,9 +44,9 @@
     {:else if hasBackupWarning}<a class="wide" href={href('overview')}>{t.backupWarning}</a>
     {:else if mayFail === 0}<span class="wide">{t.noFaultTolerance}</span>
     {:else if ready < cluster.nodes.length}<span class="wide">{t.degraded}</span>
-    {:else if !warnings && !cluster.info.summary?.risks.length}<span class="wide"
-        >{mayFail ? t.faultTolerance(mayFail) : t.healthy}</span
-      >{/if}
+    {:else if !warnings && !cluster.info.summary?.risks.length}<span class="wide">
+        {mayFail ? t.faultTolerance(mayFail) : t.healthy}
+      </span>{/if}
     {#if warnings}<a class="wide warnings" href={href('overview')}>{t.warnings(warnings)}</a>{/if}
   {/if}
   <span class="space"></span>

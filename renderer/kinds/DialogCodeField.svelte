@@ -33,11 +33,11 @@
   }
 </script>
 
-<Foldable wide isSet={!!code || !!files?.hasFiles()}
-  ><div class="stack" style:gap="0.5rem">
+<Foldable wide isSet={!!code || !!files?.hasFiles()}>
+  <div class="stack" style:gap="0.5rem">
     <CodeSource {code} change={(to) => (code = to)}>
       <UploadField {label} {hint} isCode bind:this={files} />
     </CodeSource>
-  </div></Foldable
->
+  </div>
+</Foldable>
 {#if fetched !== undefined}<p role="status">{t.fetching(bytes(fetched))}</p>{/if}

@@ -53,12 +53,12 @@
             />
           {/if}
           {#if mode}
-            <label
-              ><input
+            <label>
+              <input
                 type="checkbox"
                 bind:checked={() => given === mode, (is) => set(at, 2, is ? mode : '')}
-              />{t[mode]}</label
-            >
+              />{t[mode]}
+            </label>
           {/if}
           <Button
             kind="quiet"
@@ -72,8 +72,10 @@
         <option value="">{t.pick}</option>
         {#each new Set(sources) as source (source)}<option
             value={source}
-            disabled={rows.some(([given]) => given === source)}>{titleOf(source)}</option
-          >{/each}
+            disabled={rows.some(([given]) => given === source)}
+          >
+            {titleOf(source)}
+          </option>{/each}
       </select>
     {/snippet}
   </Field>

@@ -92,16 +92,17 @@
 </script>
 
 {#snippet name(one: Resource)}
-  {#if detail}<a href={searchOf({ [kind]: one.id })}>{one.id}</a>{:else}<span class="name"
-      >{kind === 'compute' ? one.name : one.id}</span
-    >{/if}{#if one.data_missing}&nbsp;<Badge tone="warn">{t.dataMissing}</Badge
-    >{/if}{#if one.description}<small>{one.description}</small>{/if}
+  {#if detail}<a href={searchOf({ [kind]: one.id })}>{one.id}</a>{:else}<span class="name">
+      {kind === 'compute' ? one.name : one.id}
+    </span>{/if}{#if one.data_missing}&nbsp;<Badge tone="warn">
+      {t.dataMissing}
+    </Badge>{/if}{#if one.description}<small>{one.description}</small>{/if}
 {/snippet}
 {#snippet version(one: Resource)}{one.version}{/snippet}
 {#snippet versionButton(resource: Resource)}
-  <Button small label={t.versionsOf(resource.id)} onclick={() => (opened = { dialog: 'versions', resource })}
-    >{t.history(resource.version)}</Button
-  >
+  <Button small label={t.versionsOf(resource.id)} onclick={() => (opened = { dialog: 'versions', resource })}>
+    {t.history(resource.version)}
+  </Button>
 {/snippet}
 {#snippet usedBy({ used_by }: Resource)}
   <span class="wraps">
@@ -125,8 +126,10 @@
       small={!shown}
       {...dialog === 'delete' ? { kind: 'danger' } : {}}
       label={`${text} ${resource.id}`}
-      onclick={() => (opened = { dialog, resource })}>{text}</Button
+      onclick={() => (opened = { dialog, resource })}
     >
+      {text}
+    </Button>
   {/if}
 {/snippet}
 {#snippet buttons(resource: Resource)}

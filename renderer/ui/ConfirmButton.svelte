@@ -26,6 +26,8 @@
   {kind}
   {...label === undefined ? {} : { label }}
   {...icon ? { icon } : {}}
-  onclick={() => (asking = true)}>{verb}</Button
+  onclick={() => (asking = true)}
 >
+  {verb}
+</Button>
 <Confirm open={asking} {title} {verb} {kind} close={() => (asking = false)} confirm={act}>{effect}</Confirm>

@@ -16,7 +16,7 @@
   let asked = $state.raw<Pick<Props, 'targets' | 'name'>>()
 </script>
 
-<Button {...button} kind="danger" disabled={!targets.length} onclick={() => (asked = { targets, name })}
-  >{verb}</Button
->
+<Button {...button} kind="danger" disabled={!targets.length} onclick={() => (asked = { targets, name })}>
+  {verb}
+</Button>
 {#if asked}<DeleteDialog {...asked} {deleted} close={() => (asked = undefined)} />{/if}

@@ -15,9 +15,9 @@
   const { title, children, command, actions, page = false, icon: Icon }: Props = $props()
 </script>
 
-<svelte:head
-  >{#if page}<title>{title} · Submarine</title>{/if}</svelte:head
->
+<svelte:head>
+  {#if page}<title>{title} · Submarine</title>{/if}
+</svelte:head>
 
 <div class="empty">
   {#if Icon}<span class="icon"><Icon size={22} strokeWidth={1.6} /></span>{/if}

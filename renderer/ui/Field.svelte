@@ -40,8 +40,8 @@
   $effect(() => (at === undefined ? undefined : refused?.show(at)))
 </script>
 
-<Foldable isSet={isSet || !!wrong} {wide}
-  ><div class="field">
+<Foldable isSet={isSet || !!wrong} {wide}>
+  <div class="field">
     <label for={id}>{label}</label>{#if optional}<span class="optional">{words.optional}</span>{/if}
     {#if link}<a href={link.href}>{link.title}</a>{/if}
     {@render children({
@@ -54,8 +54,8 @@
     {:else if hint}
       <p id={note} class="hint"><RichText text={hint} /></p>
     {/if}
-  </div></Foldable
->
+  </div>
+</Foldable>
 
 <style>
   label {

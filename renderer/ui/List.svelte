@@ -82,9 +82,9 @@
     {/if}
     {#if deletion && (deletion.allowed?.(row) ?? true)}
       {#if 'dialog' in deletion}
-        <Button small kind="danger" label="{words.delete} {rowName(row)}" onclick={() => (deleting = row)}
-          >{words.delete}</Button
-        >
+        <Button small kind="danger" label="{words.delete} {rowName(row)}" onclick={() => (deleting = row)}>
+          {words.delete}
+        </Button>
       {:else}
         <ConfirmButton
           verb={words.delete}

@@ -21,18 +21,20 @@
 
 {#if row.begins}<p>{task && `${task} · `}{t.attempt(row.begins)}</p>{/if}
 <div class={['line', row.line.stream, { wrap, current }]}>
-  {#if times}<time class="quiet" datetime={row.line.time} title={formatUtc(row.line.time)}
-      >{clockTime(row.line.time)}</time
-    >{/if}
+  {#if times}<time class="quiet" datetime={row.line.time} title={formatUtc(row.line.time)}>
+      {clockTime(row.line.time)}
+    </time>{/if}
   {#if task}<span class="quiet task">{task}</span>{/if}
-  <span class="text"
-    >{#if row.line.stream === 'stderr'}<span class="visually-hidden"
-        >stderr:
+  <span class="text">
+    {#if row.line.stream === 'stderr'}<span class="visually-hidden">
+        stderr:
       </span>{/if}{#each parts as part, at (at)}<span
         class={[part.classes, { hit: part.hit }]}
         style:color={part.color}
-        style:background-color={part.background}>{part.text}</span
-      >{:else}&nbsp;{/each}
+        style:background-color={part.background}
+      >
+        {part.text}
+      </span>{:else}&nbsp;{/each}
   </span>
 </div>
 

@@ -54,13 +54,13 @@
     />
   </div>
   {#if model.search}
-    <span class="number" role="status"
-      >{model.hits.length
+    <span class="number" role="status">
+      {model.hits.length
         ? t.match(model.hitNumber, model.hits.length)
         : model.isCut
           ? t.noMatchShown
-          : t.noMatch}</span
-    >
+          : t.noMatch}
+    </span>
     <Button small kind="quiet" icon={ChevronUp} label={t.previousMatch} onclick={() => model.step(-1)} />
     <Button small kind="quiet" icon={ChevronDown} label={t.nextMatch} onclick={() => model.step(1)} />
   {/if}

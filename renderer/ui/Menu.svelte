@@ -44,8 +44,10 @@
   aria-label={label}
   aria-expanded={!!place}
   bind:this={button}
-  onclick={() => (place ? close() : open())}><Icon size={15} /><span>{title}</span></button
+  onclick={() => (place ? close() : open())}
 >
+  <Icon size={15} /><span>{title}</span>
+</button>
 <div class={['items', { open: place }]} style={place} bind:this={items}>{@render children()}</div>
 
 <style>

@@ -47,9 +47,9 @@
   <span class={['icon', { turn: state === 'Starting', beat: state === 'Running' }]}>
     <Icon size={large ? 17 : 15} />
   </span>
-  {#if compact}<span class="visually-hidden">{states[state]}</span>{:else}{states[state]}{/if}{#if note}<small
-      >{note}</small
-    >{/if}
+  {#if compact}<span class="visually-hidden">{states[state]}</span>{:else}{states[
+      state
+    ]}{/if}{#if note}<small>{note}</small>{/if}
 </span>
 
 <style>

@@ -120,9 +120,9 @@
               }}
             >
               {#if column.link && href}
-                <a class="row" href={href(row)}
-                  >{@render column.cell?.(row, column.key)}{column.text?.(row)}</a
-                >
+                <a class="row" href={href(row)}>
+                  {@render column.cell?.(row, column.key)}{column.text?.(row)}
+                </a>
               {:else}{@render column.cell?.(row, column.key)}{column.text?.(row)}{/if}
             </td>
           {/each}
@@ -133,8 +133,9 @@
 </div>
 {#if ordered.length > limit}
   <div class="sheet-more">
-    <Button small onclick={() => (limit += step)}>{t.showMore(Math.min(step, ordered.length - limit))}</Button
-    >
+    <Button small onclick={() => (limit += step)}>
+      {t.showMore(Math.min(step, ordered.length - limit))}
+    </Button>
     <span>{t.rowsShown(shown.length, ordered.length)}</span>
   </div>
 {/if}

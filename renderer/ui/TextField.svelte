@@ -65,9 +65,9 @@
     {:else if rows}<textarea {...attributes} {rows} bind:value></textarea>
     {:else if suggestions}
       <input {...attributes} {list} bind:value />
-      <datalist id={list}
-        >{#each new Set(suggestions) as one (one)}<option value={one}></option>{/each}</datalist
-      >
+      <datalist id={list}>
+        {#each new Set(suggestions) as one (one)}<option value={one}></option>{/each}
+      </datalist>
     {:else}<input {...attributes} bind:value />{/if}
   {/snippet}
 </Field>

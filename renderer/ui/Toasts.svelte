@@ -28,9 +28,9 @@
       {:else if notice.kind === 'bad'}
         <CopyButton text={[notice.text, notice.hint].filter(Boolean).join('\n')} what={t.error} />
       {/if}
-      <button type="button" aria-label={t.dismiss} onclick={() => notices.dismiss(notice.id)}
-        ><X size={14} /></button
-      >
+      <button type="button" aria-label={t.dismiss} onclick={() => notices.dismiss(notice.id)}>
+        <X size={14} />
+      </button>
     </div>
   {/each}
 </div>

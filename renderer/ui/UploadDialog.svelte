@@ -74,8 +74,8 @@
   </div>
   {#snippet actions()}
     <Button onclick={close}>{running ? words.close : words.cancel}</Button>
-    <Button kind="primary" busy={running} disabled={!file || lacking} onclick={() => void start()}
-      >{t.import}</Button
-    >
+    <Button kind="primary" busy={running} disabled={!file || lacking} onclick={() => void start()}>
+      {t.import}
+    </Button>
   {/snippet}
 </Dialog>

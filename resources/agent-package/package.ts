@@ -9,6 +9,7 @@ import { filesBelow, modeOf, writeTar } from './archive.ts'
 import { bundleCode, bundleConsole, bundleStandaloneCli, modules, root } from './code.ts'
 import { packDeb } from './deb.ts'
 import { isCached } from './download-cache.ts'
+import { libatomicDownload, stageLibatomic } from './libatomic.ts'
 import { licencesOf } from './licences.ts'
 import { micromambaDownload, stageMicromamba } from './micromamba.ts'
 import { lockedPackage } from './npm-packages.ts'
@@ -57,7 +58,9 @@ export async function packageAgent(
   const { version = manifest.version, architectures = [architectureOf(process.arch)] } = options
   checkPrerequisites({
     python: !architectures.map(uvDownload).every(isCached),
-    micromamba: !architectures.map(micromambaDownload).every(isCached),
+    micromamba: !architectures
+      .flatMap((arch) => [micromambaDownload(arch), libatomicDownload(arch)])
+      .every(isCached),
   })
   const { key, made } = await signingKey(keyFile, cloneKeyFile)
   if (made) log('Created the signing key .submarine/release-key.pem. Back it up, because upgrades need it.')
@@ -70,6 +73,7 @@ export async function packageAgent(
       await stageBinaries(tree, arch, log)
       await stageUv(tree, arch, log)
       await stageMicromamba(tree, arch, log)
+      await stageLibatomic(tree, arch, log)
     }
     log('Building the agent and the console …')
     const common = path.join(staging, 'common')
@@ -104,9 +108,13 @@ export async function stageAgent(tree: string, addConsole = bundleConsole): Prom
   const arch = architectureOf(process.arch)
   await stageBinaries(tree, arch, console.error)
   await stageCommon(tree, manifest.version, undefined, addConsole)
-  for (const [name, stage] of Object.entries({ uv: stageUv, micromamba: stageMicromamba }))
+  for (const [name, stage] of Object.entries({
+    uv: stageUv,
+    micromamba: stageMicromamba,
+    libatomic: stageLibatomic,
+  }))
     await stage(tree, arch, console.error).catch(({ message }: Error) =>
-      console.error(`${name} is not included, so package builds need one on the PATH: ${message}`),
+      console.error(`${name} is not included, so the host needs its own: ${message}`),
     )
   const files = await readTree(tree)
   await writeFile(path.join(tree, 'SHA256SUMS'), files.get('SHA256SUMS') ?? '')

@@ -5,7 +5,7 @@ import { micromambaProgram } from '../../cli/mirror/conda.ts'
 
 const installCommands = {
   darwin: { python: 'brew install python', micromamba: 'brew install micromamba' },
-  win32: { python: 'winget install Python.Python.3.13', micromamba: 'winget install Mamba.Micromamba' },
+  win32: { python: 'winget install Python.Python.3.15', micromamba: 'winget install Mamba.Micromamba' },
   debian: { python: 'sudo apt install python3-venv' },
   fedora: { python: 'sudo dnf install python3.12' },
 }

@@ -27,15 +27,24 @@ is_new_enough() {
   "$1" -e 'process.exit(process.versions.node.localeCompare("@MIN_NODE_VERSION@", "en", { numeric: true }) < 0 ? 1 : 0)' 2>/dev/null
 }
 
+# Node.js needs this library, which a minimal system lacks.
+add_libatomic() {
+  download libatomic.so.1 'Install libatomic, then run this command again.'
+  mkdir -p "$directory/lib"
+  mv "$work/libatomic.so.1" "$directory/lib"
+}
+
 # Leaves a working Node.js in $work/node: the cluster's if it runs here, or else this computer's.
 find_node() {
   if [ "$(platform)" = '@NODE_PLATFORM@' ]; then
+    export LD_LIBRARY_PATH="$directory/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
     if [ ! -L "$directory/node" ] && [ "$(version_of "$directory/node")" = '@NODE_VERSION@' ]; then
       ln "$directory/node" "$work/node" 2>/dev/null && return
     fi
     echo 'Downloading Node.js @NODE_VERSION@ ...'
     download node
     chmod 755 "$work/node"
+    case $("$work/node" --version 2>&1) in *libatomic*) add_libatomic ;; esac
     version_of "$work/node" >/dev/null && return
     rm "$work/node"
   fi
@@ -52,6 +61,7 @@ write_launcher() {
 directory='$(printf '%s' "$directory" | sed "s/'/'\\\\''/g")'
 node=\$directory/node
 [ -x "\$node" ] || node=node
+[ ! -d "\$directory/lib" ] || export LD_LIBRARY_PATH="\$directory/lib\${LD_LIBRARY_PATH:+:\$LD_LIBRARY_PATH}"
 # Under sudo, root must not read or write the user's cache.
 # The cache holds code, and other users may be able to write to XDG_CACHE_HOME.
 [ ! -O "\${HOME:-}" ] || export NODE_COMPILE_CACHE="\$HOME/.cache/submarine/compiled"

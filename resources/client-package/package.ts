@@ -6,7 +6,7 @@ import ts from 'typescript'
 const root = path.resolve(import.meta.dirname, '../..')
 const name = 'submarine-client'
 const entry = 'sdk/typescript/index'
-const node = '>=22'
+const node = '>=26'
 
 interface RootManifest {
   readonly version: string

@@ -1,4 +1,4 @@
-// `npm run desktop`: installs what is missing, builds the app and opens it. Plain JavaScript that Node 18 can start.
+// `npm run desktop`: installs what is missing, builds the app and opens it.
 import { spawn, spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'

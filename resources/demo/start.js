@@ -1,4 +1,4 @@
-// `npm run demo`: installs what is missing and starts the demo on the pinned Node. Plain JavaScript for Node 18.
+// `npm run demo`: installs what is missing and starts the demo on the pinned Node.
 import { execFileSync } from 'node:child_process'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'

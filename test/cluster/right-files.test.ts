@@ -165,10 +165,10 @@ it('has a reader in this test for each part of the agent that reads the outputs 
 
 describe(`generated jobs (RIGHT_FILES_SEED=${seed})`, { concurrent: true }, () => {
   const sample = async (kind: FileJob['kind'], tasks: number, isConflict = false) => {
-    const jobs = await fc.sample(fileJobs(kind, tasks, kind === 'ranks' || isConflict), {
+    const jobs = await fc.sample<FileJob>(fileJobs(kind, tasks, kind === 'ranks' || isConflict), {
       seed: 10 * seed + tasks,
       numRuns: 50,
-      unbiased: true,
+      plugins: [fc.unbiased()],
     })
     const isWanted = (job: FileJob) =>
       inPlainDirectory(lab.folder, job.attempts.flat()) && hasConflict(lab.folder, job) === isConflict

@@ -1,4 +1,4 @@
-// Finds the interop suites: every directory here is one. Plain JavaScript that Node 18 can run.
+// Finds the interop suites: every directory here is one.
 //
 // A suite's suite.json has these fields:
 //   description   one line for the list of suites

@@ -30,7 +30,7 @@ const { python = [], shell = [] } = Object.groupBy(files.toString().split('\0'),
 if (process.env['CI'] === 'true' && spawnSync('python3', ['-c', 'import ensurepip']).status !== 0)
   run('bash', ['test/setup/debian.sh', 'python3-venv'])
 const bin =
-  pythonEnvironment('ruff==0.17.8', 'ty==1.5.0') ??
+  pythonEnvironment('ruff==0.17.8', 'ty==1.6.0') ??
   fail('Cannot install ruff and ty. They need python3 with venv (on Debian: python3-venv).')
 const ruff = (...args: string[]) => run(`${bin}/ruff`, [...args, '--quiet', ...python])
 

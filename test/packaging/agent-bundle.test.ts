@@ -7,7 +7,9 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { packageAgent } from '../../resources/agent-package/package.ts'
 import { eventually, freePorts, password } from '../cluster/lab.ts'
+import { needs } from '../setup/needs.ts'
 import { installCommands, Laptop } from './laptop.ts'
+import { withoutLibatomic } from './minimal-system.ts'
 
 interface CommandResult {
   readonly code: number
@@ -75,6 +77,14 @@ describe('the agent bundle', () => {
     const { out } = await run(path.join(submarine, '../../lib/uv'), ['--version'])
     expect(out).toMatch(/^uv .*-linux-musl/)
     expect(await readdir(path.join(submarine, '../../docs/uv-licences'))).toContain('LICENSE-MIT')
+  })
+
+  it('runs on a system without libatomic, and installs it only for the agent', needs.root, async () => {
+    const node = path.join(submarine, '../node')
+    const script = `"$0" --version; "$1" --version || echo missing; "$0" agent start --help >/dev/null; env -i "$1" -p 6*7`
+    const [program = '', ...args] = await withoutLibatomic(directory)
+    const { out } = await run(program, [...args, 'sh', '-c', script, submarine, node])
+    expect(out).toMatch(/^[\d.]+\nmissing\n42\n.*Installed \S+libatomic.so.1, which Node.js needs/s)
   })
 
   it("the signature check of the agent's install bundle detects one changed byte", async () => {

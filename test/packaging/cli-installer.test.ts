@@ -1,12 +1,15 @@
 // The install command that the console shows, against a real agent that runs from source.
+import { execFile } from 'node:child_process'
 import { readdir } from 'node:fs/promises'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { buildCli } from '../../resources/cli-installer/build.ts'
 import { Lab, password } from '../cluster/lab.ts'
 import { startInTerminal } from '../docker/terminal.ts'
-import { commands } from '../setup/needs.ts'
+import { commands, needs } from '../setup/needs.ts'
 import { installCommands, Laptop } from './laptop.ts'
+import { withoutLibatomic } from './minimal-system.ts'
 
 describe('CLI installation from a cluster', commands('curl'), () => {
   let lab: Lab
@@ -52,6 +55,17 @@ describe('CLI installation from a cluster', commands('curl'), () => {
     )
   })
 
+  it('installs the CLI without root on a system that lacks libatomic', needs.root, async () => {
+    const [program = '', ...args] = [...(await withoutLibatomic(lab.folder)), ...laptop.asUser]
+    const script = `${line} && ${line} && ~/.local/bin/submarine --version`
+    const { stdout } = await promisify(execFile)(program, [...args, 'sh', '-c', script], {
+      env: laptop.env,
+      cwd: '/',
+    })
+    expect(stdout.match(/Downloading/g)).toHaveLength(1)
+    expect(await readdir(path.join(laptop.home, '.local/share/submarine/lib'))).toEqual(['libatomic.so.1'])
+  })
+
   it('aborts the CLI installation when the server has an unexpected public key', async () => {
     const forAnotherKey = line.replace(/sha256\/\/[^']+/, `sha256//${Buffer.alloc(32).toString('base64')}`)
     expect((await laptop.run(forAnotherKey)).out).toContain('does not match pinned public key')
@@ -71,7 +85,7 @@ describe('CLI installation from a cluster', commands('curl'), () => {
     await laptop.pretendToBeMac()
     expect(await laptop.run(line)).toMatchObject({
       code: 1,
-      out: expect.stringMatching(/needs Node.js 22.\d+ or newer, but node is not on your PATH/),
+      out: expect.stringMatching(/needs Node.js 26.\d+ or newer, but node is not on your PATH/),
     })
     await laptop.script('node', '[ "$1" = --version ] && echo v18.19.0')
     expect(await laptop.run(line)).toMatchObject({

@@ -15,6 +15,13 @@ export function condaEnvironment(...packages: string[]): string | undefined {
   // Written last, so that an interrupted installation is repeated.
   const marker = path.join(prefix, 'packages.txt')
   if (existsSync(marker)) return prefix
+  if (!createCondaEnvironment(prefix, packages)) return undefined
+  writeFileSync(marker, packages.join('\n') + '\n')
+  return prefix
+}
+
+/** Replaces `prefix` with a new environment. If that fails, prints the error and returns false. */
+export function createCondaEnvironment(prefix: string, packages: readonly string[]): boolean {
   rmSync(prefix, { recursive: true, force: true })
   const args = ['create', '--yes', '--prefix', prefix, '--channel', 'conda-forge', ...packages]
   // A killed micromamba leaves a truncated index in its shared cache, and later reads wrong checksums from it.
@@ -27,10 +34,6 @@ export function condaEnvironment(...packages: string[]): string | undefined {
     timeout: 20 * 60_000,
   })
   rmSync(downloads, { recursive: true, force: true })
-  if (status !== 0) {
-    console.error(`micromamba ${args.join(' ')} failed: ${error?.message ?? stderr}`)
-    return undefined
-  }
-  writeFileSync(marker, packages.join('\n') + '\n')
-  return prefix
+  if (status !== 0) console.error(`micromamba ${args.join(' ')} failed: ${error?.message ?? stderr}`)
+  return status === 0
 }

@@ -1,4 +1,4 @@
-// Installs the Debian packages and the uv that tests need. Plain JavaScript that Node 18 can run.
+// Installs the Debian packages and the uv that tests need.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

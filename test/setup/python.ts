@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { createCondaEnvironment } from './conda.ts'
 
 const cache = path.join(import.meta.dirname, '../../node_modules/.cache/python')
 
@@ -9,7 +10,14 @@ const cache = path.join(import.meta.dirname, '../../node_modules/.cache/python')
  * Installs pinned PyPI packages (`name==version`) into a virtual environment, which is cached under node_modules.
  * Returns its `bin` directory. If the installation fails, prints the error and returns undefined.
  */
-export function pythonEnvironment(...requirements: string[]): string | undefined {
+export const pythonEnvironment = (...requirements: string[]): string | undefined =>
+  install(requirements, (directory) => run('python3', ['-m', 'venv', '--clear', directory]))
+
+/** Like `pythonEnvironment`, with conda-forge's Python 3.11, for old clients that have no builds for a current Python. */
+export const oldPythonEnvironment = (...requirements: string[]): string | undefined =>
+  install(requirements, (directory) => createCondaEnvironment(directory, ['python=3.11', 'pip']))
+
+function install(requirements: string[], create: (directory: string) => boolean): string | undefined {
   const id = createHash('sha256').update(requirements.join('\n')).digest('hex').slice(0, 16)
   const directory = path.join(cache, id)
   const bin = path.join(directory, 'bin')
@@ -17,7 +25,7 @@ export function pythonEnvironment(...requirements: string[]): string | undefined
   const marker = path.join(directory, 'requirements.txt')
   if (existsSync(marker) && existsSync(path.join(bin, 'python'))) return bin
   const installed =
-    run('python3', ['-m', 'venv', '--clear', directory]) &&
+    create(directory) &&
     run(path.join(bin, 'pip'), ['install', '--quiet', '--disable-pip-version-check', ...requirements])
   if (!installed) return undefined
   writeFileSync(marker, requirements.join('\n') + '\n')

@@ -7,6 +7,7 @@ import { Readable } from 'node:stream'
 import { ProblemError } from '../../../contract/index.ts'
 import type { CliInstallCommands } from '../../../contract/api/routes/cli.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
+import { loadedLibrary } from '../../node/environment/host-libraries.ts'
 import type { ServiceDeps } from '../context.ts'
 import type { ClusterService } from './cluster.ts'
 import { buildWheel, wheelIndex, wheelName } from './python-wheel.ts'
@@ -64,6 +65,7 @@ export function createCliInstaller(
     async file(entry: Entry, name: string): Promise<InstallerFile> {
       if (name === 'install.sh' || name === 'install.ps1') return installer(entry, name)
       if (name === 'node') return fromDisk(process.execPath, 'Restart the agent.')
+      if (name === 'libatomic.so.1') return fromDisk(await loadedLibrary('libatomic'), 'Restart the agent.')
       if (name === 'submarine.mjs') return fromDisk(shippedFiles.cli, 'Run `npm run build` on its host.')
       if (name === 'python.html') return fromMemory(Buffer.from(wheelIndex))
       if (name === wheelName) return fromMemory((wheel ??= await buildWheel()))

@@ -13,10 +13,15 @@ const loader = process.arch === 'arm64' ? '/lib/ld-linux-aarch64.so.1' : '/lib64
 const libraries =
   'libc.so.6 libm.so.6 libdl.so.2 libpthread.so.0 librt.so.1 libstdc++.so.6 libgcc_s.so.1 libatomic.so.1'
 
+/** Returns the file of a library that this process has loaded, such as `libc`, or an empty string. */
+export async function loadedLibrary(name: string): Promise<string> {
+  const mapped = (await readFile('/proc/self/maps', 'utf8')).split(/\s+/)
+  return mapped.find((file) => file.startsWith('/') && path.basename(file).split(/[.-]/)[0] === name) ?? ''
+}
+
 /** Returns the mounts of the host's dynamic loader, and of its C and C++ libraries. */
 export async function hostLibraries(): Promise<Bind[]> {
-  const mapped = (await readFile('/proc/self/maps', 'utf8')).split(/\s+/)
-  const directory = path.dirname(mapped.find((file) => /\/libc[.-]/.test(file)) ?? '')
+  const directory = path.dirname(await loadedLibrary('libc'))
   const files = [
     { source: loader, target: loader },
     ...libraries

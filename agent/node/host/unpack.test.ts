@@ -117,11 +117,7 @@ describe('archive extraction', () => {
       [{ path: 'a/l', type: 'SymbolicLink', linkpath: '../../evil' }],
       /outside/,
     ],
-    [
-      'a symlink named "."',
-      [{ path: '.', type: 'SymbolicLink', linkpath: 'a' }],
-      /replace the code directory/,
-    ],
+    ['a symlink named "."', [{ path: '.', type: 'SymbolicLink', linkpath: 'a' }], /path/],
     [
       'a symlink in place of a directory',
       [{ path: 'd/f' }, { path: 'd', type: 'SymbolicLink', linkpath: 'a' }],

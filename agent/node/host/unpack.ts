@@ -128,7 +128,6 @@ export interface ArchiveEntry {
   readonly mtime?: Date | undefined
 }
 
-
 const fileTypes = new Set(['File', 'OldFile', 'ContiguousFile'])
 
 /** Validates the entries of an archive, in order. */

@@ -1,7 +1,9 @@
 // Runs each job as a YARN service. A job's directory in HDFS is created first and deleted last, so it lists our jobs.
 import { hash } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import type { Connection, Job, Replica, ReplicaStatus } from '../../../contract/submitter.ts'
+import { loadedLibrary } from '../../node/environment/host-libraries.ts'
 import { Hadoop, HadoopError, ignoreMissing } from './hadoop.ts'
 import {
   component,
@@ -68,11 +70,14 @@ export class Jobs {
     const roles: Roles = job.roles.map(({ name, tokens }) => [name, tokens.length])
     await this.staging.write(job.name, 'roles.json', JSON.stringify(roles))
     const node = await this.staging.writeNode(job.name)
+    const libatomic = await loadedLibrary('libatomic')
+    const libraries: Record<string, Buffer> = libatomic ? { 'libatomic.so.1': await readFile(libatomic) } : {}
     const components = []
     for (const [position, role] of job.roles.entries()) {
       const options = `--token-file "$PWD/helper/token-$1" --state "$PWD/state" --spawn${role.image ? ' --expect-image' : ''}`
       const files = archive({
         ...this.#connection.helper.files,
+        ...libraries,
         ...Object.fromEntries(role.tokens.map((token, index) => [`token-${index}`, token])),
         'start.sh': startScript(isProbe ? '--probe' : options),
       })

@@ -24,6 +24,8 @@ export const componentName = (role: string, position: number) =>
 
 /** Returns the script that starts the helper. Its argument is the replica's index. */
 export const startScript = (options: string) => `node=./node
+# Small images lack libatomic.
+$node --version >/dev/null 2>&1 || export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$PWD/helper"
 $node --version >/dev/null || node=node
 if ! command -v $node >/dev/null; then
   echo "The agent's Node.js needs Linux on ${process.arch} with glibc 2.28 or newer. Install Node.js 26 in the image." >&2

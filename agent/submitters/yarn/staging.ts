@@ -73,7 +73,7 @@ export class Staging {
 }
 
 /** Returns a tar archive of private text files. */
-export function archive(files: Record<string, string>): Buffer {
+export function archive(files: Record<string, string | Buffer>): Buffer {
   const common = { type: 'File', mode: 0o600, mtime: new Date() } as const
   return tarArchive(
     Object.entries(files).map(([path, text]) => ({ ...common, path, content: Buffer.from(text) })),

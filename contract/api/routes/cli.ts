@@ -11,5 +11,5 @@ export type CliInstallCommands = z.infer<typeof CliInstallCommands>
 
 export const cliRoutes = {
   'cli.commands': { method: 'GET', path: '/cli', summary: 'Get the commands that install the CLI from this agent', access: 'public', status: 200, reply: CliInstallCommands, problems: [] },
-  'cli.file': { method: 'GET', path: '/cli/{asset}', summary: 'Download install.sh, install.ps1, submarine.mjs (the CLI), node (this agent’s Node.js) or python.html (a link to the Python SDK’s wheel)', access: 'public', status: 200, stream: 'bytes', problems: ['not_found'] },
+  'cli.file': { method: 'GET', path: '/cli/{asset}', summary: 'Download install.sh, install.ps1, submarine.mjs (the CLI), node and libatomic.so.1 (this agent’s Node.js) or python.html (a link to the Python SDK’s wheel)', access: 'public', status: 200, stream: 'bytes', problems: ['not_found'] },
 } as const satisfies Record<string, Route> // prettier-ignore

@@ -44,12 +44,12 @@
             <li>
               {#if 'notice' in line}
                 {@const { kind, text, hint } = line.notice}
-                <span class={kind}
-                  >{#if kind === 'good'}<CircleCheck size={15} />{:else}<CircleX size={15} />{/if}</span
-                >
-                <span class="text"
-                  >{text}{#if hint}<small>{hint}</small>{/if}</span
-                >
+                <span class={kind}>
+                  {#if kind === 'good'}<CircleCheck size={15} />{:else}<CircleX size={15} />{/if}
+                </span>
+                <span class="text">
+                  {text}{#if hint}<small>{hint}</small>{/if}
+                </span>
               {:else}
                 {@const { id, name, state } = line.experiment}
                 <Status {state} />

@@ -31,9 +31,9 @@
 
 {#snippet choice({ name }: Compute)}
   {@const isDefault = usual.value?.cluster === name}
-  <Button small onclick={() => void setDefault(isDefault ? 'local' : name)}
-    >{isDefault ? t.unsetDefault : t.makeDefault}</Button
-  >
+  <Button small onclick={() => void setDefault(isDefault ? 'local' : name)}>
+    {isDefault ? t.unsetDefault : t.makeDefault}
+  </Button>
 {/snippet}
 {#snippet submitter(one: Compute)}{one.submitter}
   <code>{one.settings.namespace ?? one.settings.url}</code>{/snippet}

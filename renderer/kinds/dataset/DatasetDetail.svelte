@@ -52,9 +52,9 @@
   const close = () => ((dialog = undefined), refresh())
 </script>
 
-{#snippet link({ id, version }: Dataset)}<a href={datasetHref(`${id}@${version}`)}
-    >{common.history(version)}</a
-  >{/snippet}
+{#snippet link({ id, version }: Dataset)}<a href={datasetHref(`${id}@${version}`)}>
+    {common.history(version)}
+  </a>{/snippet}
 {#snippet updated(one: Dataset)}<Time at={one.updated_at} />{/snippet}
 {#snippet empty()}<EmptyState title={t.noFiles} />{/snippet}
 

@@ -40,9 +40,9 @@
 {#snippet origin()}
   {#if dataset?.source}
     {@const { experiment: id, name, path } = dataset.source}
-    <a href={href('experiment', { id }, path ? { tab: 'artifacts', input: path } : {})}
-      >{path ? `${name}/${path}` : name}</a
-    >
+    <a href={href('experiment', { id }, path ? { tab: 'artifacts', input: path } : {})}>
+      {path ? `${name}/${path}` : name}
+    </a>
   {:else if dataset}<Location {dataset} />{/if}
 {/snippet}
 {#snippet links(hrefOf: (ref: string) => string, refs: readonly string[] = [])}

@@ -38,19 +38,21 @@
 <div class="stack">
   {#if endpoint.model_task === 'chat'}<p><RichText text={t.chatClients} /></p>{/if}
   <Card title={t.apiKey}>
-    {#snippet aside()}<Button small disabled={Boolean(key)} onclick={() => void createKey()}
-        >{t.createKey}</Button
-      >{/snippet}
+    {#snippet aside()}<Button small disabled={Boolean(key)} onclick={() => void createKey()}>
+        {t.createKey}
+      </Button>{/snippet}
     <p role="status"><RichText text={key ? t.keyCreated : t.keyHint} /></p>
     {#if key}<CodeBlock code="export {apiKeyVariable}={key}" />{/if}
   </Card>
   {#if gateway.needs_ca}
     <Card title="CA">
-      {#snippet aside()}<Button small download href={urlOf(routes['ca.get'], {})}>{t.downloadCa}</Button
-        >{/snippet}
+      {#snippet aside()}<Button small download href={urlOf(routes['ca.get'], {})}>
+          {t.downloadCa}
+        </Button>{/snippet}
       <RichText text={t.trust} />
     </Card>
   {/if}
-  {#each Object.entries(examples) as [title, text] (title)}<Card {title}><CodeBlock code={text} /></Card
-    >{/each}
+  {#each Object.entries(examples) as [title, text] (title)}<Card {title}>
+      <CodeBlock code={text} />
+    </Card>{/each}
 </div>

@@ -55,9 +55,9 @@
 </script>
 
 <DetailPage list="endpoints" title={id} {titles}>
-  {#snippet beside()}<State state={endpoint.state} />{#if endpoint.model_task}<Badge title={t.task}
-        >{endpoint.model_task}</Badge
-      >{/if}{/snippet}
+  {#snippet beside()}<State state={endpoint.state} />{#if endpoint.model_task}<Badge title={t.task}>
+        {endpoint.model_task}
+      </Badge>{/if}{/snippet}
   {#snippet below()}
     <p class="plain-text"><code>{url}</code><CopyButton text={url} what={t.url} /></p>
     {#if local.value}

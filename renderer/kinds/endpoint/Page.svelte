@@ -22,10 +22,12 @@
 </script>
 
 {#snippet status(one: Endpoint)}<State state={one.state} />{/snippet}
-{#snippet model({ model }: Endpoint)}{#if model}<a href={modelHref(model)}>{model}</a
-    >{:else}{unknown}{/if}{/snippet}
-{#snippet replicas(one: Endpoint)}{one.ready_replicas}<small>({one.min_replicas}–{one.max_replicas})</small
-  >{/snippet}
+{#snippet model({ model }: Endpoint)}{#if model}<a href={modelHref(model)}>
+      {model}
+    </a>{:else}{unknown}{/if}{/snippet}
+{#snippet replicas(one: Endpoint)}{one.ready_replicas}<small>
+    ({one.min_replicas}–{one.max_replicas})
+  </small>{/snippet}
 
 <ResourcePage kind="endpoint" {icon} texts={t} {columns} live>
   {#snippet form(endpoint, close)}<EndpointDialog {endpoint} {close} />{/snippet}

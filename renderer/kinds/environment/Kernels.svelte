@@ -28,9 +28,9 @@
 </script>
 
 {#snippet cell(one: KernelBuild, key: string)}
-  {#if key === 'name'}<a href={href('experiment', { id: one.id }, { tab: 'log' })}
-      >{one.environment ?? `${one.name} (${one.owner})`}</a
-    >
+  {#if key === 'name'}<a href={href('experiment', { id: one.id }, { tab: 'log' })}>
+      {one.environment ?? `${one.name} (${one.owner})`}
+    </a>
   {:else if key === 'state'}<Status state={one.state} />
   {:else if key === 'image'}<code>{one.image ?? unknown}</code><small>{one.arch}</small>
   {:else if key === 'size'}{bytes(one.bytes)}
@@ -40,8 +40,9 @@
 <div style:margin-top="var(--gap)">
   <Card title={t.kernels} flush={rows.length > 0}>
     {#snippet aside()}
-      {#if login.may('environmentSettings.set')}<Button onclick={() => (edits = true)}>{t.settings}</Button
-        >{/if}
+      {#if login.may('environmentSettings.set')}<Button onclick={() => (edits = true)}>
+          {t.settings}
+        </Button>{/if}
     {/snippet}
     {#if rows.length}<Table label={t.kernels} {rows} {columns} key={(one) => one.id} />
     {:else}<p>{t.noKernels}</p>{/if}

@@ -34,11 +34,13 @@
     {#if login.may('environments.build')}<Button
         small
         label="{t.build} {one.id}"
-        onclick={() => void build(one)}>{t.build}</Button
-      >{/if}
-    <Button small label="{t.export} {one.id}" onclick={() => save(`${one.name}.yaml`, formatDefinition(one))}
-      >{t.export}</Button
-    >
+        onclick={() => void build(one)}
+      >
+        {t.build}
+      </Button>{/if}
+    <Button small label="{t.export} {one.id}" onclick={() => save(`${one.name}.yaml`, formatDefinition(one))}>
+      {t.export}
+    </Button>
   {:else}{one.kernel?.name ?? unknown}{/if}
 {/snippet}
 

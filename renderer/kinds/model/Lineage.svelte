@@ -24,21 +24,26 @@
 </script>
 
 {#snippet output(id: string, path: string | null | undefined, name = id)}
-  <a href={href('experiment', { id }, path ? { tab: 'artifacts', input: path } : {})}
-    >{path ? `${name}/${path}` : name}</a
-  >
+  <a href={href('experiment', { id }, path ? { tab: 'artifacts', input: path } : {})}>
+    {path ? `${name}/${path}` : name}
+  </a>
 {/snippet}
 {#snippet origin()}
   {#if run}{@render output(run.experiment, run.path, run.name)}
   {:else if source.kind === 'run'}
-    {#if source.run}<a href={href('run', { id: source.run })}>{source.run_name ?? source.name}</a
-      >{:else}{source.name}{/if}
+    {#if source.run}<a href={href('run', { id: source.run })}>
+        {source.run_name ?? source.name}
+      </a>{:else}{source.name}{/if}
     {#if source.run_name}<code>{source.name}</code>{/if}
     {#if source.path}<code>{source.path}</code>{/if}
   {:else if source.kind === 'hub'}
-    <a href="https://huggingface.co/{source.repository}/tree/{source.commit}" target="_blank" rel="noreferrer"
-      >{source.repository}</a
+    <a
+      href="https://huggingface.co/{source.repository}/tree/{source.commit}"
+      target="_blank"
+      rel="noreferrer"
     >
+      {source.repository}
+    </a>
   {:else if source.kind === 'host'}<code>{source.path}</code> {t.listedOn(source.node)}
   {:else}{t.upload}{/if}
 {/snippet}

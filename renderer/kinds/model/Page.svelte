@@ -33,9 +33,9 @@
     {#if model}<ModelDialog {model} {close} />{:else}<RegisterDialog {close} />{/if}
   {/snippet}
   {#snippet more()}
-    {#if login.may('endpoints.put')}<Button href={href('endpoints', undefined, { do: 'new' })}
-        >{endpoints.create}</Button
-      >{/if}
+    {#if login.may('endpoints.put')}<Button href={href('endpoints', undefined, { do: 'new' })}>
+        {endpoints.create}
+      </Button>{/if}
   {/snippet}
   {#snippet detail(model, buttons)}<ModelDetail {model} {buttons} />{/snippet}
 </ResourcePage>

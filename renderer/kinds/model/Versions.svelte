@@ -40,8 +40,9 @@
 </script>
 
 {#snippet cell(one: ModelVersion, key: string)}
-  {#if key === 'version'}<a href={modelHref(`${model.id}@${one.version}`)}>{common.history(one.version)}</a
-    ><small>{one.description}</small>
+  {#if key === 'version'}<a href={modelHref(`${model.id}@${one.version}`)}>
+      {common.history(one.version)}
+    </a><small>{one.description}</small>
     {#if one.source.kind === 'host'}<small title={one.source.path}>{t.noCopy}</small>{/if}
   {:else if key === 'aliases'}<Tags tags={one.aliases} />
   {:else if key === 'stage'}{stages[one.stage]}

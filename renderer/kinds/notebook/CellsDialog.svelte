@@ -48,9 +48,9 @@
       bind:value={cell.source}
     />
     <div>
-      <Button small label="{words.remove} {t.cell(at + 1)}" onclick={() => cells.splice(at, 1)}
-        >{words.remove}</Button
-      >
+      <Button small label="{words.remove} {t.cell(at + 1)}" onclick={() => cells.splice(at, 1)}>
+        {words.remove}
+      </Button>
     </div>
   {/each}
   {#snippet more()}

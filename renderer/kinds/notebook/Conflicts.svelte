@@ -39,9 +39,9 @@
     {#each conflicts as { volume, id, node, saved } (`${volume} ${id}`)}
       <p>
         {(saved ? t.conflictSaved : t.conflictAwaited)(session.name, node)}
-        <a href={href('volumes', undefined, { volume: `${session.owner}/${volume}` })}
-          >{t.showConflict(volume, id)}</a
-        >
+        <a href={href('volumes', undefined, { volume: `${session.owner}/${volume}` })}>
+          {t.showConflict(volume, id)}
+        </a>
       </p>
     {/each}
     {#each results as result, at (at)}<p><strong>{result}</strong></p>{/each}

@@ -46,12 +46,9 @@
     <div class="toolbar">
       <select aria-label={common.version} bind:value={at}>
         {#each versions as one, index (one.version)}
-          <option value={index}
-            >v{one.version} · {localTime(one.updated_at, Date.now())} · {one.updated_by.replace(
-              /^user:/,
-              '',
-            )}</option
-          >
+          <option value={index}>
+            v{one.version} · {localTime(one.updated_at, Date.now())} · {one.updated_by.replace(/^user:/, '')}
+          </option>
         {/each}
       </select>
       {#if mayEdit && at > 0}<Button onclick={() => void restore(chosen)}>{t.restore}</Button>{/if}

@@ -53,16 +53,16 @@
 <DetailPage list="notebooks" title={id} titles={{ cells: t.cells, history: t.history }}>
   {#snippet below()}<p class="plain-text">{notebook.description}</p>{/snippet}
   {#snippet actions()}
-    {#if mayEdit && notebook.owner === login.user}<Button kind="primary" onclick={() => void open()}
-        >{t.openInLab}</Button
-      >{/if}
+    {#if mayEdit && notebook.owner === login.user}<Button kind="primary" onclick={() => void open()}>
+        {t.openInLab}
+      </Button>{/if}
     {#if login.may('experiments.create')}<Button onclick={() => (dialog = 'run')}>{t.run}</Button>{/if}
-    {#if mayEdit}<Button disabled={reading.value?.version !== version} onclick={() => (dialog = 'cells')}
-        >{t.editCells}</Button
-      >{/if}
-    <Button download href={urlOf(routes['notebooks.content'], { params: { notebook: id } })}
-      >{t.export}</Button
-    >
+    {#if mayEdit}<Button disabled={reading.value?.version !== version} onclick={() => (dialog = 'cells')}>
+        {t.editCells}
+      </Button>{/if}
+    <Button download href={urlOf(routes['notebooks.content'], { params: { notebook: id } })}>
+      {t.export}
+    </Button>
     {@render buttons()}
   {/snippet}
   {#snippet children(tab)}

@@ -67,13 +67,12 @@
 </script>
 
 {#snippet cell(one: Session, key: string)}
-  {#if key === 'name'}<a href={href('experiment', { id: one.id })}>{one.owner}/{one.name}</a><small
-      >{[one.editor && editors[one.editor].title, one.environment].filter(Boolean).join(' · ')}</small
-    >
-    {#if one.volume && one.owner === login.user}<small
-        ><a href={href('volumes', undefined, { volume: `${one.owner}/${one.volume}` })}>{t.workspaceFiles}</a
-        ></small
-      >{/if}
+  {#if key === 'name'}<a href={href('experiment', { id: one.id })}>{one.owner}/{one.name}</a><small>
+      {[one.editor && editors[one.editor].title, one.environment].filter(Boolean).join(' · ')}
+    </small>
+    {#if one.volume && one.owner === login.user}<small>
+        <a href={href('volumes', undefined, { volume: `${one.owner}/${one.volume}` })}>{t.workspaceFiles}</a>
+      </small>{/if}
   {:else if key === 'state'}
     <State state={one.state} />
     <small>{one.stops_at ? t.stopsAt(clockTime(one.stops_at)) : one.reason && reasonText(one.reason)}</small>
@@ -88,8 +87,10 @@
           small
           kind="primary"
           label="{t.open} {one.name}"
-          onclick={() => void openSession(shell, one.id)}>{t.open}</Button
+          onclick={() => void openSession(shell, one.id)}
         >
+          {t.open}
+        </Button>
         {#if one.editor}
           <Button small label={t.openPortOf(one.name)} onclick={() => (portOf = one.id)}>{t.openPort}</Button>
         {/if}
@@ -108,9 +109,9 @@
       />
     </span>
   {:else if !isActive(one) && one.editor && one.owner === login.user && login.may('sessions.create')}
-    <Button small label="{t.startAgain} {one.name}" onclick={() => void startAgain(one)}
-      >{t.startAgain}</Button
-    >
+    <Button small label="{t.startAgain} {one.name}" onclick={() => void startAgain(one)}>
+      {t.startAgain}
+    </Button>
   {/if}
 {/snippet}
 
@@ -120,8 +121,9 @@
 <div style:margin-bottom="var(--gap)">
   <Card title={t.sessions} flush={rows.length > 0}>
     {#snippet aside()}
-      {#if login.may('sessions.create')}<Button kind="primary" onclick={() => (starts = {})}>{t.start}</Button
-        >{/if}
+      {#if login.may('sessions.create')}<Button kind="primary" onclick={() => (starts = {})}>
+          {t.start}
+        </Button>{/if}
     {/snippet}
     {#if rows.length}<Table label={t.sessions} {rows} {columns} key={(one) => one.id} />
     {:else if reading.problem}<ProblemView problem={reading.problem} />

@@ -39,8 +39,9 @@
   }
 </script>
 
-{#snippet destination({ type, host }: Notification)}{typeNames[type]}{#if host}<br /><code>{host}</code
-    >{/if}{/snippet}
+{#snippet destination({ type, host }: Notification)}{typeNames[type]}{#if host}<br /><code>
+      {host}
+    </code>{/if}{/snippet}
 {#snippet events(one: Notification)}<p class="wraps">
     {one.events.map((event) => eventNames[event]).join(', ')}
   </p>{/snippet}

@@ -65,9 +65,9 @@
     <Field label={t.kind} hint={t.kindHint}>
       {#snippet children(control)}
         <select {...control} bind:value={kind}>
-          {#each secretKinds.filter((one) => one !== 'storage') as one (one)}<option value={one}
-              >{kinds[one]}</option
-            >{/each}
+          {#each secretKinds.filter((one) => one !== 'storage') as one (one)}<option value={one}>
+              {kinds[one]}
+            </option>{/each}
         </select>
       {/snippet}
     </Field>

@@ -52,13 +52,14 @@
   {@const hasLogin = usable?.some((secret) => secret.url && isBelowUrl(url, secret.url))}
   <span class="access">
     {#if type !== 'nfs'}
-      {#if usable}<Badge tone={hasLogin ? 'good' : 'neutral'}>{hasLogin ? t.loggedIn : t.notLoggedIn}</Badge
-        >{/if}
+      {#if usable}<Badge tone={hasLogin ? 'good' : 'neutral'}>
+          {hasLogin ? t.loggedIn : t.notLoggedIn}
+        </Badge>{/if}
       <Button small label={t.logInTo(id)} onclick={() => (loginTo = storage)}>{t.logIn}</Button>
     {/if}
-    <Button small label={t.checkOne(id)} busy={checking === id} onclick={() => void check(id)}
-      >{t.check}</Button
-    >
+    <Button small label={t.checkOne(id)} busy={checking === id} onclick={() => void check(id)}>
+      {t.check}
+    </Button>
     {#if type === 'postgres'}
       <Button small label={datasets.queryOne(id)} onclick={() => (queried = id)}>{datasets.query}</Button>
     {/if}

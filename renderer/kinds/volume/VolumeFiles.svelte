@@ -53,9 +53,9 @@
             {#if copy.files === null}
               <strong>{t.conflict(copy.id)}</strong> {t.conflictAwaited(copy.node)}
             {:else}
-              <a href={href('volumes', undefined, { volume: id, conflict: String(copy.id) })}
-                >{t.conflict(copy.id)}</a
-              >
+              <a href={href('volumes', undefined, { volume: id, conflict: String(copy.id) })}>
+                {t.conflict(copy.id)}
+              </a>
               {t.conflictSaved(copy.node)}
             {/if}
             {#if copy.warning}{sentence(copy.warning)}{/if}

@@ -68,9 +68,9 @@
     {#each axes as { field, ticks, positions, x } (field)}
       {@const [from, to] = brushes.get(field) ?? [0, 0]}
       <g transform="translate({x})">
-        <text y="12" text-anchor="middle" font-weight="600"
-          >{shorten(titleOf(field), width / fields.length / 6)}</text
-        >
+        <text y="12" text-anchor="middle" font-weight="600">
+          {shorten(titleOf(field), width / fields.length / 6)}
+        </text>
         <line y1={top(0)} y2={top(1)} stroke="var(--text-3)" />
         {#each ticks as { position, text }, at (at)}<text x="6" y={top(position) + 4}>{text}</text>{/each}
         {#if positions.includes(undefined)}<text x="6" y={top() + 4}>{t.missing}</text>{/if}
@@ -82,8 +82,10 @@
           width="24"
           {height}
           onpointerdown={(event) => brush(field, event)}
-          onpointermove={(event) => brush(field, event)}><title>{titleOf(field)}</title></rect
+          onpointermove={(event) => brush(field, event)}
         >
+          <title>{titleOf(field)}</title>
+        </rect>
       </g>
     {/each}
   </svg>

@@ -33,9 +33,9 @@
 <PageHead title={ofRuns ? t.compareRuns : t.compare} {parent}>
   {#snippet actions()}
     {#if experiments.length}<TensorBoardButton {experiments} />{/if}
-    {#if !ofRuns}<Button icon={ListChecks} href={href('experiments', undefined, { chosen: ids.join() })}
-        >{t.choose}</Button
-      >{/if}
+    {#if !ofRuns}<Button icon={ListChecks} href={href('experiments', undefined, { chosen: ids.join() })}>
+        {t.choose}
+      </Button>{/if}
   {/snippet}
 </PageHead>
 <div class="stack">

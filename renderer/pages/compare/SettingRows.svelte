@@ -38,13 +38,13 @@
   <tr><td class="none" colspan={columns}>{none}</td></tr>
 {/each}
 {#if shown.length > limit}
-  <tr
-    ><td colspan={columns}
-      ><Button small onclick={() => (limit += step)}
-        >{ui.showMore(Math.min(step, shown.length - limit))}</Button
-      ></td
-    ></tr
-  >
+  <tr>
+    <td colspan={columns}>
+      <Button small onclick={() => (limit += step)}>
+        {ui.showMore(Math.min(step, shown.length - limit))}
+      </Button>
+    </td>
+  </tr>
 {/if}
 
 <style>

@@ -33,9 +33,9 @@
   {#if connections.length}<SavedClusters bind:connections />{/if}
   <div class="ways">
     <ConnectOption title={t.connect} why={t.connectWhy}><NewConnection /></ConnectOption>
-    <ConnectOption title={t.create} why={t.createWhy}
-      ><Button href="/create">{t.createButton}</Button></ConnectOption
-    >
+    <ConnectOption title={t.create} why={t.createWhy}>
+      <Button href="/create">{t.createButton}</Button>
+    </ConnectOption>
     <ThisComputer />
   </div>
   {#if connections.length}<footer><SavedLogins /></footer>{/if}

@@ -35,9 +35,9 @@
 </script>
 
 {#if now?.state === 'impossible'}
-  <ConnectOption title={t.here} why={t.notHere}
-    ><Button href="/create">{t.createButton}</Button></ConnectOption
-  >
+  <ConnectOption title={t.here} why={t.notHere}>
+    <Button href="/create">{t.createButton}</Button>
+  </ConnectOption>
 {:else if now}
   <ConnectOption title={t.here} why={t.hereWhy}>
     {#if stopping}<p role="status">{t.stopping}</p>

@@ -68,8 +68,9 @@
     <article lang="en" onloadcapture={() => location.hash && reveal()}>
       {#each sections as { depth, title, anchor, blocks } (anchor)}
         {#if depth === 1}<PageHead {title} />
-        {:else}<svelte:element this={`h${depth}`} id={anchor}><a href="#{anchor}">{title}</a></svelte:element
-          >{/if}
+        {:else}<svelte:element this={`h${depth}`} id={anchor}>
+            <a href="#{anchor}">{title}</a>
+          </svelte:element>{/if}
         {#each blocks as block (block)}
           {#if block.type === 'code'}<CodeBlock code={block.text} />
           {:else}<div {@attach render(block, address)}></div>{/if}

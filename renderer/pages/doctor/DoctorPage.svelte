@@ -89,8 +89,9 @@
 
 <PageHead title={pages.doctor}>
   {#snippet below()}<p class="muted">{t.intro}</p>{/snippet}
-  {#snippet actions()}<Button icon={Download} busy={isSaving} onclick={saveReport}>{t.report}</Button
-    >{/snippet}
+  {#snippet actions()}<Button icon={Download} busy={isSaving} onclick={saveReport}>
+      {t.report}
+    </Button>{/snippet}
 </PageHead>
 <div class="cards">
   <Card>
@@ -102,9 +103,9 @@
         <Button kind="primary" type="submit" busy={!!running}>{t.run}</Button>
         {#if running}<Button onclick={() => running?.abort()}>{t.stop}</Button>{/if}
         <p role="status">
-          {#if results.length}<strong
-              >{t.counts(count('passed'), count('failed'), count('skipped'), count('warning'))}</strong
-            >{/if}
+          {#if results.length}<strong>
+              {t.counts(count('passed'), count('failed'), count('skipped'), count('warning'))}
+            </strong>{/if}
           {#if running}<span class="muted">{step} …</span>{/if}
         </p>
       </div>

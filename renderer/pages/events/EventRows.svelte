@@ -35,9 +35,9 @@
             {sentence(event.reason)}
           </p>{/if}
       </div>
-      {#if !brief}<span class="code"><code>{event.code}</code></span><span class="actor"
-          >{actorName(event.actor, cluster)}</span
-        >{/if}
+      {#if !brief}<span class="code"><code>{event.code}</code></span><span class="actor">
+          {actorName(event.actor, cluster)}
+        </span>{/if}
     </li>
   {/each}
 </ol>

@@ -78,10 +78,9 @@
 {/snippet}
 
 <PageHead title={t.events} actions={search} />
-{#if problem}<ProblemView {problem}
-    >{#snippet actions()}<Button small onclick={() => void look(token)}>{words.retry}</Button
-      >{/snippet}</ProblemView
-  >{/if}
+{#if problem}<ProblemView {problem}>
+    {#snippet actions()}<Button small onclick={() => void look(token)}>{words.retry}</Button>{/snippet}
+  </ProblemView>{/if}
 <Card flush>
   {#if events.length}
     <EventRows {events} />

@@ -93,12 +93,15 @@
         {#if login.may('experiments.create')}<Button
             small
             href={href('newExperiment', undefined, { input: outputRef(experiment, task, path) })}
-            >{t.useAsInput}</Button
-          >{/if}
+          >
+            {t.useAsInput}
+          </Button>{/if}
         {#if login.may('models.register')}<Button
             small
-            onclick={() => (outputs = outputRef(experiment, task, path))}>{models.create}</Button
-          >{/if}
+            onclick={() => (outputs = outputRef(experiment, task, path))}
+          >
+            {models.create}
+          </Button>{/if}
       </p>
     {/snippet}
   </FileBrowser>

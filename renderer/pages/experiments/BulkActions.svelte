@@ -41,11 +41,13 @@
       disabled={!comparable}
       onclick={() => shell.router.go(comparison)}
       {...comparable ? {} : { label: t.compareWhich(maxCompared) }}
-      >{t.compareSome(experiments.length)}</Button
     >
-    <Button small disabled={!stoppable.length} onclick={() => (asking = true)}
-      >{t.stop} {stoppable.length || ''}</Button
-    >
+      {t.compareSome(experiments.length)}
+    </Button>
+    <Button small disabled={!stoppable.length} onclick={() => (asking = true)}>
+      {t.stop}
+      {stoppable.length || ''}
+    </Button>
     <DeleteButton
       small
       verb="{words.delete} {deletable.length || ''}"

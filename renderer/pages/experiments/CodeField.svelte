@@ -50,10 +50,10 @@
             )}
           </span>
         {:else if form.values.code}
-          <span
-            >{t.uploadedBefore}
-            <code title={form.values.code.upload}>{short(form.values.code.upload ?? '')}</code></span
-          >
+          <span>
+            {t.uploadedBefore}
+            <code title={form.values.code.upload}>{short(form.values.code.upload ?? '')}</code>
+          </span>
         {:else}<span class="muted">{t.none}</span>{/if}
         {#if form.folder || form.values.code}
           <Button small kind="quiet" icon={X} label={t.noCode} onclick={() => setCode(null)} />

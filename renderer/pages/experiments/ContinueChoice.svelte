@@ -11,9 +11,9 @@
   const choose = (continues: boolean) => (form.values.resume = continues ? id : '')
 </script>
 
-<label
-  ><input type="checkbox" bind:checked={() => form.values.resume === id, choose} />{t.continueFrom(
+<label>
+  <input type="checkbox" bind:checked={() => form.values.resume === id, choose} />{t.continueFrom(
     earlier?.name ?? id,
-  )}</label
->
+  )}
+</label>
 {#if form.values.resume === id}<p class="muted">{t.resumeHint}</p>{/if}

@@ -29,9 +29,9 @@
 </script>
 
 {#snippet attempt({ task, attempt: number }: EarlierAttempt)}
-  <a href={href('experiment', { id: experiment.id }, { tab: 'log', task: task.id, attempt: String(number) })}
-    >{t.logOf(number)}</a
-  >
+  <a href={href('experiment', { id: experiment.id }, { tab: 'log', task: task.id, attempt: String(number) })}>
+    {t.logOf(number)}
+  </a>
 {/snippet}
 {#snippet why({ reason }: EarlierAttempt)}
   <span class="whole">{reason ? sentence(reason) : unknown}</span>

@@ -23,8 +23,8 @@
   }
 </script>
 
-<Foldable wide isSet={env.length > 0 || !!error}
-  ><fieldset>
+<Foldable wide isSet={env.length > 0 || !!error}>
+  <fieldset>
     <legend>{t.env}</legend>
     {#each env as pair, at (at)}
       <div class="row">
@@ -49,8 +49,8 @@
     {/each}
     <Button small icon={Plus} onclick={add}>{t.addVariable}</Button>
     {#if error}<p role="alert"><CircleAlert size={13} />{error}</p>{/if}
-  </fieldset></Foldable
->
+  </fieldset>
+</Foldable>
 
 <style>
   legend {

@@ -78,19 +78,21 @@
     <Button
       kind={isFinal(experiment.state) && !retryLeads && !experiment.progress ? 'primary' : 'plain'}
       icon={RotateCw}
-      href={href(editor, undefined, { from: experiment.id })}>{t.runAgain}</Button
+      href={href(editor, undefined, { from: experiment.id })}
     >
+      {t.runAgain}
+    </Button>
   {/if}
 {/snippet}
 {#snippet remove()}
-  {#if canDelete(login, experiment)}<Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}
-      >{words.delete}</Button
-    >{/if}
+  {#if canDelete(login, experiment)}<Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}>
+      {words.delete}
+    </Button>{/if}
 {/snippet}
 {#snippet extend()}
-  {#if canExtend(login, experiment)}<Button icon={ClockPlus} onclick={() => (extending = true)}
-      >{t.extend}</Button
-    >{/if}
+  {#if canExtend(login, experiment)}<Button icon={ClockPlus} onclick={() => (extending = true)}>
+      {t.extend}
+    </Button>{/if}
 {/snippet}
 
 {#if retryLeads}{@render retry('primary')}{/if}
@@ -107,9 +109,9 @@
     <ShareExperiment {experiment} />
     {#if canRunAgain(login, experiment)}<SaveAsTemplate {experiment} />{/if}
     {#if login.may('experiments.edit', asked(experiment))}
-      <Button icon={Pin} onclick={() => pin(!experiment.pinned)}
-        >{experiment.pinned ? storage.unpin : storage.pin}</Button
-      >
+      <Button icon={Pin} onclick={() => pin(!experiment.pinned)}>
+        {experiment.pinned ? storage.unpin : storage.pin}
+      </Button>
     {/if}
     {@render remove()}
   </Menu>

@@ -113,9 +113,9 @@
     select={(key) => router.turnTo({ tab: key === 'overview' ? undefined : key, build: undefined })}
   >
     {#if data && experiment.expired?.[data]}
-      <EmptyState title={storage.expired(dataNames[data], experiment.expired[data])}
-        >{storage.pinHint}</EmptyState
-      >
+      <EmptyState title={storage.expired(dataNames[data], experiment.expired[data])}>
+        {storage.pinHint}
+      </EmptyState>
     {:else}<Panel {experiment} />{/if}
   </Tabs>
 {:else if problem?.code === 'not_found'}

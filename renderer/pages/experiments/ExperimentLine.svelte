@@ -47,16 +47,17 @@
     {@const id = experiment.parent}
     <li>
       <RichText text={flows.partOf}>
-        {#snippet parent()}<a href={href('experiment', { id })}>{cluster.experiment(id)?.name ?? id}</a
-          >{/snippet}
+        {#snippet parent()}<a href={href('experiment', { id })}>
+            {cluster.experiment(id)?.name ?? id}
+          </a>{/snippet}
       </RichText>
     </li>
   {/if}
   {#if experiment.progress}<li>{progressText(experiment)}</li>{/if}
   <li>
-    <RichText text={t.submittedWhen}
-      >{#snippet when()}<Time at={experiment.created_at} relative />{/snippet}</RichText
-    >
+    <RichText text={t.submittedWhen}>
+      {#snippet when()}<Time at={experiment.created_at} relative />{/snippet}
+    </RichText>
   </li>
   {#if experiment.started_at}
     <li>
@@ -88,9 +89,9 @@
   {:else if safeCopy === null}<li>{t.noSafeCopy}</li>{/if}
   {#if earlier.length}
     <li>
-      <a href={href('compare', undefined, { ids: [...earlier, experiment.id].join() })}
-        >{steps.compareEarlier}</a
-      >
+      <a href={href('compare', undefined, { ids: [...earlier, experiment.id].join() })}>
+        {steps.compareEarlier}
+      </a>
     </li>
   {/if}
   {#if experiment.oom_killed}<li><OomBadge of={experiment} /></li>{/if}

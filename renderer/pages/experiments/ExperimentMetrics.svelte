@@ -35,9 +35,9 @@
       {#if subjects.length > 1}
         <span class="toolbar">
           <RunLinks {subjects} most={4} />
-          <Button small href={href('compare', undefined, { runs: subjects.map((run) => run.id).join() })}
-            >{t.compare(subjects.length)}</Button
-          >
+          <Button small href={href('compare', undefined, { runs: subjects.map((run) => run.id).join() })}>
+            {t.compare(subjects.length)}
+          </Button>
         </span>
       {:else if subjects[0]}<Button small href={subjects[0].href}>{t.open}</Button>{/if}
     {/snippet}

@@ -16,9 +16,9 @@
 </script>
 
 {#snippet project()}
-  <a href={projectHref(spec.project?.includes('/') ? spec.project : `${owner}/${spec.project}`)}
-    >{spec.project}</a
-  >
+  <a href={projectHref(spec.project?.includes('/') ? spec.project : `${owner}/${spec.project}`)}>
+    {spec.project}
+  </a>
 {/snippet}
 
 {#snippet code()}

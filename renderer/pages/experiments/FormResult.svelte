@@ -45,9 +45,9 @@
     {:else}<CircleCheck size={16} />{/if}
     <span>
       {answer.text}
-      {#each [...sources, ...answer.notes, ...chosen] as note, at (at)}<span class="note"
-          ><RichText text={note} /></span
-        >{/each}
+      {#each [...sources, ...answer.notes, ...chosen] as note, at (at)}<span class="note">
+          <RichText text={note} />
+        </span>{/each}
     </span>
   </p>
 {/if}

@@ -23,13 +23,13 @@
   {:else if 'url' in row}<code title={row.url}>{row.url}</code>
   {:else}
     {@const { experiment, path } = row}
-    <a href={href('experiment', { id: experiment }, { tab: 'artifacts', input: path })}
-      >{path ? `${experiment}/${path}` : experiment}</a
-    >
+    <a href={href('experiment', { id: experiment }, { tab: 'artifacts', input: path })}>
+      {path ? `${experiment}/${path}` : experiment}
+    </a>
   {/if}
 {/snippet}
 {#snippet target(input: Row)}<code>{input.target}</code>{/snippet}
 
-<Card title={t.inputs} flush
-  ><Table label={t.inputs} rows={inputs} {columns} key={(input) => JSON.stringify(input)} /></Card
->
+<Card title={t.inputs} flush>
+  <Table label={t.inputs} rows={inputs} {columns} key={(input) => JSON.stringify(input)} />
+</Card>

@@ -36,9 +36,9 @@
 {#if build}
   <div class="log fills-page">
     <div class="toolbar">
-      <b>{steps.buildLog}</b><Button small onclick={() => router.turnTo({ build: undefined })}
-        >{steps.taskLog}</Button
-      >
+      <b>{steps.buildLog}</b><Button small onclick={() => router.turnTo({ build: undefined })}>
+        {steps.taskLog}
+      </Button>
     </div>
     <BuildLog id={build} />
   </div>
@@ -57,8 +57,10 @@
         <Button
           icon={Columns}
           pressed={beside}
-          onclick={() => router.turnTo({ beside: beside ? undefined : 'yes' })}>{t.sideBySide}</Button
+          onclick={() => router.turnTo({ beside: beside ? undefined : 'yes' })}
         >
+          {t.sideBySide}
+        </Button>
       {/if}
       {#if beside && experiment.tasks.length > most}
         <Button
@@ -68,9 +70,9 @@
           disabled={first === 0}
           onclick={() => (first -= most)}
         />
-        <span class="number" role="status"
-          >{t.tasksShown(first + 1, first + shown.length, experiment.tasks.length)}</span
-        >
+        <span class="number" role="status">
+          {t.tasksShown(first + 1, first + shown.length, experiment.tasks.length)}
+        </span>
         <Button
           kind="quiet"
           icon={ChevronRight}

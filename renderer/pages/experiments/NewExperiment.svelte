@@ -117,13 +117,13 @@
     {#if form.author}<p class="unreadable" role="note">{t.otherAuthor(form.author)}</p>{/if}
     {#if !form.isReadable}<p class="unreadable" role="status">{t.unreadable}</p>{/if}
     <fieldset disabled={!form.isReadable}>
-      <Card
-        ><div class="fields">
+      <Card>
+        <div class="fields">
           <FormBasics {form} />
           {#if mayContinue}<ContinueChoice {form} id={earlier} />{/if}
           <FormMore {form} hasResume={!mayContinue || !['', earlier].includes(form.values.resume)} />
-        </div></Card
-      >
+        </div>
+      </Card>
     </fieldset>
     <FormFoot {form} {check} />
   </div>

@@ -16,9 +16,9 @@
     {#each kernels as [key, { name, build, files, notes = [] }] (key)}
       <p>
         <code>{files?.join(', ') || name}</code>
-        {#if build}· <a href={href('experiment', { id: experiment.id }, { tab: 'log', build })}
-            >{t.buildLog}</a
-          >{/if}
+        {#if build}· <a href={href('experiment', { id: experiment.id }, { tab: 'log', build })}>
+            {t.buildLog}
+          </a>{/if}
       </p>
       {#each notes as note, at (at)}<p class="note">{kernelNote(note)}</p>{/each}
     {/each}

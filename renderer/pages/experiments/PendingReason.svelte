@@ -43,9 +43,9 @@
 </script>
 
 {#snippet node({ name }: OnNode)}<a href={href('node', { name })}>{name}</a>{/snippet}
-{#snippet reasons({ fits, reasons: why }: OnNode)}<span class="whole"
-    >{fits ? t.fits : why.map(sentence).join(' ')}</span
-  >{/snippet}
+{#snippet reasons({ fits, reasons: why }: OnNode)}<span class="whole">
+    {fits ? t.fits : why.map(sentence).join(' ')}
+  </span>{/snippet}
 {#snippet holders({ holders: held }: OnNode)}
   {#each new Map(held.map( (one) => [`${one.workload} ${one.owner}`, one] )) as [work, { workload, name: called, owner }] (work)}
     <div>

@@ -24,13 +24,15 @@
     <span>
       <CodeText text={why.text} />
       {#if why.hint}{why.hint}{/if}
-      {#if why.build}<a href={href('experiment', { id: experiment.id }, { tab: 'log', build: why.build })}
-          >{t.viewBuildLog}</a
-        >{/if}
+      {#if why.build}<a href={href('experiment', { id: experiment.id }, { tab: 'log', build: why.build })}>
+          {t.viewBuildLog}
+        </a>{/if}
       {#if mayRunAgain}{#each why.remedies ?? [] as { title }, at (at)}<Button
             small
-            href={href('newExperiment', undefined, { from: experiment.id, fix: String(at) })}>{title}</Button
-          >{/each}{/if}
+            href={href('newExperiment', undefined, { from: experiment.id, fix: String(at) })}
+          >
+            {title}
+          </Button>{/each}{/if}
     </span>
   </p>
 {/if}

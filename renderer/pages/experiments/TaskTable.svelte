@@ -52,14 +52,16 @@
 {#snippet experiment(task: Task)}
   <a href={href('experiment', { id: task.workload })}>{nameOf?.(task.workload) ?? task.workload}</a>
 {/snippet}
-{#snippet state(task: Task)}<span title={task.reason && localized(task.reason)}
-    ><Status state={task.saving ? 'Saving' : task.state} /></span
-  >
+{#snippet state(task: Task)}<span title={task.reason && localized(task.reason)}>
+    <Status state={task.saving ? 'Saving' : task.state} />
+  </span>
   <OomBadge of={task} />{/snippet}
 {#snippet node(task: Task)}
   {#if task.cluster}{task.cluster}{:else if task.node}<a
-      href={href('node', { name: cluster.nodeName(task.node) ?? task.node })}>{cluster.nodeName(task.node)}</a
+      href={href('node', { name: cluster.nodeName(task.node) ?? task.node })}
     >
+      {cluster.nodeName(task.node)}
+    </a>
     {#if task.node_unreachable_since}
       <Badge tone="bad" icon={Unplug} title={t.lastKnownState}>
         <RichText text={t.unreachableSince}>
@@ -75,20 +77,20 @@
   {:else}{unknown}{/each}
 {/snippet}
 {#snippet runtime(task: Task)}
-  <span class="runtime"
-    >{task.runtime ?? unknown}
+  <span class="runtime">
+    {task.runtime ?? unknown}
     {#if task.isolation === 'none'}
       <Badge tone="warn" icon={ShieldOff} title={t.noIsolationWhy}>{t.noIsolation}</Badge>
-    {/if}</span
-  >
+    {/if}
+  </span>
 {/snippet}
 {#snippet takes({ resources }: Task)}
   {cores(resources.cpu)} CPU, {bytes(resources.memory)}{resources.gpu ? `, ${resources.gpu} GPU` : ''}
 {/snippet}
 {#snippet exit(task: Task)}
-  <span title={task.exit_code === null ? undefined : explainExit(task.exit_code)}
-    >{task.exit_code ?? unknown}</span
-  >
+  <span title={task.exit_code === null ? undefined : explainExit(task.exit_code)}>
+    {task.exit_code ?? unknown}
+  </span>
 {/snippet}
 {#snippet ran(task: Task)}<Duration from={task.started_at} to={task.finished_at} />{/snippet}
 

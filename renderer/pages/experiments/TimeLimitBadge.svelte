@@ -9,7 +9,7 @@
 </script>
 
 {#if of.time_limit_at}
-  <Badge tone="warn" icon={ClockAlert} title={t.limitAhead(localTime(of.time_limit_at, Date.now()))}
-    >{t.nearLimit}</Badge
-  >
+  <Badge tone="warn" icon={ClockAlert} title={t.limitAhead(localTime(of.time_limit_at, Date.now()))}>
+    {t.nearLimit}
+  </Badge>
 {/if}

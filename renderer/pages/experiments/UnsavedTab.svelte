@@ -55,9 +55,9 @@
         aria-label={t.attempt}
         bind:value={() => key, (files) => router.setQuery({ files, path: undefined })}
       >
-        {#each all as one (one.key)}<option value={one.key}
-            >{t.attemptOf(taskName(one.task), one.attempt)}</option
-          >{/each}
+        {#each all as one (one.key)}<option value={one.key}>
+            {t.attemptOf(taskName(one.task), one.attempt)}
+          </option>{/each}
       </select>
     {/if}
     <p>
@@ -65,15 +65,22 @@
       {shown.savable ? t.savable : t.interrupted}
     </p>
     {#if mayOpen}
-      {#if shown.savable}<Button kind="primary" icon={Save} busy={shown.in_progress === 'save'} onclick={save}
-          >{t.save}</Button
-        >{/if}
+      {#if shown.savable}<Button
+          kind="primary"
+          icon={Save}
+          busy={shown.in_progress === 'save'}
+          onclick={save}
+        >
+          {t.save}
+        </Button>{/if}
       <Button
         kind="danger"
         icon={Trash2}
         busy={shown.in_progress === 'delete'}
-        onclick={() => (isAsking = true)}>{deletion}</Button
+        onclick={() => (isAsking = true)}
       >
+        {deletion}
+      </Button>
     {/if}
   </div>
   {#if shown.cause}<p class="cause" role="alert">{t.cause(shown.cause)}</p>{/if}
@@ -94,8 +101,10 @@
   title={deletion}
   verb={words.delete}
   close={() => (isAsking = false)}
-  confirm={remove}>{t.deleteEffect}</Confirm
+  confirm={remove}
 >
+  {t.deleteEffect}
+</Confirm>
 
 <style>
   .head {

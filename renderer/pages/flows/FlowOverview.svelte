@@ -80,12 +80,13 @@
   {#if run}<a href={href('run', { id: run.id })}>{run.name}</a>{:else}{unknown}{/if}
 {/snippet}
 {#snippet parameter(row: Child, key: string)}{valueText(row.parameters?.[key.slice(1)])}{/snippet}
-{#snippet needs(row: Child)}<span style:white-space="normal">{row.needs?.join(', ') || unknown}</span
-  >{/snippet}
+{#snippet needs(row: Child)}<span style:white-space="normal">
+    {row.needs?.join(', ') || unknown}
+  </span>{/snippet}
 {#snippet earlier(row: Child)}
-  <span class="toolbar"
-    >{#each row.earlier ?? [] as id, at (id)}<a href={href('experiment', { id })}>#{at + 1}</a>{/each}</span
-  >
+  <span class="toolbar">
+    {#each row.earlier ?? [] as id, at (id)}<a href={href('experiment', { id })}>#{at + 1}</a>{/each}
+  </span>
 {/snippet}
 {#snippet duration(row: Child)}<Duration from={row.started_at} to={row.finished_at} />{/snippet}
 
@@ -103,9 +104,9 @@
     <Card {title} flush>
       {#snippet aside()}
         {#if sampler?.id}
-          <span class="toolbar"
-            ><a href={href('experiment', { id: sampler.id })}>{t.sampler}</a>{@render status(sampler)}</span
-          >
+          <span class="toolbar">
+            <a href={href('experiment', { id: sampler.id })}>{t.sampler}</a>{@render status(sampler)}
+          </span>
         {/if}
       {/snippet}
       <Table label={title} {rows} {columns} key={(row) => row.name} />

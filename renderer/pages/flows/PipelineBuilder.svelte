@@ -77,9 +77,9 @@
   }
 </script>
 
-{#snippet detail({ fields }: DraftStep)}<code
-    >{commandOf(fields) || textOf(fields.template ?? fields.type)}</code
-  >{/snippet}
+{#snippet detail({ fields }: DraftStep)}<code>
+    {commandOf(fields) || textOf(fields.template ?? fields.type)}
+  </code>{/snippet}
 
 <PageHead
   title={retry ? t.editAndRetry : pages.newPipeline}
@@ -88,9 +88,9 @@
   {#snippet below()}{#if retry}<p>{t.retryHint}</p>{/if}{/snippet}
   {#snippet actions()}
     <Button icon={Plus} disabled={!isReadable} onclick={() => (editing = {})}>{t.addStep}</Button>
-    <Button kind="primary" icon={Play} {busy} disabled={!steps.length} onclick={() => void attempt(submit)}
-      >{retry ? words.retry : t.run}</Button
-    >
+    <Button kind="primary" icon={Play} {busy} disabled={!steps.length} onclick={() => void attempt(submit)}>
+      {retry ? words.retry : t.run}
+    </Button>
   {/snippet}
 </PageHead>
 <div class="stack">
@@ -107,9 +107,9 @@
             link={(step, need) => (text = setLink(text, step, need, true))}
           />
         {/await}
-      {:else}<EmptyState title={t.noSteps} icon={Workflow}
-          >{isReadable ? t.noStepsHint : editor.unreadable}</EmptyState
-        >{/if}
+      {:else}<EmptyState title={t.noSteps} icon={Workflow}>
+          {isReadable ? t.noStepsHint : editor.unreadable}
+        </EmptyState>{/if}
     </div>
     {#each faults.slice(0, 5) as { from, message }, at (at)}
       <p role="alert">{editor.line(text.slice(0, from).split('\n').length)}: {message}</p>

@@ -75,9 +75,9 @@
   {#if others.length}
     <div class="toolbar" role="group" aria-label={t.needs}>
       <span style:width="100%" style:font-weight="500">{t.needs}</span>
-      {#each others as name (name)}<label style:margin-inline-end="0.75rem"
-          ><input type="checkbox" value={name} bind:group={needs} />{name}</label
-        >{/each}
+      {#each others as name (name)}<label style:margin-inline-end="0.75rem">
+          <input type="checkbox" value={name} bind:group={needs} />{name}
+        </label>{/each}
     </div>
   {/if}
   {#if !isAction(form.type)}<RuntimeFields bind:form />{/if}

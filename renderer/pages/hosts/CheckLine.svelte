@@ -40,9 +40,9 @@
       {#if check.command}<CodeBlock code={check.command} />{/if}
       <div class="actions">
         {#if check.fixable}
-          <Button small kind="primary" {busy} onclick={() => void askDesktop('hosts.repair', at)}
-            >{t.fix}</Button
-          >
+          <Button small kind="primary" {busy} onclick={() => void askDesktop('hosts.repair', at)}>
+            {t.fix}
+          </Button>
         {/if}
         <Button small disabled={busy} onclick={() => void askDesktop('hosts.check', at)}>{t.again}</Button>
         {#if mayIgnore(check)}
@@ -50,8 +50,9 @@
             small
             kind="quiet"
             onclick={() => void askDesktop('hosts.ignore', { ...at, ignored: !ignored })}
-            >{ignored ? t.stopIgnoring : t.ignore}</Button
           >
+            {ignored ? t.stopIgnoring : t.ignore}
+          </Button>
         {:else if check.id === 'agent' && check.state === 'failed' && !check.fixable}
           <CleanHost {target} />
         {/if}

@@ -19,9 +19,9 @@
   <Card title={t.created(name)}>
     <p><RichText text={t.createdHint.replace('{user}', admin.user)} /></p>
     <p class="password mono">{admin.password} <CopyButton text={admin.password} what={t.password} /></p>
-    <Button kind="primary" onclick={() => void askDesktop('hosts.passwordSaved', {})}
-      >{t.passwordSaved}</Button
-    >
+    <Button kind="primary" onclick={() => void askDesktop('hosts.passwordSaved', {})}>
+      {t.passwordSaved}
+    </Button>
   </Card>
 {/if}
 

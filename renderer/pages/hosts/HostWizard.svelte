@@ -42,12 +42,9 @@
       </div>
     {/if}
     {#if !created && !(mode === 'create' && countHosts(view).working)}
-      <Card
-        >{#key view.hosts.length > 0}<HostForm
-            first={view.hosts.length === 0}
-            joins={mode === 'join'}
-          />{/key}</Card
-      >
+      <Card>
+        {#key view.hosts.length > 0}<HostForm first={view.hosts.length === 0} joins={mode === 'join'} />{/key}
+      </Card>
     {/if}
     {#if view.hosts.length}<NextStep {view} {nodes} {end} {finish} />{/if}
   </div>

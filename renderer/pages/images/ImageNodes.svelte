@@ -47,9 +47,9 @@
         <NodeCell {on} label={t.on(name, on.name)} />
         {#if place.kind !== 'asked' && place.kind !== 'coming'}
           {#if on.engine}
-            <Button small label={t.removeFrom(on.name)} onclick={() => void ask('evict', [on])}
-              >{words.remove}</Button
-            >
+            <Button small label={t.removeFrom(on.name)} onclick={() => void ask('evict', [on])}>
+              {words.remove}
+            </Button>
           {:else}
             <Button small label={t.pullTo(on.name)} onclick={() => void ask('pull', [on])}>{t.pull}</Button>
           {/if}
@@ -71,8 +71,10 @@
     targets={[{ kind: 'image', ref: image.id }]}
     {name}
     deleted={close}
-    close={() => (asking = false)}><p>{t.removeEffect}</p></DeleteDialog
+    close={() => (asking = false)}
   >
+    <p>{t.removeEffect}</p>
+  </DeleteDialog>
 {/if}
 
 <style>

@@ -67,11 +67,12 @@
   }
 </script>
 
-{#snippet name(image: Image)}<span class="name" title={image.names.join('\n') || image.id}
-    >{nameOf(image)}</span
-  >
-  {#if image.names.length > 1}<Badge title={image.names.slice(1).join(', ')}>+{image.names.length - 1}</Badge
-    >{/if}
+{#snippet name(image: Image)}<span class="name" title={image.names.join('\n') || image.id}>
+    {nameOf(image)}
+  </span>
+  {#if image.names.length > 1}<Badge title={image.names.slice(1).join(', ')}>
+      +{image.names.length - 1}
+    </Badge>{/if}
 {/snippet}
 {#snippet size(image: Image)}{bytes(image.bytes)}{/snippet}
 {#snippet used({ last_used_at: at }: Image)}{#if at}<Time {at} relative />{:else}{unknown}{/if}{/snippet}
@@ -83,8 +84,10 @@
 {#snippet change(image: Image)}<Button
     small
     label={`${words.edit} ${nameOf(image)}`}
-    onclick={() => (opened = image.id)}>{words.edit}</Button
-  >{/snippet}
+    onclick={() => (opened = image.id)}
+  >
+    {words.edit}
+  </Button>{/snippet}
 
 <Card flush>
   {#if reading.value}

@@ -8,9 +8,9 @@
   const place = $derived(on && placeOf(on))
 </script>
 
-{#if !place || place.kind === 'none'}<span class="muted"
-    >–<span class="visually-hidden">{t.notPresent}</span></span
-  >
+{#if !place || place.kind === 'none'}<span class="muted">
+    –<span class="visually-hidden">{t.notPresent}</span>
+  </span>
 {:else if place.kind === 'coming'}
   <div class="bar"><Meter slim {label} value={place.share ?? null} text={place.text} /></div>
 {:else if place.kind === 'failed'}<Badge tone="bad" title={place.why ?? ''}>{place.text}</Badge>

@@ -28,9 +28,9 @@
   >
     {#each ways.value as { name, title } (name)}
       {#if inDesktop()}
-        <Button onclick={() => (chosen = { name, tries: (chosen?.tries ?? 0) + 1 })}
-          >{t.logInWith(title)}</Button
-        >
+        <Button onclick={() => (chosen = { name, tries: (chosen?.tries ?? 0) + 1 })}>
+          {t.logInWith(title)}
+        </Button>
         {#if chosen?.name === name}{#key chosen.tries}<DeviceLogin {name} {title} />{/key}{/if}
       {:else}
         <Button href={urlOf(routes['login.begin'], { params: { provider: name } })}>

@@ -14,9 +14,9 @@
   <summary>{t.warns}</summary>
   <p>
     <RichText text={t.trust}>
-      {#snippet certificate()}<a href={urlOf(routes['ca.get'], {})} download="submarine-ca.pem"
-          >{t.certificate}</a
-        >{/snippet}
+      {#snippet certificate()}<a href={urlOf(routes['ca.get'], {})} download="submarine-ca.pem">
+          {t.certificate}
+        </a>{/snippet}
     </RichText>
   </p>
   <p class="mono">{shown} <CopyButton text={shown} what={t.fingerprint} /></p>

@@ -57,9 +57,9 @@
       {#if status === 'missing'}{t.missing}{/if}
     </p>
   {:else if status === 'unreadable'}<p class="absent">{t.unreadable} {@render download()}</p>
-  {:else if kind === 'image' && enlarge}<button type="button" aria-label={t.enlarge(name)} onclick={enlarge}
-      >{@render image()}</button
-    >
+  {:else if kind === 'image' && enlarge}<button type="button" aria-label={t.enlarge(name)} onclick={enlarge}>
+      {@render image()}
+    </button>
   {:else if kind === 'image'}{@render image()}
   {:else if kind === 'audio'}<audio src={url} controls preload="metadata" aria-label={name} {onerror}></audio>
   {:else if kind === 'video'}

@@ -84,9 +84,9 @@
   </div>
   {#if subjects.length > shown.length && reading.value}
     <p class="toolbar muted">
-      <Button small onclick={() => batches++}
-        >{t.moreRuns(Math.min(batch, subjects.length - shown.length))}</Button
-      >
+      <Button small onclick={() => batches++}>
+        {t.moreRuns(Math.min(batch, subjects.length - shown.length))}
+      </Button>
       {ui.rowsShown(shown.length, subjects.length)}
     </p>
   {/if}

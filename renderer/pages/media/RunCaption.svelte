@@ -8,8 +8,9 @@
 </script>
 
 <p>
-  {#if subject}<Swatch color={subject.color} /><a href={subject.href} title={subject.name}>{subject.name}</a
-    >{/if}
+  {#if subject}<Swatch color={subject.color} /><a href={subject.href} title={subject.name}>
+      {subject.name}
+    </a>{/if}
   {#if step !== undefined}<span class="muted number">{t.step(step)}</span>{/if}
 </p>
 

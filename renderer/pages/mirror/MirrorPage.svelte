@@ -40,9 +40,9 @@
 
 <PageHead title={pages.mirror}>
   {#snippet beside()}
-    {#if mirror}<Badge tone={mirror.offline ? 'accent' : 'neutral'}
-        >{mirror.offline ? t.offline : t.online}</Badge
-      >{/if}
+    {#if mirror}<Badge tone={mirror.offline ? 'accent' : 'neutral'}>
+        {mirror.offline ? t.offline : t.online}
+      </Badge>{/if}
   {/snippet}
   {#snippet below()}
     {#if mirror}<p class="muted">{mirror.offline ? t.offlineHint : t.onlineHint}</p>{/if}

@@ -31,8 +31,9 @@
   {#each tasks as task (task)}
     {@const experiment = cluster.experimentOf(task)}
     <div>
-      {#if experiment}<a href={href('experiment', { id: experiment.id })}>{experiment.name}</a
-        >{:else}{task}{/if}
+      {#if experiment}<a href={href('experiment', { id: experiment.id })}>
+          {experiment.name}
+        </a>{:else}{task}{/if}
     </div>
   {:else}<span title={fault}>{gpuStates[state]}</span>{/each}
   {#if fault}<div class="fault">{fault}</div>{/if}

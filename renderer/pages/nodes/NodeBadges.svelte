@@ -19,17 +19,17 @@
 <span class="badges">
   {#if role && login.isAdmin}
     <Badge>{roles[node.role]}</Badge>
-    {#if cluster.info?.leader === node.id}<Badge tone="accent" icon={Crown} title={t.leaderHint}
-        >{t.leader}</Badge
-      >{/if}
+    {#if cluster.info?.leader === node.id}<Badge tone="accent" icon={Crown} title={t.leaderHint}>
+        {t.leader}
+      </Badge>{/if}
   {/if}
   {#if node.tie_breaker}<Badge>{roles.tieBreaker}</Badge>{/if}
   {#if withoutIsolation(node)}
     <Badge tone="warn" icon={ShieldOff} title={t.noIsolationWhy}>{t.noIsolation}</Badge>
   {/if}
-  {#if node.cordon}<Badge tone="warn" title={node.cordon.reason}
-      >{!node.cordon.drain ? t.cordoned : node.tasks ? t.draining : t.drained}</Badge
-    >{/if}
+  {#if node.cordon}<Badge tone="warn" title={node.cordon.reason}>
+      {!node.cordon.drain ? t.cordoned : node.tasks ? t.draining : t.drained}
+    </Badge>{/if}
   {#if node.usage?.disk_low}<Badge tone="bad">{t.diskLow}</Badge>{/if}
 </span>
 

@@ -54,9 +54,9 @@
   </div>
 {/snippet}
 {#snippet gpus(node: Node)}
-  {#if node.inventory === null}{unknown}{:else if node.inventory.gpus.length === 0}<span class="muted"
-      >{t.none}</span
-    >
+  {#if node.inventory === null}{unknown}{:else if node.inventory.gpus.length === 0}<span class="muted">
+      {t.none}
+    </span>
   {:else}<GpuTiles {node} />{/if}
 {/snippet}
 {#snippet tasks(node: Node)}{node.tasks}{/snippet}

@@ -14,11 +14,11 @@
 
 <Card title={t.load}>
   {#snippet aside()}
-    <span class="age"
-      >{#if node.usage}<RichText text={t.measured}
-          >{#snippet when()}<Time at={node.usage?.at ?? null} relative />{/snippet}</RichText
-        >{:else}{t.notYetMeasured}{/if}</span
-    >
+    <span class="age">
+      {#if node.usage}<RichText text={t.measured}>
+          {#snippet when()}<Time at={node.usage?.at ?? null} relative />{/snippet}
+        </RichText>{:else}{t.notYetMeasured}{/if}
+    </span>
   {/snippet}
   <div class="loads">
     <div>

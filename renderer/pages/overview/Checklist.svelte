@@ -60,8 +60,10 @@
     {#snippet aside()}<Button
         small
         kind="quiet"
-        onclick={() => void accept(shell, 'setup').then(() => steps.refresh())}>{t.hide}</Button
-      >{/snippet}
+        onclick={() => void accept(shell, 'setup').then(() => steps.refresh())}
+      >
+        {t.hide}
+      </Button>{/snippet}
     <ol class="auto-grid" style:--column="12rem">
       {#each steps.value as { title, at, isDone } (at)}
         {@const Icon = isDone ? CircleCheck : Circle}

@@ -48,8 +48,10 @@
       {:else if state === 'free' && login.may('experiments.create')}
         <a
           href={href('newExperiment', undefined, { node: node.name, mig: gpus[0]?.mig?.profile })}
-          title={t.startOn(node.name)}>{t.free(gpus.length)}</a
+          title={t.startOn(node.name)}
         >
+          {t.free(gpus.length)}
+        </a>
       {:else if state === 'free'}{t.free(gpus.length)}
       {:else if state === 'foreign'}{#if users.length}<strong>{users.join(', ')}</strong> ·{/if}
         {t.foreign}

@@ -34,8 +34,9 @@
 </script>
 
 {#snippet state(row: Work)}<Status state={row.state} />{/snippet}
-{#snippet name(row: Work)}<span class="name" title={row.name}>{row.name}</span><small>{kinds[row.kind]}</small
-  >{/snippet}
+{#snippet name(row: Work)}<span class="name" title={row.name}>{row.name}</span><small>
+    {kinds[row.kind]}
+  </small>{/snippet}
 {#snippet details(row: Work)}<div class="details" title={row.details}>{row.details || unknown}</div>{/snippet}
 {#snippet created(row: Work)}<Time at={row.created_at} relative />{/snippet}
 {#snippet actions()}<DemoButton />{/snippet}

@@ -29,9 +29,9 @@
     {#if login.isAdmin && cluster.info?.leader === node.id}
       <span class="leader" role="img" aria-label={t.leader} title={t.leaderHint}><Crown size={13} /></span>
     {/if}
-    <span class="quiet model"
-      >{models.length === 1 ? models[0] : node.inventory && !models.length ? t.noGpu : ''}</span
-    >
+    <span class="quiet model">
+      {models.length === 1 ? models[0] : node.inventory && !models.length ? t.noGpu : ''}
+    </span>
     <Status state={nodeState(node)} compact={nodeState(node) === 'ready'} />
   </header>
   {#if groups.length}

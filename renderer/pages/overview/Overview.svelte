@@ -42,9 +42,9 @@
 <PageHead title={t.overview}>
   {#snippet actions()}
     <InstallCli />
-    {#if login.may('sessions.create')}<Button href={href('notebooks', undefined, { do: 'start' })}
-        >{t.startNotebook}</Button
-      >{/if}
+    {#if login.may('sessions.create')}<Button href={href('notebooks', undefined, { do: 'start' })}>
+        {t.startNotebook}
+      </Button>{/if}
     {#if login.may('experiments.create')}
       <Button kind="primary" icon={Plus} href={href('newExperiment')}>{t.newExperiment}</Button>
     {/if}

@@ -36,17 +36,19 @@
         {@const Icon = icons[tone]}
         <li>
           <span class={tone}><Icon size={15} /></span>
-          <span class="text"
-            ><RichText {text} />
+          <span class="text">
+            <RichText {text} />
             <span class="verbs">
               {#if verb}<a href={at} aria-label="{verb}: {text}">{verb}</a>{/if}
               {#if risk}<button
                   type="button"
                   aria-label="{t.accept}: {text}"
-                  onclick={() => void accept(shell, risk)}>{t.accept}</button
-                >{/if}
-            </span></span
-          >
+                  onclick={() => void accept(shell, risk)}
+                >
+                  {t.accept}
+                </button>{/if}
+            </span>
+          </span>
         </li>
       {/each}
     </ul>

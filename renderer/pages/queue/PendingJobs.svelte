@@ -61,9 +61,9 @@
 {#snippet start({ id }: ExperimentSummary)}
   {@const expected = reasons.known.get(id)?.expected_start}
   {#if !expected}<span title={t.startNotKnown}>{unknown}</span>
-  {:else}<span title={expected.confidence === 'low' ? t.startGuessed : undefined}
-      >{expected.confidence === 'low' ? '≈ ' : ''}{localTime(expected.at, clock.now)}</span
-    >{/if}
+  {:else}<span title={expected.confidence === 'low' ? t.startGuessed : undefined}>
+      {expected.confidence === 'low' ? '≈ ' : ''}{localTime(expected.at, clock.now)}
+    </span>{/if}
 {/snippet}
 {#snippet why(row: ExperimentSummary)}
   <span class="whole">{whyOf(row)}</span>

@@ -27,8 +27,9 @@
 </script>
 
 {#snippet name({ name: called, starts_at, ends_at }: Reservation)}{called}
-  {#if ends_at <= now}<Badge>{t.past}</Badge>{:else if starts_at <= now}<Badge tone="accent">{t.now}</Badge
-    >{/if}{/snippet}
+  {#if ends_at <= now}<Badge>{t.past}</Badge>{:else if starts_at <= now}<Badge tone="accent">
+      {t.now}
+    </Badge>{/if}{/snippet}
 {#snippet what({ nodes, gpus }: Reservation)}
   {@const names = nodes.map((node) => cluster.nodeName(node) ?? node).join(', ')}
   {gpus === null ? names : t.gpusOnNodes(gpus, names)}

@@ -18,8 +18,9 @@
 </dl>
 {#if entries.length > limit}
   <p>
-    <Button small onclick={() => (limit += step)}>{t.showMore(Math.min(step, entries.length - limit))}</Button
-    >
+    <Button small onclick={() => (limit += step)}>
+      {t.showMore(Math.min(step, entries.length - limit))}
+    </Button>
   </p>
 {/if}
 

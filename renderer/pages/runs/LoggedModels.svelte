@@ -23,5 +23,6 @@
 {#snippet id(model: Model)}<code>{model.id}</code>{/snippet}
 {#snippet register({ id }: Model)}<RegisterButton run={id} />{/snippet}
 
-<Card title={t.models} flush><Table label={t.models} rows={run.models} {columns} key={({ id }) => id} /></Card
->
+<Card title={t.models} flush>
+  <Table label={t.models} rows={run.models} {columns} key={({ id }) => id} />
+</Card>

@@ -62,9 +62,9 @@
   <div class="sheet-more" style:flex-wrap="wrap">
     <span class="number">{t.total(found.value?.total ?? 0)}</span>
     {#if page || next}
-      <Button small disabled={!page} onclick={() => router.turnTo({ page: previous[page] })}
-        >{paging.previous}</Button
-      >
+      <Button small disabled={!page} onclick={() => router.turnTo({ page: previous[page] })}>
+        {paging.previous}
+      </Button>
       <Button small disabled={!next || next === page} onclick={forward}>{paging.next}</Button>
     {/if}
   </div>

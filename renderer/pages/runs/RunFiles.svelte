@@ -17,9 +17,9 @@
 
 {#key id}
   <FileBrowser source={runFiles(api, id)} label={name} {live} version={live}>
-    {#snippet empty()}<EmptyState title={t.noFiles}
-        ><CodeBlock code="{libraryOf(run)}.log_artifact('results.csv')" /></EmptyState
-      >{/snippet}
+    {#snippet empty()}<EmptyState title={t.noFiles}>
+        <CodeBlock code="{libraryOf(run)}.log_artifact('results.csv')" />
+      </EmptyState>{/snippet}
     {#snippet footer(path)}{#if path}<div class="sheet-more">
           <RegisterButton run={id} {path} />
         </div>{/if}{/snippet}

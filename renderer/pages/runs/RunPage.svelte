@@ -83,8 +83,10 @@
             {#if subject.metrics.size}<Button
                 small
                 download
-                href={urlOf(routes['runs.export'], { params: { run: id } })}>{t.export}</Button
-              >{/if}
+                href={urlOf(routes['runs.export'], { params: { run: id } })}
+              >
+                {t.export}
+              </Button>{/if}
           {/snippet}
         </RunResults>
         <RunParameters {run} />

@@ -88,9 +88,9 @@
         {#if isCharts && keys.some(hasCurve)}
           <ChartControls metrics={xKeys} parameters={differingParams(subjects)} />
         {:else if current === 'media' && keys.length > 1}
-          <label style:align-items="center"
-            ><input type="checkbox" bind:checked={linked} />{mediaText.linked}</label
-          >
+          <label style:align-items="center">
+            <input type="checkbox" bind:checked={linked} />{mediaText.linked}
+          </label>
         {/if}
       </div>
       {#if partial && isCharts}<p class="muted">{t.partial}</p>{/if}

@@ -50,13 +50,15 @@
   ])
 </script>
 
-{#snippet experiment()}<a href={href('experiment', { id: run.job?.experiment ?? '' })}>{run.job?.name}</a
-  >{/snippet}
+{#snippet experiment()}<a href={href('experiment', { id: run.job?.experiment ?? '' })}>
+    {run.job?.name}
+  </a>{/snippet}
 {#snippet started()}<Time at={timeOf(run.start_time)} />{/snippet}
 {#snippet duration()}<Duration from={timeOf(run.start_time)} to={timeOf(run.end_time)} />{/snippet}
 {#snippet groupLink()}<a href={projectHref(run.project, { q: groupFilter(group) })}>{group}</a>{/snippet}
 {#snippet parent()}<a href={href('run', { id: parentId })}>{parentId}</a>{/snippet}
-{#snippet childLink()}<a href={projectHref(run.project, { q: filter })}>{t.total(nested.value?.total ?? 0)}</a
-  >{/snippet}
+{#snippet childLink()}<a href={projectHref(run.project, { q: filter })}>
+    {t.total(nested.value?.total ?? 0)}
+  </a>{/snippet}
 
 {#if run.job}<JobSummary job={run.job} {facts} />{:else}<Card title={job.title}><Facts {facts} /></Card>{/if}

@@ -62,9 +62,9 @@
 
 {#snippet name(run: Run)}
   <span class="name">
-    {#if run.tags[parentTag]}<span role="img" aria-label={t.nested} title={t.nested}
-        ><Nested size={13} /></span
-      >{/if}
+    {#if run.tags[parentTag]}<span role="img" aria-label={t.nested} title={t.nested}>
+        <Nested size={13} />
+      </span>{/if}
     <a class="value" href={href('run', { id: run.id })} title={run.name}>{run.name || run.id}</a>
   </span>
 {/snippet}
@@ -82,8 +82,10 @@
     {@const value = contentOf(run, field)}
     <span
       class={{ value: true, number: typeof value === 'number', mono: field === 'attributes.command' }}
-      title={value?.toString()}>{figure(value)}</span
+      title={value?.toString()}
     >
+      {figure(value)}
+    </span>
   {/if}
 {/snippet}
 

@@ -47,6 +47,7 @@
     disabled={ids.length < 2 || tooMany}
     {...tooMany ? { label: t.tooMany(maxComparedRuns) } : {}}
     onclick={() => router.go(href('compare', undefined, { runs: ids.join() }))}
-    >{t.compare(ids.length)}</Button
   >
+    {t.compare(ids.length)}
+  </Button>
 </div>

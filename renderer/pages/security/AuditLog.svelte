@@ -62,13 +62,14 @@
 </script>
 
 {#snippet at(one: AuditRecord)}<Time at={one.at} />{/snippet}
-{#snippet who(one: AuditRecord)}{actorText(one.actor, cluster)}{#if one.address}<small>{one.address}</small
-    >{/if}{/snippet}
+{#snippet who(one: AuditRecord)}{actorText(one.actor, cluster)}{#if one.address}<small>
+      {one.address}
+    </small>{/if}{/snippet}
 {#snippet object(one: AuditRecord)}
   {@const name = nameOf(one, cluster)}
-  <span title={one.message ?? undefined}>{name ?? objectText(one)}</span>{#if name}<small
-      >{objectText(one)}</small
-    >{/if}
+  <span title={one.message ?? undefined}>{name ?? objectText(one)}</span>{#if name}<small>
+      {objectText(one)}
+    </small>{/if}
 {/snippet}
 {#snippet result({ decision, code, count, message }: AuditRecord)}
   {#if decision === 'refused'}

@@ -47,9 +47,9 @@
     <p>{t.description}</p>
     {#if last.value}
       <p>
-        <RichText text={t.lastBackup} who={last.value.actor.replace(/^user:/, '')}
-          >{#snippet when()}<Time at={last.value?.at ?? null} relative />{/snippet}</RichText
-        >
+        <RichText text={t.lastBackup} who={last.value.actor.replace(/^user:/, '')}>
+          {#snippet when()}<Time at={last.value?.at ?? null} relative />{/snippet}
+        </RichText>
       </p>
     {:else if last.value === null && !cluster.info?.summary?.last_backup}<p class="warn">{t.noBackup}</p>{/if}
     <div><Button icon={Download} onclick={() => (taking = true)}>{t.downloadBackup}</Button></div>

@@ -85,8 +85,9 @@
     {suggestions}
     example="/mnt/nas/backups"
   />
-  {#if isNewShare}<label><input type="checkbox" bind:checked={registers} />{t.registerShare(newName)}</label
-    >{/if}
+  {#if isNewShare}<label>
+      <input type="checkbox" bind:checked={registers} />{t.registerShare(newName)}
+    </label>{/if}
   <div class="form-grid">
     <TextField label={t.schedule} at="/cron" options={repeats} bind:value={repeat} />
     {#if repeat}<TextField label={t.startTime} hint={time_zone} type="time" bind:value={time} />{/if}

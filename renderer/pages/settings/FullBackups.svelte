@@ -53,9 +53,9 @@
   </div>
 </Card>
 {#if starting}<FullBackupDialog {close} />{/if}
-{#if removing}<FormDialog title={t.removeJob} verb={t.removeJob} save={remove} {close}
-    ><p>{t.removeJobEffect}</p></FormDialog
-  >{/if}
+{#if removing}<FormDialog title={t.removeJob} verb={t.removeJob} save={remove} {close}>
+    <p>{t.removeJobEffect}</p>
+  </FormDialog>{/if}
 
 <style>
   .lines {

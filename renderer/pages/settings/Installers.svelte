@@ -27,8 +27,10 @@
         <li>
           <a
             href={urlOf(routes['releases.file'], { params: { release: release.version, file: name } })}
-            download={name}><Download size={14} />{name}</a
+            download={name}
           >
+            <Download size={14} />{name}
+          </a>
           <span>{platform}, {bytes(size)}</span>
           <CopyButton text={sha256} what={t.digest} />
         </li>

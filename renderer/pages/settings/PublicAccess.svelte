@@ -54,6 +54,6 @@
   {#snippet aside()}<Button small disabled={!reading.value} onclick={edit}>{t.edit}</Button>{/snippet}
   {#if reading.value}<Facts {facts} />{:else if reading.problem}<ProblemView problem={reading.problem} />{/if}
 </Card>
-{#if isEditing}<FormDialog title={t.title} close={() => (isEditing = false)} {save}
-    ><TextFields bind:form {fields} /></FormDialog
-  >{/if}
+{#if isEditing}<FormDialog title={t.title} close={() => (isEditing = false)} {save}>
+    <TextFields bind:form {fields} />
+  </FormDialog>{/if}

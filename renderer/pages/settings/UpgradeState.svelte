@@ -59,13 +59,13 @@
     {#if upgrade.state !== 'none'}
       <div class="toolbar">
         {#if upgrade.state === 'running'}
-          <Button icon={Pause} {busy} onclick={() => void act('upgrade.pause', t.paused, t.notPaused)}
-            >{t.pause}</Button
-          >
+          <Button icon={Pause} {busy} onclick={() => void act('upgrade.pause', t.paused, t.notPaused)}>
+            {t.pause}
+          </Button>
         {:else if upgrade.state === 'paused'}
-          <Button icon={Play} {busy} onclick={() => void act('upgrade.resume', t.resumed, t.notResumed)}
-            >{t.resume}</Button
-          >
+          <Button icon={Play} {busy} onclick={() => void act('upgrade.resume', t.resumed, t.notResumed)}>
+            {t.resume}
+          </Button>
         {/if}
         {#if upgrade.no_way_back === null}
           <ConfirmButton

@@ -63,8 +63,10 @@
         <Button
           small
           label={t.stopSharing(share.with)}
-          onclick={() => (shares = withoutShare(shares, share.with))}>{words.remove}</Button
+          onclick={() => (shares = withoutShare(shares, share.with))}
         >
+          {words.remove}
+        </Button>
       </li>
     {:else}<li>{t.noShares}</li>{/each}
   </ul>

@@ -45,8 +45,9 @@
       data-key={item.key}
       style="{placed(timeline, start, end)};--lane:{item.lane}"
       style:--color={'user' in item.bar ? colorOf(item.bar.user) : undefined}
-      >{#if hasTitle}<span>{titleOf(item)}</span>{/if}</a
     >
+      {#if hasTitle}<span>{titleOf(item)}</span>{/if}
+    </a>
   {/if}
 {/snippet}
 

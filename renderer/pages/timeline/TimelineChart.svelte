@@ -85,8 +85,9 @@
   <div class="axis number" aria-hidden="true">
     <div bind:this={axis} bind:clientWidth={width}>
       {#each ticks.filter(({ at }) => hasSpace(at)) as { at, isDay } (at)}
-        <span class={{ day: isDay }} style:left={offset(view, at)}>{(isDay ? dayOf : hourOf)(at * 1000)}</span
-        >
+        <span class={{ day: isDay }} style:left={offset(view, at)}>
+          {(isDay ? dayOf : hourOf)(at * 1000)}
+        </span>
       {/each}
       <b style:left={offset(view, timeline.now)}>{t.now}</b>
     </div>

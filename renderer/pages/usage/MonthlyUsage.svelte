@@ -28,10 +28,9 @@
 </script>
 
 {#snippet bar(text: string, share: number, color: number)}
-  <span class="cell number"
-    >{text}<span class="bar" style:height="{share * 4.5}rem" style:background="var(--series-{color})"
-    ></span></span
-  >
+  <span class="cell number">
+    {text}<span class="bar" style:height="{share * 4.5}rem" style:background="var(--series-{color})"></span>
+  </span>
 {/snippet}
 
 <Card title={t.byMonth}>

@@ -33,9 +33,9 @@
   ])
 </script>
 
-{#snippet place({ node, path }: Row)}{node}<small title={path}
-    >{path.length > 40 ? `…${path.slice(-39)}` : path}</small
-  >{/snippet}
+{#snippet place({ node, path }: Row)}{node}<small title={path}>
+    {path.length > 40 ? `…${path.slice(-39)}` : path}
+  </small>{/snippet}
 {#snippet used(row: Row)}
   <div style:min-width="11rem">
     <Meter
@@ -49,15 +49,15 @@
   </div>
 {/snippet}
 {#snippet contents(row: Row)}
-  <span class="wraps"
-    >{partsOf(row, row.stored)
+  <span class="wraps">
+    {partsOf(row, row.stored)
       .map(([part, size]) => `${diskParts[part]} ${bytes(size)}`)
-      .join(' · ')}</span
-  >
+      .join(' · ')}
+  </span>
 {/snippet}
 
 <div style:margin-bottom="var(--gap)">
-  <Card title={t.disks} flush
-    ><Table label={t.disks} {rows} {columns} key={({ node, path }) => node + path} /></Card
-  >
+  <Card title={t.disks} flush>
+    <Table label={t.disks} {rows} {columns} key={({ node, path }) => node + path} />
+  </Card>
 </div>

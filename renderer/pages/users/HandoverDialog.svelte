@@ -135,9 +135,9 @@
   </div>
   {#snippet actions()}
     <Button disabled={busy} onclick={close}>{commands ? words.close : words.cancel}</Button>
-    {#if !commands}<Button kind="primary" {busy} disabled={!isReady} onclick={() => void apply(plan!)}
-        >{t.handOver}</Button
-      >{/if}
+    {#if !commands}<Button kind="primary" {busy} disabled={!isReady} onclick={() => void apply(plan!)}>
+        {t.handOver}
+      </Button>{/if}
   {/snippet}
 </Dialog>
 

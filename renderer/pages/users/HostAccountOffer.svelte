@@ -37,8 +37,10 @@
         accept(
           uid,
           groups.map(({ gid }) => gid),
-        )}>{t.useHostAccount}</Button
+        )}
     >
+      {t.useHostAccount}
+    </Button>
   {/if}
   {#each paired(account?.notes, account?.note_texts) as note, at (at)}
     <p class="muted">{localized(note)}</p>

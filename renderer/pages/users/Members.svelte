@@ -50,9 +50,9 @@
       >
         {#each teamRoles as one (one)}<option value={one}>{roleWords[one]}</option>{/each}
       </select>
-      <Button small label={t.removeMemberNamed(user)} onclick={() => void set(user, null)}
-        >{t.removeMember}</Button
-      >
+      <Button small label={t.removeMemberNamed(user)} onclick={() => void set(user, null)}>
+        {t.removeMember}
+      </Button>
     </li>
   {/each}
 </ul>

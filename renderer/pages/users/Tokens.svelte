@@ -30,9 +30,9 @@
 
 {#snippet name(token: Token)}
   {tokenTitle(token)}
-  {#if token.current}<Badge tone="accent">{t.currentLogin}</Badge>{:else if token.kind === 'login'}<Badge
-      >{t.login}</Badge
-    >{/if}
+  {#if token.current}<Badge tone="accent">{t.currentLogin}</Badge>{:else if token.kind === 'login'}<Badge>
+      {t.login}
+    </Badge>{/if}
 {/snippet}
 {#snippet used({ last_used_at: at, address }: Token)}
   {#if at}<Time {at} />{#if address}<small>{t.from(address)}</small>{/if}{:else}{t.never}{/if}
@@ -44,8 +44,10 @@
       small
       kind="danger"
       label={`${t.revoke} ${tokenTitle(token)} (${token.id})`}
-      onclick={() => (revoking = token)}>{t.revoke}</Button
+      onclick={() => (revoking = token)}
     >
+      {t.revoke}
+    </Button>
   {/if}
 {/snippet}
 

@@ -109,8 +109,8 @@
     {name}
     accept={(found, its) => ([uid, gids] = [String(found), [...new Set([...groups, ...its])].join(', ')])}
   />
-  <MoreOptions
-    ><TextField
+  <MoreOptions>
+    <TextField
       label={t.uid}
       at="/uid"
       optional
@@ -127,5 +127,5 @@
       error={hasBadGid ? t.gidsInvalid : undefined}
       bind:value={gids}
     />
-  </MoreOptions></FormDialog
->
+  </MoreOptions>
+</FormDialog>

@@ -80,6 +80,8 @@
     secret={once.password}
     what={t.password}
     note={t.oneTimeNote}
-    close={() => (once = undefined)}><Invitation {...once} /></OneTimeDialog
+    close={() => (once = undefined)}
   >
+    <Invitation {...once} />
+  </OneTimeDialog>
 {/if}

@@ -80,9 +80,9 @@
         {/if}
       {:else if hasFiles && source.archiveUrl}
         {@const request = inDesktop() && source.directoryRequest?.(path)}
-        {#if request}<Button small icon={Download} onclick={() => downloads.start(request)}
-            >{t.downloadDirectory}</Button
-          >{/if}
+        {#if request}<Button small icon={Download} onclick={() => downloads.start(request)}>
+            {t.downloadDirectory}
+          </Button>{/if}
         <Button small icon={Download} href={source.archiveUrl(path)} download>{t.downloadArchive}</Button>
       {/if}
     </div>
@@ -112,9 +112,9 @@
     <div class="sheet-more">
       <Button small disabled={!token} onclick={() => turnTo(tokens.slice(0, -1))}>{t.previous}</Button>
       <span>{t.page(tokens.length + 1)}</span>
-      <Button small disabled={!next} onclick={() => next && next !== token && turnTo([...tokens, next])}
-        >{t.next}</Button
-      >
+      <Button small disabled={!next} onclick={() => next && next !== token && turnTo([...tokens, next])}>
+        {t.next}
+      </Button>
     </div>
   {/if}
   {#if hasFiles}{@render footer?.(path)}{/if}

@@ -51,19 +51,19 @@
         <thead>
           <tr>
             {#each preview.rows[0] as title, at (at)}
-              <svelte:element this={title ? 'th' : 'td'}
-                >{title}{#if preview.types}<small>{preview.types[at]}</small>{/if}</svelte:element
-              >
+              <svelte:element this={title ? 'th' : 'td'}>
+                {title}{#if preview.types}<small>{preview.types[at]}</small>{/if}
+              </svelte:element>
             {/each}
           </tr>
         </thead>
         <tbody>
           {#each preview.rows.slice(1) as row, line (line)}
-            <tr
-              >{#each row as cell, at (at)}<td
-                  >{#if cell === null}<code>NULL</code>{:else}{cell}{/if}</td
-                >{/each}</tr
-            >
+            <tr>
+              {#each row as cell, at (at)}<td>
+                  {#if cell === null}<code>NULL</code>{:else}{cell}{/if}
+                </td>{/each}
+            </tr>
           {/each}
         </tbody>
       </table>

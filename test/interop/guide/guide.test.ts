@@ -93,7 +93,7 @@ from sklearn.datasets import load_digits
 from sklearn.tree import DecisionTreeClassifier
 model = DecisionTreeClassifier().fit(*load_digits(return_X_y=True))
 mlflow.sklearn.log_model(model, name="model", registered_model_name="tree", serialization_format="cloudpickle")`
-    const files = { 'tree/train.py': train, 'tree/requirements.txt': 'mlflow==3.18.2\n' }
+    const files = { 'tree/train.py': train, 'tree/requirements.txt': 'mlflow==3.19.0\n' }
     const commands = `\`\`\`sh
 submarine run -- python train.py
 submarine serve tree

@@ -10,9 +10,9 @@ import { condaEnvironment } from '../../setup/conda.ts'
 import { outside } from '../../setup/needs.ts'
 
 const powershell = condaEnvironment('powershell=7')
-const oldNode = condaEnvironment('nodejs=22')
+const ownNode = process.execPath
 
-describe('the CLI installers', outside(!!powershell && !!oldNode, 'micromamba and conda-forge'), () => {
+describe('the CLI installers', outside(!!powershell, 'micromamba and conda-forge'), () => {
   let lab: Lab
   let laptop: Laptop
   let lines: CliInstallCommands
@@ -26,9 +26,9 @@ describe('the CLI installers', outside(!!powershell && !!oldNode, 'micromamba an
   beforeEach(async () => void (laptop = await Laptop.create({ keepUser: true })))
   afterEach(() => laptop.remove())
 
-  it("installs the CLI on the system's Node.js 22, runs an experiment and downloads its files", async () => {
+  it("installs the CLI on the system's Node.js, runs an experiment and downloads its files", async () => {
     await laptop.pretendToBeMac()
-    await laptop.link('node', `${oldNode}/bin/node`)
+    await laptop.link('node', ownNode)
     expect(await laptop.run(lines.unix)).toMatchObject({
       code: 0,
       out: expect.not.stringContaining('Downloading'),
@@ -59,10 +59,10 @@ describe('the CLI installers', outside(!!powershell && !!oldNode, 'micromamba an
       code: 1,
       out: expect.stringContaining('The CLI needs Node.js'),
     })
-    await laptop.script('node', 'echo v20.19.0')
-    expect(await pwsh(lines.windows)).toMatchObject({ code: 1, out: expect.stringContaining('v20.19.0') })
+    await laptop.script('node', 'echo v24.21.0')
+    expect(await pwsh(lines.windows)).toMatchObject({ code: 1, out: expect.stringContaining('v24.21.0') })
 
-    await laptop.script('node', `exec '${oldNode}/bin/node' "$@"`)
+    await laptop.script('node', `exec '${ownNode}' "$@"`)
     expect(await pwsh(lines.windows)).toMatchObject({
       code: 0,
       out: expect.stringContaining('To add it permanently'),

@@ -15,7 +15,7 @@ import { Site, taskOptions } from './site.ts'
 const model = 'sentence-transformers/all-MiniLM-L6-v2'
 const modelOutput = 'tokens [101, 7592, 2088, 102]\nsize 384\nhas weights True\n'
 const clients = {
-  current: ['datasets==5.2.0', 'huggingface-hub==2.8.0', 'transformers==5.27.1'],
+  current: ['datasets==5.2.0', 'huggingface-hub==2.9.0', 'transformers==5.27.1'],
   old: ['datasets==2.19.2', 'huggingface-hub==0.23.5', 'pip==21.3.1', 'transformers==4.41.2', 'uv==0.5.31'],
 }
 const reviews = {
@@ -267,7 +267,7 @@ describe(
 
     it('builds JupyterLab from the mirror, and shows the command for a miss in the cell', async () => {
       await site.hosts.cli(['mirror', 'dismiss', '--all'])
-      await site.import(await site.fetch(['--preset', 'jupyterlab', '--python', '3.11', 'uv==0.13.15']))
+      await site.import(await site.fetch(['--preset', 'jupyterlab', '--python', '3.11', 'uv==0.14.1']))
       const link = await site.hosts.cli(['notebook', 'start', 'lab', ...taskOptions])
       const ca = await readFile(`${site.hosts.directory}/gpu-1/agent/tls/ca.pem`)
       const lab = await Lab.open(

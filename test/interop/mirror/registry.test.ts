@@ -9,7 +9,7 @@ import { pythonEnvironment } from '../../setup/python.ts'
 const model = 'sentence-transformers/all-MiniLM-L6-v2'
 
 it('serves a model that was registered before the cluster went offline', { timeout: 600_000 }, async () => {
-  const bin = pythonEnvironment('huggingface-hub==2.8.0')
+  const bin = pythonEnvironment('huggingface-hub==2.9.0')
   await using directory = await mkdtempDisposable(path.join(os.tmpdir(), 'mirror-'))
   const lab = await Lab.start({ agents: 1 })
   onTestFinished(() => lab.stop())

@@ -52,7 +52,7 @@ describe('Hugging Face models', { ...requirements, timeout: 1_200_000 }, () => {
 
   /** Runs a script of the project as a job with the openai client, and returns the JSON that it prints. */
   async function runJob(...args: string[]): Promise<unknown> {
-    const options = ['--with', 'openai==3.76.1', '--cpu', '0.5', '--call-endpoints']
+    const options = ['--with', 'openai==3.79.0', '--cpu', '0.5', '--call-endpoints']
     return JSON.parse(await site.run(project, ...options, '--', 'python', ...args))
   }
 

@@ -10,7 +10,7 @@ import { pythonEnvironment } from '../../setup/python.ts'
 import { nodes, ServingCluster } from './cluster.ts'
 import { buildPythonImage, pythonImage } from './programs.ts'
 
-const packages = ['langchain-openai==1.8.11', 'openai==3.76.1', 'python-dotenv==1.2.5']
+const packages = ['langchain-openai==1.8.11', 'openai==3.79.0', 'python-dotenv==1.2.5']
 const bin = (needs.engine.skip ? undefined : pythonEnvironment(...packages)) ?? ''
 const chat = (model: string) =>
   `openai.OpenAI(max_retries=0).chat.completions.create(model="${model}", messages=[]).choices[0].message.content`

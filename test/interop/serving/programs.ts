@@ -24,10 +24,10 @@ export const llamaPrefix = (): string | undefined => condaEnvironment('llama.cpp
 export const pythonBin = (): string | undefined =>
   pythonEnvironment(
     'gguf==0.19.0',
-    'mlflow==3.18.2',
+    'mlflow==3.19.0',
     'onnxruntime==1.32.0',
-    'openai==3.76.1',
-    'scikit-learn==1.9.1',
+    'openai==3.79.0',
+    'scikit-learn==1.10.0',
     'skl2onnx==1.20.0',
     'tritonclient[http]==2.75.0',
   )

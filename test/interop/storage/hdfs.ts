@@ -38,7 +38,8 @@ export async function launchHdfs(host: Host, settings: Record<string, string>, j
     `127.0.0.1 localhost\n${host.address} ${host.address} ${hostname()}\n`,
   )
   const java = (main: string) => [
-    ...['java', '-Xmx400m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'],
+    // This Hadoop needs the security manager, which Java 24 disabled. Debian's Java is older.
+    ...['/usr/bin/java', '-Xmx400m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'],
     ...[`-Djava.io.tmpdir=${daemons.directory}`, `-Djdk.net.hosts.file=${conf}/hosts`],
     ...['--add-opens=java.base/java.lang=ALL-UNNAMED', '-cp', `${conf}:${jars}/*`],
     ...javaOptions,

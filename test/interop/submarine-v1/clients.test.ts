@@ -9,11 +9,11 @@ import { startCli } from '../../../cli/testing/run-cli.ts'
 import { Lab, password } from '../../cluster/lab.ts'
 import { type Engine, startEngine } from '../../docker/engine.ts'
 import { allOf, needs, outside } from '../../setup/needs.ts'
-import { pythonEnvironment } from '../../setup/python.ts'
+import { oldPythonEnvironment } from '../../setup/python.ts'
 
 const exec = promisify(execFile)
 const root = path.join(import.meta.dirname, '../../..')
-const bin = pythonEnvironment('apache-submarine==0.8.0', 'six==1.17.0')
+const bin = oldPythonEnvironment('apache-submarine==0.8.0', 'six==1.17.0')
 const timeout = 600_000
 
 let directory: string

@@ -1,18 +1,18 @@
 // The real clients that the tracking tests and the benchmark run. Each function returns undefined if its installation fails.
 import { spawnSync } from 'node:child_process'
 import { condaEnvironment } from '../../setup/conda.ts'
-import { pythonEnvironment } from '../../setup/python.ts'
+import { oldPythonEnvironment, pythonEnvironment } from '../../setup/python.ts'
 
 /** Returns the `bin` directory with MLflow 3 (client and server) and scikit-learn. The serving suite has the same. */
 export { pythonBin as mlflowBin } from '../serving/programs.ts'
 
 /** Returns the `bin` directory with the client of MLflow 2 and a scikit-learn that it supports. */
 export const mlflow2Bin = (): string | undefined =>
-  pythonEnvironment('mlflow-skinny==2.22.5', 'pandas==2.2.3', 'scikit-learn==1.6.1', 'matplotlib==3.10.7')
+  oldPythonEnvironment('mlflow-skinny==2.22.5', 'pandas==2.2.3', 'scikit-learn==1.6.1', 'matplotlib==3.10.7')
 
 /** Returns the `bin` directory with TensorFlow, Keras and TensorBoard. */
 export const tensorflowBin = (): string | undefined =>
-  pythonEnvironment('tensorflow-cpu==2.21.0', 'tensorboard==2.21.0')
+  pythonEnvironment('tensorflow-cpu==2.22.1', 'tensorboard==2.21.0')
 
 /** Returns the prefix that has `bin/python` with PyTorch, Lightning, Transformers and MLflow's client. */
 export function trainersPrefix(): string | undefined {
@@ -25,7 +25,7 @@ export function trainersPrefix(): string | undefined {
     'tensorboardX==2.6.5',
     'transformers==5.27.1',
     'accelerate==1.13.0',
-    'mlflow-skinny==3.18.2',
+    'mlflow-skinny==3.19.0',
   ]
   const args = ['-m', 'pip', 'install', '--quiet', '--root-user-action=ignore', ...packages]
   return spawnSync(`${prefix}/bin/python`, args, { stdio: 'inherit' }).status === 0 ? prefix : undefined

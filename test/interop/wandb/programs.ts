@@ -1,7 +1,7 @@
 // The real wandb clients. Each function returns undefined if its installation fails.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { pythonEnvironment } from '../../setup/python.ts'
+import { oldPythonEnvironment } from '../../setup/python.ts'
 
 export const newest = '0.32.0'
 export const oldest = '0.19.1'
@@ -21,7 +21,7 @@ const packagesOf = (version: string) => [
 ]
 
 /** Returns the `bin` directory of a Python environment with the client, NumPy, Pillow and two TensorBoard writers. */
-export const wandbBin = (version: string): string | undefined => pythonEnvironment(...packagesOf(version))
+export const wandbBin = (version: string): string | undefined => oldPythonEnvironment(...packagesOf(version))
 
 /** Returns a directory for PYTHONPATH that adds the client to the Python in `prefix`, which other suites use without it. */
 export function wandbFor(prefix: string, version: string): string | undefined {

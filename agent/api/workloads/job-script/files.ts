@@ -52,7 +52,8 @@ async function searchArchive(body: Parameters<typeof readTar>[0], paths: readonl
       const path = pathInCode('', entry.path.slice(0, 4096)) ?? ''
       const isWanted = entry.type === 'File' && paths.includes(path)
       let text = ''
-      for await (const chunk of content) if (isWanted && text.length < maxScriptBytes) text += chunk.toString()
+      for await (const chunk of content)
+        if (isWanted && text.length < maxScriptBytes) text += chunk.toString()
       if (isWanted) scripts.set(path, { text: text.slice(0, maxScriptBytes), mode: entry.mode })
       await pause()
     })

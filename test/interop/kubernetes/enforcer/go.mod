@@ -1,6 +1,6 @@
 module enforcer
 
-go 1.23
+go 1.27
 
 require (
 	github.com/cloudnativelabs/kube-router/v2 v2.1.0

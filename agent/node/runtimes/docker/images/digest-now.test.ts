@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer, type RequestListener } from 'node:http'
+import { createServer, type RequestListener, request } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { render } from '../../../../../contract/messages/cluster.ts'
@@ -144,6 +144,12 @@ it("asks through Docker's proxy, and asks Docker if the proxy wants its password
       .on('error', () => onward.destroy())
       .pipe(onward)
       .pipe(socket)
+  })
+  // As with Docker, plain HTTP needs no tunnel.
+  proxy.server.on('request', ({ method, headers, url = '' }, reply) => {
+    if (headers['proxy-authorization']) return void reply.writeHead(407).end()
+    const target = { host: '127.0.0.1', port: registry.port, path: new URL(url).pathname, method, headers }
+    request(target, (answer) => answer.pipe(reply.writeHead(answer.statusCode ?? 502, answer.headers))).end()
   })
   const through = (login: string) => {
     const url = `http://${login}127.0.0.1:${proxy.port}`
