@@ -2,7 +2,7 @@
 appId: io.github.submarine-docker-cluster.console
 productName: Submarine Console
 # Stated because the package is a development dependency that is only types where its binary cannot be fetched.
-electronVersion: 45.4.1
+electronVersion: 46.0.0
 # Nothing is uploaded anywhere by a build.
 publish: null
 # The main process is bundled and has no native module: nothing to compile, and no compiler to need.

@@ -17,7 +17,7 @@ export function plainIcons(): Plugin {
     enforce: 'pre',
     load(id) {
       if (!/\/@lucide\/svelte\/dist\/icons\/[\w-]+\.svelte$/.test(id)) return undefined
-      const data = /const iconData = (\{.*\});$/m.exec(readFileSync(id, 'utf8'))?.[1]
+      const data = /const __iconData = (\{.*\});$/m.exec(readFileSync(id, 'utf8'))?.[1]
       if (data === undefined) this.error(`${id} is not as Lucide's icons were: see renderer/icons.ts`)
       return component(Drawing.parse(JSON.parse(data)).node)
     },

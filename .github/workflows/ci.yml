@@ -48,7 +48,10 @@ jobs:
         with:
           init-shell: none
       - name: Install Python, Java and Maven
-        run: micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25 maven=3.10
+        run: |
+          micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25
+          mvn --batch-mode dependency:unpack -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin -DoutputDirectory=/opt/languages
+          ln -s ../apache-maven-3.10.3/bin/mvn /opt/languages/bin/mvn
       - run: sudo modprobe --all br_netfilter overlay loop fuse
       - name: Allow the user namespaces of Chromium's sandbox
         run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
@@ -175,7 +178,10 @@ jobs:
         with:
           init-shell: none
       - name: Install Python, Java and Maven
-        run: micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25 maven=3.10
+        run: |
+          micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25
+          mvn --batch-mode dependency:unpack -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin -DoutputDirectory=/opt/languages
+          ln -s ../apache-maven-3.10.3/bin/mvn /opt/languages/bin/mvn
       - if: github.ref_type == 'tag'
         run: .ci/signed package:agent
         env:
@@ -254,7 +260,10 @@ jobs:
         with:
           init-shell: none
       - name: Install Python, Java and Maven
-        run: micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25 maven=3.10
+        run: |
+          micromamba create --yes --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" pip openjdk=25
+          mvn --batch-mode dependency:unpack -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin -DoutputDirectory=/opt/languages
+          ln -s ../apache-maven-3.10.3/bin/mvn /opt/languages/bin/mvn
       - uses: actions/download-artifact@v7
         with:
           pattern: console-*
