@@ -6,6 +6,7 @@ import type { Terminal } from './terminal.ts'
 it('the CLI hides a typed password even right after another prompt', async () => {
   const stdin = new PassThrough()
   const screen = new PassThrough()
+  screen.setEncoding('utf8')
   const terminal = { stdin, screen, err: (text: string) => screen.write(text) } as unknown as Terminal
   const user = askText(terminal, 'User name: ')
   stdin.write('ana\r')

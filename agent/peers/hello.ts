@@ -87,7 +87,8 @@ function readFrame(socket: Duplex, timeoutMs: number): Promise<unknown> {
     const read = () => {
       try {
         // Buffer a partial frame here. Unshifting it would make the socket readable again immediately.
-        bytes = Buffer.concat([bytes, (socket.read() as Buffer | null) ?? Buffer.alloc(0)])
+        for (let chunk; bytes.length < lengthOf(bytes) && (chunk = socket.read() as Buffer | null); )
+          bytes = Buffer.concat([bytes, chunk])
         const length = lengthOf(bytes)
         if (bytes.length < length) return
         const [payload] = new FrameParser(maxFrame).push(bytes.subarray(0, length))

@@ -136,7 +136,6 @@ describe('the test Docker Engine', needs.engine, () => {
 })
 
 test('the test setup runs two Docker engines at once and cleans up after both', needs.engine, async () => {
-  const before = await links()
   const both = [await newRoot(), await newRoot()]
   const engines = await Promise.all(both.map((root) => startEngine({ root })))
   for (const { docker } of engines) {
@@ -145,12 +144,17 @@ test('the test setup runs two Docker engines at once and cleans up after both', 
     await container.start()
     expect(await docker.listContainers()).toHaveLength(1)
   }
+  // Other tests on this machine have bridges too. A bridge's alias is the process that owns it.
+  const ownerOf = (name: string) => readFile(`/sys/class/net/${name}/ifalias`, 'utf8').catch(() => '')
+  const ownBridges = async () =>
+    (await Promise.all((await links()).map(ownerOf))).filter((owner) => Number(owner) === process.pid).length
+  const running = await ownBridges()
   const processes = await tracesOf(both[0]!)
   expect(processes.length).toBeGreaterThan(2)
 
   await Promise.all(engines.map((engine) => engine.stop()))
   for (const root of both) expect(await tracesOf(root.replace('/tmp/', ''))).toEqual([])
-  expect(await links()).toEqual(before)
+  expect(await ownBridges()).toBe(running - 2)
 })
 
 test('the test setup cleans up the containers of a killed Docker engine', needs.engine, async () => {

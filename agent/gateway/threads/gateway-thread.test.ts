@@ -70,7 +70,9 @@ test('the gateway closes connections for which it has no descriptor, and keeps r
 test('the gateway disconnects a refused client that goes on sending one-byte chunks', async () => {
   const { socket, received } = (await Rig.start()).open('POST /', 'transfer-encoding: chunked')
   await expect.poll(received).toContain('HTTP/1.1 404')
-  socket.write('1\r\na\r\n'.repeat(2000))
+  // Node joins the chunks that arrive together, so only separate packets cost much.
+  const sender = setInterval(() => socket.setNoDelay().write('1\r\na\r\n'), 1)
+  onTestFinished(() => clearInterval(sender))
   await closed(socket)
 })
 
