@@ -87,7 +87,7 @@ function readFrame(socket: Duplex, timeoutMs: number): Promise<unknown> {
     const read = () => {
       try {
         // Buffer a partial frame here. Unshifting it would make the socket readable again immediately.
-        for (let chunk; bytes.length < lengthOf(bytes) && (chunk = socket.read() as Buffer | null); )
+        for (let chunk; bytes.length < lengthOf(bytes) && (chunk = socket.read() as Buffer | null);)
           bytes = Buffer.concat([bytes, chunk])
         const length = lengthOf(bytes)
         if (bytes.length < length) return

@@ -57,7 +57,7 @@ export async function startAgents({ places, image, folder }: Site): Promise<Agen
         }
         const signal = AbortSignal.timeout(timeoutMs)
         const url = `https://${places[at]?.host.address}:7460${path}`
-        return await fetch(url, { ...init, headers, dispatcher, signal } as never)
+        return await fetch(url, { ...init, headers, dispatcher, signal })
       })
     token = await eventually('signing in', () =>
       client(0)
