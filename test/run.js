@@ -2,7 +2,7 @@
 // --setup or CI=true, the Debian packages.
 import { ensureInstalled } from '../cli/install.js'
 import { become, orFail } from '../cli/pinned-node.js'
-import { installPackages, installUv, systemPackages, wantsSetup } from './setup/packages.js'
+import { installPackages, installUv, pinPython, systemPackages, wantsSetup } from './setup/packages.js'
 
 orFail(() => {
   const [file, ...args] = process.argv.slice(2)
@@ -11,6 +11,7 @@ orFail(() => {
   if (wantsSetup(args))
     installPackages([...systemPackages, 'etcd-server', 'etcd-client'], args.includes('--setup'))
   ensureInstalled()
+  pinPython()
   if (['bench/main.ts', 'test/chaos/main.ts'].includes(file)) installUv()
   become(
     file,

@@ -15,7 +15,7 @@ import { ensureInstalled } from '../cli/install.js'
 import { become, findNode, findScript, orFail } from '../cli/pinned-node.js'
 import { findElectron, howToGetElectron } from '../main/electron-binary.js'
 import { chooseSuites } from './interop/suites.js'
-import { installPackages, installUv, systemPackages, wantsSetup } from './setup/packages.js'
+import { installPackages, installUv, pinPython, systemPackages, wantsSetup } from './setup/packages.js'
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 const without = (args, flag) => args.filter((arg) => arg !== flag)
@@ -71,6 +71,7 @@ orFail(() => {
   const tier = tiers[name](without(args, '--setup'))
   if (tier.alwaysInstall || wantsSetup(args)) installPackages(tier.packages, args.includes('--setup'))
   ensureInstalled()
+  pinPython()
   if (
     name === 'electron' &&
     process.env.ELECTRON_OVERRIDE_DIST_PATH &&

@@ -1,6 +1,7 @@
 // Installs the Debian packages and the uv that tests need.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
+import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { findNode } from '../../cli/pinned-node.js'
 
@@ -46,6 +47,21 @@ export function installPackages(packages, required) {
   const script = fileURLToPath(new URL('debian.sh', import.meta.url))
   const { status, error } = spawnSync('bash', [script, ...new Set(packages)], { stdio: 'inherit' })
   if (status !== 0) throw new Error(`Installing Debian packages failed${error ? `: ${error.message}` : ''}.`)
+}
+
+/**
+ * A version manager's `python3` reads `.python-version` only inside the project. This puts that Python on the PATH, so
+ * that agents and images get the version of the tests' virtual environments.
+ */
+export function pinPython() {
+  const ask = (cwd) =>
+    spawnSync('python3', ['-c', 'import sys; print(sys.executable)'], {
+      cwd,
+      encoding: 'utf8',
+    }).stdout?.trim()
+  const inside = ask(fileURLToPath(new URL('.', import.meta.url)))
+  if (inside && inside !== ask('/'))
+    process.env.PATH = path.dirname(inside) + path.delimiter + process.env.PATH
 }
 
 /** Provides uv to agents that run from source. A failure is only printed, because most tests build no kernel. */
