@@ -12,16 +12,18 @@
 
   const { openPalette }: { openPalette: () => void } = $props()
   const { login } = getConsole()
+
+  const cluster = $derived(login.version?.cluster.name ?? '')
 </script>
 
 <header class="sidebar">
-  <a class="brand" href={href('overview')} aria-label={t.home}>
+  <a class="brand" href={href('overview')} aria-label={t.home(cluster)}>
     <Logo size={26} />
-    <span><b>Submarine</b><small>{login.version?.cluster.name ?? ''}</small></span>
+    <span><b>Submarine</b> <small>{cluster}</small></span>
   </a>
   <div class="tools">
-    <button class="find" type="button" onclick={openPalette} aria-label={palette.open}>
-      <Search size={14} /><span>{palette.search}</span><kbd>Ctrl+K</kbd>
+    <button class="find" type="button" onclick={openPalette} aria-label="{palette.search} Ctrl+K">
+      <Search size={14} /><span>{palette.search}</span> <kbd>Ctrl+K</kbd>
     </button>
     <Bell />
   </div>

@@ -100,7 +100,11 @@
 {/snippet}
 {#snippet version(one: Resource)}{one.version}{/snippet}
 {#snippet versionButton(resource: Resource)}
-  <Button small label={t.versionsOf(resource.id)} onclick={() => (opened = { dialog: 'versions', resource })}>
+  <Button
+    small
+    label="{t.history(resource.version)}: {t.versionsOf(resource.id)}"
+    onclick={() => (opened = { dialog: 'versions', resource })}
+  >
     {t.history(resource.version)}
   </Button>
 {/snippet}
@@ -197,7 +201,7 @@
     <Dialog open title={t.versionsOf(resource.id)} {close}>
       {#await client.versions(resource.id) then { items }}
         <Table
-          label={t.versionsOf(resource.id)}
+          label="{t.history(resource.version)}: {t.versionsOf(resource.id)}"
           rows={items as Resource[]}
           columns={[{ key: 'version', title: t.version, cell: version }, ...columns, updatedColumn]}
           key={(one) => String(one.version)}

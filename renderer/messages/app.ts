@@ -19,7 +19,10 @@ export const t = texts({
     '您的角色无权访问此页面，请联系集群管理员调整。',
   ],
   toOverview: ['Go to overview', '前往概览'],
-  home: ['Submarine: go to overview', 'Submarine：前往概览'],
+  home: [
+    (cluster: string) => `Submarine ${cluster}: go to overview`,
+    (cluster) => `Submarine ${cluster}：前往概览`,
+  ],
   main: ['Main', '主导航'],
   active: [(count: number) => `${count} active`, (count) => `${count} 个未结束`],
   loggedInAs: [(user: string | undefined) => `Logged in as ${user}`, (user) => `当前用户：${user}`],

@@ -65,7 +65,7 @@ export const t = texts({
   notChanged: [(name: string) => `Failed to update ${name}`, (name) => `无法修改 ${name}`],
 
   resetPassword: ['Reset password', '重置密码'],
-  resetOf: [(user: string) => `Reset password for ${user}`, (user) => `重置 ${user} 的密码`],
+  resetOf: [(user: string) => `Reset password for ${user}`, (user) => `重置密码：${user}`],
   resetTitle: [(user: string) => `Reset the password for ${user}?`, (user) => `重置 ${user} 的密码？`],
   resetEffect: [
     'The user is logged out everywhere, and a one-time password replaces the current password.',

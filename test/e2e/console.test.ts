@@ -422,7 +422,7 @@ describe('the console', needs.chromium, () => {
       const { page } = await at(`/experiments/${first}`, 'note-1')
       const main = page.getByRole('main')
       const dialog = page.getByRole('dialog')
-      const edit = main.getByRole('button', { name: 'Edit description and tags' })
+      const edit = main.getByRole('button', { name: /^(Add|Edit) description/ })
       await edit.click()
       await dialog.getByLabel('Description').fill('The one with\nmore data')
       await dialog.getByLabel('Tags').fill('=1e-3')

@@ -278,7 +278,7 @@ describe('users and their resources in the console', needs.chromium, () => {
     await dialog.getByLabel('Container image').fill('torch:2')
     await press(page, 'Save')
     await row(page, 'admin/torch').getByText('torch:2').waitFor()
-    await press(page, 'Versions of admin/torch')
+    await page.getByRole('button', { name: 'Versions of admin/torch' }).click()
     await dialog.getByText('torch:1').waitFor()
     await page.keyboard.press('Escape')
 

@@ -20,8 +20,15 @@
   {#if experiment.description}<p class="text">{experiment.description}</p>{/if}
   {#each tags as tag (tag[0])}<Badge>{tagText(tag)}</Badge>{/each}
   {#if login.may('experiments.edit', asked(experiment))}
-    <Button small kind="quiet" icon={Pencil} label={t.editNotes} onclick={() => (editing = true)}>
-      {experiment.description || tags.length ? t.edit : t.describe}
+    {@const hasNotes = experiment.description || tags.length}
+    <Button
+      small
+      kind="quiet"
+      icon={Pencil}
+      label={hasNotes ? t.editNotes : undefined}
+      onclick={() => (editing = true)}
+    >
+      {hasNotes ? t.edit : t.describe}
     </Button>
   {/if}
 </div>

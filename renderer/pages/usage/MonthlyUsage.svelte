@@ -28,7 +28,7 @@
 </script>
 
 {#snippet bar(text: string, share: number, color: number)}
-  <span class="cell number">
+  <span class="cell number" aria-hidden="true">
     {text}<span class="bar" style:height="{share * 4.5}rem" style:background="var(--series-{color})"></span>
   </span>
 {/snippet}
@@ -44,17 +44,12 @@
         {#each bars as { month, hours, wait, maxWait: longest, starts }, at (month)}
           {@const waits = wait === null ? t.noWaits : t.waits(starts, waitText(wait), waitText(longest))}
           {@const label = `${t.monthHours(monthName(month), hours.toFixed(1))} ${waits}`}
-          <button
-            type="button"
-            title={label}
-            aria-label={label}
-            aria-pressed={month === current}
-            onclick={() => select(month)}
-          >
+          <button type="button" title={label} aria-pressed={month === current} onclick={() => select(month)}>
             {@render bar(compact.format(hours), hours / maxHours, 1)}
             {@render bar(waitText(wait), (wait ?? 0) / maxWait, 2)}
-            <span>{shortMonth(month)}</span>
-            {#if at === 0 || month.endsWith('-01')}<span>{month.slice(0, 4)}</span>{/if}
+            <span class="visually-hidden">{label}</span>
+            <span aria-hidden="true">{shortMonth(month)}</span>
+            {#if at === 0 || month.endsWith('-01')}<span aria-hidden="true">{month.slice(0, 4)}</span>{/if}
           </button>
         {/each}
       </div>
@@ -75,6 +70,7 @@
     overflow-x: auto;
   }
   button {
+    position: relative;
     display: flex;
     flex: 1 0 auto;
     flex-direction: column;
