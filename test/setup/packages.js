@@ -55,11 +55,12 @@ export function installPackages(packages, required) {
  */
 export function pinPython() {
   const ask = (cwd) =>
-    spawnSync('python3', ['-c', 'import sys; print(sys.executable)'], {
+    spawnSync('python3', ['-c', 'import os, sys; print(os.path.realpath(sys.executable))'], {
       cwd,
       encoding: 'utf8',
     }).stdout?.trim()
   const inside = ask(fileURLToPath(new URL('.', import.meta.url)))
+  // The base image has no symlinks to directories, so a virtual environment must not go through one.
   if (inside && inside !== ask('/'))
     process.env.PATH = path.dirname(inside) + path.delimiter + process.env.PATH
 }

@@ -247,14 +247,8 @@ async function addLibraries(image: Collection) {
     throw new Error('Cannot build a base image on this host: ldd listed no libraries.')
   for (const library of libraries) await image.add(library)
   const libc = [...libraries].find((library) => /\/libc\.so/.test(library))
-  const system = await realpath(path.dirname(libc ?? '/lib/libc.so'))
-  // The image has no ld.so.cache, so the loader finds a library from another directory only through a link.
-  for (const library of libraries) {
-    const at = path.join(system, path.basename(library))
-    if (!image.entries.has(at)) image.set(at, { type: 'SymbolicLink', target: library })
-  }
   for (const name of libcCompanions) {
-    const companion = path.join(system, name)
+    const companion = path.join(path.dirname(libc ?? '/lib/libc.so'), name)
     if (existsSync(companion)) await image.add(companion)
   }
 }
