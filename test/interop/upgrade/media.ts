@@ -37,7 +37,7 @@ export async function previousPackage(): Promise<string> {
   const script = `
     git -C "$1" archive ${previous.commit} | tar -x
     openssl genpkey -algorithm ed25519 -out "$2"
-    npm run package:agent -- --key "$2"
+    CI= npm run package:agent -- --key "$2"
     mv dist/${name}.sig "$3.sig"
     mv dist/${name} "$3.new"`
   try {
