@@ -1,6 +1,6 @@
 // The options of llama-server that change its use of memory: https://github.com/ggml-org/llama.cpp/tree/master/tools/server
-import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { RE2JS, RE2JSException } from 're2js'
 import type { RoleSpec } from '../../../../contract/index.ts'
 import { numberIn, optionIn, valuesIn } from './arguments.ts'
 
@@ -11,11 +11,6 @@ const cacheBits = new Map(
 /** One pattern takes about 10 ms for the 1,800 tensors of a large mixture of experts. */
 const patternTimeoutMs = 150
 const maxPatternLength = 1000
-
-// V8's usual engine can take hours to compile a short pattern, and no timeout interrupts that. This option adds the flag
-// `l`, which selects the linear-time engine: https://v8.dev/blog/non-backtracking-regexp
-setFlagsFromString('--enable-experimental-regexp-engine')
-const linearFlag = 'l'
 
 export type LlamaOptions = ReturnType<typeof llamaOptionsOf>
 
@@ -68,10 +63,9 @@ export function overriddenTensors(role: RoleSpec, names: readonly string[]): Set
   if (!rules.length) return new Set()
   if (rules.some(([pattern = '']) => pattern.length > maxPatternLength)) return undefined
   const match = () => {
-    const compiled = rules.map(([pattern = '', buffer]) => ({
-      pattern: new RegExp(pattern, linearFlag),
-      buffer,
-    }))
+    // V8 can take hours to compile a short pattern, and no timeout interrupts that. Enabling its linear-time engine
+    // at run time crashes Node.js 26 on arm64.
+    const compiled = rules.map(([pattern = '', buffer]) => ({ pattern: RE2JS.compile(pattern), buffer }))
     const onHost = compiled.filter(({ buffer }) => buffer === 'CPU')
     // The first filter spares most tensors the patterns of the GPUs.
     return names
@@ -83,7 +77,7 @@ export function overriddenTensors(role: RoleSpec, names: readonly string[]): Set
     try {
       return new Set(runInNewContext('match()', { match }, { timeout: patternTimeoutMs }) as string[])
     } catch (error) {
-      if (error instanceof SyntaxError) break
+      if (error instanceof RE2JSException) break
     }
   return undefined
 }
