@@ -10,9 +10,9 @@ export { pythonBin as mlflowBin } from '../serving/programs.ts'
 export const mlflow2Bin = (): string | undefined =>
   oldPythonEnvironment('mlflow-skinny==2.22.5', 'pandas==2.2.3', 'scikit-learn==1.6.1', 'matplotlib==3.10.7')
 
-/** Returns the `bin` directory with TensorFlow, Keras and TensorBoard. */
+/** Returns the `bin` directory with TensorFlow, Keras and TensorBoard. This TensorFlow fails to import with NumPy 2.6. */
 export const tensorflowBin = (): string | undefined =>
-  pythonEnvironment('tensorflow-cpu==2.22.1', 'tensorboard==2.21.0')
+  pythonEnvironment('tensorflow-cpu==2.22.1', 'tensorboard==2.21.0', 'numpy==2.5.5')
 
 /** Returns the prefix that has `bin/python` with PyTorch, Lightning, Transformers and MLflow's client. */
 export function trainersPrefix(): string | undefined {
