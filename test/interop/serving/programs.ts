@@ -28,7 +28,7 @@ export const pythonBin = (): string | undefined =>
     'onnxruntime==1.32.0',
     'openai==3.79.0',
     'scikit-learn==1.10.0',
-    'skl2onnx==1.20.0',
+    'skl2onnx==1.21.0',
     'tritonclient[http]==2.75.0',
   )
 
