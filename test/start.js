@@ -72,6 +72,8 @@ orFail(() => {
   if (tier.alwaysInstall || wantsSetup(args)) installPackages(tier.packages, args.includes('--setup'))
   ensureInstalled()
   pinPython()
+  // Some hub proxies recommend a huge value, with which httpcore2 raises OverflowError.
+  if (Number(process.env.HF_HUB_ETAG_TIMEOUT) > 86_400) process.env.HF_HUB_ETAG_TIMEOUT = '86400'
   if (
     name === 'electron' &&
     process.env.ELECTRON_OVERRIDE_DIST_PATH &&
