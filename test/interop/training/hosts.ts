@@ -2,10 +2,11 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, openSync } from 'node:fs'
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { baseImageTag, loadBaseImage } from '../../../agent/api/images/base-image.ts'
 import { wantedVoters } from '../../../agent/cluster/voters.ts'
+import { pinsRoot, unpin } from '../../../agent/node/host/mounts/pins.ts'
 import { findNode } from '../../../cli/pinned-node.js'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { Node } from '../../../contract/index.ts'
@@ -143,6 +144,7 @@ export class Hosts {
     // The agent's helper processes, such as the lease watchdog, are made to outlive it.
     const left = execFileSync('ip', ['netns', 'pids', host.name], { encoding: 'utf8' }).match(/\d+/g)
     if (left) spawnSync('kill', ['-KILL', ...left])
+    await unpinBelow(path.join(this.directory, name))
     await rm(path.join(this.directory, name), { recursive: true, force: true, maxRetries: 10 })
   }
 
@@ -202,4 +204,15 @@ export class Hosts {
       async () => existsSync(ca) && (await runCli(login, { env: this.env, input: password })).code === 0,
     )
   }
+}
+
+/** Removes the mounts of a killed agent's tasks. A real host loses them with its power, but test hosts share /run. */
+async function unpinBelow(root: string): Promise<void> {
+  const attempts = new Set<string>()
+  for (const line of (await readFile('/proc/self/mountinfo', 'utf8')).split('\n')) {
+    const [, , , source = '', target = ''] = line.split(' ')
+    if (source.includes(`${root.replace('/tmp', '')}/`) && target.startsWith(`${pinsRoot}/`))
+      attempts.add(target.split('/').slice(0, 5).join('/'))
+  }
+  for (const attempt of attempts) await unpin(attempt)
 }
