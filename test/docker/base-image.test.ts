@@ -32,7 +32,7 @@ describe('the base image', needs.engine, () => {
   test('builds and reuses a base container image with Node.js on a host without Python', async () => {
     const image = await buildBaseImage({ out: path.join(root, 'image.tar'), language: 'node' })
     expect(image).toMatchObject({ tag: baseImageTag, language: 'node' })
-    expect((await stat(image.path)).size).toBeLessThan(160 << 20)
+    expect((await stat(image.path)).size).toBeLessThan((await stat(process.execPath)).size + (60 << 20))
     const progress = await engine.docker.loadImage(createReadStream(image.path))
     await new Promise((resolve) => engine.docker.modem.followProgress(progress, resolve))
 

@@ -108,7 +108,7 @@ describe('large files of containers', needs.engine, () => {
     await cp(library, path.join(cwd, 'lmdb'), { recursive: true })
     await writeFile(path.join(cwd, 'db.py'), databases)
     const onDisk =
-      'mount -t tmpfs disk /mnt; /usr/bin/python3 db.py write /mnt; mount -o remount,ro /mnt; /usr/bin/python3 db.py read /mnt'
+      'mount -t tmpfs disk /mnt; python3 db.py write /mnt; mount -o remount,ro /mnt; python3 db.py read /mnt'
     const expected = execFileSync('unshare', ['-m', 'sh', '-ec', onDisk], { cwd, encoding: 'utf8' })
     const env = { HOME: root, SUBMARINE_API: lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: lab.token }
     const run = async (args: string) =>
