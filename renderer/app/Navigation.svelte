@@ -41,7 +41,7 @@
 
 <nav aria-label={t.main}>
   {#each entries as section (section)}
-    {@const Icon = icons[section]}
+    {const Icon = $derived(icons[section])}
     <a
       href={href(sections[section][0])}
       class={{ first: section === adminSections[0] }}

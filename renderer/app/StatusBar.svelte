@@ -39,7 +39,7 @@
     </span>
   {/if}
   {#if cluster.info?.leader && cluster.loaded && cluster.connection === 'live'}
-    {@const mayFail = login.isAdmin && cluster.info.voters > 1 ? cluster.info.may_fail : undefined}
+    {const mayFail = $derived(login.isAdmin && cluster.info.voters > 1 ? cluster.info.may_fail : undefined)}
     {#if withheld}<a class="wide" href={href('overview')}>{t.gpusUnavailable(withheld)}</a>
     {:else if hasBackupWarning}<a class="wide" href={href('overview')}>{t.backupWarning}</a>
     {:else if mayFail === 0}<span class="wide">{t.noFaultTolerance}</span>

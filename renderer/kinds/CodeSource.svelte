@@ -46,7 +46,7 @@
     hint={isGit ? t.repositoryHint : t.archiveHint}
   >
     {#snippet children(control)}
-      {@const example = isGit ? 'https://git.lab.example/vision.git' : 's3://code/vision.tar.gz'}
+      {const example = $derived(isGit ? 'https://git.lab.example/vision.git' : 's3://code/vision.tar.gz')}
       <input
         {...control}
         class="mono"

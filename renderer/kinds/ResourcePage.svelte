@@ -146,7 +146,7 @@
 {/snippet}
 
 {#if shown?.value && shown.problem?.code !== 'not_found'}
-  {@const resource = shown.value}
+  {const resource = $derived(shown.value)}
   {#snippet own()}{@render buttons(resource)}{/snippet}
   {#key resource.id}{@render detail?.(resource, own, refresh)}{/key}
 {:else if shown?.problem}
@@ -176,7 +176,7 @@
 {/if}
 {#if opened?.dialog === 'edit'}{@render form(opened.resource, close)}
 {:else if opened?.resource}
-  {@const { dialog, resource } = { ...opened, resource: opened.resource }}
+  {const { dialog, resource } = $derived({ ...opened, resource: opened.resource })}
   {#if dialog === 'share'}
     <SharingDialog
       name={resource.id}

@@ -17,7 +17,7 @@
   {:else if piece.kind === 'code'}<code>{piece.text}</code>
   {:else if piece.kind === 'docs'}<a href={piece.text}>{piece.text}</a>
   {:else if piece.kind === 'part'}
-    {@const part = piece.text in parts ? parts[piece.text] : `{${piece.text}}`}
+    {const part = $derived(piece.text in parts ? parts[piece.text] : `{${piece.text}}`)}
     {#if typeof part === 'function'}{@render part()}{:else}{part}{/if}
   {:else}{piece.text}{/if}
 {/each}

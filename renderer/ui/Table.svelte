@@ -76,7 +76,7 @@
           </th>
         {/if}
         {#each columns as column (column.key)}
-          {@const on = sort?.key === column.key}
+          {const on = $derived(sort?.key === column.key)}
           <th
             scope="col"
             class={{ end: column.end, wide: column.wideOnly, grow: column.grow }}

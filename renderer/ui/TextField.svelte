@@ -57,7 +57,7 @@
   isSet={isSet ?? value !== (options?.[0]?.[0] ?? '')}
 >
   {#snippet children(control)}
-    {@const attributes = { ...control, ...verbatim, placeholder: example, ...rest }}
+    {const attributes = $derived({ ...control, ...verbatim, placeholder: example, ...rest })}
     {#if options}
       <select {...control} bind:value>
         {#each options as [key, title] (key)}<option value={key}>{title}</option>{/each}

@@ -63,7 +63,7 @@
     </Field>
     {@render more?.(running)}
     {#if upload}
-      {@const { sent, size, stop } = upload}
+      {const { sent, size, stop } = $derived(upload)}
       <Progress label={sent < size ? t.uploaded : t.storing} {sent} {size} />
       <p class="muted">
         {t.uploadContinues}

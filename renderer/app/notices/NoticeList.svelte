@@ -43,7 +43,7 @@
           {#each lines as line ('notice' in line ? line.notice.id : line.experiment.id)}
             <li>
               {#if 'notice' in line}
-                {@const { kind, text, hint } = line.notice}
+                {const { kind, text, hint } = $derived(line.notice)}
                 <span class={kind}>
                   {#if kind === 'good'}<CircleCheck size={15} />{:else}<CircleX size={15} />{/if}
                 </span>
@@ -51,7 +51,7 @@
                   {text}{#if hint}<small>{hint}</small>{/if}
                 </span>
               {:else}
-                {@const { id, name, state } = line.experiment}
+                {const { id, name, state } = $derived(line.experiment)}
                 <Status {state} />
                 <a class="text" href={href('experiment', { id })}>{name}</a>
               {/if}

@@ -30,7 +30,7 @@
 </script>
 
 {#snippet choice({ name }: Compute)}
-  {@const isDefault = usual.value?.cluster === name}
+  {const isDefault = $derived(usual.value?.cluster === name)}
   <Button small onclick={() => void setDefault(isDefault ? 'local' : name)}>
     {isDefault ? t.unsetDefault : t.makeDefault}
   </Button>
@@ -43,7 +43,7 @@
 
 <ResourcePage kind="compute" {icon} live texts={t} {columns}>
   {#snippet children(computes)}
-    {@const cluster = usual.value?.cluster ?? 'local'}
+    {const cluster = $derived(usual.value?.cluster ?? 'local')}
     {#if cluster !== 'local' && !computes.some(({ name }) => name === cluster)}
       <p role="status">
         {t.defaultMissing(cluster)}

@@ -39,7 +39,7 @@
 
 {#snippet origin()}
   {#if dataset?.source}
-    {@const { experiment: id, name, path } = dataset.source}
+    {const { experiment: id, name, path } = $derived(dataset.source)}
     <a href={href('experiment', { id }, path ? { tab: 'artifacts', input: path } : {})}>
       {path ? `${name}/${path}` : name}
     </a>

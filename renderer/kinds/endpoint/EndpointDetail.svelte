@@ -61,7 +61,7 @@
   {#snippet below()}
     <p class="plain-text"><code>{url}</code><CopyButton text={url} what={t.url} /></p>
     {#if local.value}
-      {@const text = local.value.url + endpoint.path}
+      {const text = $derived(local.value.url + endpoint.path)}
       <p class="plain-text">{t.localUrl} <code>{text}</code><CopyButton {text} what={t.localUrl} /></p>
     {/if}
     <p class="plain-text" role="status">

@@ -30,7 +30,7 @@
     {problem.errors?.map(({ message }) => sentence(message)).join(' ') ?? problem.message}
     {inFormWords(problem.hint)}
   {:else if value?.fit}
-    {@const { runtime, memory, notes } = value.fit}
+    {const { runtime, memory, notes } = $derived(value.fit)}
     {t.fits(bytes(totalBytes(memory.gpu ?? memory.host)), !!memory.gpu, runtime)}
     {t.downloadSize(bytes(value.total_bytes))}
     {#each notes as note (note.message)}<p>{inFormWords(sentence(note))}</p>{/each}

@@ -55,8 +55,8 @@
     {#if one.failure}<div class="whole">{sentence(one.failure)}</div>{/if}
   {:else if key === 'created'}<Time at={one.created_at} relative />
   {:else if rollBack && one.revision !== endpoint.revision}
-    {@const title = t.rollBackTo(one.revision)}
-    {@const act = () => rollBack(one.revision)}
+    {const title = $derived(t.rollBackTo(one.revision))}
+    {const act = $derived(() => rollBack(one.revision))}
     <ConfirmButton kind="primary" verb={t.rollBack} label={title} {title} effect={t.rollBackEffect} {act} />
   {/if}
 {/snippet}

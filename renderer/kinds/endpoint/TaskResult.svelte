@@ -27,7 +27,7 @@
     {#if result?.type === 'text'}<p class="plain-text">{result.text || t.nothingFound}</p>
     {:else if result?.type === 'image'}<img src={result.url} alt={t.result} />
     {:else if result?.type === 'vector'}
-      {@const { values } = result}
+      {const { values } = $derived(result)}
       <p>{t.dimensions(values.length)}</p>
       <p class="mono">
         [{values

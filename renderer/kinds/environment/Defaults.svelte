@@ -25,7 +25,7 @@
 </script>
 
 {#snippet choice(scope: keyof EnvironmentDefaults, label: string, hint: string)}
-  {@const current = defaults.value?.[scope] ?? ''}
+  {const current = $derived(defaults.value?.[scope] ?? '')}
   <Field {label} {hint}>
     {#snippet children(control)}
       <select

@@ -28,7 +28,7 @@
 
 {#snippet image(one: Environment)}<span class="mono">{one['docker-image']}</span>{/snippet}
 {#snippet packages(one: Environment)}
-  {@const count = countPackages(one.kernel) + (one.apt?.length ?? 0)}
+  {const count = $derived(countPackages(one.kernel) + (one.apt?.length ?? 0))}
   {#if count}
     {count}
     {#if login.may('environments.build')}<Button

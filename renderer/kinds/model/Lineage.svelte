@@ -49,7 +49,7 @@
 {/snippet}
 {#snippet inputs()}
   {#each run?.inputs ?? [] as input, at (at)}
-    {@const [id = '', path] = input.split(/\/(.*)/)}
+    {const [id = '', path] = $derived(input.split(/\/(.*)/))}
     <div>{@render output(id, path)}</div>
   {/each}
   {#each run?.models ?? [] as model, at (at)}<div><a href={modelHref(model)}>{model}</a></div>{/each}

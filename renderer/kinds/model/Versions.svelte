@@ -52,7 +52,7 @@
   {:else}<Time at={one.created_at} />{/if}
 {/snippet}
 {#snippet actions(one: ModelVersion)}
-  {@const ref = `${model.id}@${one.version}`}
+  {const ref = $derived(`${model.id}@${one.version}`)}
   <span class="actions">
     {#if deploy}<Button small label="{t.deploy} {ref}" onclick={() => deploy(ref)}>{t.deploy}</Button>{/if}
     {#if login.may('models.edit_version', target)}

@@ -133,7 +133,7 @@
 {#if starts}<SessionDialog name="notebook" {...starts} close={() => ((starts = undefined), refresh())} />{/if}
 {#if portOf}<PortDialog session={portOf} close={() => (portOf = undefined)} />{/if}
 {#if invited}
-  {@const { id, name, sharing } = invited}
+  {const { id, name, sharing } = $derived(invited)}
   <SharingDialog
     {name}
     {sharing}

@@ -82,7 +82,16 @@
   <fieldset>
     <legend>{t.events}</legend>
     {#each choices as event (event)}
-      <label><input type="checkbox" value={event} bind:group={events} /> {eventNames[event]}</label>
+      <label>
+        <input
+          type="checkbox"
+          bind:checked={
+            () => events.includes(event),
+            (on) => (events = choices.filter((one) => (one === event ? on : events.includes(one))))
+          }
+        />
+        {eventNames[event]}
+      </label>
     {/each}
   </fieldset>
 </FormDialog>

@@ -48,8 +48,8 @@
   <span class="wraps">{typeNames[type]}<br /><code>{url}</code></span>
 {/snippet}
 {#snippet access(storage: Storage)}
-  {@const { id, type, url } = storage}
-  {@const hasLogin = usable?.some((secret) => secret.url && isBelowUrl(url, secret.url))}
+  {const { id, type, url } = $derived(storage)}
+  {const hasLogin = $derived(usable?.some((secret) => secret.url && isBelowUrl(url, secret.url)))}
   <span class="access">
     {#if type !== 'nfs'}
       {#if usable}<Badge tone={hasLogin ? 'good' : 'neutral'}>

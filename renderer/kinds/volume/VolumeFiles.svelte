@@ -61,7 +61,7 @@
             {#if copy.warning}{sentence(copy.warning)}{/if}
           </p>
           {#if mayDelete}
-            {@const title = t.deleteConflict(copy.id)}
+            {const title = $derived(t.deleteConflict(copy.id))}
             <ConfirmButton
               verb={words.delete}
               label={title}

@@ -66,7 +66,7 @@
       </a>
     {/each}
     {#each axes as { field, ticks, positions, x } (field)}
-      {@const [from, to] = brushes.get(field) ?? [0, 0]}
+      {const [from, to] = $derived(brushes.get(field) ?? [0, 0])}
       <g transform="translate({x})">
         <text y="12" text-anchor="middle" font-weight="600">
           {shorten(titleOf(field), width / fields.length / 6)}

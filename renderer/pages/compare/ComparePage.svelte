@@ -41,7 +41,7 @@
 <div class="stack">
   {#if problem}<ProblemView {problem} />{/if}
   {#each ids as id (id)}
-    {@const problem = problemOf(id)}
+    {const problem = $derived(problemOf(id))}
     {#if problem}
       <ProblemView {problem}>
         {#snippet actions()}<Button small onclick={() => remove(id)}>{t.remove(id)}</Button>{/snippet}

@@ -33,13 +33,13 @@
     {#each results as result, at (at)}
       <td class="number">
         {#if result}
-          {@const best = result.best === winner}
+          {const best = $derived(result.best === winner)}
           <span class={{ best }}>
             {figure(result.best)}
             {#if best}<Trophy size={13} /><span class="visually-hidden">{t.best}</span>{/if}
           </span>
           {#if at !== base && results[base]}
-            {@const { text, by } = differenceOf(result.best, results[base].best)}
+            {const { text, by } = $derived(differenceOf(result.best, results[base].best))}
             <small class={{ better: lower ? by < 0 : by > 0 }} title={t.toBaseline}>{text}</small>
           {/if}
           {#if !Object.is(result.last, result.best)}<small>{t.last(figure(result.last))}</small>{/if}

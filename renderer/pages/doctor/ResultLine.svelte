@@ -13,7 +13,7 @@
   <span><Badge tone={tones[result.status]}>{t[result.status]}</Badge></span>
   <strong>{checkNames[result.check]}</strong>
   <div>
-    <p class:muted={!result.fix}><RichText text={localized(result)} /></p>
+    <p class={{ muted: !result.fix }}><RichText text={localized(result)} /></p>
     {#if result.fix}
       <p>
         <strong>{t.fix}</strong>

@@ -20,7 +20,7 @@
 
 <ol class={{ brief }}>
   {#each events as event (event.id)}
-    {@const said = told(event, cluster)}
+    {const said = $derived(told(event, cluster))}
     <li>
       <span class="time"><Time at={event.at} relative={brief} /></span>
       <i class={toneOf(event)}></i>

@@ -38,11 +38,10 @@
             problem={diff}
           />{/if}
       {:else if diff}
-        {@const lines = diff.trimEnd().split('\n')}
+        {const lines = $derived(diff.trimEnd().split('\n'))}
         <div class="diff">
           <pre>{#each lines.slice(0, mostLines) as line, at (at)}<span
-                class:added={line.startsWith('+')}
-                class:removed={line.startsWith('-')}>{line}</span
+                class={{ added: line.startsWith('+'), removed: line.startsWith('-') }}>{line}</span
               >{/each}</pre>
           <span class="copy"><CopyButton text={diff} what={t.diff} /></span>
         </div>

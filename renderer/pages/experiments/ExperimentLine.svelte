@@ -44,7 +44,7 @@
   <li>{experiment.owner}</li>
   {#if experiment.quota_team}<li>{t.quotaOfTeam(experiment.quota_team)}</li>{/if}
   {#if experiment.parent}
-    {@const id = experiment.parent}
+    {const id = $derived(experiment.parent)}
     <li>
       <RichText text={flows.partOf}>
         {#snippet parent()}<a href={href('experiment', { id })}>

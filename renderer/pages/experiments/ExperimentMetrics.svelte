@@ -29,7 +29,7 @@
 
 {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 {#if reading.value}
-  {@const { shared } = reading.value}
+  {const { shared } = $derived(reading.value)}
   <RunResults subjects={shared ? labelled([experimentSubject(experiment, [], shared)]) : subjects} {partial}>
     {#snippet aside()}
       {#if subjects.length > 1}

@@ -22,7 +22,7 @@
 {/snippet}
 
 {#snippet code()}
-  {@const { url, ref, sha256 } = spec.code!}
+  {const { url, ref, sha256 } = $derived(spec.code!)}
   <code>{ref ? `${url}#${ref}` : url}</code>
   {#if sha256}<div>{summary.digest} <code title={sha256}>{short(sha256)}</code></div>{/if}
 {/snippet}

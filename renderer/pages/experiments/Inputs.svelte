@@ -22,7 +22,7 @@
   {:else if 'dataset' in row}<a href={datasetHref(row.dataset)}>{row.dataset}</a>
   {:else if 'url' in row}<code title={row.url}>{row.url}</code>
   {:else}
-    {@const { experiment, path } = row}
+    {const { experiment, path } = $derived(row)}
     <a href={href('experiment', { id: experiment }, { tab: 'artifacts', input: path })}>
       {path ? `${experiment}/${path}` : experiment}
     </a>

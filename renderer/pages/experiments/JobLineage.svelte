@@ -42,7 +42,7 @@
 {/snippet}
 
 {#each [...(experiment.script_notes ?? []), ...(experiment.resume_notes ?? []), ...(experiment.model_notes ?? [])] as { message, text } (message)}
-  <p role="note" class:plain={['hub.mounted', 'script.taken'].includes(text?.key ?? '')}>
+  <p role="note" class={{ plain: ['hub.mounted', 'script.taken'].includes(text?.key ?? '') }}>
     {text ? render(text, language) : message}
   </p>
 {/each}

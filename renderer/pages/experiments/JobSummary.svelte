@@ -60,7 +60,7 @@
 </script>
 
 {#snippet commit()}
-  {@const git = job.git!}
+  {const git = $derived(job.git!)}
   <code title={git.commit}>{short(git.commit)}</code>
   {#if git.branch}({git.branch}){/if}
   {#if git.dirty}<a href={href('experiment', { id: experiment }, { tab: 'spec' })}>{t.dirty}</a>{/if}

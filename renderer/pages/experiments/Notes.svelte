@@ -20,7 +20,7 @@
   {#if experiment.description}<p class="text">{experiment.description}</p>{/if}
   {#each tags as tag (tag[0])}<Badge>{tagText(tag)}</Badge>{/each}
   {#if login.may('experiments.edit', asked(experiment))}
-    {@const hasNotes = experiment.description || tags.length}
+    {const hasNotes = $derived(experiment.description || tags.length)}
     <Button
       small
       kind="quiet"

@@ -62,7 +62,7 @@
 
 <Card title={t.pendingReason} flush>
   {#if why}
-    {@const main = why.summary ?? why.reason}
+    {const main = $derived(why.summary ?? why.reason)}
     <ul>
       {#if main}<li class="main"><CodeText text={sentence(main)} /></li>{/if}
       {#if start}<li>

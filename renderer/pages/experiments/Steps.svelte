@@ -24,7 +24,7 @@
 
 <ol aria-label={t.steps}>
   {#each stepsOf(experiment) as { name, state } (name)}
-    {@const Icon = icons[state]}
+    {const Icon = $derived(icons[state])}
     <li class={state} aria-current={state === 'active' ? 'step' : undefined}>
       <a href={linkOf(name)}><Icon size={15} aria-label={stepStates[state]} />{stepNames[name]}</a>
     </li>

@@ -12,7 +12,7 @@
 </script>
 
 {#if transfer}
-  {@const value = transfer.total ? transfer.bytes / transfer.total : null}
+  {const value = $derived(transfer.total ? transfer.bytes / transfer.total : null)}
   <div><Meter label={t.progress} {value} text={t.transfer(transfer)} bare slim /></div>
 {/if}
 

@@ -58,7 +58,7 @@
 </script>
 
 {#snippet content(name: string)}
-  {@const step = byName.get(name)}
+  {const step = $derived(byName.get(name))}
   {#if step}
     <button type="button" class="nopan" title={name} disabled={!action(step)} onclick={action(step)}>
       <strong>{name}</strong>

@@ -16,7 +16,9 @@
   /** Edits a step in the YAML `text`, or adds one. */
   let { text = $bindable(), step, close }: { text: string; step?: DraftStep; close: () => void } = $props()
   const given = untrack(() => step?.fields ?? {})
-  const others = readPipeline(text).steps.flatMap(({ name }) => (name === given.name ? [] : name))
+  const others = readPipeline(untrack(() => text)).steps.flatMap(({ name }) =>
+    name === given.name ? [] : name,
+  )
   let form = $state({
     name: textOf(given.name),
     type: textOf(given.type) || 'script',
@@ -76,7 +78,13 @@
     <div class="toolbar" role="group" aria-label={t.needs}>
       <span style:width="100%" style:font-weight="500">{t.needs}</span>
       {#each others as name (name)}<label style:margin-inline-end="0.75rem">
-          <input type="checkbox" value={name} bind:group={needs} />{name}
+          <input
+            type="checkbox"
+            bind:checked={
+              () => needs.includes(name),
+              (on) => (needs = others.filter((one) => (one === name ? on : needs.includes(one))))
+            }
+          />{name}
         </label>{/each}
     </div>
   {/if}

@@ -23,14 +23,14 @@
 
 <ol>
   {#each steps as { id, name, state, detail } (id)}
-    {@const Icon = icons[state]}
+    {const Icon = $derived(icons[state])}
     <li class={state} aria-current={state === 'running' ? 'step' : undefined}>
       <span class="icon"><Icon size={15} /></span>
       <div>
         {id === 'member' && waits ? t.waitingForPassword : name}
         {#if detail}<small>{render(detail, language)}</small>{/if}
         {#if id === 'upload' && state === 'running' && host.sent}
-          {@const { done, total } = host.sent}
+          {const { done, total } = $derived(host.sent)}
           <Meter slim bare label={name} value={done / total} text={t.sent(bytes(done), bytes(total))} />
         {/if}
       </div>

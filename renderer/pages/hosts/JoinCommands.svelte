@@ -36,7 +36,7 @@
   <Card title={t.manual}>
     {#if fresh.problem}<ProblemView problem={fresh.problem} />{/if}
     {#if fresh.value}
-      {@const { token, expires_at } = fresh.value}
+      {const { token, expires_at } = $derived(fresh.value)}
       {#snippet until()}<Time at={expires_at} />{/snippet}
       <p><RichText text={t.manualSteps} {until} /></p>
       <CodeBlock

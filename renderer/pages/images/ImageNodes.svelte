@@ -41,7 +41,7 @@
   </p>
   <ul aria-label={t.nodes}>
     {#each image.nodes as on (on.node)}
-      {@const place = placeOf(on)}
+      {const place = $derived(placeOf(on))}
       <li>
         <span class="node">{on.name}</span>
         <NodeCell {on} label={t.on(name, on.name)} />

@@ -78,7 +78,7 @@
 {#snippet used({ last_used_at: at }: Image)}{#if at}<Time {at} relative />{:else}{unknown}{/if}{/snippet}
 {#snippet summed(image: Image)}{summary(image.nodes)}{/snippet}
 {#snippet place(image: Image, key: string)}
-  {@const on = image.nodes.find(({ node }) => key === `on ${node}`)}
+  {const on = $derived(image.nodes.find(({ node }) => key === `on ${node}`))}
   <NodeCell {on} label={t.on(nameOf(image), on?.name ?? '')} />
 {/snippet}
 {#snippet change(image: Image)}<Button

@@ -41,7 +41,7 @@
 <div role="status">
   {#if problem}<ProblemView {problem} />{/if}
   {#if begun}
-    {@const it = begun}
+    {const it = $derived(begun)}
     <p><RichText text={t.confirmCode} code={it.user_code} provider={title} /></p>
     <Button onclick={() => void open(it)}>{t.openPage}</Button>
   {/if}

@@ -47,7 +47,7 @@
     <rect width="100" height={rowCount} fill="var(--sunken)" />
     {#each shades as d, shade (shade)}<path {d} opacity={(shade + 1) / shades.length} />{/each}
     <path d={bars} opacity="0.7" />
-    {#if spans[pointed]}{@const [left, right] = spans[pointed]!}
+    {#if spans[pointed]}{const [left, right] = $derived(spans[pointed]!)}
       <rect x={left} width={right - left} height={rowCount} fill="var(--text)" opacity="0.2" />
     {/if}
   </svg>

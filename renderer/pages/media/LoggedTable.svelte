@@ -66,11 +66,11 @@
 </script>
 
 {#snippet cell({ cells }: Row, column: string)}
-  {@const value = cells[Number(column)]}
+  {const value = $derived(cells[Number(column)])}
   {#if typeof value === 'number'}
     <span class="number" title={String(value)}>{Number.isInteger(value) ? value : figure(value)}</span>
   {:else if value && typeof value === 'object' && (hasRich || value.isOfRun)}
-    {@const path = directory + value.path}
+    {const path = $derived(directory + value.path)}
     <div class={typeOfFile(path)}>
       <MediaFileView
         {run}
@@ -84,7 +84,7 @@
 {/snippet}
 
 {#if page}
-  {@const { offset, total, rows, partial } = page}
+  {const { offset, total, rows, partial } = $derived(page)}
   <div class="frame" aria-busy={JSON.stringify(page.sort) !== JSON.stringify(request.sort)}>
     <Table
       {label}

@@ -26,10 +26,10 @@
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <pre class="plain-text" role="group" aria-label={label} tabindex="0">{entry.media.text}</pre>
 {:else if entry.media.type === 'histogram'}
-  {@const histograms = histogramsOf([entry])}
+  {const histograms = $derived(histogramsOf([entry]))}
   <HeatMap {label} {histograms} extent={extentOf(histograms)} color={0} />
 {:else}
-  {@const { type, files } = entry.media}
+  {const { type, files } = $derived(entry.media)}
   <div class={[type, { several: files.length > 1 }]}>
     {#each all ? files : files.slice(0, most) as file, at (at)}
       <MediaFileView {run} {type} {file} {label} enlarge={() => enlarge(at)}>

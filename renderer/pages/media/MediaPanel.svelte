@@ -61,8 +61,10 @@
   {:else if !reading.value}<div style:height="11rem"><Loading /></div>{/if}
   <div class={['runs', type, { rows: hasSeveral || !named }]}>
     {#each cells as { subject, run, entries, entry } (run)}
-      {@const label = named ? `${key}, ${subject.name}` : key}
-      {@const earlier = isHistogram || entry?.step === (step ?? steps.at(-1)) ? undefined : entry?.step}
+      {const label = $derived(named ? `${key}, ${subject.name}` : key)}
+      {const earlier = $derived(
+        isHistogram || entry?.step === (step ?? steps.at(-1)) ? undefined : entry?.step,
+      )}
       <div>
         <RunCaption subject={named ? subject : undefined} step={hasSeveral ? earlier : undefined} />
         {#if isHistogram}<HeatMap

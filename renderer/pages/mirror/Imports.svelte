@@ -57,7 +57,7 @@
 {/snippet}
 {#snippet created(row: MirrorImport)}<Time at={row.created_at} />{/snippet}
 {#snippet buttons(row: MirrorImport)}
-  {@const verb = isAdmin && !row.approved_by ? t.review : t.show}
+  {const verb = $derived(isAdmin && !row.approved_by ? t.review : t.show)}
   <span class="actions">
     <Button small label="{verb} {row.id}" onclick={() => (opened = row)}>{verb}</Button>
     {#if isAdmin && row.approved_by}
@@ -88,7 +88,7 @@
   {:else}<EmptyState title={t.noImports} icon={Import}>{t.importsHint}</EmptyState>{/if}
 </Card>
 {#if opened}
-  {@const row = opened}
+  {const row = $derived(opened)}
   <Dialog open wide title={t.importOf(row.id, row.owner)} close={() => (opened = undefined)}>
     <div class="stack">
       {#if mayApprove}<p>{t.approveEffect(row.owner)}</p>{/if}

@@ -49,8 +49,8 @@
   {/snippet}
   {#snippet actions()}
     {#if mirror && login.may('environmentSettings.set')}
-      {@const { offline } = mirror}
-      {@const verb = offline ? t.goOnline : t.goOffline}
+      {const { offline } = $derived(mirror)}
+      {const verb = $derived(offline ? t.goOnline : t.goOffline)}
       <ConfirmButton
         {verb}
         title={verb}

@@ -25,7 +25,7 @@
 
 {#snippet card({ gpu: { index, mig } }: Row)}{index}{mig ? ` ${mig.profile}` : ''}{/snippet}
 {#snippet whose({ task, user, blocking }: Row)}
-  {@const experiment = cluster.experimentOf(task)}
+  {const experiment = $derived(cluster.experimentOf(task))}
   {#if experiment}<a href={href('experiment', { id: experiment.id })}>{experiment.name}</a>
   {:else if task}{task}
   {:else}{user ?? cards.unknownUser}

@@ -29,7 +29,7 @@
   {#if device.shared}<Badge tone="warn" title={cards.sharedWhy}>{cards.shared}</Badge>{/if}{/snippet}
 {#snippet held({ tasks, state, fault }: GpuView)}
   {#each tasks as task (task)}
-    {@const experiment = cluster.experimentOf(task)}
+    {const experiment = $derived(cluster.experimentOf(task))}
     <div>
       {#if experiment}<a href={href('experiment', { id: experiment.id })}>
           {experiment.name}

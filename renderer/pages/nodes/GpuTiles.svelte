@@ -51,8 +51,8 @@
 <div class="gpus">
   <ul aria-label={cards.gpusOf(node.name)}>
     {#each views as view (view.gpu.uuid)}
-      {@const { to, does } = linkOf(view)}
-      {@const text = `${said(view)}. ${does}`}
+      {const { to, does } = $derived(linkOf(view))}
+      {const text = $derived(`${said(view)}. ${does}`)}
       <li>
         <a class={view.state} href={to} title={text} aria-label={text}>
           <i class="load" style:translate="0 {100 - (view.utilization ?? 0)}%"></i>

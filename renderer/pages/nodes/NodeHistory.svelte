@@ -76,7 +76,7 @@
     />
   {/snippet}
   {#if reading.value}
-    {@const { overall, gpus, disks, every_seconds, save_error } = reading.value}
+    {const { overall, gpus, disks, every_seconds, save_error } = $derived(reading.value)}
     <div class="stack">
       {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
       {@render chart(t.inPercent, overall, { upTo: 100 })}

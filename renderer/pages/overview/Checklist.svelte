@@ -66,7 +66,7 @@
       </Button>{/snippet}
     <ol class="auto-grid" style:--column="12rem">
       {#each steps.value as { title, at, isDone } (at)}
-        {@const Icon = isDone ? CircleCheck : Circle}
+        {const Icon = $derived(isDone ? CircleCheck : Circle)}
         <li class={{ isDone }}>
           <Icon size={15} aria-label={stepStates[isDone ? 'done' : 'todo']} /><a href={at}>{title}</a>
         </li>

@@ -33,7 +33,7 @@
   {#if found.length}
     <ul>
       {#each found as { key, tone, text, verb, at, risk } (key)}
-        {@const Icon = icons[tone]}
+        {const Icon = $derived(icons[tone])}
         <li>
           <span class={tone}><Icon size={15} /></span>
           <span class="text">

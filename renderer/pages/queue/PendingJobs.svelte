@@ -51,15 +51,15 @@
 
 {#snippet place({ id }: ExperimentSummary)}{reasons.known.get(id)?.position ?? unknown}{/snippet}
 {#snippet name(row: ExperimentSummary)}
-  {@const { name: called, spec } = row}
-  {@const [waiting, all] = [countTasks(row, 'Queued'), countTasks(row, 'all')]}
+  {const { name: called, spec } = $derived(row)}
+  {const [waiting, all] = $derived([countTasks(row, 'Queued'), countTasks(row, 'all')])}
   <span class="name" title={called}>{called}</span>
   {#if waiting < all}<Badge>{t.part(waiting, all)}</Badge>{/if}
   {#if spec.queue && spec.queue !== 'default'}<Badge>{spec.queue}</Badge>{/if}
   {#if spec.priority && spec.priority !== 'normal'}<Badge>{classes[spec.priority]}</Badge>{/if}{/snippet}
 {#snippet since(row: ExperimentSummary)}<Time at={row.created_at} relative />{/snippet}
 {#snippet start({ id }: ExperimentSummary)}
-  {@const expected = reasons.known.get(id)?.expected_start}
+  {const expected = $derived(reasons.known.get(id)?.expected_start)}
   {#if !expected}<span title={t.startNotKnown}>{unknown}</span>
   {:else}<span title={expected.confidence === 'low' ? t.startGuessed : undefined}>
       {expected.confidence === 'low' ? '≈ ' : ''}{localTime(expected.at, clock.now)}

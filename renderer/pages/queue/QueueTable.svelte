@@ -43,7 +43,7 @@
     .join('; ') || t.allNodes}{/snippet}
 {#snippet actions(queue: Queue)}
   {#if queue.open}
-    {@const title = t.closeQueue(queue.name)}
+    {const title = $derived(t.closeQueue(queue.name))}
     <ConfirmButton
       verb={t.close}
       label={title}

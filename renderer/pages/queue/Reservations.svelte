@@ -31,7 +31,7 @@
       {t.now}
     </Badge>{/if}{/snippet}
 {#snippet what({ nodes, gpus }: Reservation)}
-  {@const names = nodes.map((node) => cluster.nodeName(node) ?? node).join(', ')}
+  {const names = $derived(nodes.map((node) => cluster.nodeName(node) ?? node).join(', '))}
   {gpus === null ? names : t.gpusOnNodes(gpus, names)}
 {/snippet}
 {#snippet from(row: Reservation)}<Time at={row.starts_at} />{/snippet}

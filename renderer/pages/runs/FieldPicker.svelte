@@ -35,7 +35,7 @@
 </script>
 
 {#snippet box(field: string, text: string, name?: string)}
-  {@const checked = fields.includes(field)}
+  {const checked = $derived(fields.includes(field))}
   <label>
     <input
       type="checkbox"
@@ -57,7 +57,7 @@
   />
   <div class="fields">
     {#each Object.keys(fieldGroups) as Group[] as group (group)}
-      {@const found = matching(group)}
+      {const found = $derived(matching(group))}
       {#if found.length}<h3>{fieldGroups[group]}</h3>{/if}
       {#each found.slice(0, most) as key (key)}
         {#if group === 'metrics'}

@@ -35,9 +35,9 @@
 </script>
 
 {#snippet box(members: readonly Subject[], label: string)}
-  {@const ids = members.map(({ id }) => id)}
-  {@const count = ids.filter((id) => selected.has(id)).length}
-  {@const checked = count === ids.length}
+  {const ids = $derived(members.map(({ id }) => id))}
+  {const count = $derived(ids.filter((id) => selected.has(id)).length)}
+  {const checked = $derived(count === ids.length)}
   <input
     type="checkbox"
     aria-label={label}
@@ -53,7 +53,7 @@
   {#each groups as [group, members] (group)}
     {#if group}<li class="row">{@render box(members, ui.select(group))}<b title={group}>{group}</b></li>{/if}
     {#each members as subject (subject.id)}
-      {@const { id, name, href, state } = subject}
+      {const { id, name, href, state } = $derived(subject)}
       <li
         class={['row', { on: highlight.label === name, member: group }]}
         onpointerenter={point(name)}

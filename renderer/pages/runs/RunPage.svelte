@@ -46,7 +46,7 @@
 </script>
 
 {#if run && reading.problem?.code !== 'not_found'}
-  {@const subject = labelled([runSubject(run)])[0]!}
+  {const subject = $derived(labelled([runSubject(run)])[0]!)}
   <PageHead title={subject.name} parent={{ title: run.project, href: projectHref(run.project) }}>
     {#snippet beside()}
       <Status state={subject.state} large />

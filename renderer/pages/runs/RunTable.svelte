@@ -76,10 +76,10 @@
       to={timeOf(run.end_time)}
     />
   {:else if field === `tags.${groupTag}` && run.tags[groupTag]}
-    {@const group = run.tags[groupTag]}
+    {const group = $derived(run.tags[groupTag])}
     <a class="value" href={projectHref(run.project, { q: groupFilter(group), view: 'table' })}>{group}</a>
   {:else}
-    {@const value = contentOf(run, field)}
+    {const value = $derived(contentOf(run, field))}
     <span
       class={{ value: true, number: typeof value === 'number', mono: field === 'attributes.command' }}
       title={value?.toString()}

@@ -66,7 +66,7 @@
       {one.address}
     </small>{/if}{/snippet}
 {#snippet object(one: AuditRecord)}
-  {@const name = nameOf(one, cluster)}
+  {const name = $derived(nameOf(one, cluster))}
   <span title={one.message ?? undefined}>{name ?? objectText(one)}</span>{#if name}<small>
       {objectText(one)}
     </small>{/if}

@@ -51,7 +51,7 @@
     <TextField label={f.name} at="/path/provider" hint={f.nameHint} bind:value={name} />
   {/if}
   {#each fieldsOf[kind] as { key, is, choices, optional = false } (key)}
-    {@const hint = is === 'secret' && !before ? undefined : hintOf(key)}
+    {const hint = $derived(is === 'secret' && !before ? undefined : hintOf(key))}
     <TextField
       label={f[key]}
       {hint}

@@ -45,7 +45,7 @@
   {:else}<Loading problem={reading.problem} />{/if}
 </Card>
 {#if edited}
-  {@const name = edited}
+  {const name = $derived(edited)}
   <FormDialog title={t.editSetting(name)} save={() => save(name)} close={() => (edited = undefined)}>
     <p>{textOf(name)}</p>
     <TextField label={t.value} hint={t.defaultHint(stored(name)?.default ?? '')} at="/value" bind:value />

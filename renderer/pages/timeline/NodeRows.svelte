@@ -52,12 +52,12 @@
 {/snippet}
 
 {#snippet track({ items, gpu, lanes }: Row)}
-  {@const paths = loadPaths(gpu?.load ?? [], timeline)}
+  {const paths = $derived(loadPaths(gpu?.load ?? [], timeline))}
   <!-- Load without a bar comes from a process outside the cluster. -->
   {#if lanes === 1}<svg {viewBox} preserveAspectRatio="none"><path d={paths.busy} /></svg>{/if}
   {#each items as item, at (at)}
-    {@const { bar } = item}
-    {@const fits = fitsTitle(bar.start, bar.end)}
+    {const { bar } = $derived(item)}
+    {const fits = $derived(fitsTitle(bar.start, bar.end))}
     {@render part(item, 'state' in bar ? bar.state : 'reservation', bar.start, bar.end, fits)}
     {#if 'state' in bar && endOf(bar) > bar.end}
       {@render part(

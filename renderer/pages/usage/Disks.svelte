@@ -28,7 +28,7 @@
   {group === 'category' ? dataNames[row.name as keyof typeof dataNames] : (row.name ?? t.unassigned)}
 {/snippet}
 {#snippet size({ bytes: used, limit }: DiskShare)}
-  <span class:full={used >= (limit ?? Infinity)}>
+  <span class={{ full: used >= (limit ?? Infinity) }}>
     {limit === null ? bytes(used) : t.usedOf(bytes(used), bytes(limit))}
   </span>
 {/snippet}
@@ -40,7 +40,7 @@
   {#if reading.problem || !reading.value}<Loading problem={reading.problem} />
   {:else}
     {#each diskGroups as group (group)}
-      {@const label = t.by(titles[group])}
+      {const label = $derived(t.by(titles[group]))}
       <Card title={label} flush>
         <Table {label} rows={reading.value[group]} columns={columnsOf(group)} key={(row) => row.name ?? ''} />
       </Card>

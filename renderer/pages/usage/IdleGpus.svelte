@@ -28,7 +28,7 @@
 {#snippet since(row: Idle)}<Duration from={row.since} to={null} />{/snippet}
 {#snippet stop({ experiment }: Idle)}
   {#if canStop(shell.login, experiment)}
-    {@const title = experiments.stopOne(experiment.name)}
+    {const title = $derived(experiments.stopOne(experiment.name))}
     <ConfirmButton
       verb={experiments.stop}
       label={title}

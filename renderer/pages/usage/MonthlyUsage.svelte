@@ -42,8 +42,10 @@
       <div><span class="cell">{t.gpuHoursUsed}</span><span class="cell">{t.meanWait}</span></div>
       <div class="months" {@attach (element) => element.scrollTo(element.scrollWidth, 0)}>
         {#each bars as { month, hours, wait, maxWait: longest, starts }, at (month)}
-          {@const waits = wait === null ? t.noWaits : t.waits(starts, waitText(wait), waitText(longest))}
-          {@const label = `${t.monthHours(monthName(month), hours.toFixed(1))} ${waits}`}
+          {const waits = $derived(
+            wait === null ? t.noWaits : t.waits(starts, waitText(wait), waitText(longest)),
+          )}
+          {const label = $derived(`${t.monthHours(monthName(month), hours.toFixed(1))} ${waits}`)}
           <button type="button" title={label} aria-pressed={month === current} onclick={() => select(month)}>
             {@render bar(compact.format(hours), hours / maxHours, 1)}
             {@render bar(waitText(wait), (wait ?? 0) / maxWait, 2)}

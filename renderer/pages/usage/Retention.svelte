@@ -58,7 +58,7 @@
 </script>
 
 {#snippet limit(kind: Kind, key: string)}
-  {@const value = ruleOf(kind)[key as 'max_age' | 'max_size']}
+  {const value = $derived(ruleOf(kind)[key as 'max_age' | 'max_size'])}
   {value ? (key === 'max_age' ? timeSpan : bytes)(value) : t.unlimited}
 {/snippet}
 {#snippet action(kind: Kind)}<Button small onclick={() => edit(kind)}>{words.edit}</Button>{/snippet}

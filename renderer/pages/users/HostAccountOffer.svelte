@@ -29,7 +29,7 @@
 
 <div role="status" hidden={!account?.offer && !account?.notes.length}>
   {#if account?.offer}
-    {@const { uid, groups } = account.offer}
+    {const { uid, groups } = $derived(account.offer)}
     <p>{t.hostAccount(name, uid, groups.map((group) => `${group.name} (${group.gid})`).join(', '))}</p>
     <Button
       small

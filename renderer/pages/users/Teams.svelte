@@ -59,7 +59,7 @@
   deletion={{ dialog: deleteDialog, allowed: () => login.isAdmin }}
 >
   {#snippet form(close, edited)}
-    {@const team = reading.value?.find(({ name }) => name === edited?.name)}
+    {const team = $derived(reading.value?.find(({ name }) => name === edited?.name))}
     <TeamDialog {team} changed={() => void reading.refresh()} {close} />
   {/snippet}
 </List>

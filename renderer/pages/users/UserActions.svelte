@@ -44,7 +44,7 @@
   {/if}
 {/if}
 {#if asked}
-  {@const { verb, title, text } = questions[asked]}
+  {const { verb, title, text } = $derived(questions[asked])}
   <Confirm
     open
     title={title(user.name)}

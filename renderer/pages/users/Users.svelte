@@ -39,7 +39,7 @@
   {all.map((one) => (one.role === 'admin' ? `${one.team} (admin)` : one.team)).join(', ') || unknown}
 {/snippet}
 {#snippet account(user: User)}
-  {@const { text, tone } = accountState(user)}
+  {const { text, tone } = $derived(accountState(user))}
   <Badge {tone}>{text}</Badge>
 {/snippet}
 {#snippet seen({ last_login: at }: User)}{#if at}<Time {at} />{:else}{t.never}{/if}{/snippet}

@@ -79,7 +79,7 @@
           <Button small icon={Download} href={source.fileUrl(view.file)} download>{t.download}</Button>
         {/if}
       {:else if hasFiles && source.archiveUrl}
-        {@const request = inDesktop() && source.directoryRequest?.(path)}
+        {const request = $derived(inDesktop() && source.directoryRequest?.(path))}
         {#if request}<Button small icon={Download} onclick={() => downloads.start(request)}>
             {t.downloadDirectory}
           </Button>{/if}

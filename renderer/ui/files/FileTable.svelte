@@ -45,7 +45,7 @@
 </script>
 
 {#snippet name(entry: FileEntry)}
-  {@const Icon = icons[entry.type]}
+  {const Icon = $derived(icons[entry.type])}
   <span class="icon" role="img" aria-label={t[entry.type]}><Icon size={15} /></span>
   <a href={hrefOf(entry.path)}>{baseName(entry.path)}</a>
   {#if entry.target}<small title={entry.target}>→ {entry.target}</small>{/if}
@@ -55,8 +55,10 @@
 {/snippet}
 {#snippet time(entry: FileEntry)}<Time at={modifiedAt(entry)} />{/snippet}
 {#snippet download(entry: FileEntry)}
-  {@const href = entry.type === 'file' ? source.fileUrl(entry) : source.archiveUrl?.(entry.path)}
-  {@const request = inDesktop() && entry.type === 'directory' && source.directoryRequest?.(entry.path)}
+  {const href = $derived(entry.type === 'file' ? source.fileUrl(entry) : source.archiveUrl?.(entry.path))}
+  {const request = $derived(
+    inDesktop() && entry.type === 'directory' && source.directoryRequest?.(entry.path),
+  )}
   {#if request}
     <Button
       small

@@ -30,11 +30,11 @@
       {#if cell_type === 'markdown'}<div {@attach safeMarkdown(joined(source))}></div>
       {:else}<pre class="source">{joined(source).slice(0, mostShown)}</pre>{/if}
       {#each outputs.slice(-200) as output, index (index)}
-        {@const [src, html, markdown] = [
+        {const [src, html, markdown] = $derived([
           imageOf(output),
           output.data?.['text/html'],
           output.data?.['text/markdown'],
-        ]}
+        ])}
         {#if src}<img {src} alt={t.output} />
         {:else if html}<div {@attach safeHtml(joined(html))}></div>
         {:else if markdown}<div {@attach safeMarkdown(joined(markdown))}></div>
