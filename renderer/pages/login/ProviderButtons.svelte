@@ -20,6 +20,8 @@
 </script>
 
 {#if ways.value?.length}
+  <!-- The clicks are those of the links inside, which a keyboard also causes. -->
+  <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions -->
   <div
     class="ways"
     role="group"
