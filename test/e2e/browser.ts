@@ -36,9 +36,9 @@ const disabledFeatures = [
 /** Launches Debian's Chromium in headless mode. `env` is its complete environment. */
 export function launch(env: NodeJS.ProcessEnv = process.env, more: string[] = []): Promise<Browser> {
   return engine.launch({
-    executablePath: chromium(),
+    executablePath: process.platform === 'linux' ? `${import.meta.dirname}/steady-chromium.py` : chromium(),
     headless: true,
-    env,
+    env: { ...env, CHROMIUM: chromium() },
     args: [
       ...more,
       '--no-sandbox',

@@ -120,8 +120,8 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await button('Cancel').click()
     await button('Delete from cluster').click()
     await button(/^Delete$/).click()
-    // The dialog has a row with the same name.
-    await dialog().waitFor({ state: 'hidden' })
+    // Two dialogs close, and one has a row with the same name.
+    await expect.poll(() => dialog().count(), soon).toBe(0)
     await row.waitFor({ state: 'detached' })
     await expect(lab.client().call('images.get', { params: { image: name } })).rejects.toMatchObject({
       code: 'not_found',
