@@ -13,6 +13,7 @@
   const { openPalette }: { openPalette: () => void } = $props()
   const { login } = getConsole()
 
+  const shortcut = 'Ctrl+K'
   const cluster = $derived(login.version?.cluster.name ?? '')
 </script>
 
@@ -22,8 +23,8 @@
     <span><b>Submarine</b> <small>{cluster}</small></span>
   </a>
   <div class="tools">
-    <button class="find" type="button" onclick={openPalette} aria-label="{palette.search} Ctrl+K">
-      <Search size={14} /><span>{palette.search}</span> <kbd>Ctrl+K</kbd>
+    <button class="find" type="button" onclick={openPalette} aria-label="{palette.search} {shortcut}">
+      <Search size={14} /><span>{palette.search}</span> <kbd>{shortcut}</kbd>
     </button>
     <Bell />
   </div>

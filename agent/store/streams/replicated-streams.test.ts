@@ -427,7 +427,8 @@ test('followers beyond the limit poll instead of holding a connection, and miss 
     a.peers.served.filter((line) => line.startsWith('GET') && line.includes(part))
   await a.streams.append(log, numbers(0, 1), 1)
   const readers = Array.from({ length: maxFollowersPerNode + 10 }, () => follow(log))
-  await until(() => gets('').length >= readers.length)
+  // The polls repeat, so their number says nothing about the others.
+  await until(() => gets('follow=1').length >= maxFollowersPerNode && gets('').length >= readers.length)
   expect(gets('follow=1')).toHaveLength(maxFollowersPerNode)
   await a.streams.append(log, numbers(1, 3), 1)
   await a.streams.seal(log)
