@@ -334,7 +334,7 @@ describe('the first hour in the console', needs.chromium, () => {
     expect(await admin.foot.innerText()).not.toContain('Healthy')
     expect(await axeInThemes(admin.visit.page, 'overview')).toEqual([])
 
-    await admin.click(/^Set up backup: Results have no backup/)
+    await admin.click(/^Set up backup: The results have no backup/)
     await mkdir(path.join(lab.folder, 'nas'))
     await admin.type('Destination', path.join(lab.folder, 'nas'))
     await admin.dialog.getByLabel('Register this directory').waitFor()
@@ -343,7 +343,7 @@ describe('the first hour in the console', needs.chromium, () => {
     await admin.main.getByText('Every day, 02:00').waitFor()
     await admin.click('Overview')
     await summary.getByRole('link', { name: /^Last backup Today/ }).waitFor({ timeout: 60_000 })
-    expect(await admin.main.innerText()).not.toContain('Results have no backup')
+    expect(await admin.main.innerText()).not.toContain('have no backup')
   })
 
   it('finds pages by other words, and redirects the addresses of 0.4', async () => {
