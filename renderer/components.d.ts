@@ -1,5 +1,6 @@
 // Gives oxlint a type for components. Svelte has such a declaration, but svelte-check deletes it from node_modules.
 declare module '*.svelte' {
-  const component: import('svelte/legacy').LegacyComponentType
+  import type { LegacyComponentType } from 'svelte/legacy'
+  const component: LegacyComponentType
   export default component
 }
