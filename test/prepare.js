@@ -4,7 +4,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { buildConsole } from '../cli/build-console.js'
 import { chooseSuites } from './interop/suites.js'
-import { installPackages, installUv, systemPackages, wantsSetup } from './setup/packages.js'
+import { installPackages, installUv, pinPython, systemPackages, wantsSetup } from './setup/packages.js'
 
 const jobs = {
   debian() {
@@ -34,6 +34,7 @@ async function run(...names) {
 const [job] = process.argv.slice(2)
 if (job) await jobs[job]()
 else {
+  pinPython()
   // Several jobs need Debian's Python and its package lists. Two runs of micromamba would share a cache.
   const debian = run('debian')
   await Promise.all([

@@ -1,4 +1,4 @@
-// Pictures of the console for the documentation, from a real cluster: `node cli/pinned-node.js test/e2e/screens.ts`
+// Pictures of the console for the documentation, from a real cluster: `node test/run.js test/e2e/screens.ts`
 // The GPUs and the chat's answer are made up. test/interop/tracking/console.test.ts takes the tracking pictures.
 import { execFileSync } from 'node:child_process'
 import { hash } from 'node:crypto'
