@@ -6,7 +6,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ClusterStateMachine } from '../../../agent/cluster/state-machine.ts'
 import { identityIn } from '../../../agent/store/data-directory/data-folder.ts'
 import { StateDb } from '../../../agent/store/metadata/state-db.ts'
@@ -42,8 +42,9 @@ async function digestsOf(agents: readonly Agent[]): Promise<(number | undefined)
   await Promise.all(agents.map((agent) => agent.kill()))
   const digests = []
   const opening = agents.map(async ({ data }) => {
-    const stateMachine = await ClusterStateMachine.open(await StateDb.open(path.join(data, 'state')))
-    return { data, stateMachine }
+    // After a rolling upgrade, the agent is a child of the killed script, and holds its lock a moment longer.
+    const state = await vi.waitFor(() => StateDb.open(path.join(data, 'state')), 20_000)
+    return { data, stateMachine: await ClusterStateMachine.open(state) }
   })
   const replicas = await Promise.all(opening)
   const index = Math.max(...replicas.map(({ stateMachine }) => stateMachine.applied))
