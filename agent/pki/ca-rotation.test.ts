@@ -13,6 +13,7 @@ import {
   type Pair,
   succeedCa,
 } from './crypto/ca.ts'
+import { withoutCertificate } from '../state/nodes/ca.ts'
 import { nodeIdOf } from '../state/nodes/rules.ts'
 import { theCluster } from '../state/state.ts'
 import { type Certified, certified, forged, reaches, resigned } from '../cluster/testing/certified.ts'
@@ -125,7 +126,7 @@ describe('CA rotation', () => {
     third.behind = log.state
     await first.rotation.rotate(admin)
     expect(log.state.joinTokens.size).toBe(0)
-    await soon(() => expect(log.state.nodes.get('node-2')?.certificate?.ca).toBe(fingerprint(row(log).ca)))
+    await soon(() => expect(withoutCertificate(log.state)).toEqual(['host-3']))
     expect(row(log).former_ca).toBeDefined()
     log.propose({ type: 'node.remove', node: 'node-3', force: true }, admin)
     expect(row(log).former_ca).toBeUndefined()
@@ -170,7 +171,7 @@ describe('a node that was offline during a CA rotation', () => {
     third.behind = log.state
     for (let step = 0; step < times; step++) {
       await first.rotation.rotate(admin)
-      await soon(() => expect(log.state.nodes.get('node-2')?.certificate?.ca).toBe(fingerprint(row(log).ca)))
+      await soon(() => expect(withoutCertificate(log.state)).toEqual(['host-3']))
       await first.rotation.finish(admin)
       await soon(() => [first, second].forEach((one) => expectOnNewCa(log, one)))
     }
