@@ -110,7 +110,9 @@ describe('main features', { ...programs, timeout: 900_000 }, () => {
         void (await hosts.cli(['environment', 'settings', '--proxy', url]))
       await setProxy(proxy.url)
       onTestFinished(() => setProxy(''))
-      await new Comparison(hosts, baseImageTag).verify(layout)
+      // The image has the python3 of this directory. With pyenv, a project's directory can have another one.
+      const { stdout } = await exec('python3', ['-c', 'import sys; print(sys.executable)'])
+      await new Comparison(hosts, baseImageTag, { PYTHON: stdout.trim() }).verify(layout)
     })
 
   it('runs a cell in JupyterLab after a restart of its busy kernel, and stores the notebook', async () => {
