@@ -276,7 +276,8 @@ async function bridgeGateway(docker: Docker) {
   return network.IPAM.Config[0]?.Gateway ?? ''
 }
 
-async function removeContainers(docker: Docker) {
+/** Tries to remove every container, and ignores failures. */
+export async function removeContainers(docker: Docker): Promise<void> {
   const containers = await docker.listContainers({ all: true })
   const remove = ({ Id }: { Id: string }) => docker.getContainer(Id).remove({ force: true, v: true })
   // Some containers may already be in removal.

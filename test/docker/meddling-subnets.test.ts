@@ -12,7 +12,7 @@ import { eventually, password } from '../cluster/lab.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
 import { needs } from '../setup/needs.ts'
 import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
-import { type Engine, startEngine } from './engine.ts'
+import { type Engine, removeContainers, startEngine } from './engine.ts'
 import { type Host, type Lan, startLan } from './lan.ts'
 
 /** The first is in Docker's first pool, and the second in our first default range. */
@@ -89,8 +89,10 @@ describe('the subnets of tasks', needs.engine, () => {
   }
   async function stopAndPrune() {
     await stop(agent)
-    for (const { Id } of await engine.docker.listContainers({ all: true }))
-      await engine.docker.getContainer(Id).remove({ force: true })
+    // The engine may still be removing a container for the killed agent.
+    const remaining = () =>
+      removeContainers(engine.docker).then(() => engine.docker.listContainers({ all: true }))
+    await expect.poll(remaining).toEqual([])
     await engine.docker.pruneNetworks()
   }
 
