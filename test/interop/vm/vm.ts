@@ -94,14 +94,18 @@ export class Vm {
       return (await exec('ssh', [...options, ...login, command], { maxBuffer: Infinity })).stdout.trim()
     } catch (error) {
       const { code, stdout, stderr } = error as { code: number; stdout: string; stderr: string }
-      throw new Error(`Exit code ${code} in the VM: ${script}\n${stdout}${stderr}`, { cause: error })
+      // If SSH itself has failed, only the console can say why.
+      const serial = code === 255 ? await readFile(`${this.directory}/console.log`, 'utf8').catch(String) : ''
+      const output = stdout + stderr + serial.slice(-5000)
+      throw new Error(`Exit code ${code} in the VM: ${script}\n${output}`, { cause: error })
     }
   }
 
   /** Boots the VM from its disk, and waits for its SSH server. */
   async powerOn(): Promise<void> {
     const emulator = spawnOn(this.network.router, [
-      ...'qemu-system-x86_64 -accel tcg,tb-size=1024 -cpu Westmere -smp 2 -m 3584'.split(' '),
+      // With a thread for each CPU, QEMU 7 and 10 can crash a kernel that patches its own code ("Oops: int3").
+      ...'qemu-system-x86_64 -accel tcg,thread=single,tb-size=1024 -cpu Westmere -smp 2 -m 3584'.split(' '),
       ...'-nodefaults -display none -no-reboot -device virtio-rng-pci'.split(' '),
       ...['-serial', `file:${this.directory}/console.log`],
       ...['-kernel', `${this.#disks}/kernel`, '-initrd', `${this.#disks}/initrd`],
